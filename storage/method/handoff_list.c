@@ -6,6 +6,7 @@
 #include "storage/apply/delivery/handoff.h"
 #include "storage/apply/delivery/handoff_state.h"
 #include "storage/apply/delivery/sending.h"
+#include "storage/method/queue_senders.h"
 #include "storage/method/queue_subject.h"
 #include "storage/queue/queue_filter.h"
 #include "storage/queue/queue_scope.h"
@@ -252,7 +253,11 @@ static enum err handoff_check(struct page *p, struct slice op)
     TRY(request_unpack(&d, &p->last, op));
     message_fill(&d);
     d.item.accepted_ms = d.accepted_ms != 0 ? d.accepted_ms : u64_min(p->last.entry_ms, p->rc->wall_ms);
-    if ((f->accepted_before_ms != 0 && d.item.accepted_ms >= f->accepted_before_ms) ||
+    bool by_senders;
+    const struct store store = method_store(p->rc);
+    const struct account_id sender = {d.send != NULL ? d.send->sender_account : 0};
+    TRY(queue_senders_match(&store, f->senders, sender, &d.message, &scratch, &by_senders));
+    if (!by_senders || (f->accepted_before_ms != 0 && d.item.accepted_ms >= f->accepted_before_ms) ||
         !queue_filter_message(&scratch, f, &d.message)) {
         return OK;
     }

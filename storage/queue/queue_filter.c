@@ -2,7 +2,6 @@
 
 #include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
-#include "storage/queue/queue_scope.h"
 
 bool queue_filter_address(struct arena *arena, const char *wanted, const char *address)
 {
@@ -33,10 +32,6 @@ bool queue_filter_from(struct arena *arena, const char *from, const char *addres
 bool queue_filter_message(struct arena *arena, const Pb__QueueFilter *f, const Pb__QueueMessage *message)
 {
     if (f->id[0] != '\0' && strcmp(f->id, message->id) != 0) {
-        return false;
-    }
-    if (f->senders != NULL && ((message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REMOTE)) != 0 ||
-                               !queue_scope_has_address(f->senders, message->originator, UINT64_MAX))) {
         return false;
     }
     if (f->from[0] == '\0') {

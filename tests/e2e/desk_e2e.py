@@ -156,6 +156,17 @@ class Holds(Desk):
         self.provider.delete("/tenants/bulk?recursive=true", (200, 204))
         self.assertFalse(self.provider.put("/tenants/bulk", {})["held"])
 
+    def test_mail_stays_the_tenants_when_its_domain_is_renamed(self):
+        self.tenant("shifty")
+        sibling = self.second_domain("shifty")
+        for to in "renamed@outside.test", sibling:
+            self.send("u@shifty.test", to, LATER)
+        self.server.ctl("domain", "rename", "shifty.test", "shifted.test", "--no-alias")
+        self.assertEqual(self.provider.post("/queue/hold", {"tenant": "shifty"})["recipients"], 2)
+        self.assertEqual(self.provider.post("/queue/release", {"to": "renamed@outside.test"})["recipients"], 0)
+        self.provider.post("/queue/release", {"tenant": "shifty"})
+        self.assertEqual(self.states("shifty"), {"renamed": "waiting", "u": "scheduled"})
+
     def test_an_unknown_or_empty_tenant_selects_no_mail(self):
         self.tenant("kept")
         self.send("u@kept.test", "kept@outside.test", LATER)
@@ -166,7 +177,8 @@ class Holds(Desk):
 
     def test_only_held_mail_shows_its_subject_and_client_and_that_is_audited(self):
         own = self.tenant("seen")
-        cases = (("encoded@outside.test", "Subject: =?iso-8859-1?q?Gr=FC=DFe=0A?=\r\n folded\r\n", "Grüße  folded"),
+        cases = (("encoded@outside.test", "Subject: =?iso-8859-1?q?Gr=FC=DFe=0A?=\r\n folded\r\n", "Grüße folded"),
+                 ("padded@outside.test", "Subject:" + " =?utf-8?q?___?=\r\n" * 400 + " Buy now\r\n", "Buy now"),
                  (self.user("local@seen.test"), "Subject: x" + "ä" * 400 + "\r\n", "x" + "ä" * 249), ("none@outside.test", "", ""))
         for to, field, subject in cases:
             self.assertRegex(self.submit("u@seen.test", to, f"From: u@seen.test\r\n{field}\r\nSubject: in the body\r\n".encode(), LATER), "^250 ")

@@ -4,6 +4,7 @@
 #include "proto/base/scope.h"
 #include "storage/mailbox/email.h"
 #include "storage/method/handoff_list.h"
+#include "storage/method/queue_senders.h"
 #include "storage/method/queue_subject.h"
 #include "storage/method/read.h"
 #include "storage/queue/hold.h"
@@ -153,7 +154,9 @@ static enum err check_parcel(struct queue_list_page *p, const struct parcel *par
     }
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
     TRY(store_required(queued_get(&p->store, parcel->id.account, parcel->id.email, &scratch, &queued, &item.message)));
-    if ((f->accepted_before_ms != 0 && queued.accepted_ms >= f->accepted_before_ms) ||
+    bool by_senders;
+    TRY(queue_senders_match(&p->store, f->senders, parcel->id.account, item.message, &scratch, &by_senders));
+    if (!by_senders || (f->accepted_before_ms != 0 && queued.accepted_ms >= f->accepted_before_ms) ||
         !queue_filter_message(&scratch, f, item.message)) {
         return OK;
     }

@@ -51,6 +51,11 @@ enum err verb_queue_tenant_blocks(struct verb *v, struct queue_change *ch, const
     }
     TRY(verb_backend(v, &backend));
     TRY(tenant_hold_find(backend, item->message->originator, out));
+    if (!*out && strcmp(item->held, TENANT_HOLD_REASON) == 0) {
+        const Pb__HostedDomain *domain = NULL;
+        TRY(store_optional(verb_domain_owner(v, item->message->originator, &domain)));
+        *out = domain == NULL; /* A tenant must not escape its hold by renaming or removing the domain. */
+    }
     ch->met_held_tenant = ch->met_held_tenant || *out;
     return OK;
 }

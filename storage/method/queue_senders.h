@@ -1,0 +1,10 @@
+/* Applies QueueFilter.senders, which selects the mail that a tenant's users have sent. */
+#pragma once
+
+#include "proto/schema/queue_admin.pb-c.h"
+#include "storage/method/read.h"
+
+/* Matches the sender's present name, because a rename does not change queued messages. If this shard has no such user,
+ * the message's originator is matched instead. All mail matches if `senders` is NULL. */
+MUST_CHECK enum err queue_senders_match(const struct store *s, const Pb__QueueScope *senders, struct account_id sender,
+                                        const Pb__QueueMessage *message, struct arena *arena, bool *out);
