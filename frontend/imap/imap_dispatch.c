@@ -21,11 +21,15 @@ static void dispatch_count(struct imap_session *s, enum imap_status status)
     }
 }
 
-void imap_dispatch_bad(struct imap_session *s, struct slice tag, const char *reason)
+void imap_dispatch_refusal(struct imap_session *s, struct slice tag, struct imap_reply reply)
 {
-    struct imap_reply reply = {.status = IMAP_STATUS_BAD, .text = reason};
     imap_write_reply(s, tag, NULL, &reply);
     dispatch_count(s, reply.status);
+}
+
+void imap_dispatch_bad(struct imap_session *s, struct slice tag, const char *reason)
+{
+    imap_dispatch_refusal(s, tag, (struct imap_reply){.status = IMAP_STATUS_BAD, .text = reason});
 }
 
 static void reply_error(struct imap_session *s, struct imap_command *cmd, enum err e)
@@ -112,7 +116,7 @@ void imap_dispatch(struct imap_session *s, struct slice text)
         IMAP_PARSED_OK) {
         imap_dispatch_parsed(s, &cmd);
     } else {
-        imap_dispatch_bad(s, cmd.tag, cmd.reply.text);
+        imap_dispatch_refusal(s, cmd.tag, cmd.reply);
     }
     arena_reset(&s->arena);
 }

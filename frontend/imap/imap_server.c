@@ -72,10 +72,10 @@ static bool literal_is_skippable(struct imap_session *s)
 }
 
 /* Answers a literal that is too long, or whose command is wrong, and skips it. */
-static void refuse_literal(struct imap_session *s, struct slice tag, const char *reason)
+static void refuse_literal(struct imap_session *s, struct slice tag, struct imap_reply reply)
 {
     if (literal_is_skippable(s)) {
-        imap_dispatch_bad(s, tag, reason);
+        imap_dispatch_refusal(s, tag, reply);
         imap_frame_refuse(&s->frame);
     }
 }
@@ -119,7 +119,7 @@ static void accept_literal_that_fits(struct imap_session *s, const struct imap_c
         imap_write_reply(s, cmd->tag, d, &reply);
         imap_frame_refuse(&s->frame);
     } else {
-        refuse_literal(s, cmd->tag, "Literal is too large");
+        refuse_literal(s, cmd->tag, (struct imap_reply){.status = IMAP_STATUS_BAD, .text = "Literal is too large"});
     }
 }
 
@@ -127,7 +127,8 @@ static void on_literal(struct imap_session *s)
 {
     struct slice text = buf_slice(&s->frame.text);
     if (s->take_line != NULL) {
-        refuse_literal(s, slice_make(NULL, 0), "Unexpected literal");
+        refuse_literal(s, slice_make(NULL, 0),
+                       (struct imap_reply){.status = IMAP_STATUS_BAD, .text = "Unexpected literal"});
         return;
     }
     if (s->frame.literals > LITERALS_CHECKED && literal_fits(&s->frame)) {
@@ -142,7 +143,7 @@ static void on_literal(struct imap_session *s)
     if (parsed == IMAP_PARSED_OK && (cmd.descriptor->flags & IMAP_CMD_STREAM) != 0) {
         run_streamed(s, &cmd);
     } else if (parsed == IMAP_PARSED_BAD && !empty) {
-        refuse_literal(s, cmd.tag, cmd.reply.text);
+        refuse_literal(s, cmd.tag, cmd.reply);
     } else {
         accept_literal_that_fits(s, &cmd);
     }

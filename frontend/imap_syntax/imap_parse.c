@@ -19,6 +19,7 @@ void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *ar
     c->limits = limits;
     c->reason = NULL;
     c->more = false;
+    c->over_limit = false;
     c->depth = 0;
     c->enabled = 0;
     c->shared_prefix = NULL;
@@ -31,6 +32,12 @@ bool imap_parse_fail(struct imap_cursor *c, const char *reason)
         c->reason = reason;
     }
     return false;
+}
+
+bool imap_parse_over_limit(struct imap_cursor *c, const char *reason)
+{
+    c->over_limit = true;
+    return imap_parse_fail(c, reason);
 }
 
 bool imap_parse_nomem(struct imap_cursor *c)

@@ -17,6 +17,7 @@ struct imap_cursor {
     const struct imap_limits *limits;
     const char *reason; /* of the failure, NULL before it */
     bool more;          /* the text ends within a literal that has not come yet: not an error of the client */
+    bool over_limit;    /* The failure is a limit of ours, so the reply is NO [LIMIT] instead of BAD. */
     uint32_t depth;     /* of nesting, now */
     unsigned enabled;   /* IMAP_ENABLED_* of the session; none after imap_cursor_init */
 
@@ -28,6 +29,7 @@ void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *ar
 
 /* Sets the reason unless there is one; always false. */
 bool imap_parse_fail(struct imap_cursor *c, const char *reason);
+bool imap_parse_over_limit(struct imap_cursor *c, const char *reason);
 bool imap_parse_nomem(struct imap_cursor *c);
 /* Returns an array in the arena with the n items of `array` and space for one more. Only this function may have
  * allocated `array`, which is ignored if n is 0. Returns NULL, and fails the cursor, if the arena is full. */

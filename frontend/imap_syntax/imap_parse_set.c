@@ -110,7 +110,7 @@ static bool parse_flag(struct imap_cursor *c, struct imap_flags *out)
         return true;
     }
     if (out->n_keywords == IMAP_KEYWORDS_MAX) {
-        return imap_parse_fail(c, "Too many keywords");
+        return imap_parse_over_limit(c, "Too many keywords");
     }
     char *keyword = arena_slice_str(c->arena, name);
     out->keywords = imap_parse_grow(c, out->keywords, out->n_keywords, sizeof(char *));

@@ -35,6 +35,11 @@ CONSTANTS = {
     "folders in one ESEARCH": ("frontend/imap_syntax/imap_limits.c", "search_mailboxes_max"),
     "users with rights on one user's folders": ("proto/mail/rights.h", "RIGHTS_GRANTEES_MAX"),
     "users who share folders with one user": ("proto/mail/rights.h", "SHARE_POINTERS_MAX"),
+    "name of a METADATA entry": ("proto/mail/metadata.h", "METADATA_NAME_BYTES_MAX"),
+    "names and values in one SETMETADATA": ("proto/mail/metadata.h", "METADATA_REQUEST_BYTES_MAX"),
+    "size of a folder's METADATA": ("proto/mail/metadata.h", "METADATA_FOLDER_BYTES_MAX"),
+    "METADATA entries of a user": ("proto/mail/metadata.h", "METADATA_ACCOUNT_ENTRIES_MAX"),
+    "size of a user's METADATA": ("proto/mail/metadata.h", "METADATA_ACCOUNT_BYTES_MAX"),
     "messages in a POP3 session": ("frontend/pop3/pop3_server.c", "messages_max"),
     "size of all scripts of a user": ("proto/mail/script.h", "SCRIPTS_TEXT_BYTES_MAX"),
     "nesting of blocks and tests": ("frontend/sieve/syntax/syntax.h", "SIEVE_NESTING_MAX"),
@@ -74,6 +79,10 @@ PROBES = {
     "folder names and groups in NOTIFY": lambda t, n: t.imap_says(f"NOTIFY SET (mailboxes ({' '.join(batches('f{}', n - 1))}) (MailboxName))"),
     "value of a METADATA entry": lambda t, n: t.imap_says(f"SETMETADATA INBOX (/private/a {{{n}+}}\r\n{'x' * n})"),
     "METADATA entries of a folder": lambda t, n: t.imap_says(*(f"SETMETADATA INBOX ({some})" for some in batches('/private/e{} "x"', n))),
+    "entries in one GETMETADATA": lambda t, n: t.imap_says(f"GETMETADATA INBOX ({' '.join(batches('/private/e{}', n))})"),
+    "entries in one SETMETADATA": lambda t, n: t.imap_says(f"SETMETADATA INBOX ({' '.join(batches('/private/e{} NIL', n))})"),
+    "keywords in one STORE": lambda t, n: t.imap_says("SELECT INBOX", f"UID STORE 1 -FLAGS ({' '.join(batches('k{}', n))})"),
+    "keywords of an appended message": lambda t, n: t.imap_says(f"APPEND INBOX ({' '.join(batches('k{}', n))}) {{1+}}\r\nx"),
     "POP3 command line": lambda t, n: t.wire_pop3().ask("CAPA".ljust(n - 2)).decode(),
     "ManageSieve command after the login, without literals": lambda t, n: t.sieve_says('CHECKSCRIPT "keep;'.ljust(n - 3) + '"'),
     "size of a script": lambda t, n: t.sieve_says(f'PUTSCRIPT "a" {{{n}+}}\r\n' + "keep;".ljust(n)),
@@ -162,6 +171,11 @@ class Bounds(case.ServerCase):
             with self.subTest(what):
                 value = re.findall(rf"\b{name} (?:= )?\(?(\d+(?: \* \d+)*)", (ROOT / path).read_text())[-1]
                 self.assertEqual(math.prod(map(int, value.split("*"))), self.rows[what].number())
+
+    def test_port_25_accepts_mail_with_a_longer_envid_or_orcpt(self):
+        self.assertRegex(self.smtp_says(f"MAIL FROM:<> ENVID={'x' * 500}", f"RCPT TO:<{ALICE}> ORCPT=rfc822;{'x' * 600}"), ACCEPTED)
+        for what in "ENVID parameter", "ORCPT parameter":
+            self.assertIn("port 25 ignores", self.rows[what].beyond)
 
     def test_list_finds_the_longest_folder_name(self):
         client = self.wire_imap(self.somebody())

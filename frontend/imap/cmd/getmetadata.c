@@ -50,7 +50,7 @@ static bool parse_entries(struct imap_cursor *c, struct getmetadata_args *a)
     bool list = imap_take(c, '(');
     do {
         if (a->n == METADATA_NAMES_MAX) {
-            return imap_parse_fail(c, "Too many entries");
+            return imap_parse_over_limit(c, "Too many entries, ask for fewer at a time");
         }
         if (!imap_parse_entry(c, metadata_name_is_readable, &a->names[a->n++])) {
             return false;
