@@ -106,6 +106,30 @@ class Downgrade(SendingCase):
         self.assertIn(b"\r\nMessage-ID: <bare@example.test>\r\n", got[-1].data)
         self.assert_signed(got)
 
+    def test_only_a_message_id_that_servers_refuse_is_replaced(self) -> None:
+        self.server_is()
+        kept = ('<"a b@c"@d>', "<a$1..=/:,@[10.0.0.1]>", "<a@my_pc>")
+        for value in ("<a b@c>", "<a@b@c>", "a@b@c", "<a@Jörgs-PC>", *kept):
+            got = self.submit(FROM + f"Message-ID: {value}\r\n\r\nHello.\r\n".encode())
+            [found] = email.message_from_bytes(got.data).get_all("Message-ID")
+            if value in kept:
+                self.assertEqual(found, value)
+            else:
+                self.assertRegex(found, r"^<\w+@[\w.]+>$")
+
+    def test_repeated_fields_and_an_empty_date_are_repaired_unless_they_are_signed(self) -> None:
+        self.server_is()
+        faults = b"To: a@far.test\r\nDate: \r\nSubject: s\r\nCc:\r\nto:\r\n b@far.test\r\nSubject: s\r\nCc: c@far.test\r\nTo: a@far.test\r\n"
+        got = [self.submit(FROM + FROM + faults + body) for body in (b"", b"\r\nTo: body@far.test\r\n")]
+        for one in got:
+            message = email.message_from_bytes(one.data)
+            self.assertEqual([message.get_all(name) for name in ("To", "Cc", "Subject")], [["a@far.test,\r\n b@far.test"], ["c@far.test"], ["s"]])
+            self.assertEqual([bool(value) for name in ("From", "Date") for value in message.get_all(name)], [True, True])
+        self.assert_signed(got)
+        signature = b"DKIM-Signature: v=1; d=outside.test; h=from:to:cc:subject:date\r\n"
+        for rest in signature, b"X-Padding: 0123456789\r\n" * 3000 + signature:
+            self.assertIn(faults, self.submit(FROM + faults + rest + b"\r\nHello.\r\n").data)
+
     def test_a_vacation_reply_is_converted_before_it_is_signed(self) -> None:
         self.server_is()
         away, entity = self.new_user("away"), multipart(b"alternative", TEXT + "Grüße".encode())

@@ -6,6 +6,7 @@
 #include "frontend/smtp/checks/smtp_srs.h"
 #include "frontend/smtp/message/smtp_sieve.h"
 #include "frontend/smtp/message/smtp_verdict.h"
+#include "frontend/smtp/syntax/smtp_repair.h"
 #include "frontend/smtp/syntax/smtp_trace.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
@@ -23,6 +24,7 @@ void smtp_content_init(struct smtp_content *c, struct smtp_session *s)
     smtp_inspect_init(&c->inspect, s);
     submit_content_init(&c->outgoing, &s->cfg->submit);
     c->outgoing.client_ip = conn_peer_ip(s->conn);
+    buf_init(&c->held, SMTP_REPAIR_BYTES_MAX);
     buf_init(&c->date, FIELDS_BYTES_MAX / 4);
     buf_init(&c->message_id, FIELDS_BYTES_MAX / 4);
 }
@@ -41,6 +43,7 @@ void smtp_content_fini(struct smtp_content *c)
 {
     content_release(c);
     smtp_head_fini(&c->head);
+    buf_fini(&c->held);
     buf_fini(&c->date);
     buf_fini(&c->message_id);
 }
@@ -113,6 +116,7 @@ static enum err prepare_submission(struct smtp_content *c)
     TRY(smtp_trace_message_id(e->id, s->cfg->hostname, &c->message_id));
     c->head.sender = smtp_sender_field;
     c->head.checks_id = true;
+    c->holds_header = true;
     c->head.keeps_bcc = e->sent_copy;
     c->head.add_date = buf_slice(&c->date);
     c->head.add_message_id = buf_slice(&c->message_id);
@@ -286,7 +290,7 @@ static enum err write_filtered(struct smtp_content *c, struct slice bytes)
     return pass_on(c, bytes);
 }
 
-static enum err keep_content(struct smtp_content *c, struct slice bytes)
+static enum err filter_content(struct smtp_content *c, struct slice bytes)
 {
     if (c->head.state == SMTP_HEAD_BODY) {
         return pass_on(c, bytes);
@@ -296,6 +300,42 @@ static enum err keep_content(struct smtp_content *c, struct slice bytes)
     TRY(buf_reserve(&filtered, bytes.n, &scratch)); /* or it grows line by line */
     TRY(smtp_head_feed(&c->head, bytes, &filtered));
     return write_filtered(c, buf_slice(&filtered));
+}
+
+/* Passes on the held bytes and `rest`. An incomplete header is not repaired, because a signature may still follow. */
+static enum err release_header(struct smtp_content *c, bool complete, struct slice rest)
+{
+    SCOPED_BUF(text, 2 * SMTP_REPAIR_BYTES_MAX + rest.n);
+    const struct slice held = buf_slice(&c->held);
+    c->holds_header = false;
+    TRY(complete ? smtp_repair_header(held, &text) : buf_append_slice(&text, held));
+    buf_fini(&c->held);
+    TRY(buf_append_slice(&text, rest));
+    return filter_content(c, buf_slice(&text));
+}
+
+static bool ends_with_empty_line(struct slice text)
+{
+    return slice_eq_str(text, "\r\n") || (text.n >= 3 && slice_eq_str(slice_sub(text, text.n - 3, text.n), "\n\r\n"));
+}
+
+static enum err keep_content(struct smtp_content *c, struct slice bytes)
+{
+    if (!c->holds_header) {
+        return filter_content(c, bytes);
+    }
+    while (bytes.n > 0) {
+        const struct slice line = slice_sub(bytes, 0, slice_find(bytes, '\n') + 1);
+        if (c->held.len + line.n > SMTP_REPAIR_BYTES_MAX) {
+            return release_header(c, false, bytes);
+        }
+        TRY(buf_append_slice(&c->held, line));
+        bytes = slice_sub(bytes, line.n, bytes.n);
+        if (ends_with_empty_line(buf_slice(&c->held))) {
+            return release_header(c, true, bytes);
+        }
+    }
+    return OK;
 }
 
 void smtp_content_write(struct smtp_content *c, struct slice bytes)
@@ -423,6 +463,9 @@ static enum err sign_and_commit(struct smtp_content *c)
 void smtp_content_commit(struct smtp_content *c)
 {
     uint64_t begin_us = clock_perf_us();
+    if (takes_more(c) && c->held.len > 0) {
+        refuse_on_error(c, release_header(c, true, slice_str("")));
+    }
     /* When storage has failed in the middle of the header, half a From field is no reason to refuse for good. */
     if (takes_more(c) && c->head.state != SMTP_HEAD_BODY) {
         refuse_on_error(c, finish_header(c));

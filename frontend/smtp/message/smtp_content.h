@@ -15,6 +15,8 @@ struct smtp_content {
     struct smtp_status verdict; /* of the whole message; 250 unless it is refused */
     uint64_t bytes;             /* received from the client */
     struct smtp_head head;
+    bool holds_header; /* A submission's header is collected in `held`, and repaired before `head` sees it. */
+    struct buf held;
     bool inspected; /* it is spooled in `inspect` on its way to `body` */
     struct smtp_inspect inspect;
     struct smtp_binary binary;   /* under BINARYMIME */
