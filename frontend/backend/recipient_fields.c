@@ -45,24 +45,48 @@ static enum err spell_delivered_to(const Pb__ResolvedTarget *t, struct slice det
     return OK;
 }
 
-/* Returns the delimiter and the detail if the local part is the account's own. The detail of an alias is omitted,
- * because the account's name with that detail could be another user's address. */
-static struct slice own_detail(struct slice local, struct slice name, uint32_t delimiter)
+static bool passes_foreign_forward(const Pb__ResolvedTarget *t)
 {
-    const bool is_own =
-        local.n > name.n && local.p[name.n] == delimiter && slice_ieq(slice_sub(local, 0, name.n), name);
-    return slice_sub(local, is_own ? name.n : local.n, local.n);
+    return t->n_via > 0 && !(t->n_via == 1 && t->via[0] == 1 && strcmp(t->alias, t->name) == 0);
+}
+
+/* Whether the detail was written behind the account's name, by the sender or in an alias's target. A detail that was
+ * passed on from another name is omitted: it may be blind, and with the account's name it could be another user's
+ * address. */
+static bool detail_is_own(const Pb__ResolvedTarget *t, struct slice local, struct slice detail)
+{
+    if (local.n >= detail.n && slice_ieq(slice_sub(local, local.n - detail.n, local.n), detail)) {
+        return slice_ieq(slice_sub(local, 0, local.n - detail.n), mail_address_split_str(t->name).local);
+    }
+    return !passes_foreign_forward(t);
+}
+
+/* Writes the delimiter and the detail of Delivered-To, if it has any. */
+static enum err choose_detail(const Pb__ResolvedTarget *t, const char *address, struct buf *out)
+{
+    if (t->delimiter == 0) {
+        return OK;
+    }
+    SCOPED_BUF(local, SPELLING_BYTES_MAX);
+    TRY(mail_local_unquote(mail_address_split_str(address).local, &local));
+    TRY(buf_append_u8(out, (uint8_t)t->delimiter));
+    TRY(buf_append_str(out, t->detail));
+    if (!detail_is_own(t, buf_slice(&local), buf_slice(out))) {
+        buf_reset(out);
+    }
+    return OK;
 }
 
 enum err recipient_fields_choose(const Pb__ResolvedTarget *t, const char *address, const char *orcpt,
                                  struct arena *arena, struct recipient_fields *out)
 {
     const struct mail_address name = mail_address_split_str(t->name);
-    const struct slice detail = own_detail(mail_address_split_str(address).local, name.local, t->delimiter);
+    SCOPED_BUF(detail, SPELLING_BYTES_MAX);
+    TRY(choose_detail(t, address, &detail));
     struct recipient_fields f = {NULL, NULL};
     TRY(choose_original_to(address, orcpt, arena, &f.original_to));
-    if (detail.n > 0 || !utf8_is_ascii(name.domain) || mail_local_scan(name.local) != name.local.n) {
-        TRY(spell_delivered_to(t, detail, arena, &f.delivered_to));
+    if (detail.len > 0 || !utf8_is_ascii(name.domain) || mail_local_scan(name.local) != name.local.n) {
+        TRY(spell_delivered_to(t, buf_slice(&detail), arena, &f.delivered_to));
     }
     *out = f;
     return OK;

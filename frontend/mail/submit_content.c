@@ -153,20 +153,41 @@ static uint32_t return_path_bytes(struct slice header)
     return (uint32_t)slice_sub(header, 0, slice_find(header, '\n') + 1).n;
 }
 
-enum err submit_content_take(struct submit_content *c, const struct spooled_message *mail)
+/* A stored message leaves without its delivery fields, which may name a blind address. `header` is what a script has
+ * made of the header `stored`, so one of the two fields may be missing. */
+static uint32_t staying_bytes(struct slice header, struct slice stored)
+{
+    static const char *const names[] = {"X-Original-To", "Delivered-To"};
+    uint32_t bytes = return_path_bytes(header);
+    if (bytes == 0 || delivery_fields_scan(slice_sub(stored, return_path_bytes(stored), stored.n)) == 0) {
+        return bytes;
+    }
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        struct slice rest = slice_sub(header, bytes, header.n);
+        struct slice name, value, field;
+        if (msg_header_next(&rest, &name, &value, &field) && slice_ieq_str(name, names[i])) {
+            bytes += (uint32_t)field.n;
+        }
+    }
+    return bytes;
+}
+
+static enum err take_edited(struct submit_content *c, const struct spooled_message *mail, struct slice stored)
 {
     SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
-    c->skip = return_path_bytes(buf_slice(&mail->header));
-    if (c->skip > 0) { /* A stored message leaves without its delivery fields, which may name a blind address. */
-        c->skip += (uint32_t)delivery_fields_scan(slice_sub(buf_slice(&mail->header), c->skip, mail->header.len));
-    }
+    c->skip = staying_bytes(buf_slice(&mail->header), stored);
     for (uint64_t at = c->skip; at < spooled_bytes(mail); at += piece.n) {
         TRY(spooled_read(mail, at, &scratch, &piece));
         TRY(submit_content_write(c, piece));
         fiber_yield();
     }
     return submit_content_end(c);
+}
+
+enum err submit_content_take(struct submit_content *c, const struct spooled_message *mail)
+{
+    return take_edited(c, mail, buf_slice(&mail->header));
 }
 
 enum err submit_content_of_list(struct submit_content *c, const struct spooled_message *mail, const char *id,
@@ -274,7 +295,7 @@ enum err submit_content_of_redirect(struct submit_content *c, const struct spool
     if (r->hostname != NULL && submit_content_needs_id(r->leaving)) {
         TRY(submit_content_add_id(c, r->id, r->hostname));
     }
-    return submit_content_take(c, r->leaving);
+    return take_edited(c, r->leaving, r->header);
 }
 
 static enum err canon_take_header(struct dkim_canon *c, struct slice header)

@@ -62,6 +62,48 @@ class Addresses(LocalCase):
         self.assertNotIn(b"hidden", self.check(named))
         self.check(hidden, shop, shop)
 
+    def test_an_alias_or_a_list_of_any_size_hides_a_blind_forwarder(self):
+        for n, (members, step, forwards) in enumerate(((0, 1, False), (0, -1, False), (1, 1, True), (450, 1, False))):
+            with self.subTest(n):
+                hidden, named = self.user(f"hidden{n}"), self.user(f"named{n}")
+                self.server.ctl("alias", "add", "--forward", hidden, hidden, named)
+                if forwards:
+                    self.server.ctl("alias", "add", "--forward", named, named, "phone@far.test")
+                group = self.alias(f"group{n}", named, *(f"member{i}@far.test" for i in range(members)))
+                self.smtp().sendmail(STRANGER, [hidden, group][::step], TEXT)
+                self.assertNotIn(b"hidden", self.check(named, named if members == 450 else group))
+
+    def test_only_a_detail_of_the_users_own_name_is_kept(self):
+        d1, d2, d3, d4, between = map(self.user, ("d1", "d2", "d3", "d4", "between"))
+        self.server.ctl("alias", "add", "--forward", between, d4)
+        for user, to, delivered in ((d1, self.alias("shop", "d1+shop@example.test"), "d1+shop@example.test"),
+                                    (d2, '"d2+q"@example.test', "d2+q@example.test"), (d3, self.alias("info", d3).replace("@", "+x@"), d3),
+                                    (d4, self.alias("front", "between+secret@example.test"), d4)):
+            with self.subTest(to):
+                self.smtp().sendmail(STRANGER, [to], TEXT)
+                self.check(user, to, delivered)
+
+    def test_a_script_in_imap_that_edits_the_header_redirects_without_the_fields(self):
+        for n, edit in enumerate(("", 'deleteheader "Delivered-To";', 'deleteheader "X-Original-To";')):
+            editor = self.user(f"editor{n}")
+            self.write(editor)
+            script = f'require "editheader"; {edit} addheader "X-Note" "yes"; redirect "edited{n}@far.test";'
+            self.wire_imap(editor, "INBOX").must(f"FILTER SIEVE SCRIPT {{{len(script)}+}}\r\n{script} ALL")
+            [left] = self.remote.wait_messages(1, f"edited{n}@far.test")
+            self.assertEqual(re.findall(rb"(?m)^(X-Note|X-Original-To|Delivered-To):", left.data), [b"X-Note"])
+
+    def test_a_copy_that_dovecot_stored_is_forwarded_once(self):
+        for n in 1, 450:
+            with self.subTest(n):
+                keeper, first = self.user(f"keeper{n}"), f"old{n}-0@far.test"
+                old = self.alias(f"old{n}", keeper, *(f"old{n}-{i}@far.test" for i in range(n)))
+                self.smtp().sendmail(STRANGER, [old], f"Return-Path: <{STRANGER}>\r\nDelivered-To: {old}\r\n".encode() + TEXT)
+                self.wait_queued([])
+                [left] = self.remote.messages_to(first)
+                self.smtp().sendmail(STRANGER, [old], left.data)
+                self.wait_queued([])
+                self.assertEqual(len(self.remote.messages_to(first)), 1)
+
     def test_only_an_lmtp_client_can_name_the_original_address(self):
         for name, client, orcpt, original in (("o1", self.lmtp(), "info+2Bx@front.test", "info+x@front.test"), ("o2", self.smtp(), "info@front.test", None),
                                               ("o3", self.lmtp(), "no+20address", None)):

@@ -198,12 +198,13 @@ static enum err list_loop_check(struct list_expansion *x)
     struct slice rest = x->screen.from.header;
     struct slice name, value, field;
     bool loops = false;
-    bool resent = false; /* A Delivered-To directly below X-Original-To comes from a stored copy. */
+    bool resent = false; /* A Delivered-To directly below X-Original-To or an older Return-Path was stored. */
     while (!loops && msg_header_next(&rest, &name, &value, &field)) {
         SCOPED_ARENA(arena, CALL_ARENA_BYTES);
         loops = !resent && slice_ieq_str(name, "Delivered-To") &&
                 mail_address_same(&arena, slice_trim(value), slice_str(x->address));
-        resent = slice_ieq_str(name, "X-Original-To");
+        resent = slice_ieq_str(name, "X-Original-To") ||
+                 (slice_ieq_str(name, "Return-Path") && field.p != x->screen.from.header.p);
     }
     if (!loops) {
         return OK;

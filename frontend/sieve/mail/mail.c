@@ -4,6 +4,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/charset.h"
+#include "proto/message/delivery_fields.h"
 #include "proto/message/lex.h"
 #include "proto/message/utf8.h"
 
@@ -266,13 +267,30 @@ static bool stays_first(const struct sieve_field *field)
     return slice_ieq_str(sieve_field_name(field), "Return-Path") || msg_is_space(field->line[0]);
 }
 
+/* A stored copy's delivery fields stay directly below its Return-Path, where a redirect finds and omits them. */
+static struct sieve_field *skip_delivery_fields(const struct sieve_mail *mail, struct sieve_field *top)
+{
+    static const char *const names[] = {"X-Original-To", "Delivered-To"};
+    const struct slice stored = mail->message->header;
+    if (delivery_fields_scan(slice_sub(stored, top->line_bytes, top->line_bytes + DELIVERY_FIELDS_BYTES_MAX + 1)) ==
+        0) {
+        return top;
+    }
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (top->below != NULL && slice_ieq_str(sieve_field_name(top->below), names[i])) {
+            top = top->below;
+        }
+    }
+    return top;
+}
+
 enum err sieve_mail_prepend(struct sieve_mail *mail, struct slice field)
 {
     TRY(own_fields_read(mail));
     TRY(sieve_mail_keep(mail->arena, field, &field));
     struct sieve_field *above = mail->fields.top;
-    if (above != NULL && !stays_first(above)) {
-        above = NULL;
+    if (above != NULL) {
+        above = stays_first(above) ? skip_delivery_fields(mail, above) : NULL;
     }
     TRY(sieve_fields_insert(&mail->fields, above, field));
     mail->header_bytes += field.n;

@@ -113,9 +113,10 @@ static enum err copy_texts(struct arena *a, const Pb__ResolvedTarget *t, const c
 
 /* may_wait: the recipient is an alias that reaches others, too. */
 static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t, const struct smtp_rcpt *r,
-                           bool may_wait, uint32_t *out)
+                           enum smtp_route route, bool may_wait, uint32_t *out)
 {
     struct smtp_target n = {.dsn = r->dsn,
+                            .route = route,
                             .account = {t->account},
                             .shard = {t->shard},
                             .commit_shard = r->commit_shard,
@@ -126,7 +127,10 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
                             .has_vacation = t->has_vacation};
     const char *mailbox = e->detail_folders && t->detail != NULL ? t->detail : "";
     if (find_target(e, n.commit_shard, n.account, mailbox, out)) {
-        TRY(smtp_envelope_merge_fields(e, r, t, &e->targets[*out]));
+        if (route < e->targets[*out].route) { /* The sender may have meant the earlier address to stay blind. */
+            e->targets[*out].route = route;
+            TRY(smtp_envelope_choose_fields(e, r, t, &e->targets[*out]));
+        }
         e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;
         return smtp_envelope_merge_dsn(e, &e->targets[*out].dsn, r);
     }
@@ -210,7 +214,7 @@ static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__
         if (t->account == 0) {
             TRY(add_elsewhere(e, r, t));
         } else {
-            TRY(add_target(e, t, r, e->copies_wait && reached > 1, &r->targets[r->n]));
+            TRY(add_target(e, t, r, smtp_envelope_route(to, t), e->copies_wait && reached > 1, &r->targets[r->n]));
             r->n++;
         }
         answered = answered || (r->n + r->n_remotes > before && submit_owner_of(t, e->private_forwards).account == 0);

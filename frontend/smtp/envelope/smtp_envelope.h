@@ -44,8 +44,12 @@ struct smtp_dsn {
     char *orcpt;
 };
 
+/* How a RCPT leads to a mailbox. The later a route is listed, the more its address reveals about other users. */
+enum smtp_route { SMTP_ROUTE_OWN, SMTP_ROUTE_ALIAS, SMTP_ROUTE_ALIAS_OF_FORWARDER, SMTP_ROUTE_FORWARDER };
+
 struct smtp_target {
-    struct recipient_fields fields;
+    struct recipient_fields fields; /* Read them with smtp_envelope_fields_of. */
+    enum smtp_route route;          /* The route of the RCPT that `fields` name. */
     struct smtp_dsn dsn;
     struct account_id account;
     struct shard_id shard;
@@ -199,6 +203,8 @@ MUST_CHECK enum err smtp_envelope_replace(struct smtp_envelope *e, uint32_t rcpt
 /* Call this after the last replacement. It removes what no RCPT leads to any more. ERR_NOMEM. */
 MUST_CHECK enum err smtp_envelope_prune(struct smtp_envelope *e);
 
+/* Returns the delivery fields of the target's copy, once all recipients are known. */
+struct recipient_fields smtp_envelope_fields_of(const struct smtp_envelope *e, const struct smtp_target *t);
 /* The message has a Delivered-To field with this value: that RCPT does not forward it again. Or it has a Relayed-For
  * field with this "@domain": after a few of them the message is not relayed for that domain again. */
 void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to);

@@ -47,30 +47,52 @@ enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, 
     return OK;
 }
 
+static const char *own_address(struct recipient_fields fields, const char *name)
+{
+    return fields.delivered_to != NULL ? fields.delivered_to : name;
+}
+
 enum err smtp_envelope_choose_fields(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
                                      struct smtp_target *io)
 {
     struct recipient_fields fields;
-    TRY(recipient_fields_choose(t, r->address, r->lmtp_orcpt, e->arena, &fields));
+    Pb__ResolvedTarget written = *t;
+    if (slice_str(t->remote_address).n > 0) { /* smtp_folder_find_all has moved the detail there. */
+        written.detail = t->remote_address;
+    }
+    TRY(recipient_fields_choose(&written, r->address, r->lmtp_orcpt, e->arena, &fields));
     if (fields.original_to == NULL && r->address != io->address) {
         fields.original_to = r->address;
     }
     TRY(smtp_envelope_charge(e, recipient_fields_request_bytes(fields)));
+    if (io->route > SMTP_ROUTE_ALIAS) { /* smtp_envelope_fields_of may add this text. */
+        TRY(smtp_envelope_charge(e, strlen(own_address(fields, t->name))));
+    }
     io->fields = fields;
     return OK;
 }
 
-/* A forward that keeps a copy is an alias with the account's own name. */
-static bool is_named_directly(const char *name, const char *alias)
+enum smtp_route smtp_envelope_route(const Pb__ReadResolveResult *to, const Pb__ResolvedTarget *t)
 {
-    return alias[0] == '\0' || strcmp(alias, name) == 0;
+    const Pb__ResolvedTarget *reached = t;
+    for (size_t i = 0; i < to->n_forwarders; i++) {
+        if (to->forwarders[i]->account == t->account) { /* The user forwards too, and keeps a copy. */
+            reached = to->forwarders[i];
+        }
+    }
+    if (reached->n_via == 0) {
+        return reached->alias[0] == '\0' || strcmp(reached->alias, t->name) == 0 ? SMTP_ROUTE_OWN : SMTP_ROUTE_ALIAS;
+    }
+    const bool names_forwarder = to->n_forwarders > 0 && to->forwarders[0]->alias[0] == '\0';
+    return names_forwarder ? SMTP_ROUTE_FORWARDER : SMTP_ROUTE_ALIAS_OF_FORWARDER;
 }
 
-enum err smtp_envelope_merge_fields(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
-                                    struct smtp_target *io)
+/* The members of a large list are not known yet. The user may be one, so the copy does not name a forwarder. */
+struct recipient_fields smtp_envelope_fields_of(const struct smtp_envelope *e, const struct smtp_target *t)
 {
-    if (is_named_directly(io->name, io->alias) || !is_named_directly(t->name, t->alias)) {
-        return OK;
+    struct recipient_fields fields = t->fields;
+    if (e->n_lists > 0 && t->route > SMTP_ROUTE_ALIAS) {
+        fields.original_to = own_address(fields, t->name);
     }
-    return smtp_envelope_choose_fields(e, r, t, io);
+    return fields;
 }

@@ -23,7 +23,5 @@ MUST_CHECK enum err smtp_envelope_add_list_remote(struct smtp_envelope *e, struc
 /* Sets and charges the delivery fields of a target to which the RCPT leads. */
 MUST_CHECK enum err smtp_envelope_choose_fields(struct smtp_envelope *e, const struct smtp_rcpt *r,
                                                 const Pb__ResolvedTarget *t, struct smtp_target *io);
-/* Handles a further RCPT that leads to the target. The user's own address replaces an alias or another user's forward,
- * which the sender may have meant to stay blind. */
-MUST_CHECK enum err smtp_envelope_merge_fields(struct smtp_envelope *e, const struct smtp_rcpt *r,
-                                               const Pb__ResolvedTarget *t, struct smtp_target *io);
+/* `t` is a local target of the answer `to`. */
+enum smtp_route smtp_envelope_route(const Pb__ReadResolveResult *to, const Pb__ResolvedTarget *t);

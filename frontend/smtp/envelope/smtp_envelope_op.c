@@ -105,7 +105,7 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
     Pb__Recipient *r = recipient_new(t, arena);
     TRY_ALLOC(r);
     if (e->adds_fields) {
-        recipient_fields_fill(t->fields, e->fields_offset, r);
+        recipient_fields_fill(smtp_envelope_fields_of(e, t), e->fields_offset, r);
     }
     r->member = t->may_wait && e->skips_removed;
     r->alias_served = r->member && alias_forwards(e, t);

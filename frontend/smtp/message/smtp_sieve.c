@@ -77,7 +77,7 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
     struct script_recipient r = {
         .account = {.id = t->account, .shard = t->shard},
         .address = t->address,
-        .fields = t->fields,
+        .fields = smtp_envelope_fields_of(e, t),
         .mailbox = t->mailbox,
         .junk = t->junk,
         .blocked = t->blocked,

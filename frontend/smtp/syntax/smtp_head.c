@@ -204,11 +204,12 @@ static enum smtp_head_kind submitted_kind(struct slice name)
     return SMTP_HEAD_PLAIN;
 }
 
-/* A Delivered-To directly below X-Original-To records a delivery to a mailbox, from which the message has been resent.
- * The field that our forward adds is never in that place, because the next server puts its Received above it. */
+/* A Delivered-To directly below Return-Path or X-Original-To records a delivery to a mailbox, from which the message
+ * has been resent. The field that our forward adds is never in that place, because the next server puts its Received
+ * above it. */
 static bool records_forward(const struct smtp_head *h, struct slice name)
 {
-    return slice_ieq_str(name, "Relayed-For") || (slice_ieq_str(name, "Delivered-To") && !h->in_original_to);
+    return slice_ieq_str(name, "Relayed-For") || (slice_ieq_str(name, "Delivered-To") && !h->in_stored_top);
 }
 
 /* The name stands in `field`, before its colon. */
@@ -240,7 +241,7 @@ static void field_begin(struct smtp_head *h)
     } else if (h->sender != NULL) {
         h->kind = submitted_kind(name);
     }
-    h->in_original_to = slice_ieq_str(name, "X-Original-To");
+    h->in_stored_top = slice_ieq_str(name, "Return-Path") || slice_ieq_str(name, "X-Original-To");
 }
 
 static enum err authres_settle(struct smtp_head *h, enum msg_authres_verdict v, struct buf *out)

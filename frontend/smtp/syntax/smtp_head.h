@@ -74,7 +74,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     bool has_message_id; /* The message has one that stays. */
     bool id_signed;      /* A signature covers Message-ID. It is looked for with `checks_id` or `delivered_to`. */
     bool has_field;
-    bool in_original_to; /* The latest field is X-Original-To. */
+    bool in_stored_top;  /* The latest field is Return-Path or X-Original-To. */
     bool has_8bit;       /* looked for when the message leaves */
     bool tls_optional;   /* "TLS-Required: No" (RFC 8689, 3) */
     bool auto_submitted; /* it has the field, with another value than "no" (RFC 3834, 5) */
