@@ -11,6 +11,7 @@ extern "C" {
 #include "frontend/smtp/syntax/smtp_dot.h"
 #include "frontend/smtp/syntax/smtp_head.h"
 #include "frontend/smtp/syntax/smtp_path.h"
+#include "frontend/smtp/syntax/smtp_repair.h"
 #include "frontend/smtp/session/smtp_session.h"
 #include "proto/base/log.h"
 #include "proto/cluster/level.h"
@@ -225,6 +226,18 @@ inline void fuzz_authors(slice in)
     }
 }
 
+/* A repair at most doubles the header, and never touches the body. */
+inline void fuzz_repair(slice in)
+{
+    const std::string body = "\r\nTo: a\r\nTo: a\r\n";
+    const std::string text = std::string(in.p, in.p + in.n) + "\r\n" + body;
+    buf out;
+    buf_init(&out, 2 * text.size());
+    must(smtp_repair_header(slice_make(text.data(), text.size()), &out) == OK);
+    must(slice_eq_str(slice_sub(buf_slice(&out), out.len - body.size(), out.len), body.c_str()));
+    buf_fini(&out);
+}
+
 inline void fuzz_parsers(uint8_t how, slice in)
 {
     size_t piece = 1 + (how >> 1) % 16;
@@ -232,6 +245,7 @@ inline void fuzz_parsers(uint8_t how, slice in)
     fuzz_line_ends(in, piece);
     fuzz_binary(in, piece);
     fuzz_head(in, piece);
+    fuzz_repair(in);
     fuzz_path(in, (how & 1) != 0);
     fuzz_options(in);
     fuzz_authors(in);
