@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 
 #include <malloc.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -117,9 +118,17 @@ void mem_sparse_free(void *p)
     }
 }
 
-void mem_trim(void)
+static void trim_heap(void)
 {
     (void)malloc_trim(0);
+}
+
+/* If another allocator replaces glibc's, the first malloc_trim initialises glibc's heap, which is not thread-safe. */
+void mem_trim(void)
+{
+    static pthread_once_t first = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&first, trim_heap);
+    trim_heap();
 }
 
 void mem_fail_nth(uint64_t nth)
