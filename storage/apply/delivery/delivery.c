@@ -229,11 +229,11 @@ static bool is_post(const struct delivery *d, size_t recipient)
 }
 
 /* Unusable values never refuse a copy, because a handoff has been acknowledged already. */
-static enum err set_delivery_fields(struct op_context *ox, struct delivery *d, struct op_account *a, size_t recipient)
+static enum err set_delivery_fields(struct op_context *ox, struct delivery *d, struct op_account *a, size_t recipient,
+                                    struct delivery_fields *out)
 {
     const Pb__Recipient *r = d->req->recipients[recipient];
     const char *delivered_to = r->delivered_to;
-    d->mail.delivery_fields = NULL;
     if (!r->adds_fields || ox->head.level < LEVEL_DELIVERED_TO ||
         r->fields_offset >= u32_min(d->mail.body.ref.bytes, UINT16_MAX)) {
         return OK;
@@ -241,9 +241,9 @@ static enum err set_delivery_fields(struct op_context *ox, struct delivery *d, s
     if (delivered_to[0] == '\0') {
         TRY(delivery_account_name(ox, d, recipient, a->id, &delivered_to));
     }
-    delivery_fields_init(&d->fields, (uint16_t)r->fields_offset,
-                         r->original_to[0] != '\0' ? r->original_to : r->address, delivered_to);
-    d->mail.delivery_fields = &d->fields;
+    delivery_fields_init(out, (uint16_t)r->fields_offset, r->original_to[0] != '\0' ? r->original_to : r->address,
+                         delivered_to);
+    d->mail.delivery_fields = out;
     return OK;
 }
 
@@ -309,8 +309,10 @@ static enum err deliver_one(struct op_context *ox, struct delivery *d, size_t re
         return deliver_to_queue(ox, d, a, recipient);
     }
     a->addressed = a->addressed || (!is_sent_copy(r) && !d->exempt);
-    TRY(set_delivery_fields(ox, d, a, recipient));
+    struct delivery_fields fields;
+    TRY(set_delivery_fields(ox, d, a, recipient, &fields));
     enum err e = deliver_to(ox, d, a, recipient);
+    d->mail.delivery_fields = NULL;
     d->statuses[recipient]->full = ox->head.level >= LEVEL_QUOTA && quota_is_full(&a->row);
     return e;
 }

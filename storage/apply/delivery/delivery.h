@@ -15,12 +15,11 @@ struct delivery {
      * the copy waits. 0: no handoff. */
     uint32_t *away;
     bool any_away;
-    bool queued;                   /* set by the caller: the queue takes the message too */
-    bool exempt;                   /* set by the caller: plain copies pass the quota, and cause no warning */
-    Pb__DeliverStatus **statuses;  /* for each recipient, from delivery_store on */
-    struct delivery_fields fields; /* They belong to the recipient whose copy is being stored. */
-    const char **names;            /* likewise: what delivery_account_name has read. May be NULL */
-    Pb__Handoff **handoffs;        /* from delivery_plan_handoffs on */
+    bool queued;                  /* set by the caller: the queue takes the message too */
+    bool exempt;                  /* set by the caller: plain copies pass the quota, and cause no warning */
+    Pb__DeliverStatus **statuses; /* for each recipient, from delivery_store on */
+    const char **names;           /* likewise: what delivery_account_name has read. May be NULL */
+    Pb__Handoff **handoffs;       /* from delivery_plan_handoffs on */
     size_t n_handoffs;
     const Pb__Outcome **outcomes; /* for each recipient; NULL unless the request has `outcomes` */
     const Pb__QueueMessage *told; /* set by the caller: how senders are told of this message; NULL: by `origin` */
