@@ -128,13 +128,11 @@ class AtOnce(Case):
         self.server.ctl("queue", "release", "--to", "fixed@far.test")
         self.assertIn(CONTENT.encode(), self.left_for("fixed@far.test").data)
 
-    def test_what_cannot_reach_too_large_an_alias_stays_with_its_user(self):
+    def test_a_notice_for_a_large_list_goes_to_the_forwarding_user(self):
         staff = self.alias("staff", *(self.alias(f"part{n}", *(f"m{n}-{k}@far.test" for k in range(100))) for n in range(4)))
-        forwards, redirects = self.forwarder("writes-to-staff"), self.scripted("redirects-to-staff", f'redirect "{staff}";')
+        forwards = self.forwarder("writes-to-staff")
         self.lmtp().sendmail(staff, [forwards], make_message(body=CONTENT), rcpt_options=["NOTIFY=FAILURE"])
         self.assertEqual(self.owner_is_told(forwards, "gone-writes-to-staff@far.test", "5.1.1").get_payload(0).get_payload(), CONTENT)
-        self.receive(STRANGER, redirects)
-        self.assertIn(CONTENT, [m.get_payload() for m in wait_inbox(self.imap(redirects))])
 
     def test_a_dsn_that_is_refused_causes_nothing(self):
         user = self.forwarder("twice")
@@ -268,14 +266,16 @@ class Leavers(Case):
         self.stored(stays, 3)
         self.assertEqual(len(self.skipped(shift, 3)), 3)
 
-    def test_all_of_many_missing_members_are_traced_and_more_need_another_transaction(self):
+    def test_all_of_many_missing_members_are_traced_and_cause_no_refusal(self):
         gone = [f"gone{n:03}@example.test" for n in range(99)]
         first, second = (self.alias(name, self.new_user(name + "-member"), *gone) for name in ("hundred", "further"))
         self.receive(STRANGER, first)
         self.assertEqual(sorted(self.skipped(first, 99)), gone)
         client = self.smtp()
         client.ehlo()
-        self.assertEqual([client.mail(STRANGER)[0], client.rcpt(first)[0], client.rcpt(second)[0]], [250, 250, 452])
+        self.assertEqual([client.mail(STRANGER)[0], client.rcpt(first)[0], client.rcpt(second)[0]], [250, 250, 250])
+        self.assertEqual(client.data(make_message())[0], 250)
+        self.stored(self.address("further-member"), 1)
 
 
 class ScheduledLeavers(Case):

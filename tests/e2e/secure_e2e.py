@@ -313,7 +313,7 @@ class PassedOn(Case):
         self.remote.rules = [Rule("RCPT", "550 5.1.1 gone")]
         team = f"team@{self.domain}"
         self.provider.put(f"/aliases/{team}", {"targets": [self.ann]})
-        self.admin.put(f"{self.at}/forward", {"targets": ["private@one.test"]})
+        self.admin.put(f"{self.at}/forward", {"targets": ["private@one.test"], "keep_copy": False})
         self.server.ctl("sieve", "put", self.other, "--name", "on", "--activate", "--no-wait", stdin=f'redirect "{team}";')
         send(self.submission(self.bob), self.other)
         eventually(lambda: self.messages(self.bob) == 1, "the DSN")

@@ -15,7 +15,7 @@ const ACME = { enabled: true, contact: 'postmaster@example.test' };
 const PROXY = { enabled: true, networks: ['10.0.5.0/24'] };
 const COMPONENT = 'app.kubernetes.io/component';
 const commands = read('deploy/docs/KUBERNETES.md').replaceAll('\\\n', '').split('\n').filter((line) => line.startsWith('    helm '));
-const options = (words) => commands.find((c) => c.includes(words)).match(/--set (?!rbac)\S+/g).flatMap((o) => o.split(' '));
+const options = (words) => commands.find((c) => c.includes(words)).match(/--set (?!rbac)\S+/g).flatMap((o) => o.replaceAll("'", '').split(' '));
 const key = (set, role, wanted) => setting(set, component(set, role), wanted);
 const sources = (v) => (v.projected?.sources ?? [v]).flatMap((s) => s.secret ?? []);
 const mounted = (set, role) => pod(component(set, role)).volumes.flatMap(sources)

@@ -71,10 +71,11 @@ TEST(QueueSim, KeepsItsPromisesUnderRandomLoadAndFaults)
 
 TEST(QueueSim, EachMemberOfALargeListGetsTheMessageOnce)
 {
-    Happened happened = run(short_or_thorough<uint64_t>(1, SEEDS), [](uint64_t seed) {
+    Happened happened = run(SEEDS, [](uint64_t seed) {
         Options o = sending::swarm(seed);
         o.ms /= 2;
         o.list_percent = 50;
+        o.packed_from_ms = 0; /* Large lists need the present level. */
         o.relay_death_per_min = 6;
         o.command_per_min = 0; /* A dropped list would excuse the loss of all its members. */
         o.messages_hour = 0;
