@@ -243,7 +243,6 @@ static enum err set_delivery_fields(struct op_context *ox, struct delivery *d, s
     }
     delivery_fields_init(out, (uint16_t)r->fields_offset, r->original_to[0] != '\0' ? r->original_to : r->address,
                          delivered_to);
-    d->mail.delivery_fields = out;
     return OK;
 }
 
@@ -309,8 +308,9 @@ static enum err deliver_one(struct op_context *ox, struct delivery *d, size_t re
         return deliver_to_queue(ox, d, a, recipient);
     }
     a->addressed = a->addressed || (!is_sent_copy(r) && !d->exempt);
-    struct delivery_fields fields;
+    struct delivery_fields fields = {.delivered_bytes = 0};
     TRY(set_delivery_fields(ox, d, a, recipient, &fields));
+    d->mail.delivery_fields = &fields;
     enum err e = deliver_to(ox, d, a, recipient);
     d->mail.delivery_fields = NULL;
     d->statuses[recipient]->full = ox->head.level >= LEVEL_QUOTA && quota_is_full(&a->row);
