@@ -85,7 +85,7 @@ class Limits(VacationCase):
             self.deliver(user, note("other@far.test", author=hidden), hidden)
             silent = [self.write(user, fields=f"{field}\r\n") for field in ("List-Id: <a.far.test>", "Auto-Submitted: auto-replied")]
             self.assertEqual(self.subjects(bouncer, hidden, self.write(user, blocked), *silent), [[]] * 5, keep_copy)
-            self.assertEqual(len(self.left(target)), 6)
+            self.assertEqual(len(self.left(target)), 5)  # The mail of the blocked sender is not forwarded.
 
     def test_it_answers_only_while_it_is_enabled_and_within_its_times(self):
         now = int(time.time())
