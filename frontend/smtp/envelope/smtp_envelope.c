@@ -10,8 +10,8 @@
 /* Aliases leave room for the RCPTs that follow, because a relay can expand them instead. */
 #define ALIASES_BYTES_MAX (SMTP_TARGET_BYTES_MAX / 4 * 3)
 
-/* The same mailbox twice is one target, within a commit shard. LMTP recipients at different commit shards are committed
- * separately, so each keeps its own target. */
+/* The same mailbox twice is one target, within a commit shard. LMTP recipients at different commit shards each get a
+ * target, until smtp_envelope_merge decides which of them delivers the copy. */
 static bool find_target(const struct smtp_envelope *e, uint32_t commit_shard, struct account_id account,
                         const char *mailbox, uint32_t *out)
 {
@@ -125,7 +125,7 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
                             .has_senders = t->has_senders,
                             .has_sieve = t->has_sieve,
                             .has_vacation = t->has_vacation};
-    const char *mailbox = e->detail_folders && t->detail != NULL ? t->detail : "";
+    const char *mailbox = e->detail_folders && t->detail_folder != NULL ? t->detail_folder : "";
     if (find_target(e, n.commit_shard, n.account, mailbox, out)) {
         if (route < e->targets[*out].route) { /* The sender may have meant the earlier address to stay blind. */
             e->targets[*out].route = route;

@@ -56,11 +56,7 @@ enum err smtp_envelope_choose_fields(struct smtp_envelope *e, const struct smtp_
                                      struct smtp_target *io)
 {
     struct recipient_fields fields;
-    Pb__ResolvedTarget written = *t;
-    if (slice_str(t->remote_address).n > 0) { /* smtp_folder_find_all has moved the detail there. */
-        written.detail = t->remote_address;
-    }
-    TRY(recipient_fields_choose(&written, r->address, r->lmtp_orcpt, e->arena, &fields));
+    TRY(recipient_fields_choose(t, r->address, r->lmtp_orcpt, e->arena, &fields));
     if (fields.original_to == NULL && r->address != io->address) {
         fields.original_to = r->address;
     }

@@ -24,9 +24,8 @@ enum err smtp_folder_find_all(struct backend *b, const struct smtp_envelope *e, 
     for (size_t i = 0; e->detail_folders && i < r->n_targets; i++) {
         Pb__ResolvedTarget *t = r->targets[i];
         if (t->account != 0 && t->detail[0] != '\0') {
-            t->remote_address = t->detail;
-            t->detail = smtp_folder_find(b, t, arena);
-            TRY_ALLOC(t->detail);
+            t->detail_folder = smtp_folder_find(b, t, arena);
+            TRY_ALLOC(t->detail_folder);
         }
     }
     return OK;

@@ -11,7 +11,6 @@ char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct ar
 
 /* Directs a copy to the folder that is marked \Junk. Storage makes one if there is none. Blocks. */
 MUST_CHECK enum err smtp_folder_set_junk(struct backend *b, struct smtp_envelope *e, struct smtp_target *t);
-/* With detail_folders: replaces the detail of each local target by the name of its folder. Delivered-To needs the
- * detail as it was written, which moves to `remote_address`, since local targets do not use that member. ERR_NOMEM. */
+/* With detail_folders: sets `detail_folder` of each local target that has a detail. Blocks. ERR_NOMEM. */
 MUST_CHECK enum err smtp_folder_find_all(struct backend *b, const struct smtp_envelope *e,
                                          const Pb__ReadResolveResult *r, struct arena *arena);
