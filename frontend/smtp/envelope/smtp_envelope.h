@@ -202,6 +202,9 @@ void smtp_envelope_forget_owners(struct smtp_envelope *e);
 MUST_CHECK enum err smtp_envelope_replace(struct smtp_envelope *e, uint32_t rcpt, const Pb__ReadResolveResult *to);
 /* Call this after the last replacement. It removes what no RCPT leads to any more. ERR_NOMEM. */
 MUST_CHECK enum err smtp_envelope_prune(struct smtp_envelope *e);
+/* Call this once the targets and the loops are final, before scripts run. It leaves one copy for each mailbox and
+ * address that several commit shards have. ERR_NOMEM. */
+MUST_CHECK enum err smtp_envelope_merge(struct smtp_envelope *e);
 
 /* Returns the delivery fields of the target's copy, once all recipients are known. */
 struct recipient_fields smtp_envelope_fields_of(const struct smtp_envelope *e, const struct smtp_target *t);

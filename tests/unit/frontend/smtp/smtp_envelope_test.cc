@@ -44,7 +44,7 @@ class SmtpEnvelope : public testing::Test
             pb__resolved_target__init(&rows[i]);
             rows[i].account = to[i].account;
             rows[i].shard = to[i].shard;
-            rows[i].detail = const_cast<char *>(to[i].detail);
+            rows[i].detail = rows[i].detail_folder = const_cast<char *>(to[i].detail);
             rows[i].remote_address = const_cast<char *>(to[i].account == 0 ? "x@far.test" : "");
             pointers.push_back(&rows[i]);
         }
@@ -99,6 +99,24 @@ TEST_F(SmtpEnvelope, LmtpCommitsEachRecipientInItsOwnShard)
     ASSERT_EQ(e.n_commit_shards, 2u);
     EXPECT_EQ(plan(0), "1 3 ");
     EXPECT_EQ(plan(1), "2 4 > 30: 5 > 10: 1 ");
+}
+
+TEST_F(SmtpEnvelope, LmtpRecipientsInDifferentShardsShareOneCopyAndItsResult)
+{
+    e.per_rcpt = e.copies_wait = true;
+    ASSERT_EQ(add("a", {{1, 10, ""}}), OK);
+    ASSERT_EQ(add("sales", {{2, 20, ""}, {1, 10, ""}}), OK);
+    ASSERT_EQ(add("support", {{3, 30, ""}, {2, 20, ""}}), OK);
+    ASSERT_EQ(add("a+x", {{1, 10, "x"}}), OK);
+    ASSERT_EQ(smtp_envelope_merge(&e), OK);
+    EXPECT_EQ(plan(0), "1/x ");
+    EXPECT_EQ(plan(1), "2 > 10: 1 ");
+    EXPECT_EQ(plan(2), "3 ");
+    smtp_envelope_settle(&e, 1, ERR_UNAVAILABLE, nullptr);
+    const enum err expected[] = {ERR_UNAVAILABLE, ERR_UNAVAILABLE, OK, OK};
+    for (uint32_t i = 0; i < e.n_rcpts; i++) {
+        EXPECT_EQ(smtp_envelope_rcpt_status(&e, &e.rcpts[i]), expected[i]) << e.rcpts[i].address;
+    }
 }
 
 TEST_F(SmtpEnvelope, TheSameMailboxTwiceIsDeliveredOnce)
