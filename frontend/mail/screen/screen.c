@@ -35,6 +35,7 @@ struct forward_edge {
 struct forward_node {
     struct forward_edge *edges; /* The forwarders that this one leads to. */
     bool reached;               /* The message gets to this user. */
+    bool cannot_leave;          /* The forward names another server, and mail cannot go there. */
     bool passes;                /* The user's forward passes the message on. */
     struct forward_node *next_to_visit;
 };
@@ -79,6 +80,18 @@ static enum err walk_link(struct forward_walk *w, size_t index)
     return OK;
 }
 
+static void walk_stop_leaving(struct forward_walk *w)
+{
+    for (size_t i = 0; i < w->answer->n_targets; i++) {
+        const Pb__ResolvedTarget *t = w->answer->targets[i];
+        for (size_t k = 0; k < t->n_via && t->account == 0; k++) {
+            if (walk_has_position(w, t->via[k])) {
+                w->nodes[t->via[k] - 1].cannot_leave = true;
+            }
+        }
+    }
+}
+
 static enum err walk_forwards(struct forward_walk *w, const struct screen *s)
 {
     while (w->to_visit != NULL) {
@@ -87,7 +100,7 @@ static enum err walk_forwards(struct forward_walk *w, const struct screen *s)
         struct screen_result result;
         w->to_visit = node->next_to_visit;
         TRY(screen_user(s, user, &result));
-        node->passes = !s->stops_all && !screen_keeps(s->cfg, result.junk, result.blocked);
+        node->passes = !node->cannot_leave && !screen_keeps(s->cfg, result.junk, result.blocked);
         if (!node->passes) {
             w->stopped[w->n_stopped++] = user->account;
         }
@@ -203,6 +216,9 @@ enum err screen_forwards(const struct screen *s, struct arena *arena, const Pb__
     TRY_ALLOC(w.stopped);
     for (size_t i = 0; i < n; i++) {
         TRY(walk_link(&w, i));
+    }
+    if (s->stops_leaving) {
+        walk_stop_leaving(&w);
     }
     TRY(walk_forwards(&w, s));
     if (!walk_changes_answer(&w)) {

@@ -16,7 +16,7 @@ struct screen {
     bool spam;               /* A filter has classified the message as likely spam. */
     enum dmarc_policy asked; /* What the author's domain requests for this message. */
     const char *address;     /* The address that the sender has named. It is read only if `asked` is set. */
-    bool stops_all;          /* No forward may be followed. */
+    bool stops_leaving;      /* Users who forward to another server keep the message instead. */
 };
 
 struct screen_result {

@@ -181,17 +181,6 @@ static enum err list_members_collect(struct list_expansion *x, struct slice serv
     return OK;
 }
 
-/* If mail cannot leave, the members who forward keep it. */
-static bool list_forwards_cannot_leave(const struct list_expansion *x)
-{
-    for (size_t i = 0; i < x->answer->n_targets && !x->mail.cfg->relay_accept; i++) {
-        if (x->answer->targets[i]->forwarder != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A message that the list has passed on before would come back again, so it goes only to the mailboxes. */
 static enum err list_loop_check(struct list_expansion *x)
 {
@@ -225,7 +214,7 @@ enum err list_members_read(struct list_expansion *x)
     SCOPED_BUF(served, SERVED_BYTES_MAX);
     TRY(list_answer_read(x));
     TRY(list_answer_check(x));
-    x->screen.stops_all = list_forwards_cannot_leave(x);
+    x->screen.stops_leaving = !x->mail.cfg->relay_accept;
     TRY(screen_forwards(&x->screen, x->arena, &x->answer));
     TRY(list_served_read(x, &served));
     TRY(list_members_collect(x, buf_slice(&served)));
