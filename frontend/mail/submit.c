@@ -491,6 +491,8 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
     if (first->list) {
         row->message.flags |= QUEUE_FLAG_LIST;
         row->message.list_origin = mail->list_origin;
+        row->mail.served = mail->served;
+        row->mail.n_served = mail->n_served;
     }
     if (mail->list_origin == NULL) { /* Otherwise the relay signs for each member. */
         TRY(row_set_prefix(s, mail, &row->message));

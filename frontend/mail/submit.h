@@ -72,7 +72,9 @@ struct submit_mail {
     size_t n_rcpts;
     const char *forwarded_for;   /* as in QueueMail; may be NULL */
     Pb__ListOrigin *list_origin; /* Set if an SMTP session has accepted the mail for large lists. */
-    bool lists_charged;          /* The caller has charged the domains for the uncounted recipients. */
+    uint64_t *served;            /* As QueueMail.served. Only large lists use it. */
+    size_t n_served;
+    bool lists_charged; /* The caller has charged the domains for the uncounted recipients. */
 };
 
 /* Appends to s->mails: one row for the recipients that can share a transaction. The first mail of a user may have

@@ -19,8 +19,10 @@ struct packing {
 
 bool submit_rcpts_share_row(const struct submit_rcpt *a, const struct submit_rcpt *b)
 {
-    return a->local == b->local && a->list == b->list && a->ret == b->ret &&
-           a->originator_is_sender == b->originator_is_sender;
+    if (a->list || b->list) { /* The lists of one row share their progress, so a member of several gets one copy. */
+        return a->list == b->list;
+    }
+    return a->local == b->local && a->ret == b->ret && a->originator_is_sender == b->originator_is_sender;
 }
 
 static Pb__QueueParcel *parcel_begin(struct packing *p, const struct submit_rcpt *first)

@@ -6,6 +6,7 @@
 #include "frontend/mail/submit_srs.h"
 #include "proto/base/scope.h"
 #include "proto/mail/outcome.h"
+#include "proto/mail/queue.h"
 #include "proto/message/detail.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
@@ -59,6 +60,28 @@ bool submit_rcpts_leave(const struct submit_rcpts *list)
     return false;
 }
 
+enum err submit_rcpts_served(const struct submit_rcpts *list, struct arena *arena, uint64_t **out_served, size_t *out_n)
+{
+    size_t n_lists = 0;
+    size_t n = 0;
+    for (size_t i = 0; i < list->n; i++) {
+        n_lists += list->all[i].list;
+    }
+    if (n_lists == 0) {
+        return OK;
+    }
+    uint64_t *served = arena_calloc(arena, list->n, sizeof(*served));
+    TRY_ALLOC(served);
+    for (const struct submit_rcpt *r = list->all; r < list->all + list->n; r++) {
+        if (!r->list) {
+            served[n++] = r->local ? r->account : queue_member_of(r->address);
+        }
+    }
+    *out_served = served;
+    *out_n = n;
+    return OK;
+}
+
 /* The account's name with a detail that an alias has passed on may be somebody else's address. */
 static enum err address_is_accounts(struct backend *b, const char *address, const Pb__ResolvedTarget *t, bool *out)
 {
@@ -103,7 +126,8 @@ static enum err rcpt_of_account(struct backend *b, const Pb__ResolvedTarget *t, 
     char *address;
     TRY(idn_to_ascii(arena, slice_str(mail_address_domain(t->name)), &ascii));
     TRY(address_of_account(b, t, arena, &address));
-    struct submit_rcpt r = {.address = address, .domain = arena_slice_str(arena, ascii), .orcpt = "", .local = true};
+    struct submit_rcpt r = {
+        .address = address, .domain = arena_slice_str(arena, ascii), .orcpt = "", .local = true, .account = t->account};
     TRY_ALLOC(r.domain);
     *out = r;
     return OK;

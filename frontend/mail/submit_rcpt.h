@@ -33,6 +33,7 @@ struct submit_rcpt {
     bool originator_is_sender; /* the script's owner wants the notices */
     bool local;                /* one of our users, whose scripts run when a relay delivers it */
     bool list;                 /* With `local`: the address is a large list, which a relay expands. */
+    uint64_t account;          /* The account of a local recipient that submit_rcpts_add has found. */
     struct submit_owner owner;
     char *foreign_alias; /* The alias that names the recipient, if another customer has chosen it. Otherwise NULL. */
     bool uncounted;      /* The domain of that alias is charged for the recipient, instead of the sender. */
@@ -57,6 +58,9 @@ struct submit_rcpts {
 
 /* Whether one of them is at another server. */
 bool submit_rcpts_leave(const struct submit_rcpts *list);
+/* If some of them are large lists, returns the others as in QueueMail.served, and otherwise nothing. ERR_NOMEM. */
+MUST_CHECK enum err submit_rcpts_served(const struct submit_rcpts *list, struct arena *arena, uint64_t **out_served,
+                                        size_t *out_n);
 
 struct submit_address {
     const char *address;

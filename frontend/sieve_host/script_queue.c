@@ -58,8 +58,9 @@ static enum err outcome_take_mails(struct script_plan *p, struct submit *s, cons
                                    Pb__Outcome *io)
 {
     const struct account_ref *owner = p->host->account;
-    const struct submit_mail mail = {
+    struct submit_mail mail = {
         .originator = owner->name, .account = owner->id, .shard = owner->shard, .rcpts = to->all, .n_rcpts = to->n};
+    TRY(submit_rcpts_served(to, s->arena, &mail.served, &mail.n_served));
     TRY(submit_add(s, &mail));
     TRY(submit_count(s, p->lasting, &p->tickets));
     io->mails = s->mails;

@@ -80,6 +80,26 @@ class Delivery(ListCase):
         self.drain()
         self.assertEqual((self.left("passing"), self.counts([member]), self.counts([owner])), (sorted(far("passing", LARGE)), {1: 1}, {0: 1}))
 
+    def test_a_rule_that_redirects_to_lists_and_to_their_members_sends_one_copy(self):
+        owner, named, unnamed = self.people("repeating", 3)
+        remotes = far("repeating", LARGE)
+        first, second = (self.alias(name, named, unnamed, *remotes) for name in ("first", "second"))
+        self.script(owner, f'require "redirect-dsn"; redirect "{named}"; redirect "{first}"; redirect "{remotes[0]}"; redirect :ret "HDRS" "{second}";')
+        self.send("repeating", owner)
+        self.drain()
+        self.assertEqual((self.left("repeating"), self.counts([named, unnamed])), (sorted(remotes), {1: 2}))
+
+    def test_lmtp_recipients_in_different_shards_get_no_second_copy_from_small_aliases(self):
+        users = self.people("small", 9)
+        aliases = [self.alias(f"team{n}", user, *users[:3], "shared@far.test") for n, user in enumerate(users[3:])]
+        recipients = [users[0], *aliases, *users[1:]]
+        client = self.lmtp()
+        transact(client, PROVEN, recipients, b"Subject: teams\r\n\r\nHello.\r\n")
+        self.assertEqual({client.getreply()[0] for _ in recipients[1:]}, {250})
+        self.drain()
+        self.assertEqual((self.counts(users), self.left("teams")), ({1: 9}, ["shared@far.test"]))
+        self.assertEqual([self.stored(user, 1)[0]["X-Original-To"] for user in users], users)
+
     def test_a_message_that_comes_back_is_not_passed_on_again(self):
         address = self.alias("circle", *far("circle", LARGE))
         self.send("circle", address)
@@ -221,6 +241,14 @@ class WithoutRelaying(ListCase):
         self.send("inside", self.alias("mixed", member, *far("outside", LARGE)), sender=writer)
         self.drain()
         self.assertEqual(self.counts([writer, member]), {1: 2})
+
+    def test_only_the_members_who_forward_to_another_server_keep_the_message(self):
+        deputy, away, absent, *others = self.people("staying", LARGE)
+        self.alias(away, "away@far.test")
+        self.alias(absent, deputy)
+        self.send("staying", self.alias("staying", away, absent, *others))
+        self.drain()
+        self.assertEqual([self.counts([user]) for user in (away, absent, deputy)], [{1: 1}, {0: 1}, {1: 1}])
 
     def test_lmtp_recipients_get_no_second_copy_from_a_list(self):
         users = self.people("lmtp", LARGE)

@@ -133,17 +133,17 @@ static enum err describe_list_origin(const struct submit *m, const struct smtp_s
 
 /* The transaction's other recipients must not get a second copy as members of its large lists. If the separate commit
  * for an LMTP recipient fails, the client retries that recipient. */
-static enum err name_served(const struct smtp_envelope *e, struct arena *arena, Pb__ListStep *io)
+static enum err name_served(const struct smtp_envelope *e, struct arena *arena, struct submit_mail *io)
 {
-    io->members = arena_calloc(arena, e->n_targets + e->n_remotes, sizeof(*io->members));
-    TRY_ALLOC(io->members);
+    io->served = arena_calloc(arena, e->n_targets + e->n_remotes, sizeof(*io->served));
+    TRY_ALLOC(io->served);
     for (uint32_t i = 0; i < e->n_targets; i++) {
-        io->members[io->n_members++] = e->targets[i].account.v;
+        io->served[io->n_served++] = e->targets[i].account.v;
     }
     for (uint32_t i = 0; i < e->n_remotes; i++) {
         const struct smtp_mail *mail = &e->mails[e->remotes[i].mail];
         if (!mail->loops && !mail->list) {
-            io->members[io->n_members++] = queue_member_of(e->remotes[i].address);
+            io->served[io->n_served++] = queue_member_of(e->remotes[i].address);
         }
     }
     return OK;
@@ -199,6 +199,7 @@ static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t inde
     TRY(find_forwarded_for(s, m->arena, &mail));
     if (from->list) {
         TRY(describe_list_origin(m, s, &mail));
+        TRY(name_served(e, m->arena, &mail));
     }
     if (from->passed_on) {
         mark_passed_on(e, index, rcpts);
@@ -259,12 +260,7 @@ enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_
     struct submit m = submit_of_envelope(s, content, arena);
     Pb__OpSend op = PB__OP_SEND__INIT;
     SCOPED_REPLY(reply);
-    Pb__ListStep named = PB__LIST_STEP__INIT;
     TRY(add_mails(&m, s, commit_shard));
-    if (s->envelope.n_lists > 0) {
-        TRY(name_served(&s->envelope, arena, &named));
-        op.list_step = &named;
-    }
     take_delivery(delivery, &op);
     if (backend_has(s->cfg->backend, FEATURE_TENANT_HOLD)) {
         op.client = (char *)(uintptr_t)conn_peer_ip(s->conn);

@@ -20,8 +20,7 @@ struct sending {
     uint64_t release_ms;             /* local recipients get the message then; 0: at once */
     struct shard_id copies_shard;    /* that has stored or refused the local copies */
     Pb__OpSendResult answer;
-    bool of_script;  /* the mails are a recipient's, and not the sender's */
-    bool list_begun; /* A mail for large lists has been queued. Only the first one gets the request's ListStep. */
+    bool of_script; /* the mails are a recipient's, and not the sender's */
 };
 
 /* Checks that what the request wants queued fits into rows and into SMTP commands. ERR_INVAL, ERR_LIMIT. */
@@ -60,5 +59,7 @@ bool sending_is_list_step(const Pb__OpSend *req);
 MUST_CHECK enum err sending_list_check(struct op_context *ox, const Pb__OpSend *req);
 /* For commit: records that the step's members are served. */
 MUST_CHECK enum err sending_list_record(struct op_context *ox, const Pb__OpSend *req);
-/* For a mail that was just queued: if it is for large lists, records the request's other recipients as served. */
-MUST_CHECK enum err sending_list_begin(struct sending *s, const struct queue_mail *m);
+/* Whether the request queues a mail for large lists. */
+bool sending_has_list(const Pb__OpSend *req);
+/* For a mail that was just queued: if it is for large lists, records QueueMail.served as its first steps. */
+MUST_CHECK enum err sending_list_begin(const Pb__QueueMail *from, const struct queue_mail *m);

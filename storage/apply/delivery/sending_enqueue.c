@@ -213,7 +213,7 @@ static enum err take_remotes(struct intake *in)
         TRY(add_parcel(in, in->from->parcels[i]));
     }
     TRY(trace_remotes(in, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCEPTED, .due_ms = in->from->release_ms}));
-    TRY(sending_list_begin(in->s, &in->mail));
+    TRY(sending_list_begin(in->from, &in->mail));
     TRY(charge_bytes(in));
     TRY(apply_limits(in));
     return notify_held(in);

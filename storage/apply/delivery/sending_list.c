@@ -10,7 +10,7 @@ static struct list_step_id list_step_id_of(const Pb__ListStep *step)
 
 bool sending_is_list_step(const Pb__OpSend *req)
 {
-    return req->list_step != NULL && req->list_step->ref != NULL;
+    return req->list_step != NULL;
 }
 
 /* An operator's hold, drop or bounce takes effect when the lease ends, so such a command stops further steps. */
@@ -34,7 +34,7 @@ enum err sending_list_check(struct op_context *ox, const Pb__OpSend *req)
     if (!sending_is_list_step(req)) {
         return OK;
     }
-    if (step->n_members == 0 || step->n_members > LIST_STEP_MEMBERS_MAX) {
+    if (step->ref == NULL || step->n_members == 0 || step->n_members > LIST_STEP_MEMBERS_MAX) {
         return ERR_INVAL;
     }
     const enum err e = list_lease_check(ox, step->ref);
@@ -56,13 +56,20 @@ enum err sending_list_record(struct op_context *ox, const Pb__OpSend *req)
     return list_steps_put(&ox->store, list_step_id_of(step), step->members, step->n_members);
 }
 
-enum err sending_list_begin(struct sending *s, const struct queue_mail *m)
+bool sending_has_list(const Pb__OpSend *req)
 {
-    const Pb__ListStep *named = s->req->list_step;
-    if (named == NULL || named->ref != NULL || (m->row.flags & QUEUE_FLAG_LIST) == 0 || s->list_begun) {
+    for (size_t i = 0; i < req->n_mails; i++) {
+        if ((req->mails[i]->message->flags & QUEUE_FLAG_LIST) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum err sending_list_begin(const Pb__QueueMail *from, const struct queue_mail *m)
+{
+    if ((m->row.flags & QUEUE_FLAG_LIST) == 0 || m->q->ox->head.level < LEVEL_LARGE_LISTS) {
         return OK;
     }
-    s->list_begun = true;
-    return list_steps_put(m->q->store, (struct list_step_id){m->account, m->email, 0}, named->members,
-                          named->n_members);
+    return list_steps_put(m->q->store, (struct list_step_id){m->account, m->email, 0}, from->served, from->n_served);
 }

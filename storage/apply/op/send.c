@@ -103,7 +103,7 @@ static enum err count_scheduled(struct op_context *ox, const struct sending *s)
     for (size_t i = 0; i < req->n_mails; i++) {
         use.recipients += sending_recipients(req->mails[i]);
     }
-    if (req->n_handoffs > 0 || s->delivery.any_away || req->list_step != NULL) {
+    if (req->n_handoffs > 0 || s->delivery.any_away || sending_has_list(req)) {
         use.local_messages = 1;
         use.local_bytes = req->body->size;
     }

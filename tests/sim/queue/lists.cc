@@ -43,7 +43,6 @@ void Sending::send_to_lists(post::Device *d)
     }
     Pb__QueueMessage message = PB__QUEUE_MESSAGE__INIT;
     Pb__QueueMail mail = PB__QUEUE_MAIL__INIT;
-    Pb__ListStep named = PB__LIST_STEP__INIT;
     Pb__OpSend op = PB__OP_SEND__INIT;
     message.id = parts.text(id);
     message.reverse_path = message.originator = parts.text(address_of(sender));
@@ -52,11 +51,10 @@ void Sending::send_to_lists(post::Device *d)
     mail.lifetime_ms = LIFETIME_MS;
     parts.list(&mail.parcels, &mail.n_parcels, lists);
     parts.list(&op.mails, &op.n_mails, {&mail});
-    op.list_step = &named;
     if (chance(50)) {
         mail.account = sender;
     } else {
-        parts.list(&named.members, &named.n_members, {sender});
+        parts.list(&mail.served, &mail.n_served, {sender});
         parts.list(&op.recipients, &op.n_recipients, {make_copy(&parts, id, sender)});
     }
     post::CallRef c = send_call(d, believed(*d, *d->account), sender, op, submission->body);
