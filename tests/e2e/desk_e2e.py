@@ -167,6 +167,47 @@ class Holds(Desk):
         self.provider.post("/queue/release", {"tenant": "shifty"})
         self.assertEqual(self.states("shifty"), {"renamed": "waiting", "u": "scheduled"})
 
+    def assert_not_removable(self, client, user):
+        tenant, domain = user.split("@")[1].removesuffix(".test"), user.split("@")[1]
+        before = self.states(tenant)
+        for answer in (client.delete(f"/users/{user}", 403), client.delete(f"/users/{user}?erase=true", 403),
+                       client.post(f"/users/{user}/leave", {"remove": True}, 403), client.delete(f"/domains/{domain}?recursive=true", 403),
+                       client.post("/apply?prune=true", {"tenant": tenant, "users": []}, 403)):
+            self.assertEqual(answer["code"], "sending_restricted")
+        self.assertEqual(self.states(tenant), before)
+
+    def test_a_held_tenants_administrators_cannot_delete_or_disown_its_mail(self):
+        own, other = self.tenant("judged"), self.tenant("free")
+        branch = self.api.client(self.provider.post("/tokens", {"name": "branch", "role": "domain", "scope": "judged.test"})["token"])
+        self.provider.put("/domains/judged-spare.test", {"tenant": "judged", "no_dkim": True})
+        self.send(self.user("victim@judged.test"), "stolen@outside.test", LATER)
+        own.post("/users/victim@judged.test/secure", {"password": "the owner's new words"})
+        self.provider.post("/queue/hold", {"tenant": "judged"})
+        self.send("u@judged.test", "evidence@outside.test")
+
+        self.assert_not_removable(own, "u@judged.test")
+        for answer in (own.post("/queue/drop", {"all": True}, 403), branch.post("/queue/drop", {"all": True}, 403),
+                       branch.delete("/users/victim@judged.test", 403), own.post("/users/u@judged.test/rename", {"to": "v@judged.test"}, 403),
+                       own.post("/domains/judged.test/rename", {"to": "judged-spare.test"}, 403)):
+            self.assertEqual(answer["code"], "sending_restricted")
+        self.assertEqual(self.states("judged"), {"stolen": "held", "evidence": "held"})
+        own.patch("/users/u@judged.test", {"disabled": True})
+        other.delete("/users/u@free.test", (200, 204))
+
+        self.provider.post("/queue/release", {"tenant": "judged"})
+        self.assertEqual(own.delete("/users/victim@judged.test", 200)["dropped_recipients"], 1)
+
+    def test_a_customer_cannot_remove_a_user_with_one_held_message(self):
+        own = self.tenant("single")
+        self.user("a@single.test")
+        self.send("u@single.test", "single@outside.test", LATER)
+        self.provider.post("/queue/hold", {"id": self.id_of("single@outside.test")})
+        own.post("/users/u@single.test/rename", {"to": "v@single.test"})
+        own.delete("/domains/single.test?recursive=true", 403)
+        own.get("/users/a@single.test")
+        self.assert_not_removable(own, "v@single.test")
+        self.assertEqual(self.provider.delete("/users/v@single.test", 200)["dropped_recipients"], 1)
+
     def test_an_unknown_or_empty_tenant_selects_no_mail(self):
         self.tenant("kept")
         self.send("u@kept.test", "kept@outside.test", LATER)

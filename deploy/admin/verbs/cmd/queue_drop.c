@@ -3,6 +3,7 @@
 
 static enum err queue_drop_run(struct verb *v)
 {
+    TRY(verb_queue_tenant_guard(v, NULL)); /* Not all of a held tenant's mail has the tenant's hold as its reason. */
     return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__DROP);
 }
 

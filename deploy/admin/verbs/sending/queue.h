@@ -137,6 +137,9 @@ extern const struct verb_cell verb_queue_change_fields[];
 /* All of hold, release, retry, drop or bounce. */
 MUST_CHECK enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how);
 
+/* Whether the user's queue has held mail that a customer cannot drop. */
+MUST_CHECK enum err verb_queue_has_protected(struct verb *v, const Pb__ResolvedTarget *user, bool *out);
+
 /* --- the mail of a stolen account (queue_stolen.c) --- */
 
 #define VERB_QUEUE_STOLEN_REASON "the account was stolen, and has been secured"
@@ -153,6 +156,10 @@ MUST_CHECK enum err verb_queue_hold_stolen(struct verb *v, const struct account_
                                            struct verb_queue_stolen *out);
 
 /* --- held tenants (queue_tenant.c) --- */
+
+/* Refuses a customer whose tenant is on hold. Commands that could delete or disown the tenant's mail call it first.
+ * param may be NULL. */
+MUST_CHECK enum err verb_queue_tenant_guard(struct verb *v, const char *param);
 
 extern const struct verb_cell verb_queue_held_tenant_cells[];
 /* Emits a row for each held tenant within the caller's scope. */

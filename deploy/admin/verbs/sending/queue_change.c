@@ -49,10 +49,40 @@ static const struct action {
     [PB__OP_QUEUE_CHANGE__HOW__BOUNCE] = {"bounced", STATES_OF_MAIL, 0},
 };
 
-/* A customer can cause this hold itself, so it may also drop such mail. */
-static bool is_held_as_stolen(const Pb__QueueItem *item)
+/* Only a provider decides about held mail. A customer can cause the hold of `user secure` itself, so it may also drop
+ * such mail. */
+static bool is_protected(const Pb__QueueItem *item)
 {
-    return !item->account_held && strcmp(item->held, VERB_QUEUE_STOLEN_REASON) == 0;
+    return item->state == PB__QUEUE_ITEM__STATE__HELD &&
+           (item->account_held || strcmp(item->held, VERB_QUEUE_STOLEN_REASON) != 0);
+}
+
+/* Returns ERR_EXISTS to end the walk at the first protected item. */
+static enum err protected_find(struct verb *v, struct shard_id shard, const void *page, void *unused)
+{
+    const Pb__ReadQueueListResult *r = page;
+    (void)v;
+    (void)shard;
+    (void)unused;
+    for (size_t i = 0; i < r->n_items; i++) {
+        if (is_protected(r->items[i])) {
+            return ERR_EXISTS;
+        }
+    }
+    return OK;
+}
+
+enum err verb_queue_has_protected(struct verb *v, const Pb__ResolvedTarget *user, bool *out)
+{
+    Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
+    filter.account = user->account;
+    filter.state = PB__QUEUE_ITEM__STATE__HELD;
+    const enum err e = verb_queue_parcels(v, (struct shard_id){user->shard}, &filter, protected_find, NULL);
+    if (e != ERR_EXISTS) {
+        TRY(store_optional(e));
+    }
+    *out = e == ERR_EXISTS;
+    return OK;
 }
 
 static bool change_takes(const struct queue_change *ch, const Pb__QueueItem *item)
@@ -60,7 +90,7 @@ static bool change_takes(const struct queue_change *ch, const Pb__QueueItem *ite
     if (item->account_held && !ch->whole_tenant && ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE) {
         return false;
     }
-    if (ch->by_customer && item->state == PB__QUEUE_ITEM__STATE__HELD && !is_held_as_stolen(item)) {
+    if (ch->by_customer && is_protected(item)) {
         return false;
     }
     return (unsigned)item->state < VERB_QUEUE_STATES && (actions[ch->how].states & (1u << item->state)) != 0;
@@ -125,11 +155,10 @@ enum err verb_queue_change_parcels(struct verb *v, struct shard_id shard, const 
 /* A customer's page also has others' messages that its aliases forward. Those do not name their user. */
 static bool change_takes_handoff(const struct queue_change *ch, const Pb__QueueItem *item)
 {
-    const bool held = item->state == PB__QUEUE_ITEM__STATE__HELD;
     if (ch->script_owner != NULL) {
-        return !held;
+        return item->state != PB__QUEUE_ITEM__STATE__HELD;
     }
-    if (ch->by_customer && (item->message->originator[0] == '\0' || (held && !is_held_as_stolen(item)))) {
+    if (ch->by_customer && (item->message->originator[0] == '\0' || is_protected(item))) {
         return false;
     }
     return (unsigned)item->state < VERB_QUEUE_STATES && (actions[ch->how].handoff_states & (1u << item->state)) != 0;

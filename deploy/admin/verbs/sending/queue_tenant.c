@@ -2,6 +2,7 @@
  * (frontend/backend/tenant_hold.h), and queue_change.c sweeps all shards for the mail that is queued already. Repeating
  * an interrupted command completes it. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/access/audit.h"
@@ -61,6 +62,27 @@ enum err verb_queue_tenant_blocks(struct verb *v, struct queue_change *ch, const
 }
 
 /* --- the setting --- */
+
+enum err verb_queue_tenant_guard(struct verb *v, const char *param)
+{
+    Pb__Setting *hold = NULL;
+    char name[24];
+    if (!verb_is_scoped(v) || verb_principal(v)->tenant_id == 0) {
+        return OK;
+    }
+    const enum err e = verb_require(v, FEATURE_TENANT_HOLD);
+    if (e == ERR_UNSUPPORTED) { /* Such a cluster has no held tenants. */
+        return OK;
+    }
+    TRY(e);
+    snprintf(name, sizeof(name), "%" PRIu64, verb_principal(v)->tenant_id);
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_TENANT_HOLD, name, &hold));
+    if (hold == NULL) {
+        return OK;
+    }
+    verb_code(v, "sending_restricted");
+    return verb_fail(v, ERR_PERM, param, "your outgoing mail is on hold, so only your provider can do this");
+}
 
 struct tenant_hold_change {
     const char *tenant;
