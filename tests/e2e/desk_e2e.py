@@ -115,6 +115,8 @@ class Holds(Desk):
         spam.post("/queue/release", {"tenant": "spam"}, 403)
         self.assertTrue(self.provider.put("/tenants/spam", {})["held"])
         self.assertEqual([[t["reason"] for t in c.get("/queue/status")["held_tenants"]] for c in (self.provider, spam, calm)], [["complaints"]] * 2 + [[]])
+        branch = self.api.client(self.provider.post("/tokens", {"name": "spam-branch", "role": "domain", "scope": "spam.test"})["token"])
+        self.assertEqual([t["reason"] for t in branch.get("/queue/status")["held_tenants"]], ["the tenant is on hold"])
         self.send(self.second_domain("spam"), "future@outside.test")
         self.send("u@spam.test", "harmless@outside.test")
         self.server.ctl("sieve", "put", self.user("script@spam.test"), "--activate", stdin='redirect "redirected@outside.test";')

@@ -159,10 +159,14 @@ static enum err held_tenant_emit(struct verb *v, const Pb__Setting *setting, voi
     if (t == NULL) {
         return OK;
     }
-    VERB_ROW(v, {"tenant", .text = t->name}, {"since", .number = hold->since_ms}, {"reason", .text = hold->reason});
+    const char *reason = hold->reason;
+    if (!verb_has_role(v, ROLE_TENANT)) { /* A reseller's domains belong to different customers. */
+        reason = TENANT_HOLD_REASON;
+    }
+    VERB_ROW(v, {"tenant", .text = t->name}, {"since", .number = hold->since_ms}, {"reason", .text = reason});
     if (verb_form(v) == FORM_LINES) {
         verb_say(v, "held tenant: %s since %s: %s", t->name, verb_queue_time(hold->since_ms, since),
-                 verb_safe(&v->arena, hold->reason));
+                 verb_safe(&v->arena, reason));
     }
     return OK;
 }
