@@ -15,6 +15,7 @@
 #define POSTMASTER_DOMAINS_MAX 1000 /* domains searched for a postmaster */
 /* Many addresses can lead to the same alias, so the reading of targets has a limit of its own. */
 #define READ_BYTES_MAX (8 * 1024 * 1024)
+#define PROBE_WORK_MAX 16 /* A name that leads to more addresses than this counts as known. */
 #define READ_ROW_BYTES 32 /* What each target costs beside its text. */
 
 struct resolver {
@@ -23,6 +24,7 @@ struct resolver {
     struct dir_resolved *out;
     struct resolve_graph graph;
     bool follow_forwards;
+    bool probing;           /* Only the existence of the address matters, so alias domains lead into moved domains. */
     struct account_id sole; /* The only account whose personal forward may be followed. */
     size_t read_bytes;
     bool by_catch_all;   /* A catch-all was expanded. */
@@ -385,9 +387,23 @@ static enum err other_domain_add(struct resolver *r, const struct resolve_work *
     return OK;
 }
 
+static enum err resolve_address(struct resolver r, size_t work_max, struct slice address, struct dir_resolved *out);
+
+/* An alias domain has only the names that its moved target still has here. Otherwise it would accept mail for any name,
+ * and bounce it when the target's new server refuses it. ERR_NOTFOUND. */
+static enum err moved_name_check(const struct resolver *r, struct slice address)
+{
+    struct dir_resolved found;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(resolve_address((struct resolver){.store = r->store, .arena = &arena, .probing = true}, PROBE_WORK_MAX, address,
+                        &found));
+    return found.kind == DIR_LOCAL ? OK : ERR_NOTFOUND;
+}
+
 /* Whether an alias has led into another customer's pending domain. One without a tenant is a customer by itself.
  * A domain that follows its MX records is remote for the aliases of all other domains.
- * The aliases between the two domains of a rename lead to names that have moved, or are about to. */
+ * The aliases between the two domains of a rename lead to names that have moved, or are about to.
+ * ERR_NOTFOUND: see moved_name_check. */
 static enum err leaves_for_pending(const struct resolver *r, const struct resolve_work *w, struct slice domain,
                                    bool *out)
 {
@@ -406,7 +422,14 @@ static enum err leaves_for_pending(const struct resolver *r, const struct resolv
         *out = (dir_domain_follows_mx(&to) || to.tenant == 0 || to.tenant != from.tenant) &&
                !slice_eq(rename.other, named_in);
     }
-    return OK;
+    if (!*out || !w->stays || !dir_domain_follows_mx(&to)) {
+        return OK;
+    }
+    if (r->probing) {
+        *out = false;
+        return OK;
+    }
+    return moved_name_check(r, w->address);
 }
 
 /* out_domain: as it is stored, empty when it is not ours. ERR_NOTFOUND when nobody has the name there. */

@@ -55,6 +55,27 @@ class MovedDomains(Desk):
         self.send("u@other.test", "u@old.test")
         eventually(lambda: self.count("u@old.test") == 3, "local deliveries")
 
+    def test_an_alias_domain_of_a_moved_domain_refuses_unknown_names(self):
+        own = self.tenant("left")
+        self.dns.publish("left.test MX 10 mx.real.test")
+        for domain, target in ("left-alias.test", "left.test"), ("left-chain.test", "left-alias.test"):
+            self.provider.put(f"/domains/{domain}", {"tenant": "left", "no_dkim": True, "alias_of": target})
+        own.put("/aliases/all@left.test", {"targets": [f"m{n}@outside.test" for n in range(30)]})
+        own.put("/aliases/new@left-alias.test", {"targets": ["new@left.test"]})
+        self.provider.patch("/domains/left.test", {"follow_mx": True})
+        for domain in "left-alias.test", "left-chain.test":
+            self.assertRegex(self.arrive(f"nobody@{domain}"), r"^550 5\.1\.1 ")
+            for name in "u", "u+detail", "all", "new":
+                self.assertRegex(self.arrive(f"{name}@{domain}"), "^250 ")
+        for name in "u", "u+detail", "all", "new":
+            self.real.wait_messages(2, to=f"{name}@left.test")
+
+        self.provider.patch("/domains/left-alias.test", {"follow_mx": True})
+        self.assertRegex(self.arrive("stranger@left-chain.test"), r"^550 5\.1\.1 ")
+        own.put("/aliases/@left.test", {"targets": ["u@left.test"]})
+        self.assertRegex(self.arrive("anybody@left-alias.test"), "^250 ")
+        self.real.wait_messages(1, to="anybody@left.test")
+
     def test_the_option_outlasts_a_proof_and_mail_arrives_while_the_mx_is_ours(self):
         self.tenant("comes")
         self.dns.publish(f"coming.test MX 10 {HOST}")
