@@ -256,9 +256,9 @@ static enum err handoff_check(struct page *p, struct slice op)
     bool by_senders;
     const struct store store = method_store(p->rc);
     const struct account_id sender = {d.send != NULL ? d.send->sender_account : 0};
+    const bool by_envelope = queue_filter_message(&scratch, f, &d.message);
     TRY(queue_senders_match(&store, f->senders, sender, &d.message, &scratch, &by_senders));
-    if (!by_senders || (f->accepted_before_ms != 0 && d.item.accepted_ms >= f->accepted_before_ms) ||
-        !queue_filter_message(&scratch, f, &d.message)) {
+    if (!by_envelope || !by_senders || (f->accepted_before_ms != 0 && d.item.accepted_ms >= f->accepted_before_ms)) {
         return OK;
     }
     const char *owner = p->req->script_owner;

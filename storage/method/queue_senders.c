@@ -6,11 +6,10 @@
 #include "storage/queue/queue_scope.h"
 
 enum err queue_senders_match(const struct store *s, const Pb__QueueScope *senders, struct account_id sender,
-                             const Pb__QueueMessage *message, struct arena *arena, bool *out)
+                             Pb__QueueMessage *io_message, struct arena *arena, bool *out)
 {
     struct secret secret = {.name = slice_str("")};
-    const char *name = message->originator;
-    if (senders == NULL || (message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REMOTE)) != 0) {
+    if (senders == NULL || (io_message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REMOTE)) != 0) {
         *out = senders == NULL;
         return OK;
     }
@@ -18,9 +17,9 @@ enum err queue_senders_match(const struct store *s, const Pb__QueueScope *sender
         TRY(store_optional(secret_get(s, sender, &secret)));
     }
     if (mail_address_has_at(secret.name)) {
-        name = arena_slice_str(arena, secret.name);
-        TRY_ALLOC(name);
+        io_message->originator = arena_slice_str(arena, secret.name);
+        TRY_ALLOC(io_message->originator);
     }
-    *out = queue_scope_has_address(senders, name, UINT64_MAX);
+    *out = senders->n_domains == 0 || queue_scope_has_address(senders, io_message->originator, UINT64_MAX);
     return OK;
 }

@@ -5,6 +5,7 @@
 #include "storage/method/read.h"
 
 /* Matches the sender's present name, because a rename does not change queued messages. If this shard has no such user,
- * the message's originator is matched instead. All mail matches if `senders` is NULL. */
+ * the message's originator is matched instead. The name that was matched becomes the originator of *io_message.
+ * All mail matches unchanged if `senders` is NULL. */
 MUST_CHECK enum err queue_senders_match(const struct store *s, const Pb__QueueScope *senders, struct account_id sender,
-                                        const Pb__QueueMessage *message, struct arena *arena, bool *out);
+                                        Pb__QueueMessage *io_message, struct arena *arena, bool *out);

@@ -239,6 +239,23 @@ class Holds(Desk):
         self.assertEqual(self.provider.post("/queue/drop", {"tenant": "empty"})["recipients"], 0)
         self.assertEqual(self.provider.post("/queue/drop", {"tenant": "kept"})["recipients"], 1)
 
+    def test_a_tenant_whose_domains_do_not_fit_into_a_request_is_held_and_released(self):
+        self.tenant("reseller")
+        self.tenant("neighbour")
+        sibling = self.second_domain("reseller")
+        for n in range(850):
+            self.provider.put(f"/domains/d{n:03}.{'.'.join(['x' * 58] * 4)}.test", {"tenant": "reseller", "no_dkim": True})
+        for sender, to in (("u@neighbour.test", "next-door@outside.test"), ("u@reseller.test", "resold@outside.test"),
+                           ("u@reseller.test", sibling), ("u@neighbour.test", sibling), (sibling, "also@outside.test")):
+            self.send(sender, to, LATER)
+        self.server.ctl("domain", "rename", "reseller.test", "rebranded.test", "--no-alias")
+        self.assertEqual(self.provider.post("/queue/hold", {"tenant": "reseller"})["recipients"], 3)
+        self.assertEqual([item["state"] for item in self.provider.items("/queue?tenant=reseller&limit=1")], ["held"] * 3)
+        self.assertEqual(self.states("neighbour"), {"next-door": "waiting", "u": "scheduled"})
+        self.assertEqual(self.provider.post("/queue/release", {"tenant": "reseller"})["recipients"], 3)
+        self.server.ctl("queue", "drop", "--tenant", "reseller")
+        self.assertEqual((self.states("reseller"), len(self.states("neighbour"))), ({"u": "scheduled"}, 2))
+
     def test_only_held_mail_shows_its_subject_and_client_and_that_is_audited(self):
         own = self.tenant("seen")
         cases = (("encoded@outside.test", "Subject: =?iso-8859-1?q?Gr=FC=DFe=0A?=\r\n folded\r\n", "Grüße folded"),

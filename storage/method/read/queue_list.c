@@ -155,9 +155,9 @@ static enum err check_parcel(struct queue_list_page *p, const struct parcel *par
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
     TRY(store_required(queued_get(&p->store, parcel->id.account, parcel->id.email, &scratch, &queued, &item.message)));
     bool by_senders;
+    const bool by_envelope = queue_filter_message(&scratch, f, item.message);
     TRY(queue_senders_match(&p->store, f->senders, parcel->id.account, item.message, &scratch, &by_senders));
-    if (!by_senders || (f->accepted_before_ms != 0 && queued.accepted_ms >= f->accepted_before_ms) ||
-        !queue_filter_message(&scratch, f, item.message)) {
+    if (!by_envelope || !by_senders || (f->accepted_before_ms != 0 && queued.accepted_ms >= f->accepted_before_ms)) {
         return OK;
     }
     TRY(parcel_unpack(parcel, &scratch, &item.parcel));

@@ -16,6 +16,7 @@ struct pager {
     ProtobufCBinaryData *after; /* of the request */
     verb_page_visit visit;
     void *user;
+    const Pb__QueueFilter *filter; /* Only for METHOD_QUEUE_LIST. */
 };
 
 static struct slice page_next(enum method method, const void *page)
@@ -36,6 +37,9 @@ static enum err pager_visit_all(struct verb *v, const struct pager *p)
         ProtobufCMessage *page = NULL;
         *p->after = pb_bytes(buf_slice(&cursor));
         TRY(verb_call(v, p->call.shard, p->call.account, p->call.method, p->call.message, &page));
+        if (p->filter != NULL) {
+            TRY(verb_queue_tenant_narrow(v, p->filter, (Pb__ReadQueueListResult *)(void *)page));
+        }
         TRY(p->visit(v, p->call.shard, page, p->user));
         buf_reset(&cursor);
         TRY(buf_append_slice(&cursor, page_next(p->call.method, page)));
@@ -56,7 +60,7 @@ enum err verb_queue_pages(struct verb *v, struct shard_id shard, Pb__ReadQueueLi
 {
     struct verb_exchange call = {
         .shard = shard, .account = {req->filter->account}, .method = METHOD_QUEUE_LIST, .message = &req->base};
-    return pager_run(v, &(struct pager){call, &req->after, visit, user});
+    return pager_run(v, &(struct pager){call, &req->after, visit, user, req->filter});
 }
 
 enum err verb_queue_handoffs(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req, verb_page_visit visit,
@@ -78,14 +82,14 @@ enum err verb_queue_parcels(struct verb *v, struct shard_id shard, Pb__QueueFilt
 enum err verb_queue_events(struct verb *v, struct shard_id shard, Pb__ReadTrace *req, verb_page_visit visit, void *user)
 {
     struct verb_exchange call = {.shard = shard, .method = METHOD_TRACE, .message = &req->base};
-    return pager_run(v, &(struct pager){call, &req->after, visit, user});
+    return pager_run(v, &(struct pager){call, &req->after, visit, user, NULL});
 }
 
 enum err verb_queue_holds(struct verb *v, struct shard_id shard, verb_page_visit visit, void *user)
 {
     Pb__ReadQueueStatus req = PB__READ_QUEUE_STATUS__INIT;
     struct verb_exchange call = {.shard = shard, .method = METHOD_QUEUE_STATUS, .message = &req.base};
-    return pager_run(v, &(struct pager){call, &req.after, visit, user});
+    return pager_run(v, &(struct pager){call, &req.after, visit, user, NULL});
 }
 
 /* --- counts and switches --- */

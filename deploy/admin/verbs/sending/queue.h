@@ -49,8 +49,12 @@ const char *verb_queue_state_name(Pb__QueueItem__State state);
 
 /* In the arena; NULL for a caller without one. */
 MUST_CHECK enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out);
-/* The domains of the tenant with this name, in the arena. */
-MUST_CHECK enum err verb_queue_tenant_scope(struct verb *v, const char *tenant, Pb__QueueScope **out);
+/* Returns QueueFilter.senders for the parameter `tenant`, in the arena. It names no domains if the tenant has many, and
+ * the shards then return the mail of all users. */
+MUST_CHECK enum err verb_queue_tenant_scope(struct verb *v, Pb__QueueScope **out);
+/* In that case, removes other customers' items from a page. The page's counts stay as they are. */
+MUST_CHECK enum err verb_queue_tenant_narrow(struct verb *v, const Pb__QueueFilter *filter,
+                                             Pb__ReadQueueListResult *io);
 
 /* --- all shards (queue_shards.c) --- */
 

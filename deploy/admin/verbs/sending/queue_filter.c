@@ -146,7 +146,7 @@ enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out)
         out->scope->n_domains = 0; /* only the trace can be narrowed to one user */
     }
     if (verb_given(v, "tenant")) {
-        TRY(verb_queue_tenant_scope(v, verb_text(v, "tenant"), &out->senders));
+        TRY(verb_queue_tenant_scope(v, &out->senders));
     }
     return domains_spell(v, out);
 }

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/config/local_time.h"
@@ -185,12 +186,14 @@ static enum err cursor_step(struct verb *v, struct shard_id shard, void *user)
     const bool handoffs = (get_be32(p->cursor) & CURSOR_HANDOFFS) != 0;
     Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
     ProtobufCMessage *reply = NULL;
+    VERB_OWN_ARENA(v); /* Many replies may be read before the page is full. */
     req.filter = &p->listing.filter;
     req.handoffs = handoffs;
     req.after = pb_bytes(slice_make(p->cursor + 4, CURSOR_BYTES - 4));
     req.limit = (uint32_t)(p->limit - p->listing.n);
     TRY(verb_call(v, shard, (struct account_id){0}, METHOD_QUEUE_LIST, &req.base, &reply));
-    const Pb__ReadQueueListResult *page = (const Pb__ReadQueueListResult *)(const void *)reply;
+    Pb__ReadQueueListResult *page = (Pb__ReadQueueListResult *)(void *)reply;
+    TRY(verb_queue_tenant_narrow(v, req.filter, page));
     if (page->next.len == req.after.len) {
         memcpy(p->cursor + 4, page->next.data, page->next.len);
     } else {

@@ -10,6 +10,7 @@
 
 #define SCOPE_NAMES_MAX 8000
 #define SCOPE_BYTES_MAX (200 * 1024) /* it travels in each request */
+#define SENDERS_DOMAINS_MAX 100      /* With more domains, the requests to all shards would outweigh their replies. */
 
 static enum err scope_add(struct verb *v, const Pb__HostedDomain *domain, Pb__QueueScope *scope)
 {
@@ -122,10 +123,40 @@ enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out)
     return scope_new(v, verb_principal(v), out);
 }
 
-enum err verb_queue_tenant_scope(struct verb *v, const char *tenant, Pb__QueueScope **out)
+/* --- the parameter `tenant` --- */
+
+enum err verb_queue_tenant_scope(struct verb *v, Pb__QueueScope **out)
 {
+    const char *tenant = verb_text(v, "tenant");
     const Pb__Tenant *t;
     TRY(verb_require(v, FEATURE_TENANT_HOLD)); /* An older node would ignore the filter, and select all mail. */
     TRY(verb_missing(v, verb_tenant_get(v, tenant, &t), tenant, VERB_NO_TENANT));
+    if (t->counts->domains > SENDERS_DOMAINS_MAX) {
+        return scope_new(v, &(struct verb_principal){.role = ROLE_PROVIDER}, out);
+    }
     return scope_new(v, &(struct verb_principal){.role = ROLE_TENANT, .tenant_id = t->id}, out);
+}
+
+/* The parcels of one user follow each other, so the directory is asked about once for each sender. */
+enum err verb_queue_tenant_narrow(struct verb *v, const Pb__QueueFilter *filter, Pb__ReadQueueListResult *io)
+{
+    const Pb__HostedDomain *owner = NULL;
+    const char *asked = "";
+    size_t kept = 0;
+    if (filter->senders == NULL || filter->senders->n_domains > 0) {
+        return OK;
+    }
+    for (size_t i = 0; i < io->n_items; i++) {
+        const char *domain = mail_address_domain(io->items[i]->message->originator);
+        if (strcmp(domain, asked) != 0) {
+            owner = NULL;
+            asked = domain;
+            TRY(store_optional(verb_domain_owner(v, domain, &owner)));
+        }
+        if (owner != NULL && strcmp(owner->tenant_name, verb_text(v, "tenant")) == 0) {
+            io->items[kept++] = io->items[i];
+        }
+    }
+    io->n_items = kept;
+    return OK;
 }
