@@ -287,6 +287,35 @@ class PassedOn(Case):
         self.assert_holds(self.admin, [thief, fence] * 7, [f"{name}@one.test" for name in others] + [f"f{n}@two.test" for n in range(5)])
         self.assertEqual([to for parcel in self.admin.items("/queue") for to in parcel["to"] if to == "guest@one.test"], [])
 
+    def forwarding_list(self, size):
+        """Ann, Carol and Dave are on it, and forward. Returns its address, and where it leads without Ann."""
+        address, members = f"all@{self.domain}", [f"m{n}@two.test" for n in range(size)]
+        carol, dave = self.user_add(f"carol@{self.domain}"), self.user_add(f"dave@{self.domain}")
+        homes = [f"home{n}@one.test" for n in range(20)]
+        self.provider.put(f"/aliases/{address}", {"targets": [carol, self.ann, dave, *members]})
+        self.provider.put(f"/aliases/inner@{self.domain}", {"targets": ["fence@one.test"]})
+        self.admin.put(f"/users/{carol}/forward", {"targets": homes[:10], "keep_copy": False})
+        self.admin.put(f"/users/{dave}/forward", {"targets": homes[10:], "keep_copy": True})
+        self.admin.put(f"{self.at}/forward", {"targets": ["thief@one.test", f"inner@{self.domain}"], "keep_copy": False})
+        return address, members + homes
+
+    def test_a_members_forward_of_a_large_lists_mail_is_held(self):
+        address, others = self.forwarding_list(410)
+        send(self.submission(self.bob), address)
+        self.deliver(address, b"Subject: from outside\r\n\r\nHello.\r\n", "stranger@far.test")
+        self.assert_holds(self.admin, ["thief@one.test", "fence@one.test"] * 2, others * 2)
+
+    def test_other_members_forwards_are_not_held_when_forwards_make_a_list_large(self):
+        address, others = self.forwarding_list(385)
+        send(self.submission(self.bob), address)
+        self.assert_holds(self.admin, ["thief@one.test", "fence@one.test"], others)
+
+    def test_the_users_waiting_message_for_a_large_list_is_held(self):
+        address, _ = self.forwarding_list(410)
+        for sender in self.ann, self.bob:
+            self.submission(sender).sendmail(sender, [address], f"From: {sender}\r\n\r\n", ["HOLDFOR=86400"])
+        self.assert_holds(self.admin, [address], [address])
+
     def test_scheduled_mail_that_is_forwarded_to_a_mailbox_here_is_held_unless_others_wait_for_it(self):
         def held(body):
             done = self.admin.post(f"{self.at}/secure", body)

@@ -4,6 +4,7 @@
 #include "deploy/admin/verbs/sending/queue_cause.h"
 #include "deploy/admin/verbs/sending/queue_change.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/mail/queue.h"
 
 /* Another sender's message. Its handoffs are listed one after the other, and can be held only together. */
@@ -21,15 +22,18 @@ struct stolen {
     bool handoffs;     /* the cluster can change them */
     uint64_t since_ms; /* earlier mail of other accounts is not the caller's */
     struct waiting waiting;
+    struct verb_queue_list *list;
     struct verb_queue_stolen found;
 };
 
 /* --- parcels --- */
 
-/* What came for the account itself, or is on its way into a mailbox here, is not the user's to send. */
+/* What came for the account itself, or is on its way into a mailbox here, is not the user's to send. A message for a
+ * large list has the flag of local mail, but its members may be anywhere. */
 static bool is_outgoing(const Pb__QueueItem *item)
 {
-    return (item->message->flags & (QUEUE_FLAG_REMOTE | QUEUE_FLAG_LOCAL)) == 0 &&
+    const uint32_t flags = item->message->flags;
+    return ((flags & (QUEUE_FLAG_REMOTE | QUEUE_FLAG_LOCAL)) == 0 || (flags & QUEUE_FLAG_LIST) != 0) &&
            item->state != PB__QUEUE_ITEM__STATE__NOTICE;
 }
 
@@ -47,7 +51,7 @@ static enum err stolen_choose(struct verb *v, const struct stolen *s, const Pb__
     if (item->ref->account == s->user->id.v || item->accepted_ms < s->since_ms) {
         return OK;
     }
-    return verb_queue_caused_by(v, s->user, item, out);
+    return verb_queue_caused_by(v, s->user, item, s->list, out);
 }
 
 /* Each chosen recipient gets a parcel of its own, so that the others leave. */
@@ -215,7 +219,10 @@ static enum err stolen_hold_elsewhere(struct verb *v, struct stolen *s)
 enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, bool dry_run,
                                 struct verb_queue_stolen *out)
 {
+    SCOPED(verb_queue_list_fini) struct verb_queue_list list = {.reaches_user = false};
+    verb_queue_list_init(&list);
     struct stolen s = {.user = user,
+                       .list = &list,
                        .change = {.how = PB__OP_QUEUE_CHANGE__HOW__HOLD,
                                   .reason = VERB_QUEUE_STOLEN_REASON,
                                   .selection = user->name,
