@@ -20,14 +20,15 @@ enum err tenant_hold_find(struct backend *b, const char *address, bool *out)
     return OK;
 }
 
-enum err tenant_hold_apply(struct backend *b, Pb__QueueMail *io)
+enum err tenant_hold_apply(struct backend *b, const struct account_ref *charged, Pb__QueueMail *io)
 {
     bool held;
     if (io->n_parcels == 0 || io->hold[0] != '\0' ||
         (io->message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_LOCAL)) != 0) {
         return OK;
     }
-    TRY(tenant_hold_find(b, io->message->originator, &held));
+    /* After a redirect to a large list, the originator is that list, which may be another customer's. */
+    TRY(tenant_hold_find(b, charged->id.v != 0 ? charged->name : io->message->originator, &held));
     if (held) {
         io->hold = (char *)(uintptr_t)TENANT_HOLD_REASON;
     }

@@ -11,5 +11,6 @@
 
 /* Whether the owner of this address's domain is on hold. */
 MUST_CHECK enum err tenant_hold_find(struct backend *b, const char *address, bool *out);
-/* Makes a mail for other servers start on hold if a user of a held tenant sends it. Another hold takes precedence. */
-MUST_CHECK enum err tenant_hold_apply(struct backend *b, Pb__QueueMail *io);
+/* Makes a mail for other servers start on hold if a user of a held tenant sends it. Another hold takes precedence.
+ * charged: the user whose limits apply. If its id is 0, the mail's originator counts as the sender. */
+MUST_CHECK enum err tenant_hold_apply(struct backend *b, const struct account_ref *charged, Pb__QueueMail *io);

@@ -499,7 +499,7 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         TRY(row_set_signing(s, mail, row));
     }
     TRY(submit_parcels_fill(first, n, s->arena, &row->mail));
-    return tenant_hold_apply(s->cfg->backend, &row->mail);
+    return tenant_hold_apply(s->cfg->backend, &s->charged, &row->mail);
 }
 
 enum err submit_add(struct submit *s, const struct submit_mail *mail)

@@ -179,6 +179,19 @@ class Holds(Desk):
         self.provider.delete("/tenants/bulk?recursive=true", (200, 204))
         self.assertFalse(self.provider.put("/tenants/bulk", {})["held"])
 
+    def test_a_redirect_to_another_customers_large_list_goes_by_the_senders_hold(self):
+        clients = {name: self.tenant(name) for name in ("sly", "honest")}
+        for name, other in ("sly", "honest"), ("honest", "sly"):
+            clients[name].put(f"/aliases/all@{name}.test", {"targets": [f"{name}{n}@outside.test" for n in range(410)]})
+            self.server.ctl("sieve", "put", self.user(f"script@{name}.test"), "--activate", stdin=f'redirect "all@{other}.test";')
+        self.provider.post("/queue/hold", {"tenant": "sly"})
+        for name in clients:
+            self.send(f"u@{name}.test", f"script@{name}.test")
+        eventually(lambda: sum(len(item["to"]) for item in self.provider.items("/queue?tenant=sly&state=held")) == 410, "the held tenant's mail to be held")
+        self.real.wait_messages(1, to="sly409@outside.test")
+        self.provider.post("/queue/release", {"tenant": "sly"})
+        self.real.wait_messages(1, to="honest409@outside.test")
+
     def test_mail_stays_the_tenants_when_its_domain_is_renamed(self):
         self.tenant("shifty")
         sibling = self.second_domain("shifty")
