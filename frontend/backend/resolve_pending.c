@@ -46,6 +46,20 @@ enum err backend_resolved_for(struct backend *b, const char *sender, struct aren
     return OK;
 }
 
+enum err backend_resolve_moved_target(struct backend *b, const Pb__ReadResolveResult *r, struct arena *arena,
+                                      const Pb__ReadResolveResult **out)
+{
+    const Pb__ReadResolveResult *target = r;
+    if (r->n_aliases > 0 && r->n_targets == 1 && r->targets[0]->account == 0) {
+        const enum err e = backend_resolve(b, slice_str(r->targets[0]->remote_address), arena, &target);
+        if (e != ERR_INVAL) {
+            TRY(e);
+        }
+    }
+    *out = target->follows_mx && (r->tenant == 0 || r->tenant == target->tenant) ? target : r;
+    return OK;
+}
+
 enum err backend_same_customer(struct backend *b, const char *sender, const char *user, bool *out)
 {
     const Pb__ReadResolveResult *r;

@@ -11,6 +11,11 @@
 MUST_CHECK enum err backend_resolved_for(struct backend *b, const char *sender, struct arena *arena,
                                          const Pb__ReadResolveResult **io);
 
+/* An alias that leads into a domain with `follows_mx` has a remote target, but that domain's user may still send in
+ * the alias's name. Returns the answer for such a sole target, unless it is another tenant's. Otherwise returns r. */
+MUST_CHECK enum err backend_resolve_moved_target(struct backend *b, const Pb__ReadResolveResult *r, struct arena *arena,
+                                                 const Pb__ReadResolveResult **out);
+
 /* Whether a user of ours belongs to the customer of such a sender. */
 MUST_CHECK enum err backend_same_customer(struct backend *b, const char *sender, const char *user, bool *out);
 

@@ -124,7 +124,9 @@ static enum err identity_look_up(struct backend *b, const struct account_ref *a,
     const Pb__Setting *setting = NULL;
     struct claim claim;
     TRY(backend_resolve_with(b, slice_str(address), mode, &arena, &r));
-    *io = identity_by_targets(r, a->id);
+    const Pb__ReadResolveResult *owners;
+    TRY(backend_resolve_moved_target(b, r, &arena, &owners));
+    *io = identity_by_targets(owners, a->id);
     if (*io == IDENTITY_OWN || !mail_address_has_at(slice_str(address))) {
         return OK;
     }

@@ -76,6 +76,16 @@ class MovedDomains(Desk):
         self.assertRegex(self.arrive("anybody@left-alias.test"), "^250 ")
         self.real.wait_messages(1, to="anybody@left.test")
 
+    def test_users_of_a_moved_domain_still_send_from_their_own_alias_domains(self):
+        self.tenant("early")
+        self.tenant("apart")
+        self.provider.put("/domains/early-alias.test", {"tenant": "early", "no_dkim": True, "alias_of": "early.test"})
+        self.provider.put("/aliases/u2@apart.test", {"targets": ["u@early.test"]})
+        self.user("colleague@early.test")
+        self.provider.patch("/domains/early.test", {"follow_mx": True})
+        for author, reply in ("u@early-alias.test", "^250 "), ("colleague@early-alias.test", "^550 "), ("u2@apart.test", "^550 "):
+            self.assertRegex(self.submit("u@early.test", "x@outside.test", make_message(author)), reply)
+
     def test_the_option_outlasts_a_proof_and_mail_arrives_while_the_mx_is_ours(self):
         self.tenant("comes")
         self.dns.publish(f"coming.test MX 10 {HOST}")
@@ -213,25 +223,25 @@ class Holds(Desk):
         self.assertEqual(self.states(tenant), before)
 
     def test_a_held_tenants_administrators_cannot_delete_or_disown_its_mail(self):
-        own, other = self.tenant("judged"), self.tenant("free")
-        branch = self.api.client(self.provider.post("/tokens", {"name": "branch", "role": "domain", "scope": "judged.test"})["token"])
-        self.provider.put("/domains/judged-spare.test", {"tenant": "judged", "no_dkim": True})
-        self.send(self.user("victim@judged.test"), "stolen@outside.test", LATER)
-        own.post("/users/victim@judged.test/secure", {"password": "the owner's new words"})
-        self.provider.post("/queue/hold", {"tenant": "judged"})
-        self.send("u@judged.test", "evidence@outside.test")
+        own, other = self.tenant("accused"), self.tenant("free")
+        branch = self.api.client(self.provider.post("/tokens", {"name": "branch", "role": "domain", "scope": "accused.test"})["token"])
+        self.provider.put("/domains/accused-spare.test", {"tenant": "accused", "no_dkim": True})
+        self.send(self.user("victim@accused.test"), "stolen@outside.test", LATER)
+        own.post("/users/victim@accused.test/secure", {"password": "the owner's new words"})
+        self.provider.post("/queue/hold", {"tenant": "accused"})
+        self.send("u@accused.test", "evidence@outside.test")
 
-        self.assert_not_removable(own, "u@judged.test")
+        self.assert_not_removable(own, "u@accused.test")
         for answer in (own.post("/queue/drop", {"all": True}, 403), branch.post("/queue/drop", {"all": True}, 403),
-                       branch.delete("/users/victim@judged.test", 403), own.post("/users/u@judged.test/rename", {"to": "v@judged.test"}, 403),
-                       own.post("/domains/judged.test/rename", {"to": "judged-spare.test"}, 403)):
+                       branch.delete("/users/victim@accused.test", 403), own.post("/users/u@accused.test/rename", {"to": "v@accused.test"}, 403),
+                       own.post("/domains/accused.test/rename", {"to": "accused-spare.test"}, 403)):
             self.assertEqual(answer["code"], "sending_restricted")
-        self.assertEqual(self.states("judged"), {"stolen": "held", "evidence": "held"})
-        own.patch("/users/u@judged.test", {"disabled": True})
+        self.assertEqual(self.states("accused"), {"stolen": "held", "evidence": "held"})
+        own.patch("/users/u@accused.test", {"disabled": True})
         other.delete("/users/u@free.test")
 
-        self.provider.post("/queue/release", {"tenant": "judged"})
-        own.delete("/users/victim@judged.test")
+        self.provider.post("/queue/release", {"tenant": "accused"})
+        own.delete("/users/victim@accused.test")
 
     def test_a_customer_cannot_remove_a_user_with_one_held_message(self):
         own = self.tenant("single")
