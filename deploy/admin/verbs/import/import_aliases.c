@@ -161,7 +161,8 @@ static bool leads_to_bad_entry(struct verb *v, const struct verb_import *job, co
     return false;
 }
 
-/* A staff list no longer has a leaver, whose forward must go on. */
+/* Plans the removal of an imported alias or forward that the file lacks. A leaver's forward is kept if the file is a
+ * staff list, because an office deletes a leaver's row although that person's mail must still be forwarded. */
 static enum err missing_alias_end(struct verb *v, struct verb_import *job, const Pb__DirectoryItem *item)
 {
     bool has_left = false;
