@@ -3,9 +3,11 @@
 # Covers: deploy/admin/verbs/recovery deploy/admin/verbs/import storage/apply/queue storage/outbox
 
 import json
+import os
 
 import api
 import case
+import pillarbox
 import recovery_e2e
 from polling import eventually
 from recovery_e2e import HOST, NEW, URL, parsed
@@ -87,6 +89,40 @@ class Invitations(recovery_e2e.Case):
         self.assertEqual(sender(), HOST)
         self.publish_keys(domain)
         self.assertEqual(sender(), domain)
+
+
+class Outage(case.ServerCase):
+    settings = {"api.url": URL}
+
+    def state(self, server, user):
+        return next(u["invitation"] for u in json.loads(server.ctl("user", "list", "--usage", "--json").stdout) if u["user"] == user)
+
+    def test_a_failure_outlasts_kill_9_and_a_restore_and_spares_a_later_invitation(self):
+        """No relay runs, so the mail stays in the queue. Each start sends the outbox to the directory again."""
+        failed, invited_again = (self.server.add_user(name) for name in ("cy", "di"))
+        for user in failed, invited_again:
+            self.server.ctl("user", "invite", user, "--to", "home@far.test")
+        self.server.ctl("queue", "drop", "--all")
+        self.server.kill9()
+        self.server.start()
+        for user in failed, invited_again:
+            eventually(lambda: self.state(self.server, user) == "not_delivered", "the failure to be reported")
+        self.server.ctl("user", "invite", invited_again, "--to", "home@far.test")
+        backup = os.path.join(self.server.folder, "backup")
+        self.server.ctl("backup", backup)
+        restored = pillarbox.Server(self.settings)
+        self.addCleanup(restored.stop)
+        os.makedirs(restored.data, exist_ok=True)
+        restored.ctl("restore", "--from", backup)
+        restored.start()
+        # The outbox is sent in order, so the earlier rows have arrived once this failure has.
+        last = restored.add_user("ed")
+        restored.ctl("user", "invite", last, "--to", "ed@far.test")
+        restored.ctl("queue", "drop", "--to", "ed@far.test")
+        eventually(lambda: self.state(restored, last) == "not_delivered", "the restored server to report a failure")
+        self.assertEqual([self.state(restored, user) for user in (failed, invited_again)], ["not_delivered", "invited"])
+        restored.kill9()
+        self.assertEqual(restored.check()[0], 0)
 
 
 class BelowLevel11(api.ApiCase):
