@@ -131,6 +131,15 @@ class Staff(recovery_e2e.Case):
             request = {"file": listed(id_format, "bea", *names), "update": True, "prune": True, "force": True}
             self.assertEqual(self.admin.post("/user-imports", request, 422)["code"], "renumbered_rows")
 
+    def test_a_remark_in_a_password_cell_opens_nothing(self):
+        cells = {"bob": "ask Anna", "cy": "wie bisher", "di": "correct horse battery staple"}
+        text = "E-mail;Password\n" + "".join(f"{local}@{self.domain};{cell}\n" for local, cell in cells.items())
+        done = self.admin.post("/user-imports", {"file": text, "invite": True, "scheme": "PLAIN"})
+        self.assertEqual([i["user"].split("@")[0] for i in done["invitations"]], ["bob", "cy"])
+        self.assertEqual([n["line"] for n in done["notes"] if "looks like a remark" in n["message"]], [2, 3])
+        for local, status in ("bob", 401), ("di", 200):
+            self.stranger.post("/login", {"address": f"{local}@{self.domain}", "password": cells[local]}, status)
+
     def test_a_new_person_does_not_get_the_mail_of_a_reused_address(self):
         user = f"am@{self.domain}"
 

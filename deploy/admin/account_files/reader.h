@@ -135,6 +135,8 @@ MUST_CHECK enum err import_staff_finish(struct import_set *s);
 bool import_staff_is_placeholder(struct slice text);
 /* Whether the text stands for a missing address or password, as "-", "n/a" and "none" do. */
 bool import_staff_says_none(struct slice text);
+/* Whether a password cell holds a remark, such as "ask Anna" or "wie bisher". A cell with a {SCHEME} never does. */
+bool import_staff_is_remark(struct slice text);
 
 /* --- staff_addresses.c --- */
 

@@ -71,6 +71,12 @@ static enum err password_placeholder_clear(struct import_set *s, uint32_t line, 
     } else if (text.n > 0 && (import_staff_says_none(text) || consists_of(text, 'x'))) {
         io_cell->n = 0;
         return import_note(s, line, "the password is only a placeholder, and counts as missing");
+    } else if (import_staff_is_remark(text)) {
+        io_cell->n = 0;
+        return import_note(s, line,
+                           "the password looks like a remark, and counts as missing; if it is the password, write "
+                           "%s before it",
+                           "{PLAIN}");
     }
     return OK;
 }

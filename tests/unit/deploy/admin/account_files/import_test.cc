@@ -339,6 +339,22 @@ TEST(ImportStaff, APlaceholderIsNoPassword)
     expect_refused("address;password\nal@a.test;#NV", 2, "spreadsheet", with_scheme("PLAIN"));
 }
 
+TEST(ImportStaff, ARemarkIsNoPassword)
+{
+    for (std::string cell :
+         {"ask Anna", "wie bisher", "see e-mail", "Same as before", "T.B.D.", "unverändert", "per SMS",
+          "bei Frau Meier erfragen", "will be set later", "(Anna has it)", "siehe Mail vom 3.4."}) {
+        const std::string file = "E-Mail;Passwort\nal@a.test;";
+        EXPECT_EQ(entries_of(file + cell, as_staff()), "al@a.test\n") << cell;
+        EXPECT_EQ(entries_of(file + "{PLAIN}" + cell, as_staff()), "al@a.test {PLAIN}" + cell + "\n");
+        EXPECT_EQ(entries_of(file + cell, with_scheme("PLAIN")), "al@a.test {PLAIN}" + cell + "\n");
+    }
+    for (std::string cell : {"correct horse battery staple", "another long password", "owls see in the dark",
+                             "See4ever!", "password", "(x7Kq)", "Start 2027"}) {
+        EXPECT_EQ(entries_of("E-Mail;Passwort\nal@a.test;" + cell, as_staff()), "al@a.test {PLAIN}" + cell + "\n");
+    }
+}
+
 TEST(ImportStaff, OrdinaryListsAreRead)
 {
     for (const char *text : {"Name;Adresse;E-Mail;Status\nAl;Hauptstr. 1;al@a.test;Elternzeit\nBo;;bo@a.test;inaktiv",
