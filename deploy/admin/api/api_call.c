@@ -161,6 +161,16 @@ void api_call_identify(struct api_call *call, const struct http_request *r)
     }
 }
 
+static bool arguments_have_dry_run(const struct verb_binding *b)
+{
+    for (size_t i = 0; i < b->n_args; i++) {
+        if (strcmp(b->args[i].name, "dry_run") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void arguments_run(struct api_call *call)
 {
     const struct api_route *route = call->request.route;
@@ -171,6 +181,7 @@ static void arguments_run(struct api_call *call)
     }
     call->result.skip = call->params.skip;
     call->result.limit = call->params.limit;
+    call->result.is_dry_run = arguments_have_dry_run(&call->params.binding);
     const enum verb_outcome outcome = verb_run(&v, route->def, call->params.binding.args, call->params.binding.n_args);
     api_result_answer(&call->result, route, &v, outcome, &call->answer);
     if (call->answer.status >= 500) {

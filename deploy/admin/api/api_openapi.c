@@ -262,6 +262,9 @@ static json_t *responses_describe(json_t *schemas, const struct api_route *r)
     json_t *all = json_object();
     if (api_route_is(r, "DELETE")) {
         response_add(all, "204", "It is gone.", NULL);
+        if (verb_param_find(r->def, "dry_run") != NULL) {
+            response_add(all, "200", "The result of a dry run.", result_describe(schemas, r));
+        }
     } else {
         response_add(all, "200", "The result.", result_describe(schemas, r));
     }

@@ -247,7 +247,7 @@ static enum err object_write(const struct api_result *r, const struct verb *v, s
 static enum err success_write(const struct api_result *r, const struct api_route *route, const struct verb *v,
                               struct api_answer *a)
 {
-    if (api_route_is(route, "DELETE")) {
+    if (api_route_is(route, "DELETE") && !r->is_dry_run) {
         a->status = 204;
         return OK;
     }

@@ -138,6 +138,8 @@ export const api = {
   }),
   /** @param {string} route @param {Query} [query] */
   delete: (route, query = {}) => call('DELETE', withQuery(route, query)),
+  /** The dry run of a DELETE. The caller shows the answer's `warnings`. @param {string} route @param {Query} [query] */
+  previewDelete: (route, query = {}) => resultOf('DELETE', withQuery(route, { ...query, dry_run: true })),
 
   /** The items of all pages, for lists that are short by nature. @param {string} route @param {Query} [query] @param {number} [waitMs] @returns {Promise<any[]>} */
   async all(route, query = {}, waitMs = undefined) {

@@ -11,6 +11,7 @@ import { facts, muted, notice, row } from '../lib/ui.js';
 import { readFile } from './import_file.js';
 import { invitationsDialog, inviteesPreview } from './import_invitations.js';
 import { skipFields, skipsOf } from './import_skip.js';
+import { warnings } from './warnings.js';
 
 /** @typedef {{line: number, message: string}} Remark */
 /** @typedef {import('../lib/dom.js').Child} Child */
@@ -54,7 +55,7 @@ function counts(result, kind) {
 
 /** Asks the server what it would do. @param {Omit<Checked, 'result'>} file @returns {Promise<Checked>} */
 async function check({ request, guess }) {
-  return { request, guess, result: await api.post('/user-imports', { ...request, dry_run: true }) };
+  return { request, guess, result: await api.postWithWarnings('/user-imports', { ...request, dry_run: true }) };
 }
 
 /** Offers to skip rows and columns, and then checks the file again. @param {Checked} checked @param {() => unknown} done @param {string} title @param {...Child} lead */
@@ -115,6 +116,7 @@ function preview(checked, done) {
   guess && notice('info', t(`import.encoding.${guess}`)),
   invitees.length > 0 && inviteesPreview(invitees),
   problems.length > 0 && notice('warn', h('p', {}, t('import.left_out')), remarks(problems)),
+  warnings(result),
   others.length > 0 && notice('warn', remarks(others)),
   result.columns.length > 0 && row(skip));
 }

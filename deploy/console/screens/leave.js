@@ -5,9 +5,9 @@ import { dialog, formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { checkbox, field, textArea } from '../lib/form.js';
 import { bytes } from '../lib/format.js';
-import { said } from '../lib/server_texts.js';
 import { rich, t } from '../lib/texts.js';
-import { facts, muted, notice, row, stack } from '../lib/ui.js';
+import { facts, muted, notice, row } from '../lib/ui.js';
+import { warnings } from './warnings.js';
 
 /** @typedef {{forward: string[], reply: string, folders_to: string, remove: boolean}} Request */
 /**
@@ -21,11 +21,6 @@ import { facts, muted, notice, row, stack } from '../lib/ui.js';
  * @property {number} copied_messages
  * @property {number} copied_bytes
  */
-
-/** @param {Outcome | undefined} outcome */
-function warnings(outcome) {
-  return outcome?.warnings && notice('warn', stack(outcome.warnings.map((words) => h('p', {}, said(words)))));
-}
 
 /** @param {Request} request @param {Outcome} found */
 function plan({ forward, reply, folders_to, remove }, found) {

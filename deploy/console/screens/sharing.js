@@ -11,6 +11,7 @@ import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { card, muted, page, row } from '../lib/ui.js';
 import { noColleague, rightsField, rightsName } from './rights.js';
+import { warnings } from './warnings.js';
 
 /** @typedef {{owner: string, folder: string, grantee: string, rights: string}} Share an empty folder stands for all */
 
@@ -51,10 +52,14 @@ function givenCard(at, shares, done) {
   }, rightsField(s.rights), !s.folder && muted(t('sharing.all_hint')));
 
   /** @param {Share} s */
-  const end = (s) => formDialog({
-    title: t('sharing.end_question'), submit: t('sharing.end'), message: t('sharing.ended'), danger: true, done,
-    save: () => api.delete(at + path`/shares/${s.grantee}`, s.folder ? { folder: s.folder, recursive: true } : {}),
-  }, h('p', {}, rich('sharing.end_hint', { folder: text(folderOf(s)), address: text(granteeOf(s)) })));
+  function end(s) {
+    const route = at + path`/shares/${s.grantee}`;
+    const query = s.folder ? { folder: s.folder, recursive: true } : {};
+    return api.previewDelete(route, query).then(onThisScreen((effect) => formDialog({
+      title: t('sharing.end_question'), submit: t('sharing.end'), message: t('sharing.ended'), danger: true, done,
+      save: () => api.delete(route, query),
+    }, h('p', {}, rich('sharing.end_hint', { folder: text(folderOf(s)), address: text(granteeOf(s)) })), warnings(effect))));
+  }
 
   return card({ title: t('sharing.given'), actions: button(t('sharing.add'), () => api.get(at).then(onThisScreen(add)), { icon: 'plus', kind: 'primary' }) },
     shares.length === 0 ? muted(t('sharing.none_given')) : table([

@@ -1,5 +1,5 @@
 // Teams: mailboxes that their members share, and may send as.
-import { button } from '../lib/actions.js';
+import { button, onThisScreen } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
@@ -9,6 +9,7 @@ import { rich, t } from '../lib/texts.js';
 import { card, empty, muted, page, row } from '../lib/ui.js';
 import { domainFilter } from './domain_filter.js';
 import { noColleague, rightsField, rightsName } from './rights.js';
+import { warnings } from './warnings.js';
 
 /** @typedef {{team: string, members: string[]}} Team */
 /** @typedef {{member: string, rights: string, sends: boolean}} Member */
@@ -41,10 +42,13 @@ async function teamScreen(team, done) {
   }, accessFields(m));
 
   /** @param {Member} m */
-  const remove = ({ member }) => formDialog({
-    title: rich('common.remove_question', { name: text(member) }), submit: t('teams.remove_member'), message: t('teams.member_removed'), danger: true, done,
-    save: () => api.delete(path`/teams/${team}/members/${member}`),
-  }, h('p', {}, t('teams.remove_hint')));
+  function remove({ member }) {
+    const route = path`/teams/${team}/members/${member}`;
+    return api.previewDelete(route).then(onThisScreen((effect) => formDialog({
+      title: rich('common.remove_question', { name: text(member) }), submit: t('teams.remove_member'), message: t('teams.member_removed'), danger: true, done,
+      save: () => api.delete(route),
+    }, h('p', {}, t('teams.remove_hint')), warnings(effect))));
+  }
 
   return page({
     title: text(team), back: { href: '#/teams', label: t('nav.teams') },

@@ -22,6 +22,7 @@ import { secureButton } from './secure.js';
 import { appPasswordsCard, sessionsCard } from './security.js';
 import { sendingCards } from './sending.js';
 import { sharingCards } from './sharing.js';
+import { warnings } from './warnings.js';
 
 /** @typedef {import('./mail.js').User} User */
 
@@ -53,19 +54,20 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
       done: ({ to }) => location.replace(path`#/users/${to}`),
     }, addressField('to', t('user.new_address'), { value: address }), checkbox('alias', t('user.keep_alias'), true)),
 
-    toggle: () => formDialog({
+    /** @param {import('./warnings.js').Warned} [effect] */
+    toggle: (effect) => formDialog({
       title: rich(disabled ? 'user.enable_question' : 'user.disable_question', { address: text(address) }), submit: disabled ? t('user.enable') : t('user.disable'), done,
       message: disabled ? t('user.enabled') : t('user.disabled'),
       save: () => api.patch(route, { disabled: !disabled }),
-    }, h('p', {}, disabled ? t('user.enable_effect') : t('user.disable_effect')),
+    }, h('p', {}, disabled ? t('user.enable_effect') : t('user.disable_effect')), warnings(effect),
     !disabled && targets.length > 0 && notice('warn', rich('user.still_forwarded', { targets: texts(targets) }))),
 
-    /** @param {{retention_ms: number}} kept */
-    remove: ({ retention_ms }) => formDialog({
+    /** @param {[{retention_ms: number}, import('./warnings.js').Warned]} answers */
+    remove: ([{ retention_ms }, effect]) => formDialog({
       title: rich('common.remove_question', { name: text(address) }), submit: t('user.remove'), message: t('user.removed'), danger: true,
       save: (values) => api.delete(route, { from_aliases: values.flag('from_aliases') || undefined }),
       done: () => location.replace('#/users'),
-    }, h('p', {}, t('user.remove_effect')),
+    }, h('p', {}, t('user.remove_effect')), warnings(effect),
     aliases.length > 0 && notice('warn', rich('user.remove_aliases', { aliases: texts(aliases.map((a) => a.alias)) })),
     checkbox('from_aliases', t('user.take_off'), aliases.length > 0,
       t('user.take_off_hint')),
@@ -76,6 +78,9 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
 /** @param {User} user @param {() => unknown} changed */
 function accountCard(user, changed) {
   const change = changes(user, changed);
+  const route = path`/users/${user.user}`;
+  const toggle = () => (user.disabled ? change.toggle() : api.postWithWarnings(`${route}/disable`, { dry_run: true }).then(onThisScreen(change.toggle)));
+  const remove = () => Promise.all([api.get(`${route}/deleted`), api.previewDelete(route)]).then(onThisScreen(change.remove));
   return card({ title: t('common.account') }, h('div', {},
     setting(t('common.name'), nameOf(user), nameButton(user, changed)),
     setting(t('person.last_login'), lastLogin(user), null),
@@ -85,10 +90,9 @@ function accountCard(user, changed) {
     setting(t('common.totp'), user.totp ? [t('user.totp_on'), user.app_passwords_only && [' ', t('two_steps.set_up')]] : t('user.totp_off'),
       user.totp && button(t('common.turn_off'), change.totp)),
     setting(t('common.address'), t('user.rename_hint'), button(t('user.rename'), change.rename)),
-    setting(t('user.signing_in'), user.disabled ? t('user.refused') : t('user.allowed'), button(user.disabled ? t('user.enable') : t('user.disable'), change.toggle)),
+    setting(t('user.signing_in'), user.disabled ? t('user.refused') : t('user.allowed'), button(user.disabled ? t('user.enable') : t('user.disable'), toggle)),
     setting(t('leave.setting'), t('leave.setting_hint'), leaveButton(user, changed)),
-    setting(t('common.removal'), t('user.removal_hint'),
-      button(t('common.remove'), () => api.get(path`/users/${user.user}/deleted`).then(onThisScreen(change.remove)), { kind: 'danger' }))));
+    setting(t('common.removal'), t('user.removal_hint'), button(t('common.remove'), remove, { kind: 'danger' }))));
 }
 
 /** @param {import('../screens.js').View} view */

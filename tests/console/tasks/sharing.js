@@ -37,6 +37,27 @@ export const long = {
     await tab.check('teams');
   },
 
+  async theLossOfATeamsLastReaderIsAnnouncedFirst(tab, world) {
+    const [ann, team] = ['ann@reader.example', 'help@reader.example'];
+    const warning = `The mailbox ${team} has no other reader; add a member to it.`;
+    await world.customer('reader', ['ann']);
+    await world.post(`/teams/${team}/members`, { members: [ann] });
+    await tab.go(await world.link('domain', 'reader.example'));
+    for (const [screen, name, words] of [
+      [`#/users/${ann}`, 'Disable', warning],
+      [`#/users/${ann}`, 'Remove', warning],
+      [`#/users/${team}/sharing`, `Stop sharing “All folders” with ${ann}`, `Mail for ${team} is still accepted, but nobody will read it.`],
+      [`#/teams/${team}`, `Remove ${ann}`, warning],
+    ]) {
+      await tab.go(screen);
+      await tab.press(name);
+      await tab.sees(words);
+      await tab.check('last-reader');
+      await tab.press('Cancel');
+    }
+    assert.notEqual(await world.folder_seen_by(ann, `Other Users/${team}/INBOX`), null);
+  },
+
   async userSharesAFolder(tab, world) {
     const [ann, bob] = ['ann@shares.example', 'bob@shares.example'];
     const seen = () => world.folder_seen_by(bob, `Other Users/${ann}/Projects`);

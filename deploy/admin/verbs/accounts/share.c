@@ -186,6 +186,24 @@ enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct 
     return share_explain(v, owner, change, e);
 }
 
+enum err verb_share_check(struct verb *v, struct account_ref *owner, const struct share_change *change)
+{
+    struct share_right *rights;
+    size_t n;
+    enum err e = OK;
+    if (strcmp(change->identifier, owner->name) == 0) {
+        e = ERR_EXISTS;
+    } else if (change->folder[0] != '\0') {
+        e = shares_get(v->backend, owner, change->folder, &v->arena, &rights, &n);
+    }
+    return share_explain(v, owner, change, e);
+}
+
+bool verb_share_covers_inbox(const struct share_change *change)
+{
+    return change->folder[0] == '\0' || slice_ieq_str(slice_str(change->folder), "INBOX");
+}
+
 /* --- owners who change their domain --- */
 
 enum err verb_share_announce(struct verb *v, const struct account_ref *owner)

@@ -26,6 +26,10 @@ MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *param, const 
                                        const char **out);
 /* Replaces rights, with a line in the audit log. */
 MUST_CHECK enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct share_change *change);
+/* For a dry run: fails as verb_share_set would for a missing folder or for the owner's own rights. */
+MUST_CHECK enum err verb_share_check(struct verb *v, struct account_ref *owner, const struct share_change *change);
+/* Reports whether the change sets the rights on INBOX, where new mail arrives. */
+bool verb_share_covers_inbox(const struct share_change *change);
 
 extern const struct verb_cell verb_share_cells[];
 /* Gives a row for each right on the owner's folders; unless `only` is NULL, of those that may count for that user. */

@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/accounts/share.h"
+#include "deploy/admin/verbs/users/readers.h"
 
 static const struct verb_param share_add_params[] = {
     {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},
@@ -18,7 +19,12 @@ static enum err share_add_run(struct verb *v)
                                   .rights = verb_rights(v, VERB_RIGHTS_READ)};
     TRY(verb_share_user(v, verb_text(v, "owner"), &owner));
     TRY(verb_share_grantee(v, "grantee", owner.name, verb_text(v, "grantee"), &change.identifier));
-    return verb_share_set(v, &owner, &change);
+    TRY(verb_share_set(v, &owner, &change));
+    if ((change.rights & RIGHT_READ) == 0 && verb_share_covers_inbox(&change) &&
+        verb_mailbox_is_unread(v, owner.name, "")) {
+        verb_unread_warn(v, owner.name);
+    }
+    return OK;
 }
 
 VERB(share_add) = {

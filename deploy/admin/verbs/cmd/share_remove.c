@@ -6,6 +6,7 @@ static const struct verb_param share_remove_params[] = {
     {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a user, or anyone"},
     {"folder", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "only this folder"},
     {"recursive", PARAM_FLAG, PARAM_OPTION, "also the folders below it", .needs = "folder"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only check, and warn of mail that nobody would read"},
     {NULL},
 };
 
@@ -16,8 +17,13 @@ static enum err share_remove_run(struct verb *v)
                                   .subtree = !verb_given(v, "folder") || verb_given(v, "recursive")};
     TRY(verb_share_user(v, verb_text(v, "owner"), &owner));
     TRY(verb_share_grantee(v, "grantee", owner.name, verb_text(v, "grantee"), &change.identifier));
-    TRY(verb_share_set(v, &owner, &change));
-    if (verb_mailbox_is_unread(v, owner.name, "")) {
+    if (verb_given(v, "dry_run")) {
+        TRY(verb_share_check(v, &owner, &change));
+        verb_say(v, "nothing was changed");
+    } else {
+        TRY(verb_share_set(v, &owner, &change));
+    }
+    if (verb_mailbox_is_unread(v, owner.name, verb_share_covers_inbox(&change) ? change.identifier : "")) {
         verb_unread_warn(v, owner.name);
     }
     return OK;

@@ -10,6 +10,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/identity.h"
+#include "deploy/admin/verbs/users/readers.h"
 #include "deploy/admin/verbs/users/team.h"
 #include "frontend/auth/auth.h"
 #include "frontend/backend/dot_levels.h"
@@ -180,6 +181,9 @@ static enum err team_add_run(struct verb *v)
         TRY(member_add(v, &team, members.list[i], &revoked));
     }
     verb_identity_await(revoked);
+    if ((verb_rights(v, VERB_RIGHTS_WRITE) & RIGHT_READ) == 0 && verb_mailbox_is_unread(v, team.name, "")) {
+        verb_unread_warn(v, team.name);
+    }
     if (created) {
         verb_created(v);
     }

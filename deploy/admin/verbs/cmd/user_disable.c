@@ -1,10 +1,12 @@
 #include "deploy/admin/verbs/recovery/invitation.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/readers.h"
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param user_disable_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only check, and warn of mail that nobody would read"},
     {NULL},
 };
 
@@ -12,8 +14,13 @@ static enum err user_disable_run(struct verb *v)
 {
     struct verb_user_row user;
     TRY(verb_user_row_find(v, verb_text(v, "address"), &user));
+    TRY(verb_administrator_guard(v, "address", user.name));
     verb_invitations_end_warn(v, user.name);
     verb_unread_teams_warn(v, user.name);
+    if (verb_given(v, "dry_run")) {
+        verb_say(v, "nothing was changed");
+        return OK;
+    }
     return verb_user_disabled_set(v, &user, true);
 }
 
@@ -23,4 +30,6 @@ VERB(user_disable) = {
     .help = "refuse a user's logins and end the user's sessions; mail goes on arriving",
     .params = user_disable_params,
     .run = user_disable_run,
+    .route = "POST /v1/users/{address}/disable",
+    .role = ROLE_DOMAIN,
 };

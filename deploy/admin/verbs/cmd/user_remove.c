@@ -10,6 +10,7 @@
 #include "deploy/admin/verbs/users/properties.h"
 #include "deploy/admin/verbs/users/readers.h"
 #include "deploy/admin/verbs/users/remove.h"
+#include "proto/base/scope.h"
 #include "storage/mailbox/key.h"
 
 /* The check of the address refuses "", which verb_removed_list takes for all. */
@@ -17,12 +18,15 @@ static const struct verb_param user_remove_params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
     {"erase", PARAM_FLAG, PARAM_OPTION, "keep no account that has had this address"},
     {"from_aliases", PARAM_FLAG, PARAM_OPTION, "also take the address off its tenant's aliases and forwards"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only count the mail, and warn of mail that nobody would read"},
     {NULL},
 };
 
 static const struct verb_cell user_remove_fields[] = {
     {"kept", CELL_BOOL, "whether `user restore` can bring it back"},
     {"dropped_recipients", CELL_NUMBER, "of the user's mail that had not left yet"},
+    {"deleted_messages", CELL_NUMBER, "the number of messages that would be deleted; only given with `dry_run`"},
+    {"deleted_bytes", CELL_BYTES, "the size of those messages; only given with `dry_run`"},
     {NULL},
 };
 
@@ -63,6 +67,18 @@ static enum err last_reader_warn(struct verb *v, const char *address)
     return OK;
 }
 
+static enum err removal_preview(struct verb *v, const char *address)
+{
+    struct verb_user_row user;
+    SCOPED(verb_memberships_close) struct verb_memberships *aliases = NULL;
+    TRY(verb_user_row_find(v, address, &user));
+    VERB_FIELDS(v, {"deleted_messages", .number = user.row->used_messages},
+                {"deleted_bytes", .number = user.row->used_bytes});
+    verb_say(v, "nothing was changed; messages that would be deleted: %" PRIu64, user.row->used_messages);
+    TRY(verb_memberships_open(v, address, &aliases));
+    return verb_memberships_warn(v, aliases, (struct verb_memberships_leave){.dry_run = true});
+}
+
 static enum err user_remove_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
@@ -71,6 +87,9 @@ static enum err user_remove_run(struct verb *v)
     TRY(verb_user_remove_guard(v, "address", address));
     TRY(removal_precondition(v, address));
     TRY(last_reader_warn(v, address));
+    if (verb_given(v, "dry_run")) {
+        return removal_preview(v, address);
+    }
     TRY(others_grants_revoke(v, address));
     if (verb_given(v, "from_aliases")) {
         TRY(store_optional(verb_memberships_end(v, address, &aliases)));

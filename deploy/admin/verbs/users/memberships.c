@@ -447,14 +447,20 @@ static enum err membership_leave(struct verb *v, struct verb_memberships *s, con
     return OK;
 }
 
-/* An own alias is removed after all that name it, so that a repeated run still finds them. */
-enum err verb_memberships_leave(struct verb *v, struct verb_memberships *s, struct verb_memberships_leave how)
+enum err verb_memberships_warn(struct verb *v, struct verb_memberships *s, struct verb_memberships_leave how)
 {
     for (const struct name *alias = s->found; alias != NULL; alias = alias->next) {
         struct membership m;
         TRY(membership_read(v, s, alias->text, &m));
         membership_warn(v, &m, how);
     }
+    return OK;
+}
+
+/* An own alias is removed after all that name it, so that a repeated run still finds them. */
+enum err verb_memberships_leave(struct verb *v, struct verb_memberships *s, struct verb_memberships_leave how)
+{
+    TRY(verb_memberships_warn(v, s, how));
     for (const struct name *alias = s->found; alias != NULL; alias = alias->next) {
         TRY(membership_leave(v, s, alias->text, how));
     }

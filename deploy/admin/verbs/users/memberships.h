@@ -23,8 +23,11 @@ struct verb_memberships_leave {
     bool dry_run;
 };
 extern const struct verb_cell verb_membership_cells[];
-/* Warns of addresses that lose their last reader. Then takes the user off lists, catch-alls and other people's
- * forwards, and gives a row for each alias. */
+/* Warns of addresses that lose their last reader, and changes nothing. */
+MUST_CHECK enum err verb_memberships_warn(struct verb *v, struct verb_memberships *s,
+                                          struct verb_memberships_leave how);
+/* Calls verb_memberships_warn. Then takes the user off lists, catch-alls and other people's forwards, and gives a row
+ * for each alias. */
 MUST_CHECK enum err verb_memberships_leave(struct verb *v, struct verb_memberships *s,
                                            struct verb_memberships_leave how);
 

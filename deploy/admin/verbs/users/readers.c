@@ -10,9 +10,11 @@
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/leaver.h"
+#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
 #define EXAMINED_MAX 100
+#define OWNER_IDS_BYTES_MAX ((size_t)1024 * 1024)
 
 /* The steps of a search return OK while they have found no reader, and ERR_EXISTS for the first reader. */
 struct reader_search {
@@ -28,11 +30,17 @@ static struct account_ref reader_account_of(const struct verb_user_row *user)
     return account;
 }
 
+static bool departure_is_leaver(struct verb *v, const void *leaver, const char *name)
+{
+    (void)v;
+    return strcmp(name, leaver) == 0;
+}
+
 /* Nobody knows the password that `team add` sets, so a team's own login counts only once it has been used. */
-static enum err reader_find_owner(struct verb *v, const struct verb_user_row *user, const char *leaver)
+static enum err reader_find_owner(struct verb *v, const struct verb_user_row *user, const struct verb_departures *gone)
 {
     Pb__Setting *team;
-    if (user->row->disabled || strcmp(user->name, leaver) == 0) {
+    if (user->row->disabled || gone->includes(v, gone->of, user->name)) {
         return OK;
     }
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_TEAM, user->name, &team));
@@ -43,22 +51,25 @@ static enum err reader_find_owner(struct verb *v, const struct verb_user_row *us
 }
 
 /* New mail arrives in INBOX, so rights on other folders do not make a reader. */
-static enum err reader_find_in_mailbox(struct verb *v, const char *address, const char *leaver)
+static enum err reader_find_in_mailbox(struct verb *v, const char *address, const struct verb_departures *gone)
 {
     struct verb_user_row user;
     struct share_right *rights;
     size_t n;
     TRY(verb_user_row_find(v, address, &user));
-    TRY(reader_find_owner(v, &user, leaver));
+    TRY(reader_find_owner(v, &user, gone));
     struct account_ref owner = reader_account_of(&user);
     TRY(verb_require(v, FEATURE_SHARES));
     TRY(shares_get(v->backend, &owner, "INBOX", &v->arena, &rights, &n));
     for (size_t i = 0; i < n; i++) {
+        if ((rights[i].rights & RIGHT_READ) == 0 || gone->includes(v, gone->of, rights[i].identifier)) {
+            continue;
+        }
         if (strcmp(rights[i].identifier, GRANTEE_ANYONE_NAME) == 0) {
             return ERR_EXISTS;
         }
         TRY(verb_user_row_find(v, rights[i].identifier, &user));
-        TRY(reader_find_owner(v, &user, leaver));
+        TRY(reader_find_owner(v, &user, gone));
     }
     return OK;
 }
@@ -122,7 +133,7 @@ static enum err reader_search_examine(struct verb *v, struct reader_search *s, c
     struct verb_targets forward;
     bool has_left;
     TRY(reader_scope_check(v, user));
-    TRY(reader_find_in_mailbox(v, user, s->leaver));
+    TRY(reader_find_in_mailbox(v, user, &(struct verb_departures){departure_is_leaver, s->leaver}));
     TRY(verb_leaver_is_marked(v, user, &has_left));
     if (has_left || strcmp(user, s->leaver) == 0) {
         return OK;
@@ -144,10 +155,15 @@ static enum err reader_find_for_address(struct verb *v, const char *address, con
     return OK;
 }
 
-bool verb_mailbox_is_unread(struct verb *v, const char *user, const char *leaver)
+bool verb_mailbox_is_unread_without(struct verb *v, const char *user, const struct verb_departures *gone)
 {
     VERB_OWN_ARENA(v);
-    return reader_scope_check(v, user) == OK && reader_find_in_mailbox(v, user, leaver) == OK;
+    return reader_scope_check(v, user) == OK && reader_find_in_mailbox(v, user, gone) == OK;
+}
+
+bool verb_mailbox_is_unread(struct verb *v, const char *user, const char *leaver)
+{
+    return verb_mailbox_is_unread_without(v, user, &(struct verb_departures){departure_is_leaver, leaver});
 }
 
 bool verb_address_is_unread(struct verb *v, const char *address, const char *leaver)
@@ -170,22 +186,40 @@ void verb_unread_team_warn(struct verb *v, const char *team)
     verb_warn(v, "the mailbox %s has no other reader; add a member to it", verb_safe(&v->arena, team));
 }
 
-void verb_unread_teams_warn(struct verb *v, const char *leaver)
+/* Adds the id to the array. Returns false if it is there already. */
+static bool owner_id_add(struct buf *io_ids, struct account_id id)
+{
+    for (size_t at = 0; at < io_ids->len; at += sizeof(id)) {
+        if (memcmp(io_ids->base + at, &id, sizeof(id)) == 0) {
+            return false;
+        }
+    }
+    return buf_append(io_ids, &id, sizeof(id)) == OK;
+}
+
+void verb_unread_teams_warn_without(struct verb *v, const char *user, const struct verb_departures *gone,
+                                    struct buf *io_examined)
 {
     struct verb_user_row row;
     struct account_ref *owners;
     size_t n;
     VERB_OWN_ARENA(v);
-    if (verb_require(v, FEATURE_SHARES) != OK || verb_user_row_find(v, leaver, &row) != OK) {
+    if (verb_require(v, FEATURE_SHARES) != OK || verb_user_row_find(v, user, &row) != OK) {
         return;
     }
-    struct account_ref user = reader_account_of(&row);
-    if (shares_owners(v->backend, &user, true, &v->arena, &owners, &n) != OK) {
+    struct account_ref guest = reader_account_of(&row);
+    if (shares_owners(v->backend, &guest, true, &v->arena, &owners, &n) != OK) {
         return;
     }
     for (size_t i = 0; i < n; i++) {
-        if (verb_mailbox_is_unread(v, owners[i].name, user.name)) {
+        if (owner_id_add(io_examined, owners[i].id) && verb_mailbox_is_unread_without(v, owners[i].name, gone)) {
             verb_unread_team_warn(v, owners[i].name);
         }
     }
+}
+
+void verb_unread_teams_warn(struct verb *v, const char *leaver)
+{
+    SCOPED_BUF(examined, OWNER_IDS_BYTES_MAX);
+    verb_unread_teams_warn_without(v, leaver, &(struct verb_departures){departure_is_leaver, leaver}, &examined);
 }

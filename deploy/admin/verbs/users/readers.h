@@ -7,7 +7,14 @@
 
 #include "deploy/admin/verbs/verb.h"
 
+/* The readers that a change is about to take away. `includes` gets a user's stored address, or "anyone". */
+struct verb_departures {
+    bool (*includes)(struct verb *v, const void *of, const char *name);
+    const void *of;
+};
+
 bool verb_mailbox_is_unread(struct verb *v, const char *user, const char *leaver);
+bool verb_mailbox_is_unread_without(struct verb *v, const char *user, const struct verb_departures *gone);
 /* Reports whether all mail for the address ends in mailboxes without a reader. A leaver's forward is not followed,
  * because it does not pass on mail that was redirected to it. */
 bool verb_address_is_unread(struct verb *v, const char *address, const char *leaver);
@@ -18,3 +25,7 @@ void verb_unread_warn(struct verb *v, const char *address);
 void verb_unread_team_warn(struct verb *v, const char *team);
 /* Warns of each team or shared mailbox whose last reader is the leaver. */
 void verb_unread_teams_warn(struct verb *v, const char *leaver);
+/* Warns of each of the user's teams and shared mailboxes that has no reader after the departures. io_examined collects
+ * the ids of those accounts, so that several calls examine and name each only once. */
+void verb_unread_teams_warn_without(struct verb *v, const char *user, const struct verb_departures *gone,
+                                    struct buf *io_examined);

@@ -1,0 +1,11 @@
+// The warnings of a dry run, for the dialog that asks whether to go on.
+import { h } from '../lib/dom.js';
+import { said } from '../lib/server_texts.js';
+import { notice, stack } from '../lib/ui.js';
+
+/** @typedef {{warnings?: string[]}} Warned */
+
+/** @param {Warned | undefined} answer */
+export function warnings(answer) {
+  return answer?.warnings && notice('warn', stack(answer.warnings.map((words) => h('p', {}, said(words)))));
+}
