@@ -9,6 +9,7 @@ import csv
 import hashlib
 import imaplib
 import io
+import itertools
 import json
 import os
 import random
@@ -32,6 +33,10 @@ VECTORS = os.path.join(pillarbox.ROOT, "tests", "data", "passwords", "doveadm.ts
 
 def ssha(password):
     return "{SSHA256}" + base64.b64encode(hashlib.sha256(password.encode() + b"salt").digest() + b"salt").decode()
+
+
+def plain(password):
+    return "{PLAIN}" + password
 
 
 def page():
@@ -555,6 +560,62 @@ class Holders(Panel):
         self.run_import(f"address,id,password,active\na@{d},1,,0\nc@{d},2,,0\n", *FOLLOW, "--force")
         self.sync(d, "a 1=new", "c 2=new", force=True)
         self.assertEqual(self.used(d), {"a": 0, "a.former": 1, "b": 2, "c": 0})
+
+
+class RowNumbers(Panel):
+    """The users a, b and c have the ids 1 to 3, and as many messages. A row is "name" or "name=password", and its id is its position."""
+
+    numbers = itertools.count()
+
+    def numbered(self, d, header, scheme, rows):
+        cells = [row.partition("=") for row in rows.split()]
+        return table(header.split(","), *((n, f"{name}@{d}", scheme(word or "Start-2027")) for n, (name, _, word) in enumerate(cells, 1)))
+
+    def start(self, header, scheme, rows):
+        """Returns the domain, and a function that follows a later version of the file."""
+        d = self.domain(f"rows{next(self.numbers)}.test")
+        self.run_import(self.numbered(d, header, scheme, rows))
+        self.mail(d, a=1, b=2, c=3)
+
+        def follow(later, *options):
+            text = self.numbered(d, header, scheme, later)
+            return self.server.ctl("account", "import", "-", "--update", "--prune", "--force", *options, stdin=text, check=False)
+        return d, follow
+
+    def assert_refused(self, d, follow, *versions):
+        for rows in versions:
+            self.assertRegex(follow(rows).stderr, "nothing was written.*--skip-column id.*--trust-ids", rows)
+        self.assertEqual(self.used(d), {"a": 1, "b": 2, "c": 3})
+
+    def test_a_list_with_one_password_moves_no_mailbox(self):
+        d, follow = self.start("id,email,password", plain, "a b c")
+        self.assert_refused(d, follow, "n a b c", "a b n c", "a c", "b c", "b a c", "c b a", "a b n", "n=x a=x b=x c=x")
+        self.server.ctl("user", "passwd", f"c@{d}", stdin="her own choice\n")
+        self.assert_refused(d, follow, "a=x c")
+        follow("n a b c", "--skip-column", "id")
+        self.assertEqual(self.used(d), {"a": 1, "b": 2, "c": 3, "n": 0})
+
+    def test_other_renumbered_lists_move_no_mailbox(self):
+        self.assert_refused(*self.start("id,address,password", plain, "a b c"), "n a b c", "a c", "b a c")
+        self.assert_refused(*self.start("id,address,password", plain, "a=1 b=2 c=3"), "n=4 a=1 b=2 c=3", "b=2 a=1 c=3")
+        self.assert_refused(*self.start("id,email,password", ssha, "a b c"), "n a b c", "a c")
+
+    def test_a_list_whose_numbers_are_all_new_moves_no_mailbox(self):
+        d, _ = self.start("id,email,password", plain, "a b c")
+        text = re.sub(r"(?m)^(?=\d)", "10", self.numbered(d, "id,email,password", plain, "a b c"))
+        self.assertIn("now has another id", self.server.ctl("account", "import", "-", *FOLLOW, "--force", stdin=text, check=False).stderr)
+
+    def test_a_panel_swaps_and_renames_whatever_its_header_is(self):
+        for scheme, a, b, c in (ssha, "=1", "=2", "=3"), (plain, "=1", "=2", "=3"), (ssha, "", "", ""):
+            d, follow = self.start("id,E-mail,password", scheme, f"a{a} b{b} c{c}")
+            self.assertEqual(follow(f"b{a} a{b} n{c}").returncode, 0)
+            self.assertEqual(self.used(d), {"a": 2, "b": 1, "n": 3})
+
+    def test_a_panel_with_one_clear_password_renames_and_needs_the_option_to_swap(self):
+        d, follow = self.start("id,address,password", plain, "a b c")
+        follow("a b n")
+        follow("b a n", "--trust-ids")
+        self.assertEqual(self.used(d), {"a": 2, "b": 1, "n": 3})
 
 
 class RandomPanel:

@@ -249,6 +249,47 @@ class OtherPeople(Case):
             self.assertIn(team, self.server.ctl(*words).stderr)
             self.admin.patch(self.at, {"disabled": False})
 
+    def test_a_dry_run_announces_the_loss_of_the_last_reader_and_changes_nothing(self):
+        team = f"invoices@{self.domain}"
+        self.server.ctl("team", "add", team, self.ann, self.bob)
+        member, share = f"/teams/{team}/members/{self.ann}", f"/users/{team}/shares/{self.ann}"
+
+        def named(answer):
+            return re.findall(rf"(\w+)@{self.domain}", " ".join(answer.get("warnings", [])))
+
+        def previews():
+            routes = f"{member}?", f"{share}?", f"{share}?folder=inbox&", f"{share}?folder=Sent&", f"{self.at}?"
+            answers = [self.admin.delete(f"{route}dry_run=true", want=200) for route in routes]
+            return [named(answer) for answer in (*answers, self.admin.post(f"{self.at}/disable", {"dry_run": True}))]
+        self.assertEqual(previews(), [[]] * 6)
+        self.assertIn(team, self.server.ctl("team", "remove", team, "ann", "bob", "--dry-run").stderr)
+        self.admin.post(f"/users/{self.bob}/disable", {})
+        self.alias("pair", self.ann, self.bob)
+        self.assertEqual(previews(), [["invoices"], ["invoices"], ["invoices"], [], ["invoices", "pair"], ["invoices"]])
+        self.admin.delete(f"{share}?folder=Nowhere&dry_run=true", want=404)
+        self.fill(self.ann, "INBOX")
+        self.assertEqual(self.admin.delete(f"{self.at}?dry_run=true", want=200)["deleted_messages"], 3)
+        self.assertEqual([(m["rights"], m["sends"]) for m in self.admin.items(f"/teams/{team}/members")], [("lrwstipekx", True)] * 2)
+        self.admin.delete(f"{member}?dry_run=false", want=204)
+
+    def test_a_member_who_may_not_read_is_no_reader(self):
+        team = f"invoices@{self.domain}"
+        self.server.ctl("team", "add", team, self.ann)
+        for words in ("team", "add", team, self.ann), ("share", "add", team, self.ann, "INBOX"):
+            self.assertIn("nobody will read it", self.server.ctl(*words, "--rights", "lp").stderr)
+
+    def test_an_import_that_disables_all_members_of_a_team_announces_that_once(self):
+        team = f"invoices@{self.domain}"
+        self.server.ctl("team", "add", team, self.ann, self.bob)
+
+        def warnings(rows, **options):
+            request = {"file": f"address,active\n{team},1\n{rows}", "update": True, "dry_run": True, **options}
+            return str(self.admin.post("/user-imports", request).get("warnings")).count(f"{team} has no other reader")
+        self.assertEqual(warnings(f"{self.ann},0\n{self.bob},1\n"), 0)
+        for staff in True, False:
+            self.assertEqual(warnings(f"{self.ann},0\n{self.bob},0\n", staff=staff), 1)
+        self.assertEqual(warnings(f"{self.ann},0\n", disable_missing=True, force=True), 1)
+
     def test_a_removal_counts_what_it_deletes(self):
         self.fill(self.ann, "INBOX")
         shown = self.leave(remove=True, dry_run=True)

@@ -234,11 +234,11 @@ static enum err columns_assign(struct import_set *s, struct table *t)
     return postal_columns_ignore(t);
 }
 
-/* The columns of a panel's database have no names such as "E-mail" or "Email address". */
+/* The manual's queries for panels call the column "address". An office calls it "E-mail" or the like. */
 static bool is_office_column(enum import_field field, struct slice name)
 {
     if (field == FIELD_ADDRESS) {
-        return import_find_any(name, "- ") < name.n;
+        return !slice_iamong(name, "address source ");
     }
     return field == FIELD_IGNORED && import_staff_field(name) != FIELD_IGNORED;
 }

@@ -81,6 +81,8 @@ static const struct verb_param account_import_params[] = {
      .needs = "update", .excludes = "disable_missing|prune"},
     {"force", PARAM_FLAG, PARAM_OPTION, "import even if more than 5 % of the users, aliases or ids are missing",
      .needs = "disable_missing|prune|prune_aliases"},
+    {"trust_ids", PARAM_FLAG, PARAM_OPTION, "follow the file's ids even if they look like a staff list's row numbers",
+     .needs = "disable_missing|prune"},
     {"staff", PARAM_FLAG, PARAM_OPTION, "read it as a staff list, but invite nobody unless --invite is given",
      .excludes = "source|disable_missing|prune"},
     {"invite", PARAM_FLAG, PARAM_OPTION, "read it as a staff list, and invite those who have no password",
@@ -535,6 +537,7 @@ static enum err account_import_run(struct verb *v)
                               .prunes_aliases = prune || verb_given(v, "prune_aliases"),
                               .invite = invite,
                               .follows = follows,
+                              .trusts_ids = verb_given(v, "trust_ids"),
                               .dry_run = verb_given(v, "dry_run"),
                               .messages_lock = PTHREAD_MUTEX_INITIALIZER};
     import_set_init(&job.set, &options);
@@ -549,6 +552,7 @@ static enum err account_import_run(struct verb *v)
     TRY(import_plan(v, &job));
     TRY(missing_check(v, &job.counts));
     TRY(import_room_check(v, &job));
+    verb_import_readers_warn(v, &job);
     struct summary summary = summary_make(&job);
     if (job.dry_run) {
         return import_end(v, &job, summary);

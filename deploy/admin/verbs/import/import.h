@@ -119,6 +119,7 @@ struct verb_import {
     bool update, create_domains, pending, disable_missing, prune, invite, dry_run;
     bool prunes_aliases; /* Imported aliases that the file lacks are removed. `prune` implies this. */
     bool follows;        /* the file is the whole state of a panel's domains */
+    bool trusts_ids;     /* The ids are followed even if they look like row numbers. */
     bool has_ids;        /* the cluster keeps ids, and the origins of aliases */
     bool renames_done;   /* this is the comparison after them, so no holder leaves */
     const char *source;  /* NULL: none */
@@ -270,11 +271,16 @@ MUST_CHECK enum err verb_import_aliases_remove(struct verb *v, struct verb_impor
 /* After the writes, also if they have failed: warns of the removed aliases whose mail goes to shorter names. */
 void verb_import_removals_warn(struct verb *v, const struct verb_import *job);
 
+/* --- import_readers.c --- */
+
+/* Warns of each team or shared mailbox that the plan leaves without a reader. Call it before anything is written. */
+void verb_import_readers_warn(struct verb *v, const struct verb_import *job);
+
 /* --- import_renumbered.c --- */
 
 /* Refuses a staff list whose renumbered rows would move mailboxes. Call it before verb_import_holders_place. Reports
  * its failure. */
-MUST_CHECK enum err verb_import_renumbering_check(struct verb *v, const struct verb_import *job);
+MUST_CHECK enum err verb_import_renumbering_check(struct verb *v, struct verb_import *job);
 /* Reports whether the two names belong to different people. */
 bool verb_import_is_other_person(const char *name, const char *other);
 
@@ -283,6 +289,6 @@ bool verb_import_is_other_person(const char *name, const char *other);
 /* Keeps the list from changing leavers, and from putting them back on lists. Call it before the aliases are compared.
  */
 MUST_CHECK enum err verb_import_leavers_find(struct verb *v, struct verb_import *job);
-/* Leaves a user unchanged whose mail the entry would open to another person, and warns of teams that lose their last
- * reader. Call it after verb_import_invitee_decide. */
+/* Leaves a user unchanged whose mail the entry would open to another person. Call it after
+ * verb_import_invitee_decide. */
 MUST_CHECK enum err verb_import_person_check(struct verb *v, struct verb_import *job, const struct import_entry *e);

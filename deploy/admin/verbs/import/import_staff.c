@@ -3,7 +3,6 @@
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/import/import.h"
-#include "deploy/admin/verbs/users/readers.h"
 
 static enum err leaver_mark_visit(struct verb *v, const Pb__Setting *mark, void *user)
 {
@@ -74,10 +73,6 @@ enum err verb_import_person_check(struct verb *v, struct verb_import *job, const
     const bool opens = found->invited || (verb_import_changes(job, e->index) & (CHANGE_PASSWORD | CHANGE_HASH)) != 0;
     if (opens && (found->differ & PROPERTY_BIT(PROPERTY_NAME)) != 0) {
         TRY(other_person_find(v, e, found));
-    }
-    if ((verb_import_properties(job, e->index) & PROPERTY_BIT(PROPERTY_DISABLED)) != 0 &&
-        e->values[PROPERTY_DISABLED].number != 0) {
-        verb_unread_teams_warn(v, e->address);
     }
     return OK;
 }
