@@ -98,24 +98,29 @@ void msg_fields_read(struct msg_fields *f, struct slice block)
     }
 }
 
-/* The names are prepared for msg_field_names_contain. */
+/* The names are prepared for msg_field_names_contain. A FETCH calls this for each message of a mailbox, so it does not
+ * look for values, and appends adjacent fields together. */
 static enum err select_fields(struct slice block, const struct slice *names, size_t n, bool not_listed, struct buf *out)
 {
-    struct slice name;
-    struct slice value;
-    struct slice line;
-    while (msg_header_next(&block, &name, &value, &line)) {
-        bool listed = name.n > 0 && msg_field_names_contain(names, n, name);
-        if (listed == not_listed) {
+    struct slice run = {block.p, 0}; /* The selected fields that are not appended yet. */
+    while (!at_empty_line(block)) {
+        const struct slice line = {block.p, (size_t)(field_end(block.p, block.p + block.n) - block.p)};
+        struct slice name = {line.p, 0};
+        const bool listed = find_colon(line, &name.n) != 0 && msg_field_names_contain(names, n, name);
+        block = (struct slice){block.p + line.n, block.n - line.n};
+        if (listed != not_listed) {
+            run.n += line.n;
             continue;
         }
-        TRY(buf_append_slice(out, line));
-        /* The last line of a cut or header-only message may lack its end, and the next one must not join it. */
-        if (line_end_bytes(line) == 0) {
-            TRY(buf_append_str(out, "\r\n"));
+        if (run.n > 0) {
+            TRY(buf_append_slice(out, run));
         }
+        run = (struct slice){block.p, 0};
     }
-    return buf_append_str(out, "\r\n");
+    TRY(buf_append_slice(out, run));
+    /* The last line of a cut or header-only message may lack its end, and the empty line must not take its place. */
+    const bool lacks_end = run.n > 0 && line_end_bytes(run) == 0;
+    return buf_append_str(out, lacks_end ? "\r\n\r\n" : "\r\n");
 }
 
 enum err msg_headers_select(struct slice header_block, const struct slice *names, size_t n, bool not_listed,
