@@ -14,6 +14,7 @@
 #include "proto/base/clock.h"
 
 struct proxies;
+struct spool_place;
 
 extern const struct conn_proto pop3_proto;
 
@@ -22,6 +23,7 @@ struct pop3_server_config {
     struct auth *auth;
     struct proxies *proxies;       /* NULL: no account is remote */
     struct client_limits *clients; /* NULL: none */
+    struct spool_place *spool;     /* Large downloads are copied there before they are sent. NULL: they are streamed. */
     const char *hostname;          /* in the banner */
     struct clock *clock;           /* NULL: the system's */
     uint32_t line_bytes_max;       /* of a command with its line end; RFC 2449, 4 asks for 255 */

@@ -1,6 +1,9 @@
-/* RETR and TOP: a message streams from storage to the client in pieces; the client's socket gives the back-pressure.
- * RETR takes it from what was read ahead, if it is there. */
+/* RETR and TOP. A reply that needs several reads from storage is collected in the spool before its +OK, because the
+ * message may be expunged while a slow client downloads it. If the spool has no room, the message streams from storage
+ * in pieces, and the client's socket gives the back-pressure. RETR takes it from what was read ahead, if it is there.
+ */
 #include "frontend/backend/body_step.h"
+#include "frontend/mail/spool.h"
 #include "frontend/pop3/pop3_session.h"
 #include "frontend/pop3/pop3_stuff.h"
 #include "proto/base/metrics.h"
@@ -13,6 +16,8 @@
 #define WRITE_BYTES (16 * 1024)
 #define LINE_BYTES_MAX 1000 /* RFC 5322, 2.1.1 */
 #define CALL_BYTES_MAX 4096
+#define SPOOL_SHARE 4        /* Downloads use the spool only while less than one part in this many is taken. */
+#define COLLECT_MS_MAX 10000 /* After this time the client gets its +OK, and the rest is streamed. */
 
 METRIC_COUNTER(metric_octets, "pillarbox_pop3_octets_total", "Octets of messages sent by RETR and TOP");
 
@@ -25,7 +30,10 @@ struct sender {
     uint32_t offset;
     uint32_t size;
     uint64_t email; /* Storage finds the content by this number if the message is moved meanwhile. */
-    bool started;   /* +OK is out: from here on an error can only cut the connection */
+    bool started;   /* +OK is due. Unless the reply is being collected, an error can then only cut the connection. */
+    bool collects;  /* The reply goes into the spool, and the client has got nothing of it. */
+    struct spool spool;
+    uint64_t began_ms;
 };
 
 static bool is_top(const struct sender *t)
@@ -33,10 +41,56 @@ static bool is_top(const struct sender *t)
     return t->stuff.body_lines != POP3_LINES_ALL;
 }
 
+static enum err send_ok(struct sender *t)
+{
+    return conn_printf(t->s->conn, "+OK %u octets\r\n", (unsigned)t->octets);
+}
+
+static enum err send_octets(struct sender *t, struct slice octets)
+{
+    metric_add(&metric_octets, (int64_t)octets.n);
+    return conn_write_slice(t->s->conn, octets);
+}
+
+/* Incoming mail needs the spool more, so a download must fit into a small share of it. */
+static bool spool_has_room(const struct sender *t, uint64_t bytes)
+{
+    const struct spool_place *place = t->s->cfg->spool;
+    return place != NULL && __atomic_load_n(&place->bytes, __ATOMIC_RELAXED) + bytes <= place->bytes_max / SPOOL_SHARE;
+}
+
+/* Sends +OK and what the spool has, and frees the spool. */
+static enum err send_collected(struct sender *t)
+{
+    struct slice piece;
+    SCOPED_BUF(scratch, READ_BYTES);
+    t->collects = false;
+    TRY(send_ok(t));
+    for (uint64_t at = 0; at < spool_bytes(&t->spool); at += piece.n) {
+        TRY(pop3_session_keep_lock(t->s));
+        TRY(spool_read(&t->spool, at, &scratch, &piece));
+        for (size_t i = 0; i < piece.n; i += WRITE_BYTES) {
+            TRY(send_octets(t, slice_sub(piece, i, i + WRITE_BYTES)));
+        }
+    }
+    spool_fini(&t->spool);
+    return OK;
+}
+
 static enum err send_stuffed(struct sender *t)
 {
-    metric_add(&metric_octets, (int64_t)t->out.len);
-    return conn_write_slice(t->s->conn, buf_slice(&t->out));
+    struct slice rest = buf_slice(&t->out);
+    if (!t->collects) {
+        return send_octets(t, rest);
+    }
+    const uint64_t before = spool_bytes(&t->spool);
+    const bool in_time = pop3_session_mono_ms(t->s) - t->began_ms < COLLECT_MS_MAX;
+    if (in_time && spool_has_room(t, rest.n) && spool_write(&t->spool, rest) == OK) {
+        return OK;
+    }
+    rest = slice_sub(rest, (size_t)(spool_bytes(&t->spool) - before), rest.n); /* A failed write may take a part. */
+    TRY(send_collected(t));
+    return send_octets(t, rest);
 }
 
 static enum err send_piece(struct sender *t, struct slice piece)
@@ -51,7 +105,9 @@ static enum err send_piece(struct sender *t, struct slice piece)
 
 static enum err send_start(struct sender *t)
 {
-    TRY(conn_printf(t->s->conn, "+OK %u octets\r\n", (unsigned)t->octets));
+    if (!t->collects) {
+        TRY(send_ok(t));
+    }
     t->started = true;
     if (t->out.len > 0) {
         return send_stuffed(t);
@@ -81,6 +137,7 @@ static enum err use_reply(struct sender *t, const struct backend_reply *reply)
         return pop3_stuff_feed(&t->stuff, reply->attach, &t->out);
     }
     if (!t->started) {
+        t->collects = t->offset < t->size && spool_has_room(t, is_top(t) ? 0 : t->size);
         TRY(send_start(t));
     }
     return send_piece(t, reply->attach);
@@ -131,6 +188,9 @@ static enum err send_all(struct sender *t, uint32_t bytes)
     if (!t->started) {
         TRY(send_start(t));
     }
+    if (t->collects) {
+        TRY(send_collected(t));
+    }
     return send_end(t);
 }
 
@@ -167,7 +227,7 @@ static enum err send_conclude(const struct sender *t, enum err err)
     if (err == OK && !t->stuff.done && s->drop.unsent.n > 0) { /* the client has all of it */
         return uidset_remove_range(&s->drop.unsent, t->uid, t->uid);
     }
-    if (err == OK || t->started) {
+    if (err == OK || (t->started && !t->collects)) {
         return err;
     }
     if (err == ERR_LOCKED || (err != ERR_EXPUNGED && uidset_add(&s->drop.unsent, t->uid) != OK)) {
@@ -183,6 +243,8 @@ enum err pop3_body_send(struct pop3_session *s, uint32_t index, uint64_t body_li
     if (err != OK) {
         return pop3_reply_close(s, err); /* a DELE may be pipelined behind it */
     }
+    t.began_ms = pop3_session_mono_ms(s);
+    spool_init(&t.spool, s->cfg->spool);
     pop3_stuff_init(&t.stuff, body_lines);
     buf_init(&t.out, POP3_STUFF_OUT_BYTES(WRITE_BYTES));
     if (body_lines == POP3_LINES_ALL) {
@@ -191,6 +253,7 @@ enum err pop3_body_send(struct pop3_session *s, uint32_t index, uint64_t body_li
         err = send_all(&t, READ_BYTES_TOP);
     }
     buf_fini(&t.out);
+    spool_fini(&t.spool);
     conn_release(s->conn);
     return send_conclude(&t, err);
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A download by POP3 or IMAP finishes although another session moves the message."""
+"""A download by POP3 or IMAP finishes although another session moves or expunges the message."""
 # Covers: frontend/pop3 frontend/imap/content storage/method/read
 
 import itertools
@@ -14,7 +14,7 @@ NUMBERS = itertools.count()
 MOVE = ["UID MOVE 2 Archive"]
 
 
-class Moved(case.ServerCase):
+class DownloadCase(case.ServerCase):
     users = ()
 
     def prepare(self):
@@ -29,6 +29,33 @@ class Moved(case.ServerCase):
     def slow(client):
         client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 128 * 1024)
         return client
+
+
+class Gone(DownloadCase):
+    """The account has no copy left, so only the frontend's spool has the rest."""
+
+    def test_pop3_sends_the_rest_of_a_message_that_leaves_the_account(self):
+        colleague = self.new_user("colleague")
+        for download, shared in itertools.product(("RETR 2", "TOP 2 99999"), (False, True)):
+            with self.subTest(download, shared=shared):
+                user, phone = self.prepare()
+                commands = ["UID STORE 2 +FLAGS (\\Deleted)", "EXPUNGE"]
+                if shared:
+                    self.wire_imap(colleague).must(f"SETACL INBOX {user} lrswite")
+                    commands = [f'UID MOVE 2 "Other Users/{colleague}/INBOX"']
+                pop3 = self.slow(self.wire_pop3(user))
+                for command in "DELE 1", download:
+                    self.assertRegex(pop3.ask(command), rb"^\+OK")
+                for command in commands:
+                    phone.must(command)
+                self.assertTrue(pop3.octets(len(LARGE) + 3) == LARGE + b".\r\n")
+                self.assertRegex(pop3.ask("QUIT"), rb"^\+OK")
+                self.assertIn(b"* 0 EXISTS", phone.must("SELECT INBOX"))
+
+
+class Moved(DownloadCase):
+    """RETR finds no room in the spool and TOP runs out of it, so both read from storage while they send."""
+    settings = {"smtp.spool_size": "4 MiB"}
 
     def test_pop3_sends_the_rest_and_keeps_earlier_deletions(self):
         copy = ["UID COPY 2 Archive", "UID STORE 2 +FLAGS (\\Deleted)", "EXPUNGE"]

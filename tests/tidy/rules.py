@@ -145,7 +145,7 @@ EDGES = {
     **layers("frontend/smtp/", SMTP, "syntax", "envelope", "session", "checks", "message"),
     "frontend/smtp/": SMTP + ["frontend/smtp/"],
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/auth.h", "frontend/auth/sasl.h",
-                       "frontend/proxy/proxy.h", "frontend/pop3/"],
+                       "frontend/proxy/proxy.h", "frontend/mail/spool.h", "frontend/pop3/"],
     "frontend/health/": ["proto/", "frontend/net/", "frontend/http/http_server.h", "frontend/health/"],
     "frontend/": ["proto/", "frontend/"],
     "deploy/admin/account_files/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",

@@ -343,6 +343,7 @@ static void protocols_make(struct frontend *f)
     f->pop3.auth = f->auth;
     f->pop3.proxies = f->proxies;
     f->pop3.clients = abuse_limits(f->abuse);
+    f->pop3.spool = &f->incoming.spool;
     f->pop3.hostname = c->hostname;
     f->pop3.login_ms = c->pop3_login_ms;
     f->pop3.idle_ms = c->pop3_idle_ms;
