@@ -2,6 +2,7 @@
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/resolve_pending.h"
+#include "frontend/mail/forward_owner.h"
 #include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit_srs.h"
 #include "proto/base/scope.h"
@@ -261,6 +262,9 @@ static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, 
         const size_t next = list->n;
         if (!only_local || t->account != 0) {
             TRY(rcpts_add_target(list, b, t, to, arena));
+        }
+        if (list->n > next && t->account != 0 && backend_has(b, FEATURE_PRIVATE_FORWARDS)) {
+            list->all[next].owner = forward_owner_of_mailbox(r, t);
         }
         if (list->n == next || t->account != 0) {
             continue;

@@ -8,6 +8,10 @@
 MUST_CHECK enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_action *reject, struct arena *arena,
                                          struct sieve_generated *out);
+/* The same notice for the user whose forward has led the message here. facts->from is that user's address. */
+MUST_CHECK enum err sieve_notice_forward_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
+                                                 const struct sieve_action *reject, struct arena *arena,
+                                                 struct sieve_generated *out);
 
 /* The provider's name for From, and the lines that end the text. Both may be empty. */
 struct sieve_notice_brand {

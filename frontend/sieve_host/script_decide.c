@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "frontend/mail/identity.h"
+#include "frontend/mail/forward_owner.h"
 #include "frontend/sieve/sieve_notice.h"
 #include "frontend/sieve_host/script_log.h"
 #include "frontend/sieve_host/script_pending.h"
@@ -15,6 +16,7 @@
 #include "proto/base/scope.h"
 #include "proto/mail/outcome.h"
 
+#define FORWARD_NOTICE_S (24 * 3600)
 #define REFUSAL_BYTES_MAX 400 /* fits into a reply */
 /* A run may use its arena up. The programs and the plan must still find room. */
 #define SCRATCH_BYTES_MAX (SIEVE_ARENA_BYTES + SCRIPT_CHAIN_MAX * SIEVE_PROGRAM_BYTES_MAX)
@@ -185,6 +187,40 @@ static enum err write_refusal(struct deciding *d, const struct sieve_action *rej
     return sieve_notice_refusal(&facts, &d->message, reject, &d->scratch, out);
 }
 
+/* A notice to the sender would reveal the target of a private forward, so the forward's owner gets it. An owner who has
+ * the messages gets one a day. */
+static enum err write_forward_refusal(struct deciding *d, const struct sieve_action *reject,
+                                      struct sieve_generated *out)
+{
+    const struct submit_owner owner = d->recipient->forward_owner;
+    struct sieve_facts facts = d->facts;
+    facts.to = facts.owner;
+    TRY(forward_owner_find_address(d->mail->cfg->backend, owner, &d->scratch, &facts.from));
+    TRY(sieve_notice_forward_refusal(&facts, &d->message, reject, &d->scratch, out));
+    if (owner.privacy == PB__FORWARD_PRIVACY__FORWARD_KEPT) {
+        const char *key = arena_printf(&d->scratch, "refused forward %" PRIx64, owner.account);
+        TRY_ALLOC(key);
+        out->once = (struct sieve_dup_record){.key = slice_str(key), .seconds = FORWARD_NOTICE_S};
+    }
+    return OK;
+}
+
+/* ERR_NOTFOUND: nobody gets a notice. */
+static enum err write_notice_of_reject(struct deciding *d, const struct sieve_action *reject,
+                                       struct sieve_generated *out)
+{
+    if (d->recipient->refusable || d->recipient->junk || d->mail->reverse_path[0] == '\0') {
+        return ERR_NOTFOUND;
+    }
+    if (d->recipient->forward_owner.account != 0) {
+        return write_forward_refusal(d, reject, out);
+    }
+    if (!d->mail->vouched) {
+        return ERR_NOTFOUND;
+    }
+    return write_refusal(d, reject, out);
+}
+
 static enum err decide_refusal(struct deciding *d)
 {
     const struct sieve_action *reject = find_reject(&d->result);
@@ -194,10 +230,7 @@ static enum err decide_refusal(struct deciding *d)
         return OK;
     }
     TRY(refusal_text(reject->reason, d->lasting, &d->decision.refusal));
-    if (d->recipient->refusable || !d->mail->vouched || d->recipient->junk) {
-        return OK;
-    }
-    enum err e = write_refusal(d, reject, &generated);
+    enum err e = write_notice_of_reject(d, reject, &generated);
     if (e == ERR_NOTFOUND) {
         return OK;
     }

@@ -5,6 +5,7 @@
 
 #include "frontend/backend/recipient_fields.h"
 #include "frontend/backend/upload.h"
+#include "frontend/mail/submit_rcpt.h"
 #include "frontend/sieve_host/script_config.h"
 
 struct verdicts;
@@ -32,7 +33,8 @@ struct script_recipient {
     const char *address;               /* as it was named */
     const char *const *more_addresses; /* by which the same transaction has named it too */
     uint32_t n_more_addresses;
-    const char *mailbox; /* of a keep; "": INBOX */
+    struct submit_owner forward_owner; /* Set if only this user's private forward has led the message here. */
+    const char *mailbox;               /* of a keep; "": INBOX */
     bool junk;
     bool blocked;                            /* The user has blocked the sender. */
     struct upload_commit_shard commit_shard; /* of the caller's request */

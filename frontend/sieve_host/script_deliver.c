@@ -99,6 +99,7 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
     const struct script_recipient r = {.account = d->account,
                                        .fields = d->fields,
                                        .address = d->address,
+                                       .forward_owner = d->forward_owner,
                                        .mailbox = d->mailbox,
                                        .junk = d->junk,
                                        .blocked = d->blocked,

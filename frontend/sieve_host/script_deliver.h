@@ -4,6 +4,7 @@
 
 #include "frontend/backend/recipient_fields.h"
 #include "frontend/backend/upload.h"
+#include "frontend/mail/submit_rcpt.h"
 #include "frontend/sieve_host/script_config.h"
 #include "proto/schema/queue.pb-c.h"
 
@@ -15,6 +16,7 @@ struct script_delivery {
     const char *submitter;    /* likewise; may be NULL */
     struct account_ref account;
     struct recipient_fields fields;
+    struct submit_owner forward_owner;       /* as in script_recipient */
     bool has_sieve;                          /* of its ResolvedTarget; without it no script is looked for */
     const char *mailbox;                     /* of a keep; "": INBOX */
     bool junk;                               /* that is the Junk folder */

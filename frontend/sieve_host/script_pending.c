@@ -248,7 +248,10 @@ static enum err generated_address(struct script_plan *p, const struct sieve_gene
 {
     for (uint32_t i = 0; i < generated->n_to; i++) {
         const struct sieve_address to = {.address = generated->to[i], .notify = notify, .ret = ""};
-        enum err e = script_queue_add(p, SUBMIT_REPLY, &to, io_to);
+        const bool for_forward_owner =
+            generated->kind == SIEVE_GENERATED_REFUSAL && p->recipient->forward_owner.account != 0;
+        enum err e = for_forward_owner ? script_queue_add_mailbox(p, to.address, io_to)
+                                       : script_queue_add(p, SUBMIT_REPLY, &to, io_to);
         if (e == ERR_NOTFOUND || e == ERR_PERM || e == ERR_LIMIT) {
             script_log_unsent(p, to.address, e);
         } else {

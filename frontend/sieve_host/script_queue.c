@@ -42,6 +42,13 @@ enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, co
     return submit_rcpts_add(io, p->host->backend, &address, p->host->arena);
 }
 
+enum err script_queue_add_mailbox(const struct script_plan *p, const char *user, struct submit_rcpts *io)
+{
+    const struct submit_address address = {
+        .address = user, .originator = p->host->account->name, .stays = true, .automatic = true};
+    return submit_rcpts_add(io, p->host->backend, &address, p->host->arena);
+}
+
 static struct submit submit_of_plan(const struct script_plan *p, enum submit_kind kind,
                                     const struct submit_content *content)
 {
@@ -68,8 +75,8 @@ static enum err outcome_take_mails(struct script_plan *p, struct submit *s, cons
     return OK;
 }
 
-/* The message has reached the mailbox, so a redirect's failure concerns only the script's owner. */
-static void redirects_make_private(const struct script_plan *p, struct submit_rcpts *io)
+/* The message has reached a mailbox, so a redirect's failure concerns only the script's owner. */
+static void redirects_make_private(const struct script_plan *p, Pb__ForwardPrivacy privacy, struct submit_rcpts *io)
 {
     const struct account_ref *owner = p->host->account;
     if (!backend_has(p->host->backend, FEATURE_PRIVATE_FORWARDS) || strcmp(p->mail->login, owner->name) == 0) {
@@ -77,7 +84,7 @@ static void redirects_make_private(const struct script_plan *p, struct submit_rc
     }
     for (struct submit_rcpt *r = io->all; r < io->all + io->n; r++) {
         if (r->owner.account == 0 && !r->originator_is_sender) {
-            r->owner = (struct submit_owner){PB__FORWARD_PRIVACY__FORWARD_KEPT, owner->id.v, owner->shard.v};
+            r->owner = (struct submit_owner){privacy, owner->id.v, owner->shard.v};
         }
     }
 }
@@ -113,7 +120,9 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     s.flags = m->flags;
     s.local_flags = v->author_flags;
     if (kept) {
-        redirects_make_private(p, &v->to);
+        redirects_make_private(p, PB__FORWARD_PRIVACY__FORWARD_KEPT, &v->to);
+    } else if (p->recipient->forward_owner.account != 0) {
+        redirects_make_private(p, PB__FORWARD_PRIVACY__FORWARD_HIDDEN, &v->to);
     }
     TRY(outcome_take_mails(p, &s, &v->to, &v->outcome));
     v->charged = s.charged;

@@ -62,6 +62,13 @@ class Addresses(LocalCase):
         self.assertNotIn(b"hidden", self.check(named))
         self.check(hidden, shop, shop)
 
+    def test_of_two_forwarders_the_copy_names_neither(self):
+        hidden, boss, assistant = map(self.user, ("hidden-first", "second-boss", "second-assistant"))
+        for user in hidden, boss:
+            self.server.ctl("alias", "add", "--forward", user, user, assistant)
+        self.smtp().sendmail(STRANGER, [hidden, boss], TEXT)
+        self.assertNotIn(b"hidden", self.check(assistant))
+
     def test_an_alias_or_a_list_of_any_size_hides_a_blind_forwarder(self):
         for n, (members, step, forwards) in enumerate(((0, 1, False), (0, -1, False), (1, 1, True), (450, 1, False))):
             with self.subTest(n):
@@ -72,6 +79,24 @@ class Addresses(LocalCase):
                 group = self.alias(f"group{n}", named, *(f"member{i}@far.test" for i in range(members)))
                 self.smtp().sendmail(STRANGER, [hidden, group][::step], TEXT)
                 self.assertNotIn(b"hidden", self.check(named, named if members == 450 else group))
+
+    def test_the_envelope_test_sees_a_forwarder_only_if_it_is_not_blind_or_is_the_only_way(self):
+        script = """require ["envelope", "editheader"];
+                    if envelope :contains "to" "hidden" { addheader :last "X-Saw" "forwarder"; }
+                    if not envelope :contains "to" "hidden" { addheader :last "X-Saw" "only others"; }"""
+        cases = (("hidden named", "", "only others"), ("named hidden", "Cc: not-{}\r\n", "only others"), ("hidden small", "", "only others"),
+                 ("hidden large", "", "only others"), ("named hidden", "Cc: Boss <{}>\r\n", "forwarder"), ("hidden", "", "forwarder"))
+        for n, (recipients, field, seen) in enumerate(cases):
+            with self.subTest(recipients=recipients, field=field):
+                hidden, named = self.user(f"hidden-rule{n}"), self.user(f"named-rule{n}", script)
+                self.server.ctl("alias", "add", "--forward", hidden, hidden, named)
+                known = {"hidden": hidden, "named": named}
+                for name, members in ("small", 0), ("large", 450):
+                    if name in recipients:
+                        known[name] = self.alias(f"{name}-rule", named, *(f"member{i}@far.test" for i in range(members)))
+                self.smtp().sendmail(STRANGER, [known[name] for name in recipients.split()], field.format(hidden).encode() + TEXT)
+                self.wait_mail(named, "INBOX")
+                self.assertEqual(re.findall(rb"X-Saw: (.*)\r", self.stored(named, "INBOX")[0]), [seen.encode()])
 
     def test_only_a_detail_of_the_users_own_name_is_kept(self):
         d1, d2, d3, d4, between = map(self.user, ("d1", "d2", "d3", "d4", "between"))

@@ -2,6 +2,8 @@
 """Forwards and redirects respect the mailbox: blocked senders, spam, private targets and leavers."""
 # Covers: frontend/mail frontend/mail/screen frontend/smtp/message frontend/sieve_host
 
+import smtplib
+
 import case
 from list_case import PROVEN, ListCase, far
 
@@ -134,6 +136,79 @@ class Defaults(ForwardCase):
 
     def test_the_forward_stays_personal_when_her_mailbox_is_removed(self):
         self.check_leaver("removed", "--remove")
+
+
+class PrivateTargets(ForwardCase):
+    BOUNCE = b"From: MAILER-DAEMON@far.test\r\nSubject: late\r\nAuto-Submitted: auto-replied\r\n\r\nNo such user.\r\n"
+
+    def rejecter(self, name, command="reject"):
+        user = self.new_user(name)
+        self.script(user, f'require "{command}"; {command} "Not wanted by {name}.";')
+        return user
+
+    def assert_untold(self, name, *colleagues):
+        self.drain()
+        self.assertEqual(self.remote.messages_to(f"{name}@proven.test"), [])
+        for colleague in colleagues:
+            self.stored(colleague, 0)
+
+    def assert_one_notice(self, user, copies, target):
+        notice, = (m for m in self.stored(user, copies + 1) if m.get_content_type() == "multipart/report")
+        self.assertIn(target, notice.as_string())
+
+    def test_a_reject_behind_a_copy_is_reported_to_the_owner_once_a_day(self):
+        for command in "reject", "ereject":
+            with self.subTest(command):
+                owner, redirector, writer = self.people(f"{command}-by", 3)
+                target = self.rejecter(f"{command}-target", command)
+                self.alias(owner, owner, target)
+                self.script(redirector, f'redirect "{owner}";')
+                large = self.alias(f"{command}-list", owner, *far(command, 410))
+                sender = f"{command}@proven.test"
+                self.send("refused", owner, sender=sender)
+                self.send("refused", owner, sender=sender, client=self.lmtp())
+                self.send("refused", owner, sender=writer)
+                self.send("refused", large, sender=sender)
+                self.assert_untold(command, writer)
+                self.assert_one_notice(owner, 4, target)
+                self.send("refused", redirector, sender=sender)
+                self.assert_untold(command, redirector)
+
+    def test_a_reject_behind_a_redirect_with_a_copy_is_reported_to_the_owner(self):
+        direct, listed = self.people("copier", 2)
+        target = self.rejecter("copied")
+        self.script(direct, f'redirect :copy "{target}";')
+        self.script(listed, f'redirect :copy "{self.alias("copied-list", target, *far("copied", 410))}";')
+        for user in direct, listed:
+            self.send("copied", user, sender="copied@proven.test")
+            self.assert_untold("copied")
+            self.assert_one_notice(user, 1, target)
+
+    def test_a_user_without_a_copy_hears_of_failures_behind_an_earlier_copy(self):
+        manager, forwarder, redirector = self.people("between", 3)
+        target = self.rejecter("last")
+        self.alias(forwarder, target)
+        self.script(redirector, 'redirect "gone-between@far.test";')
+        self.alias(manager, manager, forwarder, redirector)
+        self.send("between", manager, sender="between@proven.test")
+        self.assert_untold("between", target)
+        self.stored(manager, 1)
+        self.assert_one_notice(forwarder, 0, target)
+        self.assert_one_notice(redirector, 0, "gone-between@far.test")
+
+    def test_the_sender_hears_of_a_reject_by_a_user_whom_it_has_named_too(self):
+        owner, target = self.new_user("naming"), self.rejecter("named")
+        self.alias(owner, owner, target)
+        self.send("named", owner, target, sender="naming@proven.test")
+        self.assertIn(b"Not wanted by named.", self.left_for("naming@proven.test").data)
+        self.drain()
+        self.stored(owner, 1)
+
+    def test_if_all_reject_the_reply_has_the_words_of_the_owner(self):
+        owner = self.rejecter("strict")
+        self.alias(owner, self.rejecter("a-secret"), owner)
+        with self.assertRaisesRegex(smtplib.SMTPDataError, "Not wanted by strict"):
+            self.smtp().sendmail(PROVEN, [owner], f"From: {PROVEN}\r\n\r\n")
 
 
 class KeepingJunk(ForwardCase):

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "frontend/backend/folders.h"
+#include "frontend/mail/forward_owner.h"
 #include "frontend/relay/lists/list_expansion.h"
 #include "frontend/relay/sending/relay_scheduler.h"
 #include "proto/base/scope.h"
@@ -91,6 +92,10 @@ static enum err mailbox_decide(const struct list_expansion *x, struct mailbox_st
     TRY(mailbox_find_folder(x, t->detail, &r, arena, io));
     TRY(recipient_fields_choose(t, x->address, "", arena, &r.fields));
     recipient_fields_fill(r.fields, delivery_fields_offset(buf_slice(&x->mail.content->header)), io);
+    r.forward_owner = forward_owner_of_mailbox(x->answer, t);
+    if (r.forward_owner.account == 0) {
+        r.forward_owner = forward_owner_of_parcel(x->work->parcel);
+    }
     r.mailbox = io->mailbox;
     r.room_bytes = LIST_STEP_BYTES_MAX - ROW_BYTES_MAX - s->step.bytes;
     if (t->has_sieve) {

@@ -5,6 +5,7 @@
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/folders.h"
 #include "frontend/backend/resolve_pending.h"
+#include "frontend/mail/forward_owner.h"
 #include "frontend/mail/screen/screen.h"
 #include "frontend/relay/lists/relay_list.h"
 #include "frontend/relay/local/relay_local_limit.h"
@@ -133,6 +134,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .flags = d->flags,
         .submitter = work->message->submitter,
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
+        .forward_owner = forward_owner_of_parcel(work->parcel),
         .blocked = d->blocked,
         .has_sieve = d->target->has_sieve,
         .has_vacation = d->target->has_vacation,

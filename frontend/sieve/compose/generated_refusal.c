@@ -13,6 +13,7 @@ struct refusal {
     const struct sieve_facts *facts;
     struct slice header; /* as it came, whatever editheader has done (RFC 5293, 7) */
     struct slice reason;
+    const char *opening; /* The words before the recipient's address in the text. */
     struct sieve_given_address sender;
     struct sieve_given_address recipient; /* as the sender named it: the account behind an alias is not told */
     struct slice recipient_ascii;
@@ -46,7 +47,7 @@ static enum err put_refusal_header(struct buf *out, const struct refusal *r)
 static enum err put_refusal_text(struct buf *out, const struct refusal *r)
 {
     SCOPED_BUF(text, GENERATED_BYTES_MAX);
-    TRY(buf_printf(&text, "Your message to %s was rejected by the recipient's mail filter:\r\n\r\n",
+    TRY(buf_printf(&text, "%s %s was rejected by the recipient's mail filter:\r\n\r\n", r->opening,
                    r->recipient.address));
     TRY(buf_append_slice(&text, slice_sub(r->reason, 0, REASON_BYTES_MAX)));
     TRY(buf_append_str(out, "\r\n--" BOUNDARY "\r\n"));
@@ -95,11 +96,9 @@ static enum err find_parties(struct refusal *r, struct arena *arena)
     return generated_address_ascii(slice_str(r->recipient.address), arena, &r->recipient_ascii);
 }
 
-enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
-                              const struct sieve_action *reject, struct arena *arena, struct sieve_generated *out)
+static enum err refusal_compose(struct refusal r, struct arena *arena, struct sieve_generated *out)
 {
     SCOPED_BUF(text, GENERATED_BYTES_MAX);
-    struct refusal r = {.facts = facts, .header = message->header, .reason = reject->reason};
     enum err e = find_parties(&r, arena);
     if (e == ERR_INVAL) {
         return ERR_NOTFOUND;
@@ -115,4 +114,23 @@ enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct siev
     TRY(generated_send_to(r.sender.address, arena, &generated));
     *out = generated;
     return OK;
+}
+
+enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
+                              const struct sieve_action *reject, struct arena *arena, struct sieve_generated *out)
+{
+    const struct refusal r = {
+        .facts = facts, .header = message->header, .reason = reject->reason, .opening = "Your message to"};
+    return refusal_compose(r, arena, out);
+}
+
+enum err sieve_notice_forward_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
+                                      const struct sieve_action *reject, struct arena *arena,
+                                      struct sieve_generated *out)
+{
+    const struct refusal r = {.facts = facts,
+                              .header = message->header,
+                              .reason = reject->reason,
+                              .opening = "A message that you forwarded to"};
+    return refusal_compose(r, arena, out);
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "frontend/mail/forward_owner.h"
 #include "frontend/smtp/envelope/smtp_envelope_internal.h"
 #include "proto/base/minmax.h"
 #include "proto/mail/queue.h"
@@ -131,6 +132,7 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
             e->targets[*out].route = route;
             TRY(smtp_envelope_choose_fields(e, r, t, &e->targets[*out]));
         }
+        e->targets[*out].several_rcpts |= !slice_ieq_str(slice_str(r->address), e->targets[*out].address);
         e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;
         return smtp_envelope_merge_dsn(e, &e->targets[*out].dsn, r);
     }
@@ -215,6 +217,9 @@ static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__
             TRY(add_elsewhere(e, r, t));
         } else {
             TRY(add_target(e, t, r, smtp_envelope_route(to, t), e->copies_wait && reached > 1, &r->targets[r->n]));
+            if (r->reaches != NULL) {
+                r->reaches[r->n] = (struct smtp_reach){smtp_envelope_route(to, t), forward_owner_of_mailbox(to, t)};
+            }
             r->n++;
         }
         answered = answered || (r->n + r->n_remotes > before && submit_owner_of(t, e->private_forwards).account == 0);
@@ -281,6 +286,12 @@ static enum err rcpt_allocate(struct smtp_envelope *e, struct smtp_rcpt *r, cons
     struct smtp_missed *missed = arena_calloc(e->arena, to->n_targets + to->n_nobody + 1, sizeof(*missed));
     TRY_ALLOC(indexes);
     TRY_ALLOC(missed);
+    if (to->n_forwarders > 0) {
+        r->reaches = arena_calloc(e->arena, to->n_targets + 1, sizeof(*r->reaches));
+        TRY_ALLOC(r->reaches);
+    } else {
+        r->reaches = NULL;
+    }
     r->targets = indexes;
     r->remotes = indexes + to->n_targets;
     r->missed = missed;

@@ -60,6 +60,7 @@ struct smtp_target {
     char *name;            /* of the account */
     char *alias;           /* that names the account, "" without */
     bool first;            /* of its shard at its commit shard: targets elsewhere share one handoff row a shard */
+    bool several_rcpts;    /* Another RCPT than that of `address` leads here too. */
     bool may_wait;         /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
     bool has_senders;      /* the account has lists of senders */
     bool has_sieve;        /* it may have scripts */
@@ -108,22 +109,34 @@ struct smtp_missed {
     bool elsewhere;
 };
 
+/* How a RCPT reaches one of its targets. */
+struct smtp_reach {
+    enum smtp_route route;
+    struct submit_owner owner; /* The user whose private forward leads there, if no other way does. */
+};
+
+/* What has come for an SRS address. It is known only after the header. */
+enum smtp_returned { SMTP_RETURNED_UNKNOWN, SMTP_RETURNED_BOUNCE, SMTP_RETURNED_REPLY };
+
 struct smtp_rcpt {
     char *address;
     const char *lmtp_orcpt; /* It is "" unless an LMTP client, which is trusted, has named the original address. */
     const char *srs_sender; /* whom the address stands for if it is one of our SRS addresses, else NULL */
+    enum smtp_returned returned;
     struct smtp_dsn dsn;
     uint32_t position; /* Its index in the envelope. */
     uint32_t commit_shard;
-    uint32_t *targets; /* indexes */
+    uint32_t *targets;          /* indexes */
+    struct smtp_reach *reaches; /* One for each of `targets`. NULL if the RCPT follows no forward. */
     uint32_t n;
     uint32_t *remotes; /* indexes */
     uint32_t n_remotes;
     struct smtp_missed *missed;
     uint32_t n_missed;
-    bool full;     /* a submission has accepted it although all its mailboxes were full */
-    char *domain;  /* The domain of the address, as the directory stores it. Empty if it is not ours. */
-    bool forwards; /* It follows the forward of some user. */
+    bool full;      /* a submission has accepted it although all its mailboxes were full */
+    char *domain;   /* The domain of the address, as the directory stores it. Empty if it is not ours. */
+    bool forwards;  /* It follows the forward of some user. */
+    bool in_header; /* With `forwards`: To or Cc names the address. It is set before scripts run. */
 };
 
 struct smtp_commit_shard {

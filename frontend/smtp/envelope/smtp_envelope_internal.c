@@ -83,11 +83,12 @@ enum smtp_route smtp_envelope_route(const Pb__ReadResolveResult *to, const Pb__R
     return names_forwarder ? SMTP_ROUTE_FORWARDER : SMTP_ROUTE_ALIAS_OF_FORWARDER;
 }
 
-/* The members of a large list are not known yet. The user may be one, so the copy does not name a forwarder. */
+/* The copy names no forwarder if the user may have been reached in another way: as a member of a large list, whose
+ * members are not known yet, or through a second forwarder. Either forwarder may be the blind one. */
 struct recipient_fields smtp_envelope_fields_of(const struct smtp_envelope *e, const struct smtp_target *t)
 {
     struct recipient_fields fields = t->fields;
-    if (e->n_lists > 0 && t->route > SMTP_ROUTE_ALIAS) {
+    if ((e->n_lists > 0 || t->several_rcpts) && t->route > SMTP_ROUTE_ALIAS) {
         fields.original_to = own_address(fields, t->name);
     }
     return fields;

@@ -4,6 +4,7 @@
 
 #include "frontend/sieve_host/script_decide.h"
 #include "frontend/smtp/checks/smtp_sender_lists.h"
+#include "frontend/smtp/message/smtp_paths.h"
 #include "frontend/verify/dmarc/dmarc_disposition.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
@@ -47,28 +48,6 @@ static struct script_mail mail_of_session(struct smtp_session *s, struct spooled
     return m;
 }
 
-static bool rcpt_reaches(const struct smtp_envelope *e, const struct smtp_rcpt *r, const struct smtp_target *t)
-{
-    for (uint32_t i = 0; i < r->n; i++) {
-        if (&e->targets[r->targets[i]] == t) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A target gets one copy, however many RCPTs lead to it, so its one run must see them all. */
-static enum err find_more_addresses(const struct smtp_envelope *e, const struct smtp_target *t, struct buf *out)
-{
-    for (uint32_t i = 0; i < e->n_rcpts; i++) {
-        const struct smtp_rcpt *r = &e->rcpts[i];
-        if (rcpt_reaches(e, r, t) && !slice_ieq_str(slice_str(r->address), t->address)) {
-            TRY(buf_append(out, &r->address, sizeof(r->address)));
-        }
-    }
-    return OK;
-}
-
 static enum err decide_target(struct smtp_envelope *e, const struct script_mail *m, struct smtp_target *t,
                               size_t *io_pending_left)
 {
@@ -76,8 +55,6 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
     bool alone = e->n_targets == 1 && e->n_remotes == 0;
     struct script_recipient r = {
         .account = {.id = t->account, .shard = t->shard},
-        .address = t->address,
-        .fields = smtp_envelope_fields_of(e, t),
         .mailbox = t->mailbox,
         .junk = t->junk,
         .blocked = t->blocked,
@@ -91,9 +68,7 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
     TRY_ALLOC(d);
     (void)snprintf(r.account.name, sizeof(r.account.name), "%s", t->name);
     SCOPED_BUF(more, e->n_rcpts * sizeof(char *));
-    TRY(find_more_addresses(e, t, &more));
-    r.more_addresses = (const void *)buf_slice(&more).p;
-    r.n_more_addresses = (uint32_t)(more.len / sizeof(char *));
+    TRY(smtp_paths_describe(e, t, &more, &r));
     TRY(script_decide(m, &r, e->arena, d));
     if (!d->ran && !d->unfiltered) {
         return OK;
@@ -162,7 +137,11 @@ static const char *refusal_of_rcpt(const struct smtp_envelope *e, const struct s
     if (r->n_remotes > 0 || r->n == 0) {
         return NULL;
     }
-    return e->targets[r->targets[0]].sieve->refusal;
+    uint32_t shown = 0; /* The words of a private target could reveal it. */
+    while (shown + 1 < r->n && smtp_paths_is_private(r, shown)) {
+        shown++;
+    }
+    return e->targets[r->targets[shown]].sieve->refusal;
 }
 
 const char *smtp_sieve_refusal(const struct smtp_envelope *e, const struct smtp_rcpt *r)
@@ -216,6 +195,7 @@ bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, con
     const struct script_mail m = mail_of_session(s, content, outgoing);
     size_t pending_left = OUTCOME_REQUEST_PENDING_MAX;
     answer_for_forwarders(s, &m);
+    smtp_paths_find_in_header(e, buf_slice(&content->header));
     for (uint32_t i = 0; i < e->n_targets; i++) {
         struct smtp_target *t = &e->targets[i];
         if (!t->has_sieve || e->commit_shards[t->commit_shard].status != OK) {

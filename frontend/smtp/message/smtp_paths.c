@@ -1,0 +1,116 @@
+#include "frontend/smtp/message/smtp_paths.h"
+
+#include "proto/message/address.h"
+#include "proto/message/mail_address.h"
+#include "proto/message/message.h"
+
+#define ADDRESS_PART_BYTES 512 /* A longer part is cut, and then equals no recipient. */
+
+static void mark_named_rcpts(struct smtp_envelope *e, struct slice address_list)
+{
+    uint8_t memory[MSG_ADDRESS_TEXTS * ADDRESS_PART_BYTES];
+    struct msg_address a;
+    struct msg_lex lex = msg_lex_make(address_list);
+    msg_address_init(&a, memory, ADDRESS_PART_BYTES);
+    while (msg_address_next(&lex, &a)) {
+        const struct slice local = msg_text_slice(&a.mailbox);
+        for (struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+            if (r->forwards && !r->in_header) {
+                const struct mail_address named = mail_address_split_str(r->address);
+                r->in_header = slice_ieq(named.local, local) && slice_ieq(named.domain, msg_text_slice(&a.host));
+            }
+        }
+    }
+}
+
+void smtp_paths_find_in_header(struct smtp_envelope *e, struct slice header)
+{
+    struct slice name, value, line;
+    bool forwards = false;
+    for (uint32_t i = 0; i < e->n_rcpts; i++) {
+        forwards = forwards || e->rcpts[i].forwards;
+    }
+    while (forwards && msg_header_next(&header, &name, &value, &line)) {
+        if (slice_ieq_str(name, "To") || slice_ieq_str(name, "Cc")) {
+            mark_named_rcpts(e, value);
+        }
+    }
+}
+
+bool smtp_paths_is_private(const struct smtp_rcpt *r, uint32_t position)
+{
+    return r->reaches != NULL && r->reaches[position].owner.account != 0;
+}
+
+/* Returns NULL if the RCPT does not lead to the target. */
+static const struct smtp_reach *find_reach(const struct smtp_envelope *e, const struct smtp_rcpt *r,
+                                           const struct smtp_target *t)
+{
+    static const struct smtp_reach without_forward = {.route = SMTP_ROUTE_ALIAS};
+    for (uint32_t i = 0; i < r->n; i++) {
+        if (&e->targets[r->targets[i]] == t) {
+            return r->reaches != NULL ? &r->reaches[i] : &without_forward;
+        }
+    }
+    return NULL;
+}
+
+static struct submit_owner find_forward_owner(const struct smtp_envelope *e, const struct smtp_target *t)
+{
+    struct submit_owner owner = {.account = 0};
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+        const struct smtp_reach *reach = find_reach(e, r, t);
+        if (reach != NULL && reach->owner.account == 0) { /* The sender knows this way, and may hear of a failure. */
+            return reach->owner;
+        }
+        if (reach != NULL && owner.account == 0) {
+            owner = reach->owner;
+        }
+    }
+    return owner;
+}
+
+/* Only blind forwarders lead to the target, so its scripts see one of them. If the user may be a member of a
+ * large list of this message, they see the user's own address. */
+static const char *find_original_address(const struct smtp_envelope *e, const struct smtp_target *t)
+{
+    if (e->n_lists > 0) {
+        return smtp_envelope_fields_of(e, t).original_to;
+    }
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+        const struct smtp_reach *reach = find_reach(e, r, t);
+        if (reach != NULL && reach->route == t->route) {
+            return r->address;
+        }
+    }
+    return NULL;
+}
+
+enum err smtp_paths_describe(const struct smtp_envelope *e, const struct smtp_target *t, struct buf *io_addresses,
+                             struct script_recipient *io)
+{
+    const char *first = NULL;
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+        const struct smtp_reach *reach = find_reach(e, r, t);
+        if (reach == NULL || (reach->route > SMTP_ROUTE_ALIAS && !r->in_header)) {
+            continue;
+        }
+        if (first == NULL) {
+            first = r->address;
+        } else if (!slice_ieq_str(slice_str(r->address), first)) {
+            TRY(buf_append(io_addresses, &r->address, sizeof(r->address)));
+        }
+    }
+    if (first == NULL) {
+        first = find_original_address(e, t);
+    }
+    io->address = first != NULL ? first : t->name;
+    io->more_addresses = (const void *)buf_slice(io_addresses).p;
+    io->n_more_addresses = (uint32_t)(io_addresses->len / sizeof(char *));
+    io->fields = smtp_envelope_fields_of(e, t);
+    if (io->fields.original_to == NULL) { /* Storage takes the target's address, which the scripts may not have. */
+        io->fields.original_to = t->address;
+    }
+    io->forward_owner = find_forward_owner(e, t);
+    return OK;
+}

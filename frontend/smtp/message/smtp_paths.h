@@ -1,0 +1,17 @@
+/* What a target's scripts may know of the RCPTs that lead to it. A target gets one copy, however many RCPTs lead to it,
+ * so its one run sees them all, except blind recipients who forward to it. */
+#pragma once
+
+#include "frontend/sieve_host/script_decide.h"
+#include "frontend/smtp/envelope/smtp_envelope.h"
+
+/* Sets `in_header` on the RCPTs that follow a forward and that To or Cc names. */
+void smtp_paths_find_in_header(struct smtp_envelope *e, struct slice header);
+
+/* Sets the recipient's addresses, fields and forward owner. `io_addresses` must have room for a pointer for each RCPT,
+ * and must outlive the recipient. Errors are those of the buffer. */
+MUST_CHECK enum err smtp_paths_describe(const struct smtp_envelope *e, const struct smtp_target *t,
+                                        struct buf *io_addresses, struct script_recipient *io);
+
+/* Whether the RCPT's target at this position is reached only through a private forward. */
+bool smtp_paths_is_private(const struct smtp_rcpt *r, uint32_t position);
