@@ -74,7 +74,7 @@ static enum err resolve_sender(const struct submit *s, enum submit_sender *out)
     const char *address = s->reverse_path;
     TRY(backend_resolve(s->cfg->backend, slice_str(address), s->arena, &r));
     if (backend_has(s->cfg->backend, FEATURE_NOTICES)) {
-        TRY(submit_srs_follow(s->cfg->backend, s->arena, &address, &r));
+        TRY(submit_srs_follow(s->cfg->backend, SUBMIT_SRS_REPLY, s->arena, &address, &r));
     }
     *out = address == s->reverse_path ? sender_by_targets(r) : SUBMIT_SENDER_REMOTE;
     return OK;

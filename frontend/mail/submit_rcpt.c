@@ -292,7 +292,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
         return ERR_NOTFOUND;
     }
     if (to->automatic) {
-        TRY(submit_srs_follow(b, arena, &address, &r));
+        TRY(submit_srs_follow(b, SUBMIT_SRS_BOUNCE, arena, &address, &r));
     }
     bool relayed = r->n_targets == 1 && r->targets[0]->relayed && r->n_aliases == 0;
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL || relayed) {

@@ -2,8 +2,10 @@
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/resolve_pending.h"
+#include "frontend/mail/forward_owner.h"
 #include "frontend/sign/srs.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
 
 #define HOPS_MAX 4
@@ -21,8 +23,41 @@ static enum err submit_srs_resolve_sender(struct backend *b, const char *sender,
     return backend_resolve_with(b, buf_slice(&name), RESOLVE_FRESH, arena, out);
 }
 
+/* The answer has neither the owner's forward nor scripts, which would send the bounce to the broken target again. */
+static enum err resolve_forward_owner(struct backend *b, struct srs_owner named, struct arena *arena,
+                                      const char **out_address, const Pb__ReadResolveResult **out)
+{
+    const struct submit_owner owner = {.account = named.account, .shard = named.shard};
+    const Pb__ReadResolveResult *found;
+    const char *address;
+    enum err e = forward_owner_find_address(b, owner, arena, &address);
+    if (e == ERR_NOTFOUND) {
+        return ERR_AUTH;
+    }
+    TRY(e);
+    TRY(backend_resolve_with(b, slice_str(address), RESOLVE_FRESH, arena, &found));
+    if (found->n_targets != 1 || found->targets[0]->account != owner.account) { /* It is being renamed or removed. */
+        return ERR_UNAVAILABLE;
+    }
+    struct {
+        Pb__ReadResolveResult result;
+        Pb__ResolvedTarget target;
+        Pb__ResolvedTarget *targets[1];
+    } *answer = arena_alloc(arena, sizeof(*answer));
+    TRY_ALLOC(answer);
+    answer->target = *found->targets[0];
+    answer->target.has_sieve = answer->target.has_vacation = false;
+    answer->targets[0] = &answer->target;
+    answer->result = *found;
+    answer->result.targets = answer->targets;
+    answer->result.forwarded = NULL;
+    *out_address = address;
+    *out = &answer->result;
+    return OK;
+}
+
 /* ERR_NOTFOUND: it is no SRS address of ours. The server of a relayed domain may make such addresses, too. */
-static enum err reverse_once(struct backend *b, struct arena *arena, const char **io_address,
+static enum err reverse_once(struct backend *b, enum submit_srs_mail mail, struct arena *arena, const char **io_address,
                              const Pb__ReadResolveResult **io_r)
 {
     bool relayed = (*io_r)->n_targets == 1 && (*io_r)->targets[0]->relayed;
@@ -35,20 +70,59 @@ static enum err reverse_once(struct backend *b, struct arena *arena, const char 
         return ERR_AUTH;
     }
     TRY(e);
+    const struct srs_owner owner = srs_address_owner(forwarder);
+    if (owner.account != 0 && mail == SUBMIT_SRS_BOUNCE) {
+        return resolve_forward_owner(b, owner, arena, io_address, io_r);
+    }
     TRY(submit_srs_resolve_sender(b, *io_address, arena, io_r));
     return backend_resolved_for(b, forwarder, arena, io_r);
 }
 
 /* An SRS address goes before a catch-all. It stands for another one of ours if the mail was forwarded here twice. */
-enum err submit_srs_follow(struct backend *b, struct arena *arena, const char **io_address,
+enum err submit_srs_follow(struct backend *b, enum submit_srs_mail mail, struct arena *arena, const char **io_address,
                            const Pb__ReadResolveResult **io_r)
 {
     for (int i = 0; i < HOPS_MAX && (*io_r)->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL; i++) {
-        enum err e = reverse_once(b, arena, io_address, io_r);
+        enum err e = reverse_once(b, mail, arena, io_address, io_r);
         if (e == ERR_NOTFOUND) {
             return OK;
         }
         TRY(e);
     }
+    return OK;
+}
+
+/* --- private forwards --- */
+
+/* The server of a relayed domain is promised the sender as it came. */
+static bool keeps_foreign_sender(const Pb__QueueMessage *m)
+{
+    return (m->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REDIRECTED)) == QUEUE_FLAG_FORWARDED && m->sender[0] == '\0';
+}
+
+/* The queued reverse-path is an SRS address of ours, or that of a user who has submitted the message. A sender that
+ * cannot be rewritten becomes the null path. */
+enum err submit_srs_name_owner(struct backend *b, const Pb__QueueParcel *parcel, struct arena *arena,
+                               Pb__QueueMessage *io)
+{
+    const struct submit_owner owner = forward_owner_of_parcel(parcel);
+    const char *sender = io->reverse_path;
+    const char *rewritten = "";
+    if (owner.account == 0 || sender[0] == '\0' || keeps_foreign_sender(io)) {
+        return OK;
+    }
+    enum err e = srs_reverse(b, sender, arena, &sender);
+    if (e != ERR_NOTFOUND && e != ERR_AUTH && e != ERR_EXPIRED) {
+        TRY(e);
+    }
+    const struct srs_forwarder by = {mail_address_domain(io->originator), {owner.account, owner.shard}};
+    e = srs_forward_private(b, sender, &by, arena, &rewritten);
+    if (e != ERR_LIMIT && e != ERR_INVAL) {
+        TRY(e);
+    }
+    if (io->sender[0] == '\0') {
+        io->sender = io->reverse_path;
+    }
+    io->reverse_path = (char *)(uintptr_t)rewritten;
     return OK;
 }

@@ -3,8 +3,16 @@
 
 #include "frontend/mail/submit_config.h"
 
-/* Replaces an SRS address of ours, and the directory's answer for it, by those of the sender that it stands for. Both
- * stay as they are for any other address. Results lie in the arena. Blocks the fiber.
- * ERR_AUTH: we did not make it, or it is too old. Also fails as backend_call does. */
-MUST_CHECK enum err submit_srs_follow(struct backend *b, struct arena *arena, const char **io_address,
-                                      const Pb__ReadResolveResult **io_r);
+/* The two differ only at the address of a private forward, whose bounces go to the mailbox of its owner. */
+enum submit_srs_mail { SUBMIT_SRS_BOUNCE, SUBMIT_SRS_REPLY };
+
+/* Replaces an SRS address of ours, and the directory's answer for it, by those of the user who gets such mail. Both
+ * stay as they are for any other address. Results are allocated in the arena. Blocks the fiber.
+ * ERR_AUTH: we did not make it, it is too old, or the forward's owner is gone. Also fails as backend_call does. */
+MUST_CHECK enum err submit_srs_follow(struct backend *b, enum submit_srs_mail mail, struct arena *arena,
+                                      const char **io_address, const Pb__ReadResolveResult **io_r);
+
+/* For a parcel that is about to leave: if its recipients are private, gives the message a reverse-path that also names
+ * their owner, allocated in the arena. Blocks the fiber, and fails as backend_call does. */
+MUST_CHECK enum err submit_srs_name_owner(struct backend *b, const Pb__QueueParcel *parcel, struct arena *arena,
+                                          Pb__QueueMessage *io);

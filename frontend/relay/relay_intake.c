@@ -1,6 +1,7 @@
 #include "frontend/relay/relay_intake.h"
 
 #include "frontend/mail/site_hint.h"
+#include "frontend/mail/submit_srs.h"
 #include "frontend/relay/sending/relay_commit.h"
 #include "frontend/relay/sending/relay_dkim.h"
 #include "frontend/relay/sending/relay_content.h"
@@ -105,6 +106,7 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
     TRY(router_find(p->relay->config.router, &p->query, &p->arena, &p->route));
     if (p->route.n_hops > 0) {
         TRY(relay_content_sign(p));
+        TRY(submit_srs_name_owner(p->relay->config.backend, w->parcel, &p->arena, w->message));
     }
     relay_parcel_count_memory(p);
     w->message->prefix.len = relay_dkim_filter(w->message->prefix.data, w->message->prefix.len, p->route.dkim);

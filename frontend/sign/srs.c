@@ -65,7 +65,8 @@ static enum err forward_by_token(struct backend *b, const struct srs *srs, const
     return OK;
 }
 
-enum err srs_forward(struct backend *b, const char *sender, const char *domain, struct arena *arena, const char **out)
+enum err srs_forward_private(struct backend *b, const char *sender, const struct srs_forwarder *by, struct arena *arena,
+                             const char **out)
 {
     struct srs srs;
     struct slice ascii;
@@ -74,13 +75,19 @@ enum err srs_forward(struct backend *b, const char *sender, const char *domain, 
         *out = "";
         return OK;
     }
-    TRY(domain_name_parse(&scratch, slice_str(domain), DOMAIN_SMTP, &ascii));
+    TRY(domain_name_parse(&scratch, slice_str(by->domain), DOMAIN_SMTP, &ascii));
     TRY(srs_load(b, &scratch, &srs));
+    srs.owner = by->owner;
     enum err e = srs_address_forward(&srs, sender, ascii, arena, out);
     if (e == ERR_LIMIT && !srs.without_tokens) {
         return forward_by_token(b, &srs, sender, ascii, arena, out);
     }
     return e;
+}
+
+enum err srs_forward(struct backend *b, const char *sender, const char *domain, struct arena *arena, const char **out)
+{
+    return srs_forward_private(b, sender, &(struct srs_forwarder){.domain = domain}, arena, out);
 }
 
 enum err srs_reverse(struct backend *b, const char *recipient, struct arena *arena, const char **out)

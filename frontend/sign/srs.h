@@ -5,7 +5,7 @@
  * the arena. Calls block the fiber, and also fail as settings_get does. */
 #pragma once
 
-#include "proto/base/arena.h"
+#include "frontend/sign/srs_address.h"
 
 struct backend;
 
@@ -15,6 +15,15 @@ struct backend;
  * neither fits nor can be kept. */
 MUST_CHECK enum err srs_forward(struct backend *b, const char *sender, const char *domain, struct arena *arena,
                                 const char **out);
+
+struct srs_forwarder {
+    const char *domain;
+    struct srs_owner owner;
+};
+
+/* The same for a private forward, whose address also names its owner. Needs FEATURE_PRIVATE_FORWARDS. */
+MUST_CHECK enum err srs_forward_private(struct backend *b, const char *sender, const struct srs_forwarder *by,
+                                        struct arena *arena, const char **out);
 
 /* Where a bounce to `recipient`, an address in one of our domains, goes. ERR_NOTFOUND, at once: it is no SRS address.
  * ERR_AUTH: we did not make it. ERR_EXPIRED: it is older than 21 days. */

@@ -5,6 +5,7 @@
 #include <openssl/mem.h>
 
 #include "proto/base/buf.h"
+#include "proto/base/id.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -13,9 +14,13 @@
 #define TAG_BYTES 4   /* "SRS0" */
 #define HASH_AT 5     /* behind "SRS0=" */
 #define HASH_DIGITS 7 /* 35 bits, and each guess takes an SMTP command */
-#define PAYLOAD_AT (HASH_AT + HASH_DIGITS + 1)
+#define OWNER_AT (HASH_AT + HASH_DIGITS)
+#define SHARD_DIGITS 3
+#define OWNER_DIGITS_MAX (SHARD_DIGITS + 13) /* The account follows the shard, and may have 64 bits. */
 #define DAY_DIGITS 2
 #define IDN_ARENA_BYTES 8192
+
+_Static_assert(SHARDS_MAX < 1 << (5 * SHARD_DIGITS), "each shard fits into its digits");
 
 static const char digits[] = "abcdefghijklmnopqrstuvwxyz234567";
 
@@ -61,6 +66,28 @@ static void day_text(uint32_t day, char out[DAY_DIGITS])
     out[1] = digits[day % 32];
 }
 
+/* Both numbers begin with their lowest digit. */
+static struct slice owner_text(struct srs_owner owner, char out[OWNER_DIGITS_MAX])
+{
+    size_t n = 0;
+    for (; owner.account != 0 && n < SHARD_DIGITS; owner.shard /= 32) {
+        out[n++] = digits[owner.shard % 32];
+    }
+    for (; owner.account != 0; owner.account /= 32) {
+        out[n++] = digits[owner.account % 32];
+    }
+    return slice_make(out, n);
+}
+
+static uint64_t number_of_digits(struct slice text)
+{
+    uint64_t number = 0;
+    for (size_t i = text.n; i-- > 0;) {
+        number = number << 5 | slice_find(slice_str(digits), ascii_lower(text.p[i]));
+    }
+    return number;
+}
+
 /* The first digits of the text's HMAC. */
 static enum err mac_digits(ProtobufCBinaryData key, struct slice text, char *out, size_t n)
 {
@@ -75,10 +102,13 @@ static enum err mac_digits(ProtobufCBinaryData key, struct slice text, char *out
     return OK;
 }
 
-/* version: the tag's digit. payload: all behind the hash. */
-static enum err hash_text(ProtobufCBinaryData key, uint8_t version, struct slice payload, char out[HASH_DIGITS])
+/* Hashes the tag's digit and all behind the hash, of a local part that is longer than OWNER_AT. The text of an address
+ * with an owner begins with another digit, so no hash is valid both with and without an owner. */
+static enum err hash_text(ProtobufCBinaryData key, struct slice local, char out[HASH_DIGITS])
 {
-    uint8_t text[1 + SRS_ADDRESS_BYTES_MAX] = {version};
+    const bool has_owner = local.p[OWNER_AT] != '=';
+    const struct slice payload = slice_sub(local, has_owner ? OWNER_AT : OWNER_AT + 1, local.n);
+    uint8_t text[1 + SRS_ADDRESS_BYTES_MAX] = {(uint8_t)(local.p[TAG_BYTES - 1] + (has_owner ? 2 : 0))};
     for (size_t i = 0; i < payload.n; i++) {
         text[1 + i] = ascii_lower(payload.p[i]);
     }
@@ -150,11 +180,13 @@ static bool local_fits(struct slice local)
 static enum err address_make(const struct srs *srs, uint8_t version, struct slice payload, struct slice domain,
                              struct arena *arena, const char **out)
 {
-    char hash[HASH_DIGITS + 1] = "";
+    char owner[OWNER_DIGITS_MAX];
     SCOPED_BUF(local, SRS_ADDRESS_BYTES_MAX);
-    TRY(hash_text(srs->keys->keys[0], version, payload, hash));
-    TRY(buf_printf(&local, "SRS%c=%s=", version, hash));
+    TRY(buf_printf(&local, "SRS%c=%*s", version, HASH_DIGITS, ""));
+    TRY(buf_append_slice(&local, owner_text(srs->owner, owner)));
+    TRY(buf_append_u8(&local, '='));
     TRY(buf_append_slice(&local, payload));
+    TRY(hash_text(srs->keys->keys[0], buf_slice(&local), (char *)local.base + local.off + HASH_AT));
     if (!srs->without_tokens && !local_fits(buf_slice(&local))) {
         return ERR_LIMIT;
     }
@@ -193,7 +225,7 @@ enum err srs_address_of_token(const struct srs *srs, const char *token, struct s
 static enum err check_hash(const struct srs *srs, struct slice local)
 {
     uint8_t given[HASH_DIGITS];
-    if (local.n < PAYLOAD_AT || local.p[PAYLOAD_AT - 1] != '=') {
+    if (local.n <= OWNER_AT) {
         return ERR_AUTH;
     }
     for (size_t i = 0; i < HASH_DIGITS; i++) {
@@ -201,7 +233,7 @@ static enum err check_hash(const struct srs *srs, struct slice local)
     }
     for (size_t i = 0; i < srs->keys->n_keys; i++) {
         char right[HASH_DIGITS];
-        TRY(hash_text(srs->keys->keys[i], local.p[TAG_BYTES - 1], slice_sub(local, PAYLOAD_AT, local.n), right));
+        TRY(hash_text(srs->keys->keys[i], local, right));
         if (CRYPTO_memcmp(given, right, HASH_DIGITS) == 0) {
             return OK;
         }
@@ -247,7 +279,8 @@ enum err srs_address_reverse(const struct srs *srs, const char *recipient, struc
     }
     TRY(e);
     TRY(check_hash(srs, buf_slice(&given)));
-    struct slice rest = slice_sub(buf_slice(&given), PAYLOAD_AT, given.len);
+    struct slice rest = slice_sub(buf_slice(&given), OWNER_AT, given.len);
+    (void)piece_cut(&rest, '='); /* the owner */
     if (has_tag(buf_slice(&given), "SRS0")) {
         TRY(check_day(srs, piece_cut(&rest, '=')));
     } else {
@@ -259,4 +292,17 @@ enum err srs_address_reverse(const struct srs *srs, const char *recipient, struc
     }
     TRY(buf_append_slice(&local, rest));
     return address_join(buf_slice(&local), domain, arena, out);
+}
+
+struct srs_owner srs_address_owner(const char *recipient)
+{
+    struct slice domain;
+    SCOPED_BUF(local, SRS_ADDRESS_BYTES_MAX);
+    if (address_split(recipient, &local, &domain) != OK) {
+        return (struct srs_owner){0, 0};
+    }
+    struct slice rest = slice_sub(buf_slice(&local), OWNER_AT, local.len);
+    const struct slice text = piece_cut(&rest, '=');
+    return (struct srs_owner){.account = number_of_digits(slice_sub(text, SHARD_DIGITS, text.n)),
+                              .shard = (uint32_t)number_of_digits(slice_sub(text, 0, SHARD_DIGITS))};
 }

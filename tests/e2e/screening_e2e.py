@@ -2,6 +2,7 @@
 """Forwards and redirects respect the mailbox: blocked senders, spam, private targets and leavers."""
 # Covers: frontend/mail frontend/mail/screen frontend/smtp/message frontend/sieve_host
 
+import itertools
 import smtplib
 
 import case
@@ -209,6 +210,61 @@ class PrivateTargets(ForwardCase):
         self.alias(owner, self.rejecter("a-secret"), owner)
         with self.assertRaisesRegex(smtplib.SMTPDataError, "Not wanted by strict"):
             self.smtp().sendmail(PROVEN, [owner], f"From: {PROVEN}\r\n\r\n")
+
+    def return_addresses(self, user):
+        return [m.sender for m in self.remote.messages_to(home(user))]
+
+    def test_a_late_bounce_goes_to_the_owner_and_is_not_passed_on(self):
+        forwarder, _, redirector, _ = self.passers("late")
+        writer = self.new_user("late-writer")
+        long = "late" * 15
+        for sender in "late@proven.test", f"{long}@proven.test", writer:
+            self.send("hello", forwarder, redirector, sender=sender)
+        self.send("hello", self.alias("late-list", forwarder, redirector, *far("late-list", 410)), sender="late@proven.test")
+        self.drain()
+        for user in forwarder, redirector:
+            self.assertRegex(" ".join(self.return_addresses(user)), r"SRS0=\w+=\w\w=proven.test=late@example.test")
+            for address in self.return_addresses(user):
+                for daemon in "", "MAILER-DAEMON@far.test":
+                    self.smtp().sendmail(daemon, [address.upper()], self.BOUNCE)
+        self.assert_untold("late", writer)
+        self.assert_untold(long)
+        for user in forwarder, redirector:
+            self.assertEqual([m["Subject"] for m in self.stored(user, 12)].count("late"), 8)
+        self.assertEqual(self.left("late"), [])
+
+    def test_a_late_bounce_goes_to_the_sender_if_no_copy_was_kept(self):
+        _, forwarder, _, redirector = self.passers("open")
+        self.send("hello", forwarder, redirector, sender="open@proven.test")
+        for user in forwarder, redirector:
+            self.smtp().sendmail("", [self.left_for(home(user)).sender], self.BOUNCE)
+        self.remote.wait_messages(2, to="open@proven.test")
+
+    def test_an_automatic_reply_goes_to_the_sender_and_every_kind_of_bounce_to_the_owner(self):
+        automatic = "Auto-Submitted: auto-replied\r\nFrom: away@far.test\r\n"
+        replies = [("", automatic), ("away@far.test", automatic)]
+        bounces = [("", "From: away@far.test\r\n"), ("", automatic + "X-Failed-Recipients: away@far.test\r\n"), ("", automatic.replace("away", "postmaster")),
+                   ("double-bounce@far.test", automatic + "Content-Type:\r\n Multipart/Report; boundary=b\r\n")]
+        owner, _, writer, _ = self.passers("away")
+        for sender in "asks@proven.test", writer:
+            self.send("hello", owner, sender=sender)
+        self.drain()
+        for address, connect in itertools.product(self.return_addresses(owner), (self.smtp, self.lmtp)):
+            for subject, messages in ("reply", replies), ("bounce", bounces):
+                for sender, fields in messages:
+                    connect().sendmail(sender, [address], f"Subject: {subject}\r\n{fields}\r\nText.\r\n")
+        self.drain()
+        self.assertEqual((self.left("reply"), self.left("bounce")), (["asks@proven.test"] * 4 + [home(writer)] * 4, []))
+        self.assertEqual({m["Subject"] for m in self.stored(owner, 2 + 16)}, {"hello", "bounce"})
+        self.assertEqual({m["Subject"] for m in self.stored(writer, 4)}, {"reply"})
+
+    def test_a_bounce_for_a_removed_owner_is_refused(self):
+        user = self.passers("removed")[2]
+        self.send("hello", user, sender="removed@proven.test")
+        self.drain()
+        self.server.ctl("user", "remove", user)
+        with self.assertRaisesRegex(smtplib.SMTPDataError, "550"):
+            self.smtp().sendmail("", self.return_addresses(user), self.BOUNCE)
 
 
 class KeepingJunk(ForwardCase):

@@ -37,7 +37,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     Pb__SrsKeys keys = PB__SRS_KEYS__INIT;
     keys.keys = &key;
     keys.n_keys = 1;
-    const struct srs srs = {&keys, 20000, size % 2 == 0};
+    const struct srs srs = {&keys, 20000, size % 2 == 0, {size % 3, 1}};
     struct smtp_path sender, path;
     const char *address;
     SCOPED_ARENA(arena, 16384);

@@ -211,7 +211,7 @@ BANNED = [
     (r"atoi|atol|atof", "hides errors: slice_u64", []),
     (r"malloc|calloc|realloc|free|strdup|strndup|asprintf|vasprintf", "only proto/base allocates: mem.h",
      [r"proto/base/"]),
-    (r"srs_forward|dkim_message_\w+|send_limits_begin", "only frontend/mail signs, rewrites senders and applies limits: submit.h",
+    (r"srs_forward\w*|dkim_message_\w+|send_limits_begin", "only frontend/mail signs, rewrites senders and applies limits: submit.h",
      [r"frontend/(mail|sign)/"]),
     (r"clock_gettime|gettimeofday|time", "only proto/base reads clocks: clock.h", [r"proto/base/"]),
     (r"gmtime(?:_r)?|localtime(?:_r)?|timegm|mktime|strftime|strptime", "dates belong to proto/base/calendar.h",

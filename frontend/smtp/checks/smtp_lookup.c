@@ -7,6 +7,7 @@
 #include "proto/message/mail_address.h"
 
 #define ARENA_BYTES (1024 * 1024)
+#define REPLY_TARGETS_MAX 64 /* With more targets a RCPT might be left to a relay, which would pass a bounce on. */
 
 enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours)
 {
@@ -78,24 +79,77 @@ static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, 
     return OK;
 }
 
-static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
-                           const Pb__ReadResolveResult **io_r, const char **out_sender)
+/* Where mail of one kind for an SRS address goes. */
+struct srs_way {
+    const char *address;
+    const Pb__ReadResolveResult *answer;
+};
+
+static enum err srs_way_find(struct smtp_session *s, enum submit_srs_mail mail, struct arena *arena, struct srs_way *io)
 {
-    const char *address = to->mailbox;
-    TRY(submit_srs_follow(s->cfg->backend, arena, &address, io_r));
-    if (address == to->mailbox) {
-        return OK;
-    }
-    *out_sender = arena_strdup(s->envelope.arena, address);
-    TRY_ALLOC(*out_sender);
-    if ((*io_r)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
-        return answer_remote(address, to->mailbox, arena, io_r);
+    const char *given = io->address;
+    TRY(submit_srs_follow(s->cfg->backend, mail, arena, &io->address, &io->answer));
+    if (io->address != given && io->answer->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        return answer_remote(io->address, given, arena, &io->answer);
     }
     return OK;
 }
 
-enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, enum resolve_mode mode,
-                          struct arena *arena, const Pb__ReadResolveResult **out, const char **out_srs_sender)
+/* Returns an answer with the targets of `sender`, followed by the one of `owner`. */
+static enum err answers_join(const Pb__ReadResolveResult *sender, const Pb__ReadResolveResult *owner,
+                             struct arena *arena, const Pb__ReadResolveResult **out)
+{
+    Pb__ReadResolveResult *both = arena_dup(arena, sender, sizeof(*both));
+    TRY_ALLOC(both);
+    both->targets = arena_calloc(arena, sender->n_targets + 1, sizeof(Pb__ResolvedTarget *));
+    TRY_ALLOC(both->targets);
+    memcpy(both->targets, sender->targets, sender->n_targets * sizeof(Pb__ResolvedTarget *));
+    both->targets[both->n_targets++] = owner->targets[0];
+    both->forwarded = NULL;
+    *out = both;
+    return OK;
+}
+
+/* The address of a private forward leads to its owner and to the sender, until the header shows who gets the message.
+ * The owner also gets a reply that cannot reach the sender, or whose sender is a long list. */
+static enum err srs_way_choose(struct smtp_session *s, enum smtp_returned returned, struct srs_way bounce,
+                               struct arena *arena, struct srs_way *io_reply)
+{
+    const enum err e = srs_way_find(s, SUBMIT_SRS_BOUNCE, arena, &bounce);
+    if (e == ERR_AUTH && returned != SMTP_RETURNED_BOUNCE) { /* The owner was removed. */
+        return OK;
+    }
+    TRY(e);
+    const Pb__ReadResolveResult *sender = smtp_lookup_follow(s, io_reply->answer);
+    const size_t reached = s->cfg->relay_accept ? sender->n_targets : smtp_lookup_count_local(sender);
+    if (returned == SMTP_RETURNED_BOUNCE || reached == 0 || sender->n_targets > REPLY_TARGETS_MAX ||
+        strcmp(bounce.address, io_reply->address) == 0) {
+        io_reply->answer = bounce.answer;
+    } else if (returned == SMTP_RETURNED_UNKNOWN) {
+        TRY(answers_join(sender, bounce.answer, arena, &io_reply->answer));
+    }
+    return OK;
+}
+
+static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, enum smtp_returned returned,
+                           struct arena *arena, const Pb__ReadResolveResult **io_r, const char **out_sender)
+{
+    const struct srs_way given = {to->mailbox, *io_r};
+    struct srs_way way = given;
+    TRY(srs_way_find(s, SUBMIT_SRS_REPLY, arena, &way));
+    if (way.address == given.address) {
+        return OK;
+    }
+    TRY(srs_way_choose(s, returned, given, arena, &way));
+    *out_sender = arena_strdup(s->envelope.arena, way.address);
+    TRY_ALLOC(*out_sender);
+    *io_r = way.answer;
+    return OK;
+}
+
+static enum err lookup_path(struct smtp_session *s, const struct smtp_path *to, enum smtp_returned returned,
+                            enum resolve_mode mode, struct arena *arena, const Pb__ReadResolveResult **out,
+                            const char **out_srs_sender)
 {
     bool ours = true;
     if (to->bare) {
@@ -125,7 +179,13 @@ enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, en
         (*out)->targets[0]->remote_address = (char *)(uintptr_t)to->mailbox;
         (*out)->targets[0]->alias = "";
     }
-    return follow_srs(s, to, arena, out, out_srs_sender);
+    return follow_srs(s, to, returned, arena, out, out_srs_sender);
+}
+
+enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, enum resolve_mode mode,
+                          struct arena *arena, const Pb__ReadResolveResult **out, const char **out_srs_sender)
+{
+    return lookup_path(s, to, SMTP_RETURNED_UNKNOWN, mode, arena, out, out_srs_sender);
 }
 
 const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, const Pb__ReadResolveResult *r)
@@ -186,7 +246,7 @@ enum err smtp_lookup_again(struct smtp_session *s, const struct smtp_rcpt *rcpt,
     struct smtp_path to;
     const char *srs_sender;
     TRY(accepted_parse(rcpt->address, arena, &to));
-    TRY(smtp_lookup_rcpt(s, &to, mode, arena, out, &srs_sender));
+    TRY(lookup_path(s, &to, rcpt->returned, mode, arena, out, &srs_sender));
     *out = smtp_lookup_follow(s, *out);
     return OK;
 }

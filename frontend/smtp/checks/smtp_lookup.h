@@ -10,7 +10,8 @@ MUST_CHECK enum err smtp_lookup_domain(struct smtp_session *s, struct slice doma
 /* The targets of a RCPT, in the arena. An address elsewhere is its own target on submission, and has none on the other
  * ports. A relayed address is its own target, without an alias. An SRS address of ours has the targets of the
  * sender that it stands for, and *out_srs_sender becomes that sender, in the transaction's arena. ERR_AUTH: we did not
- * make the SRS address, or it is too old. */
+ * make the SRS address, or it is too old. The address of a private forward also has the forward's owner as a target,
+ * until smtp_srs_check decides between the two. */
 MUST_CHECK enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, enum resolve_mode mode,
                                      struct arena *arena, const Pb__ReadResolveResult **out,
                                      const char **out_srs_sender);

@@ -131,6 +131,7 @@ void smtp_content_begin(struct smtp_content *c)
 {
     struct smtp_session *s = c->session;
     c->head.user = s;
+    c->head.finds_report = smtp_srs_is_addressed(&s->envelope);
     c->inspected = smtp_inspect_wanted(s);
     /* A trusted server's Authentication-Results are its own to make, and smtp_inspect.h handles those of spooled
      * mail. */
@@ -238,7 +239,7 @@ static enum err check_header(struct smtp_content *c)
         st = (struct smtp_status){550, "5.7.1", "this message is only for domains whose owner is proven"};
     }
     if (st.code == 250) {
-        st = smtp_srs_check(s, c->head.auto_submitted);
+        st = smtp_srs_check(s, &c->head);
     }
     if (st.code != 250) {
         smtp_content_refuse(c, st);

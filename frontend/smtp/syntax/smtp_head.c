@@ -117,7 +117,8 @@ static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
     } else if (h->kind == SMTP_HEAD_RESENT_FROM) {
         TRY(head_copy(&h->resent_from, s));
     } else if (h->kind == SMTP_HEAD_DELIVERED_TO || h->kind == SMTP_HEAD_TLS_REQUIRED ||
-               h->kind == SMTP_HEAD_AUTO_SUBMITTED || h->kind == SMTP_HEAD_SIGNATURE) {
+               h->kind == SMTP_HEAD_AUTO_SUBMITTED || h->kind == SMTP_HEAD_CONTENT_TYPE ||
+               h->kind == SMTP_HEAD_SIGNATURE) {
         TRY(head_copy(&h->copy, s));
     }
     return head_write(h, s, out);
@@ -238,6 +239,10 @@ static void field_begin(struct smtp_head *h)
         h->kind = SMTP_HEAD_TLS_REQUIRED;
     } else if (slice_ieq_str(name, "Auto-Submitted")) {
         h->kind = SMTP_HEAD_AUTO_SUBMITTED;
+    } else if (h->finds_report && slice_ieq_str(name, "Content-Type")) {
+        h->kind = SMTP_HEAD_CONTENT_TYPE;
+    } else if (h->finds_report && slice_ieq_str(name, "X-Failed-Recipients")) {
+        h->is_report = true;
     } else if (h->sender != NULL) {
         h->kind = submitted_kind(name);
     }
@@ -296,6 +301,8 @@ static void copy_evaluate(struct smtp_head *h)
         h->delivered_to(h->user, value);
     } else if (h->kind == SMTP_HEAD_AUTO_SUBMITTED) {
         h->auto_submitted = h->auto_submitted || generated_is_auto_submitted(field);
+    } else if (h->kind == SMTP_HEAD_CONTENT_TYPE) {
+        h->is_report = h->is_report || slice_istarts_with(value, "multipart/report");
     } else if (h->kind == SMTP_HEAD_SIGNATURE) { /* A copy that was cut may lack a part of the list. */
         h->id_signed =
             h->id_signed || field.n == h->copy.limit_bytes || dkim_signature_covers(value, slice_str("Message-ID"));

@@ -44,6 +44,7 @@ enum smtp_head_kind {
     SMTP_HEAD_DELIVERED_TO,
     SMTP_HEAD_TLS_REQUIRED,
     SMTP_HEAD_AUTO_SUBMITTED,
+    SMTP_HEAD_CONTENT_TYPE,
     SMTP_HEAD_MESSAGE_ID, /* It is buffered in `field` until it can be checked. */
     SMTP_HEAD_SIGNATURE
 };
@@ -67,6 +68,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     bool keeps_bcc; /* in `bcc` */
     /* Takes out Message-ID fields that are invalid or repeated, unless a signature covers them. */
     bool checks_id;
+    bool finds_report; /* Sets `is_report`. */
 
     enum smtp_head_state state;
     enum smtp_head_kind kind;
@@ -78,6 +80,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     bool has_8bit;       /* looked for when the message leaves */
     bool tls_optional;   /* "TLS-Required: No" (RFC 8689, 3) */
     bool auto_submitted; /* it has the field, with another value than "no" (RFC 3834, 5) */
+    bool is_report;      /* Its type is multipart/report (RFC 6522), or it has X-Failed-Recipients. */
     bool proven_only;    /* it has PROVEN_DOMAIN_FIELD */
     uint32_t received;
     bool in_id; /* of the first Message-ID: its value goes on */

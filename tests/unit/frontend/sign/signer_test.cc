@@ -164,7 +164,7 @@ TEST_F(Signer, a_domain_that_has_used_its_share_keeps_no_more_senders_and_others
     ASSERT_TRUE(eventually([&] { return backend_has(backend, FEATURE_SRS_SENDERS); }));
     Session(port()).run([&](struct conn *) {
         const char *sender = "";
-        struct srs today = {nullptr, 30000, false};
+        struct srs today = {nullptr, 30000, false, {}};
         const struct slice flooded = slice_str("flooded.test");
         EXPECT_EQ(OK, srs_senders_put(backend, &today, flooded, "first", "jörg@a.test"));
         for (int i = 1; i < SRS_SENDERS_DOMAIN_DAY_MAX; i++) {

@@ -19,6 +19,7 @@ struct Forwarder {
     std::vector<std::string> secrets;
     uint32_t day = 20470; /* the two digits wrap in ten days */
     bool without_tokens = false;
+    struct srs_owner owner = {0, 0};
 
     template <class F> std::string with_keys(F f)
     {
@@ -30,7 +31,7 @@ struct Forwarder {
         Pb__SrsKeys keys = PB__SRS_KEYS__INIT;
         keys.keys = list.data();
         keys.n_keys = list.size();
-        const struct srs srs = {&keys, day, without_tokens};
+        const struct srs srs = {&keys, day, without_tokens, owner};
         const char *out = nullptr;
         enum err e = f(&srs, &arena, &out);
         return e == OK ? out : err_name(e);
@@ -70,6 +71,23 @@ class Srs : public testing::Test
 TEST_F(Srs, the_format_stays_as_bounces_on_their_way_have_it)
 {
     EXPECT_EQ("SRS0=mpeeiym=7w=a.test=Alice@b.test", b.forward("Alice@a.test"));
+}
+
+TEST_F(Srs, the_address_of_a_private_forward_names_an_owner_that_nobody_can_change)
+{
+    EXPECT_EQ(0u, srs_address_owner(b.forward("alice@a.test").c_str()).account);
+    for (struct srs_owner owner : {srs_owner{1, 1}, srs_owner{1024, 0}, srs_owner{UINT64_MAX, 16384}}) {
+        b.owner = owner;
+        const std::string made = b.forward("alice@a.test");
+        EXPECT_EQ("alice@a.test", b.reverse(made));
+        EXPECT_EQ(owner.account, srs_address_owner(made.c_str()).account);
+        EXPECT_EQ(owner.shard, srs_address_owner(made.c_str()).shard);
+        EXPECT_EQ("ERR_AUTH", b.reverse(made.substr(0, 12) + made.substr(made.find('=', 12))));
+        EXPECT_EQ("ERR_AUTH", b.reverse(made.substr(0, 12) + "=" + made.substr(12)));
+        EXPECT_EQ("ERR_AUTH", b.reverse(made.substr(0, 12) + "7" + made.substr(13)));
+        EXPECT_EQ(b.token("jörg@a.test"), b.reverse(b.of_token(b.token("jörg@a.test"))));
+        EXPECT_EQ(c.forward("alice@a.test"), b.reverse(b.forward(c.forward("alice@a.test"))));
+    }
 }
 
 TEST_F(Srs, only_what_gives_a_short_ascii_address_without_quotes_fits)
