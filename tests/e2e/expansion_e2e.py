@@ -93,6 +93,8 @@ class Delivery(ListCase):
         users = self.people("small", 9)
         aliases = [self.alias(f"team{n}", user, *users[:3], "shared@far.test") for n, user in enumerate(users[3:])]
         recipients = [users[0], *aliases, *users[1:]]
+        tests = ", ".join(f'envelope "to" "{address}"' for address in (users[1], *aliases))
+        self.script(users[1], f'require "envelope"; if not allof ({tests}) {{ discard; }}')
         client = self.lmtp()
         transact(client, PROVEN, recipients, b"Subject: teams\r\n\r\nHello.\r\n")
         self.assertEqual({client.getreply()[0] for _ in recipients[1:]}, {250})

@@ -129,6 +129,7 @@ struct smtp_rcpt {
     uint32_t *targets;          /* indexes */
     struct smtp_reach *reaches; /* One for each of `targets`. NULL if the RCPT follows no forward. */
     uint32_t n;
+    uint32_t n_merged; /* This many targets follow the first `n`. Other RCPTs deliver them, and answer for them. */
     uint32_t *remotes; /* indexes */
     uint32_t n_remotes;
     struct smtp_missed *missed;

@@ -26,6 +26,7 @@ static int merge_target_rank(const struct smtp_target *t)
 static void merge_target_into(const struct smtp_target *loser, struct smtp_target *winner)
 {
     winner->may_wait = winner->may_wait && loser->may_wait;
+    winner->several_rcpts |= loser->several_rcpts || !slice_ieq_str(slice_str(loser->address), winner->address);
     if (loser->route < winner->route) { /* The sender may have meant the winner's address to stay blind. */
         winner->route = loser->route;
         winner->fields = loser->fields;
@@ -85,33 +86,56 @@ static void merge_remotes(const struct smtp_envelope *e, uint32_t *out_winners)
     }
 }
 
-/* Removes the indexes that have lost. Returns the winner of the last one removed, or MERGE_NONE. */
-static uint32_t merge_drop_losers(uint32_t *indexes, uint32_t *io_n, const uint32_t *winners)
+/* Moves the targets that have lost behind the RCPT's own, and replaces each by its winner. */
+static void merge_rcpt_targets(struct smtp_rcpt *r, const uint32_t *winners)
+{
+    const uint32_t all = r->n;
+    r->n = 0;
+    for (uint32_t i = 0; i < all; i++) {
+        const uint32_t target = r->targets[i];
+        if (winners[target] != target) {
+            r->targets[i] = winners[target];
+            continue;
+        }
+        r->targets[i] = r->targets[r->n];
+        r->targets[r->n] = target;
+        if (r->reaches != NULL) {
+            const struct smtp_reach reach = r->reaches[i];
+            r->reaches[i] = r->reaches[r->n];
+            r->reaches[r->n] = reach;
+        }
+        r->n++;
+    }
+    r->n_merged = all - r->n;
+}
+
+/* Removes the remotes that have lost. Returns the winner of the last one removed, or MERGE_NONE. */
+static uint32_t merge_rcpt_remotes(struct smtp_rcpt *r, const uint32_t *winners)
 {
     uint32_t winner = MERGE_NONE;
     uint32_t left = 0;
-    for (uint32_t i = 0; i < *io_n; i++) {
-        if (winners[indexes[i]] == indexes[i]) {
-            indexes[left++] = indexes[i];
+    for (uint32_t i = 0; i < r->n_remotes; i++) {
+        if (winners[r->remotes[i]] == r->remotes[i]) {
+            r->remotes[left++] = r->remotes[i];
         } else {
-            winner = winners[indexes[i]];
+            winner = winners[r->remotes[i]];
         }
     }
-    *io_n = left;
+    r->n_remotes = left;
     return winner;
 }
 
 /* A recipient that has nothing left to deliver shares the commit of one of the copies that it has lost. */
 static void merge_rcpt(const struct smtp_envelope *e, struct merge_winners winners, struct smtp_rcpt *r)
 {
-    const uint32_t target = merge_drop_losers(r->targets, &r->n, winners.targets);
-    const uint32_t remote = merge_drop_losers(r->remotes, &r->n_remotes, winners.remotes);
+    merge_rcpt_targets(r, winners.targets);
+    const uint32_t remote = merge_rcpt_remotes(r, winners.remotes);
     if (!smtp_envelope_loops(e, r)) {
         return;
     }
-    if (target != MERGE_NONE) {
-        r->targets[r->n++] = target;
-        r->commit_shard = e->targets[target].commit_shard;
+    if (r->n_merged > 0) {
+        r->n_merged--;
+        r->commit_shard = e->targets[r->targets[r->n++]].commit_shard;
     } else if (remote != MERGE_NONE) {
         r->remotes[r->n_remotes++] = remote;
         r->commit_shard = e->mails[e->remotes[remote].mail].commit_shard;

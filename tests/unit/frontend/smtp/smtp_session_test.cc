@@ -290,7 +290,7 @@ TEST_F(SmtpSession, LmtpAnswersForEachRecipientInOrder)
                               "x\r\n.\r\n"});
     EXPECT_EQ(codes(out), "250 250 250 550 250 250 250 354 250 451 452 250");
     ASSERT_EQ(delivered.size(), 2u);
-    EXPECT_EQ(delivered[0].to, "1 3 > 20: 2 ");
+    EXPECT_EQ(delivered[0].to, "1 3 "); /* The client retries Bob, so a copy from the alias would be his second. */
     EXPECT_EQ(delivered[1].to, "2 ");
     EXPECT_EQ(fake().uploads_aborted, 1);
 }
