@@ -243,17 +243,6 @@ class Holds(Desk):
         self.provider.post("/queue/release", {"tenant": "accused"})
         own.delete("/users/victim@accused.test")
 
-    def test_a_customer_cannot_remove_a_user_with_one_held_message(self):
-        own = self.tenant("single")
-        self.user("a@single.test")
-        self.send("u@single.test", "single@outside.test", LATER)
-        self.provider.post("/queue/hold", {"id": self.id_of("single@outside.test")})
-        own.post("/users/u@single.test/rename", {"to": "v@single.test"})
-        own.delete("/domains/single.test?recursive=true", 403)
-        own.get("/users/a@single.test")
-        self.assert_not_removable(own, "v@single.test")
-        self.provider.delete("/users/v@single.test")
-
     def test_an_unknown_or_empty_tenant_selects_no_mail(self):
         self.tenant("kept")
         self.send("u@kept.test", "kept@outside.test", LATER)

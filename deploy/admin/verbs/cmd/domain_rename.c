@@ -213,7 +213,7 @@ static enum err names_check(struct verb *v, struct renaming *r)
     bool limited;
     TRY(arrival_plan(v, r, &limited));
     TRY(verb_transfer_check_rename(v, &r->arrival, &r->names));
-    TRY(verb_domain_users_guard(v, r->old_domain, verb_address_free_guard));
+    TRY(verb_addresses_free_guard(v, r->old_domain));
     /* A customer's rename changes no other owner's alias domain, and none comes to lead to another customer. */
     if ((verb_is_scoped(v) && !r->names.keep_old) || leaves_tenant(r)) {
         TRY(verb_ties_check(v, r->old_domain, r->arrival.to));

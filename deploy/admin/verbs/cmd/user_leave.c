@@ -70,7 +70,7 @@ static enum err leaver_find(struct verb *v, struct verb_leave *l)
     l->user = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
     snprintf(l->user.name, sizeof(l->user.name), "%s", user->name);
     if (l->remove) {
-        return verb_user_remove_guard(v, "address", l->user.name);
+        return verb_address_free_guard(v, "address", l->user.name);
     }
     return verb_administrator_guard(v, "address", l->user.name);
 }

@@ -84,7 +84,7 @@ static enum err user_remove_run(struct verb *v)
     const char *address = verb_text(v, "address");
     struct verb_removal r = {.erase = verb_given(v, "erase")};
     size_t aliases = 0;
-    TRY(verb_user_remove_guard(v, "address", address));
+    TRY(verb_address_free_guard(v, "address", address));
     TRY(removal_precondition(v, address));
     TRY(last_reader_warn(v, address));
     if (verb_given(v, "dry_run")) {

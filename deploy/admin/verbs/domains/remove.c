@@ -13,7 +13,7 @@ static enum err user_step(struct verb *v, size_t i, void *items)
     struct verb_removal removal = {.erase = false};
     const char *name = ((Pb__DirectoryItem **)items)[i]->name;
     if (verb_is_scoped(v)) { /* it may have got a role or a hold since all were checked */
-        TRY(verb_user_remove_guard(v, NULL, name));
+        TRY(verb_address_free_guard(v, NULL, name));
     }
     return store_optional(verb_user_remove(v, name, &removal));
 }
@@ -66,7 +66,7 @@ static enum err names_remove(struct verb *v, const Pb__HostedDomain *domain, Pb_
 /* The users go first, so that their forwards are kept with them. */
 enum err verb_domain_empty(struct verb *v, const Pb__HostedDomain *domain, struct verb_progress *progress)
 {
-    TRY(verb_domain_users_guard(v, domain->name, verb_user_remove_guard));
+    TRY(verb_addresses_free_guard(v, domain->name));
     TRY(names_remove(v, domain, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, user_step, progress));
     return names_remove(v, domain, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_step, NULL);
 }

@@ -141,9 +141,6 @@ extern const struct verb_cell verb_queue_change_fields[];
 /* All of hold, release, retry, drop or bounce. */
 MUST_CHECK enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how);
 
-/* Whether the user's queue has held mail that a customer cannot drop. */
-MUST_CHECK enum err verb_queue_has_protected(struct verb *v, const Pb__ResolvedTarget *user, bool *out);
-
 /* --- the mail of a stolen account (queue_stolen.c) --- */
 
 #define VERB_QUEUE_STOLEN_REASON "the account was stolen, and has been secured"

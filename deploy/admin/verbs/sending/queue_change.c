@@ -57,34 +57,6 @@ static bool is_protected(const Pb__QueueItem *item)
            (item->account_held || strcmp(item->held, VERB_QUEUE_STOLEN_REASON) != 0);
 }
 
-/* Returns ERR_EXISTS to end the walk at the first protected item. */
-static enum err protected_find(struct verb *v, struct shard_id shard, const void *page, void *unused)
-{
-    const Pb__ReadQueueListResult *r = page;
-    (void)v;
-    (void)shard;
-    (void)unused;
-    for (size_t i = 0; i < r->n_items; i++) {
-        if (is_protected(r->items[i])) {
-            return ERR_EXISTS;
-        }
-    }
-    return OK;
-}
-
-enum err verb_queue_has_protected(struct verb *v, const Pb__ResolvedTarget *user, bool *out)
-{
-    Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
-    filter.account = user->account;
-    filter.state = PB__QUEUE_ITEM__STATE__HELD;
-    const enum err e = verb_queue_parcels(v, (struct shard_id){user->shard}, &filter, protected_find, NULL);
-    if (e != ERR_EXISTS) {
-        TRY(store_optional(e));
-    }
-    *out = e == ERR_EXISTS;
-    return OK;
-}
-
 static bool change_takes(const struct queue_change *ch, const Pb__QueueItem *item)
 {
     if (item->account_held && !ch->whole_tenant && ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE) {

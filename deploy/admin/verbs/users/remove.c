@@ -34,36 +34,18 @@ enum err verb_address_free_guard(struct verb *v, const char *param, const char *
                      verb_safe(&v->arena, user->name));
 }
 
-enum err verb_user_remove_guard(struct verb *v, const char *param, const char *address)
+static enum err item_guard(struct verb *v, const Pb__DirectoryItem *item, void *user)
 {
-    const Pb__ResolvedTarget *user = NULL;
-    bool has_held_mail = false;
-    TRY(verb_address_free_guard(v, param, address));
-    if (verb_is_scoped(v)) {
-        TRY(store_optional(verb_account_find(v, address, &user)));
-    }
-    if (user != NULL) {
-        TRY(verb_queue_has_protected(v, user, &has_held_mail));
-    }
-    if (!has_held_mail) {
-        return OK;
-    }
-    verb_code(v, "sending_restricted");
-    return verb_fail(v, ERR_PERM, param, "%s has outgoing mail on hold, so only your provider can remove the user",
-                     verb_safe(&v->arena, user->name));
+    (void)user;
+    return verb_address_free_guard(v, NULL, item->name);
 }
 
-static enum err item_guard(struct verb *v, const Pb__DirectoryItem *item, void *guard)
-{
-    return (*(const verb_user_guard *)guard)(v, NULL, item->name);
-}
-
-enum err verb_domain_users_guard(struct verb *v, const char *domain, verb_user_guard guard)
+enum err verb_addresses_free_guard(struct verb *v, const char *domain)
 {
     if (!verb_is_scoped(v)) {
         return OK;
     }
-    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, item_guard, &guard);
+    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, item_guard, NULL);
 }
 
 static const char *account_words(struct verb *v, uint64_t account, uint64_t messages, uint64_t bytes)

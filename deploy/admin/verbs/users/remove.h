@@ -19,11 +19,8 @@ struct verb_removal {
  * refuses a user whose sending is restricted, since a new user with that address would not be, and all users of a held
  * tenant. */
 MUST_CHECK enum err verb_address_free_guard(struct verb *v, const char *param, const char *address);
-/* A removal deletes the user's queue, so this guard also refuses a customer if it could not drop that mail. */
-MUST_CHECK enum err verb_user_remove_guard(struct verb *v, const char *param, const char *address);
-/* Applies one of these guards to all users of a domain, if the caller is a customer. Resets the arena. */
-typedef enum err (*verb_user_guard)(struct verb *v, const char *param, const char *address);
-MUST_CHECK enum err verb_domain_users_guard(struct verb *v, const char *domain, verb_user_guard guard);
+/* The same for all users of a domain, if the caller is a customer. Resets the arena. */
+MUST_CHECK enum err verb_addresses_free_guard(struct verb *v, const char *domain);
 
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err verb_user_remove(struct verb *v, const char *address, struct verb_removal *io);
