@@ -102,6 +102,23 @@ class Delivery(ListCase):
         self.assertEqual((self.counts(users), self.left("teams")), ({1: 9}, ["shared@far.test"]))
         self.assertEqual([self.stored(user, 1)[0]["X-Original-To"] for user in users], users)
 
+    def test_an_lmtp_alias_that_shares_a_member_is_not_refused_for_its_others(self):
+        users = self.people("sharing", 9)
+        shared, full, rejecting = users[0], users[1:5], users[5:]
+        for user in full:
+            self.fill(user)
+        for user in rejecting:
+            self.script(user, 'require "reject"; reject "no";')
+        recipients = [self.alias(f"pair{n}", user, shared) for n, user in enumerate(users[1:])]
+        client = self.lmtp()
+        self.assertRegex(transact(client, "", recipients, b"Subject: pairs\r\n\r\nHello.\r\n"), "^250 ")
+        self.assertEqual({client.getreply()[0] for _ in recipients[1:]}, {250})
+        eventually(lambda: self.queued("--state", "quota"), "a copy for a full mailbox")
+        for user in full:
+            self.server.ctl("user", "quota", user, "1GiB")
+        self.drain()
+        self.assertEqual(self.counts([shared]), {1: 1})
+
     def test_a_message_that_comes_back_is_not_passed_on_again(self):
         address = self.alias("circle", *far("circle", LARGE))
         self.send("circle", address)

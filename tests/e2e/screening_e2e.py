@@ -233,6 +233,16 @@ class PrivateTargets(ForwardCase):
             self.assertEqual([m["Subject"] for m in self.stored(user, 12)].count("late"), 8)
         self.assertEqual(self.left("late"), [])
 
+    def test_a_bounce_whose_author_has_no_domain_goes_to_the_owner(self):
+        owner = self.new_user("bare")
+        self.alias(owner, owner, "bare@far.test")
+        self.send("hello", owner, sender="bare@proven.test")
+        address = self.left_for("bare@far.test").sender
+        for author in b"MAILER-DAEMON (Mail Delivery System)", b'"MAILER-DAEMON" <>':
+            self.smtp().sendmail("", [address], self.BOUNCE.replace(b"MAILER-DAEMON@far.test", author))
+        self.assert_untold("bare")
+        self.stored(owner, 3)
+
     def test_a_late_bounce_goes_to_the_sender_if_no_copy_was_kept(self):
         _, forwarder, _, redirector = self.passers("open")
         self.send("hello", forwarder, redirector, sender="open@proven.test")

@@ -41,7 +41,7 @@ static enum smtp_returned classify_returned(const struct smtp_envelope *e, const
 {
     char from[TRACE_FROM_BYTES_MAX + 1];
     smtp_head_from(head, from);
-    if (!head->auto_submitted || head->is_report || is_daemon(e->reverse_path) || is_daemon(from) ||
+    if (!head->auto_submitted || head->is_report || is_daemon(e->reverse_path) || from[0] == '\0' || is_daemon(from) ||
         slice_ieq_str(mail_address_split_str(from).local, "postmaster")) {
         return SMTP_RETURNED_BOUNCE;
     }

@@ -11,8 +11,7 @@
 /* Aliases leave room for the RCPTs that follow, because a relay can expand them instead. */
 #define ALIASES_BYTES_MAX (SMTP_TARGET_BYTES_MAX / 4 * 3)
 
-/* The same mailbox twice is one target, within a commit shard. LMTP recipients at different commit shards each get a
- * target, until smtp_envelope_merge decides which of them delivers the copy. */
+/* The same mailbox twice is one target. Recipients that share a mailbox also share their commit shard. */
 static bool find_target(const struct smtp_envelope *e, uint32_t commit_shard, struct account_id account,
                         const char *mailbox, uint32_t *out)
 {
@@ -26,7 +25,7 @@ static bool find_target(const struct smtp_envelope *e, uint32_t commit_shard, st
     return false;
 }
 
-/* An LMTP recipient that needs no queue never shares a SEND, whose answer could not refuse it alone. */
+/* An LMTP recipient that needs no queue is not put into a SEND, whose answer could not refuse it alone. */
 static enum err find_commit_shard(struct smtp_envelope *e, const struct smtp_commit_shard *wanted, uint32_t *out)
 {
     for (uint32_t i = 0; i < e->n_commit_shards; i++) {
@@ -63,23 +62,17 @@ static enum err choose_commit_shard(struct smtp_envelope *e, const Pb__ReadResol
             commit_shard.shard.v = t->shard;
         }
     }
+    TRY(smtp_envelope_join(e, to, out));
+    if (*out != SMTP_NO_COMMIT_SHARD) {
+        e->commit_shards[*out].queues |= commit_shard.queues;
+        return OK;
+    }
     TRY(find_commit_shard(e, &commit_shard, out));
     if (!commit_shard.queues || e->user == NULL || e->n_mails > 0) {
         return OK;
     }
     e->commit_shards[*out] = (struct smtp_commit_shard){.shard = e->shard, .account = e->user_account, .queues = true};
     return smtp_envelope_add_user_mail(e);
-}
-
-uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t commit_shard, struct shard_id shard)
-{
-    uint32_t n = 0;
-    for (uint32_t i = 0; i < e->n_targets; i++) {
-        if (e->targets[i].commit_shard == commit_shard && e->targets[i].shard.v == shard.v) {
-            n++;
-        }
-    }
-    return n;
 }
 
 /* The rows of a commit shard's entry: recipients of its own shard, and handoffs. */
@@ -319,6 +312,11 @@ static enum err rcpt_leave_to_relay(struct smtp_envelope *e, struct smtp_rcpt *r
     static const Pb__ReadResolveResult no_targets = PB__READ_RESOLVE_RESULT__INIT;
     TRY(rcpt_allocate(e, r, &no_targets));
     TRY(choose_commit_shard(e, &no_targets, true, &r->commit_shard));
+    for (uint32_t i = 0; i < e->n_mails; i++) {
+        if (e->mails[i].list) { /* All lists share one mail, even if its commit shard was joined with another. */
+            r->commit_shard = e->mails[i].commit_shard;
+        }
+    }
     return smtp_envelope_add_list_remote(e, r, name);
 }
 
@@ -360,7 +358,7 @@ enum err smtp_envelope_add_list(struct smtp_envelope *e, const char *address, co
     enum err err = add_rcpt(e, address, name, options, to);
     if (err != OK) {
         *e = before;
-        if (e->n_commit_shards > 0) {
+        if (e->n_commit_shards > 0 && !e->per_rcpt) { /* For LMTP, commit shards that were joined stay so. */
             e->commit_shards[0] = first;
         }
     }

@@ -4,7 +4,7 @@
  * A RCPT expands (aliases) to one or more targets. Every target has a commit shard: the shard whose log entry makes it
  * durable. SMTP has one reply, so it has one commit shard, the first target's shard, and targets elsewhere are handoff
  * rows of that entry. LMTP replies per RCPT, so each RCPT commits in its own first target's shard, and only an alias
- * with targets in other shards has handoffs.
+ * with targets in other shards has handoffs. LMTP recipients that lead to the same mailbox or address share a commit.
  *
  * Addresses at other servers are remotes. Each belongs to a mail (struct smtp_mail), which is queued by the entry of
  * its commit shard. A submission that needs the queue commits in the shard of its user.
@@ -129,7 +129,6 @@ struct smtp_rcpt {
     uint32_t *targets;          /* indexes */
     struct smtp_reach *reaches; /* One for each of `targets`. NULL if the RCPT follows no forward. */
     uint32_t n;
-    uint32_t n_merged; /* This many targets follow the first `n`. Other RCPTs deliver them, and answer for them. */
     uint32_t *remotes; /* indexes */
     uint32_t n_remotes;
     struct smtp_missed *missed;
@@ -216,9 +215,6 @@ void smtp_envelope_forget_owners(struct smtp_envelope *e);
 MUST_CHECK enum err smtp_envelope_replace(struct smtp_envelope *e, uint32_t rcpt, const Pb__ReadResolveResult *to);
 /* Call this after the last replacement. It removes what no RCPT leads to any more. ERR_NOMEM. */
 MUST_CHECK enum err smtp_envelope_prune(struct smtp_envelope *e);
-/* Call this once the targets and the loops are final, before scripts run. It leaves one copy for each mailbox and
- * address that several commit shards have. ERR_NOMEM. */
-MUST_CHECK enum err smtp_envelope_merge(struct smtp_envelope *e);
 
 /* Returns the delivery fields of the target's copy, once all recipients are known. */
 struct recipient_fields smtp_envelope_fields_of(const struct smtp_envelope *e, const struct smtp_target *t);

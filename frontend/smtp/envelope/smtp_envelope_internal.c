@@ -35,7 +35,8 @@ enum err smtp_envelope_charge(struct smtp_envelope *e, size_t bytes)
 
 enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, const struct smtp_rcpt *r)
 {
-    if ((r->dsn.notify & ~dsn->notify & QUEUE_NOTIFY_SUCCESS) == 0) {
+    const bool only_one_declines = (dsn->notify & ~r->dsn.notify & QUEUE_NOTIFY_NEVER) != 0;
+    if ((r->dsn.notify & ~dsn->notify & QUEUE_NOTIFY_SUCCESS) == 0 && !only_one_declines) {
         return OK;
     }
     TRY(smtp_envelope_charge(e, strlen(r->dsn.orcpt)));
@@ -45,6 +46,17 @@ enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, 
     dsn->notify = (dsn->notify & ~QUEUE_NOTIFY_NEVER) | r->dsn.notify;
     dsn->orcpt = r->dsn.orcpt;
     return OK;
+}
+
+uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t commit_shard, struct shard_id shard)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (e->targets[i].commit_shard == commit_shard && e->targets[i].shard.v == shard.v) {
+            n++;
+        }
+    }
+    return n;
 }
 
 static const char *own_address(struct recipient_fields fields, const char *name)

@@ -50,7 +50,7 @@ enum err smtp_envelope_prune(struct smtp_envelope *e)
     prune_array(e->remotes, &e->n_remotes, sizeof(*e->remotes), numbers.remotes);
     prune_array(e->mails, &e->n_mails, sizeof(*e->mails), numbers.mails);
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
-        prune_renumber(e->rcpts[i].targets, e->rcpts[i].n + e->rcpts[i].n_merged, numbers.targets);
+        prune_renumber(e->rcpts[i].targets, e->rcpts[i].n, numbers.targets);
         prune_renumber(e->rcpts[i].remotes, e->rcpts[i].n_remotes, numbers.remotes);
     }
     for (uint32_t i = 0; i < e->n_remotes; i++) {

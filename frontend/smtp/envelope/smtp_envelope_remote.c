@@ -120,6 +120,21 @@ static uint32_t find_address(const struct smtp_envelope *e, uint32_t commit_shar
     return i;
 }
 
+uint32_t smtp_envelope_find_remote(const struct smtp_envelope *e, const char *address)
+{
+    struct smtp_remote wanted;
+    SCOPED_ARENA(scratch, IDN_SCRATCH_BYTES);
+    if (e->n_remotes == 0 || remote_parse(&scratch, address, &wanted) != OK) {
+        return SMTP_NO_COMMIT_SHARD;
+    }
+    for (uint32_t i = 0; i < e->n_remotes; i++) {
+        if (slice_ieq_str(slice_str(wanted.address), e->remotes[i].address)) {
+            return e->mails[e->remotes[i].mail].commit_shard;
+        }
+    }
+    return SMTP_NO_COMMIT_SHARD;
+}
+
 static uint32_t find_domain(const struct smtp_envelope *e, uint32_t mail, const char *domain)
 {
     uint32_t i = 0;

@@ -457,7 +457,6 @@ static enum err sign_and_commit(struct smtp_content *c)
     if (c->session->envelope.message_id != NULL && backend_has(c->session->cfg->backend, FEATURE_TRACE_USERS)) {
         author_note(c);
     }
-    TRY(smtp_envelope_merge(&c->session->envelope));
     smtp_body_deliver(&c->body, &c->outgoing);
     return OK;
 }

@@ -47,7 +47,7 @@ static const struct smtp_reach *find_reach(const struct smtp_envelope *e, const 
                                            const struct smtp_target *t)
 {
     static const struct smtp_reach without_forward = {.route = SMTP_ROUTE_ALIAS};
-    for (uint32_t i = 0; i < r->n + r->n_merged; i++) {
+    for (uint32_t i = 0; i < r->n; i++) {
         if (&e->targets[r->targets[i]] == t) {
             return r->reaches != NULL ? &r->reaches[i] : &without_forward;
         }

@@ -1,5 +1,6 @@
 extern "C" {
 #include "frontend/smtp/envelope/smtp_envelope.h"
+#include "proto/mail/queue.h"
 }
 
 #include <gtest/gtest.h>
@@ -35,7 +36,7 @@ class SmtpEnvelope : public testing::Test
     {
         arena_fini(&memory);
     }
-    err add(const std::string &address, const std::vector<To> &to)
+    err add(const std::string &address, const std::vector<To> &to, uint32_t notify = 0)
     {
         Pb__ReadResolveResult r = PB__READ_RESOLVE_RESULT__INIT;
         std::vector<Pb__ResolvedTarget> rows(to.size());
@@ -50,8 +51,8 @@ class SmtpEnvelope : public testing::Test
         }
         r.n_targets = pointers.size();
         r.targets = pointers.data();
-        smtp_rcpt_options none = {0, slice_str("")};
-        return smtp_envelope_add(&e, address.c_str(), &none, &r);
+        smtp_rcpt_options options = {notify, slice_str("")};
+        return smtp_envelope_add(&e, address.c_str(), &options, &r);
     }
     /* "account[/mailbox] ... > shard: account ..." of a commit shard's DELIVER */
     std::string plan(uint32_t commit_shard)
@@ -95,28 +96,51 @@ TEST_F(SmtpEnvelope, LmtpCommitsEachRecipientInItsOwnShard)
     ASSERT_EQ(add("a", {{1, 10, ""}}), OK);
     ASSERT_EQ(add("b", {{2, 20, ""}}), OK);
     ASSERT_EQ(add("c", {{3, 10, ""}}), OK);
-    ASSERT_EQ(add("list", {{4, 20, ""}, {5, 30, ""}, {1, 10, ""}}), OK);
+    ASSERT_EQ(add("list", {{4, 20, ""}, {5, 30, ""}, {6, 10, ""}}), OK);
     ASSERT_EQ(e.n_commit_shards, 2u);
     EXPECT_EQ(plan(0), "1 3 ");
-    EXPECT_EQ(plan(1), "2 4 > 30: 5 > 10: 1 ");
+    EXPECT_EQ(plan(1), "2 4 > 30: 5 > 10: 6 ");
 }
 
-TEST_F(SmtpEnvelope, LmtpRecipientsInDifferentShardsShareOneCopyAndItsResult)
+TEST_F(SmtpEnvelope, LmtpRecipientsThatShareAMailboxShareOneCommit)
 {
-    e.per_rcpt = e.copies_wait = true;
+    e.per_rcpt = true;
     ASSERT_EQ(add("a", {{1, 10, ""}}), OK);
-    ASSERT_EQ(add("sales", {{2, 20, ""}, {1, 10, ""}}), OK);
-    ASSERT_EQ(add("support", {{3, 30, ""}, {2, 20, ""}}), OK);
-    ASSERT_EQ(add("a+x", {{1, 10, "x"}}), OK);
-    ASSERT_EQ(smtp_envelope_merge(&e), OK);
-    EXPECT_EQ(plan(0), "1/x ");
-    EXPECT_EQ(plan(1), "2 > 10: 1 ");
+    ASSERT_EQ(add("b", {{2, 20, ""}}), OK);
+    ASSERT_EQ(add("other", {{3, 30, ""}}), OK);
+    ASSERT_EQ(add("sales", {{4, 40, ""}, {1, 10, ""}, {2, 20, ""}}), OK);
+    ASSERT_EQ(add("d", {{4, 40, ""}}), OK);
+    EXPECT_EQ(plan(0), "1 > 20: 2 > 40: 4 ");
+    EXPECT_EQ(plan(1), "");
     EXPECT_EQ(plan(2), "3 ");
-    smtp_envelope_settle(&e, 1, ERR_UNAVAILABLE, nullptr);
-    const enum err expected[] = {ERR_UNAVAILABLE, ERR_UNAVAILABLE, OK, OK};
+    smtp_envelope_settle(&e, 0, ERR_UNAVAILABLE, nullptr);
     for (uint32_t i = 0; i < e.n_rcpts; i++) {
-        EXPECT_EQ(smtp_envelope_rcpt_status(&e, &e.rcpts[i]), expected[i]) << e.rcpts[i].address;
+        EXPECT_EQ(smtp_envelope_rcpt_status(&e, &e.rcpts[i]), i == 2 ? OK : ERR_UNAVAILABLE) << e.rcpts[i].address;
     }
+}
+
+TEST_F(SmtpEnvelope, LmtpCommitsAreNotJoinedBeyondOneEntry)
+{
+    e.per_rcpt = true;
+    std::vector<To> first = {{1, 10, ""}}, second = {{2, 20, ""}};
+    for (uint64_t i = 0; i < 100; i++) {
+        first.push_back({100 + i, 30, ""});
+        second.push_back({200 + i, 30, ""});
+    }
+    ASSERT_EQ(add("first", first), OK);
+    ASSERT_EQ(add("second", second), OK);
+    const std::string before = plan(0) + plan(1);
+    EXPECT_EQ(add("both", {{1, 10, ""}, {2, 20, ""}}), ERR_LIMIT);
+    EXPECT_EQ(plan(0) + plan(1), before);
+}
+
+TEST_F(SmtpEnvelope, ARecipientThatDeclinesNoticesDoesNotSilenceAnotherWithTheSameTarget)
+{
+    ASSERT_EQ(add("quiet", {{1, 10, ""}}, QUEUE_NOTIFY_NEVER), OK);
+    ASSERT_EQ(add("curious", {{1, 10, ""}, {2, 10, ""}}, QUEUE_NOTIFY_FAILURE), OK);
+    ASSERT_EQ(add("silent", {{2, 10, ""}}, QUEUE_NOTIFY_NEVER), OK);
+    EXPECT_EQ(e.targets[0].dsn.notify, QUEUE_NOTIFY_FAILURE);
+    EXPECT_EQ(e.targets[1].dsn.notify, QUEUE_NOTIFY_FAILURE);
 }
 
 TEST_F(SmtpEnvelope, TheSameMailboxTwiceIsDeliveredOnce)

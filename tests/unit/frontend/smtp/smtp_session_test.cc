@@ -286,11 +286,11 @@ TEST_F(SmtpSession, LmtpAnswersForEachRecipientInOrder)
     EXPECT_EQ(s.open(), "220 mx.test LMTP ready\r\n");
     std::string out = s.talk({"LHLO c\r\n",
                               std::string(mail) + to_alice + "RCPT TO:<nobody@example.test>\r\n" + to_bob +
-                                  "RCPT TO:<carol@example.test>\r\nRCPT TO:<all@example.test>\r\nDATA\r\n",
+                                  "RCPT TO:<carol@example.test>\r\nDATA\r\n",
                               "x\r\n.\r\n"});
-    EXPECT_EQ(codes(out), "250 250 250 550 250 250 250 354 250 451 452 250");
+    EXPECT_EQ(codes(out), "250 250 250 550 250 250 354 250 451 452");
     ASSERT_EQ(delivered.size(), 2u);
-    EXPECT_EQ(delivered[0].to, "1 3 "); /* The client retries Bob, so a copy from the alias would be his second. */
+    EXPECT_EQ(delivered[0].to, "1 3 ");
     EXPECT_EQ(delivered[1].to, "2 ");
     EXPECT_EQ(fake().uploads_aborted, 1);
 }
