@@ -41,6 +41,9 @@ struct backup_end {
     uint64_t raw_bytes;
 };
 
+/* A stream cannot be rewound, so it cancels a file by an end record with this index, which no entry has. */
+#define BACKUP_INDEX_CANCELLED 0
+
 /* --- writing --- */
 
 struct backup_writer;

@@ -1,5 +1,7 @@
 #include "storage/backup/backup_receive.h"
 
+#include <errno.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "proto/base/explain.h"
@@ -48,6 +50,18 @@ static enum err file_begin(struct receiving *x, const struct backup_head *h, str
     return backup_fd_write(&x->fd, buf_slice(&x->head));
 }
 
+static enum err file_cancel(struct receiving *x, const struct backup_entry *f)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    snprintf(path, sizeof(path), "%s/%s", x->dir, f->name);
+    (void)close(x->fd);
+    x->fd = -1;
+    if (unlink(path) != 0) {
+        return EXPLAIN(x->why, ERR_HERE(ERR_IO), "%s: cannot delete it: %s", path, strerror(errno));
+    }
+    return OK;
+}
+
 static enum err file_end(struct receiving *x, const struct backup_reader *r, struct backup_entry *f)
 {
     const struct backup_end *end = backup_reader_end(r);
@@ -80,6 +94,9 @@ static enum err take_file(struct receiving *x, struct backup_reader *r)
     }
     if (e != ERR_NOTFOUND) {
         return e;
+    }
+    if (backup_reader_end(r)->index == BACKUP_INDEX_CANCELLED) {
+        return file_cancel(x, &f);
     }
     return file_end(x, r, &f);
 }

@@ -6,6 +6,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
+#include "proto/cluster/level.h"
 #include "storage/backup/backup_io.h"
 
 enum err backup_pull_explain(const struct backup_pull *p, const char *what, enum err e)
@@ -93,13 +94,24 @@ enum err backup_output_add(struct backup_output *o, struct slice records, uint64
     return backup_pull_explain(o->pull, o->entry.name, backup_writer_add(o->writer, records));
 }
 
+bool backup_output_can_drop(const struct backup_take_config *cfg)
+{
+    return cfg->dir != NULL || cfg->level >= LEVEL_OWNERSHIP;
+}
+
 void backup_output_drop(struct backup_output *o)
 {
-    if (o->writer != NULL) {
-        backup_writer_free(o->writer);
-        o->writer = NULL;
-        file_remove(o);
+    if (o->writer == NULL) {
+        return;
     }
+    const struct backup_take_config *cfg = o->pull->run->cfg;
+    if (cfg->dir == NULL && backup_output_can_drop(cfg)) {
+        /* If this write fails, the stream is broken, and its next write fails too. */
+        (void)!backup_writer_end(o->writer, &(struct backup_end){.index = BACKUP_INDEX_CANCELLED});
+    }
+    backup_writer_free(o->writer);
+    o->writer = NULL;
+    file_remove(o);
 }
 
 /* A log without entries only says that its shard was idle, and the manifest can say that alone. */

@@ -18,9 +18,10 @@ MUST_CHECK enum err backup_output_open(const struct backup_pull *p, const struct
 MUST_CHECK enum err backup_output_add(struct backup_output *o, struct slice records, uint64_t n);
 /* Completes the file and adds it to the set, whose manifest is written later. */
 MUST_CHECK enum err backup_output_end(struct backup_output *o, uint64_t index, uint64_t term, uint64_t wall_ms);
-/* Deletes a file that is open. In a stream nothing can be taken back: it has to end without its manifest. Objects that
- * are stored already go with their backup. */
+/* Deletes a file that is open, or cancels it in a stream. Objects that are stored already go with their backup. */
 void backup_output_drop(struct backup_output *o);
+/* Whether the run can continue after it has dropped a file. A stream that cannot has to end without its manifest. */
+bool backup_output_can_drop(const struct backup_take_config *cfg);
 
 /* Names the shard and the error, unless a reason is given already. */
 MUST_CHECK enum err backup_pull_explain(const struct backup_pull *p, const char *what, enum err e);

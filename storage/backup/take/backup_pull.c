@@ -175,7 +175,7 @@ static enum err full_once(const struct backup_pull *p)
 enum err backup_pull_full(const struct backup_pull *p)
 {
     enum err e = full_once(p);
-    if (p->run->cfg->dir == NULL) {
+    if (!backup_output_can_drop(p->run->cfg)) {
         return backup_pull_explain(p, "its copy ended before its time", e);
     }
     for (int i = 1; e == ERR_STALE && i < ATTEMPTS; i++) {
@@ -321,11 +321,10 @@ static enum err log_read(struct log_pull *l)
 
 static enum err log_explain(const struct log_pull *l, enum err e)
 {
-    bool in_stream = l->pull->run->cfg->dir == NULL && l->out.writer != NULL;
     if (!backup_pull_is_gap(e)) {
         return backup_pull_explain(l->pull, "its log", e);
     }
-    if (in_stream) {
+    if (l->out.writer != NULL && !backup_output_can_drop(l->pull->run->cfg)) {
         return backup_pull_explain(l->pull, "its log was cut while it was read", ERR_CLOSED);
     }
     return e;

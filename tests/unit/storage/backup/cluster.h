@@ -337,6 +337,9 @@ class SavedCluster : public Cluster
                 me->before(shard.v);
                 me->tick(10);
             }
+            if (method == METHOD_BACKUP_ROWS && shard.v == me->changes_leader) {
+                return me->interrupted_rows_answer(from, request, reply, attach);
+            }
             if (method == METHOD_BACKUP_ROWS) {
                 return me->rows_answer(from, reply, attach);
             }
@@ -346,7 +349,8 @@ class SavedCluster : public Cluster
         struct backup_take_config cfg = {};
         struct backup_taken taken;
         cfg.set = &dir.set;
-        cfg.dir = dir.path.c_str();
+        cfg.dir = stream_fd < 0 ? dir.path.c_str() : nullptr;
+        cfg.stream_fd = stream_fd;
         cfg.incremental = incremental;
         cfg.wall_ms = at(0).now_ms;
         cfg.logs_pinned = logs_pinned;
@@ -361,7 +365,8 @@ class SavedCluster : public Cluster
         if (bucket != nullptr) {
             return bucket->run(&connection, cfg, &taken, &why.b);
         }
-        return backup_take(&connection, &cfg, &taken, &why.b);
+        TRY(backup_take(&connection, &cfg, &taken, &why.b));
+        return stream_fd < 0 ? OK : backup_take_stream_end(&cfg);
     }
 
     /* What a restore of that account finds. -1: it fails, and `why` has the reason. */
@@ -390,7 +395,9 @@ class SavedCluster : public Cluster
     std::function<void(uint32_t)> before = [](uint32_t) {}; /* a backup asks this shard */
     bool short_logs = false;                                /* they keep no entry */
     bool logs_pinned = false;
-    uint32_t left_out = UINT32_MAX; /* a shard that a run is not asked for */
+    uint32_t left_out = UINT32_MAX;       /* a shard that a run is not asked for */
+    uint32_t changes_leader = UINT32_MAX; /* This shard's next copy is lost after its first batch. */
+    int stream_fd = -1;                   /* If this is set, runs are written to it instead of the directory. */
 
   private:
     static std::string name_of(uint64_t account)
@@ -406,6 +413,17 @@ class SavedCluster : public Cluster
     shard_test::Mail next_mail()
     {
         return simple_mail(1, std::string(++mails_, 'x') + "\r\n");
+    }
+    enum err interrupted_rows_answer(Source &from, const ProtobufCMessage *request, ProtobufCMessage **reply,
+                                     struct buf *attach)
+    {
+        if (reinterpret_cast<const Pb__ReadBackupRows *>(request)->arrived > 0) {
+            changes_leader = UINT32_MAX;
+            return ERR_STALE;
+        }
+        TRY(rows_answer(from, reply, attach));
+        rows_.last = false;
+        return OK;
     }
     enum err rows_answer(Source &from, ProtobufCMessage **reply, struct buf *attach)
     {
