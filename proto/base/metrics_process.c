@@ -7,16 +7,19 @@
 #include "proto/base/clock.h"
 #include "proto/base/file.h"
 #include "proto/base/metrics.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/base/version.h"
 
-#define STATM_BYTES_MAX 8192 /* one short line, but file_read reserves 4 KiB for each read */
+#define STATM_BYTES_MAX 8192           /* one short line, but file_read reserves 4 KiB for each read */
+#define STATUS_BYTES_MAX (1024 * 1024) /* The line with the process's groups can be long. */
 
 /* These are never registered: their values are read for each request. */
 METRIC_GAUGE_L(build_info, "pillarbox_build_info", "1, with the program's version as a label", "version=\"\"");
 METRIC_GAUGE(start_time, "process_start_time_seconds", "Start of the process, in seconds since 1970");
 METRIC_COUNTER(cpu_time, "process_cpu_seconds_total", "Processor time used, in user and system mode");
 METRIC_GAUGE(resident, "process_resident_memory_bytes", "Resident memory, mapped files included");
+METRIC_GAUGE(page_tables, "pillarbox_page_tables_bytes", "Kernel memory that the process's page tables take");
 
 static uint64_t started_ms;
 
@@ -69,6 +72,34 @@ static enum err memory_render(struct buf *out)
     return buf_printf(out, " %" PRIu64 "\n", pages * (uint64_t)sysconf(_SC_PAGESIZE));
 }
 
+/* The line is "VmPTE:", white space, a number, and " kB". */
+enum err process_page_tables_bytes(uint64_t *out)
+{
+    SCOPED_BUF(status, STATUS_BYTES_MAX);
+    TRY(file_read("/proc/self/status", &status, NULL));
+    for (struct slice rest = buf_slice(&status); rest.n > 0;) {
+        struct slice line = piece_cut(&rest, '\n');
+        if (slice_eq_str(piece_cut(&line, ':'), "VmPTE")) {
+            uint64_t kib;
+            line = slice_trim(line);
+            TRY(slice_u64(piece_cut(&line, ' '), &kib));
+            *out = kib * 1024;
+            return OK;
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
+static enum err page_tables_render(struct buf *out)
+{
+    uint64_t bytes;
+    if (process_page_tables_bytes(&bytes) != OK) {
+        return OK;
+    }
+    TRY(series_begin(&page_tables, out));
+    return buf_printf(out, " %" PRIu64 "\n", bytes);
+}
+
 enum err metrics_process_render(struct buf *out)
 {
     TRY(series_begin(&build_info, out));
@@ -76,5 +107,6 @@ enum err metrics_process_render(struct buf *out)
     TRY(series_begin(&start_time, out));
     TRY(buf_printf(out, " %" PRIu64 "\n", started_ms / 1000));
     TRY(cpu_render(out));
+    TRY(page_tables_render(out));
     return memory_render(out);
 }

@@ -6,3 +6,7 @@
 
 /* For metrics_render. Without /proc the resident memory is left out. */
 MUST_CHECK enum err metrics_process_render(struct buf *out);
+
+/* Reads the size of the process's page tables from /proc. ERR_IO, ERR_NOTFOUND, ERR_INVAL: the system does not report
+ * it. ERR_NOMEM. */
+MUST_CHECK enum err process_page_tables_bytes(uint64_t *out);

@@ -14,6 +14,7 @@
 #include "storage/kv/cache_verify.h"
 #include "storage/kv/kv_pages.h"
 #include "storage/kv/map_guard.h"
+#include "storage/kv/page_tables.h"
 #include "storage/kv/readahead.h"
 
 #define FETCH_BYTES_MIN ((size_t)4 * KV_CHUNK_BYTES) /* the pages of such a value are read together */
@@ -26,6 +27,7 @@ struct cache {
     MDB_env *env;
     MDB_dbi dbi;
     struct lmdb_map map;
+    struct page_tables page_tables;
     uint8_t metas[META_PAGES][META_BYTES]; /* as the last commit left them */
     struct stat written;                   /* the file after this store's last write */
     const char *broken;                    /* atomic */
@@ -511,6 +513,7 @@ static void cache_close(struct kv *kv)
 {
     static struct cache *all_stuck;
     struct cache *c = cache_of(kv);
+    page_tables_stop(&c->page_tables);
     if (c->stuck) {
         (void)!ftruncate(c->map.fd, 0);
         c->next_stuck = __atomic_exchange_n(&all_stuck, c, __ATOMIC_RELAXED);
@@ -599,7 +602,7 @@ static enum err env_start(struct cache *c, const char *path, struct buf *why)
     if (e != OK) {
         return EXPLAIN(why, e, "%s: %s", path, c->broken != NULL ? c->broken : err_text(e));
     }
-    return OK;
+    return page_tables_start(&c->page_tables, &c->map, PAGE_TABLES_BUDGET_BYTES);
 }
 
 enum err kv_cache_open(const struct kv_cache_config *cfg, struct kv **out, struct buf *why)

@@ -17,6 +17,7 @@
 #include "storage/kv/hidden.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/kv/lmdb_page.h"
+#include "storage/kv/page_tables.h"
 #include "storage/kv/wal.h"
 
 /* Commits are published when they have changed so many leaves, which bounds the time that a publish takes. */
@@ -65,6 +66,7 @@ struct lmdb_kv {
     MDB_env *env;
     MDB_dbi dbi;
     struct lmdb_map map;
+    struct page_tables page_tables;
     int lock_fd;       /* of the volume's file */
     bool follows_disk; /* its bound is the size of the file system */
     uint32_t flush_delay_ms;

@@ -170,6 +170,13 @@ static int volume_make_env(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg)
     return rc;
 }
 
+/* Page tables are watched first, because the replay of the WAL reads scattered pages. */
+static enum err volume_start_threads(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg, bool known, struct buf *why)
+{
+    TRY(page_tables_start(&kv->page_tables, &kv->map, PAGE_TABLES_BUDGET_BYTES));
+    return lmdb_checkpoint_start(kv, cfg, known, why);
+}
+
 /* The file is locked. */
 static enum err volume_open_locked(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg, struct buf *why)
 {
@@ -181,8 +188,9 @@ static enum err volume_open_locked(struct lmdb_kv *kv, const struct kv_lmdb_conf
         return lmdb_open_refuse(why, open_error(rc), cfg->path, "cannot open as a volume", mdb_strerror(rc));
     }
     lmdb_watch(kv);
-    enum err e = lmdb_checkpoint_start(kv, cfg, known, why);
+    enum err e = volume_start_threads(kv, cfg, known, why);
     if (e != OK) {
+        page_tables_stop(&kv->page_tables);
         lmdb_unwatch(kv);
         mdb_env_close(kv->env);
         checkpoint_close(&kv->checkpointer.file);
@@ -277,6 +285,7 @@ void lmdb_close(struct kv *base)
         mem_free(t);
         t = next;
     }
+    page_tables_stop(&kv->page_tables);
     lmdb_unwatch(kv);
     mdb_env_close(kv->env);
     ASSERT(pthread_mutex_destroy(&kv->pool_mutex) == 0);

@@ -1,0 +1,113 @@
+"""Makes a small, stopped store behave like a large one. Its file is extended with holes, and it gets a constructed free list.
+
+storage/kv/lmdb_page.h describes LMDB's layout, and storage/kv/checkpoint.c that of the checkpoint file."""
+
+import array
+import os
+import struct
+
+PAGE_BYTES = 4096
+PAGE_HEAD_BYTES = 16
+BRANCH, LEAF, OVERFLOW = 1, 2, 4
+NO_PAGE = 2**64 - 1
+ROWS_PER_LEAF = 140
+LEAVES_MAX = 200  # This many fit into one branch page.
+
+META_BYTES = 256
+META_FREE_LIST_DEPTH_AT = 46
+META_LAST_PAGE_AT = 136
+META_TRANSACTION_AT = 144
+
+SLOT_GENERATION_AT = 8
+SLOT_TRANSACTION_AT = 32
+SLOT_META_AT = 48
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+def number_at(data, offset):
+    return struct.unpack_from("<Q", data, offset)[0]
+
+
+def scattered_rows(first, runs, run_pages, stride_pages, runs_per_row=256):
+    """Yields rows of free pages: `runs` runs of adjacent pages, which begin `stride_pages` apart."""
+    for row in range(0, runs, runs_per_row):
+        starts = range(first + row * stride_pages, first + min(runs, row + runs_per_row) * stride_pages, stride_pages)
+        yield [start + offset for start in starts for offset in range(run_pages)]
+
+
+class FreeListWriter:
+    """Appends the pages of a free list to the pages that the store uses."""
+
+    def __init__(self, fd, next_page):
+        self.fd, self.next_page = fd, next_page
+        self.overflow_pages = 0
+
+    def append(self, content):
+        number = self.next_page
+        os.pwrite(self.fd, content, number * PAGE_BYTES)
+        self.next_page += -(-len(content) // PAGE_BYTES)
+        return number
+
+    def append_nodes(self, flags, nodes):
+        offsets, upper = [], PAGE_BYTES
+        for node in nodes:
+            upper -= len(node)
+            offsets.append(upper)
+        head = struct.pack(f"<QHHHH{len(nodes)}H", self.next_page, 0, flags, PAGE_HEAD_BYTES + 2 * len(nodes), upper, *offsets)
+        return self.append(head.ljust(upper, b"\0") + b"".join(reversed(nodes)))
+
+    def append_row(self, key, pages):
+        """Stores the row's value in overflow pages, and returns its node."""
+        value = array.array("Q", [len(pages), *sorted(pages, reverse=True)]).tobytes()
+        count = -(-(PAGE_HEAD_BYTES + len(value)) // PAGE_BYTES)
+        self.overflow_pages += count
+        number = self.append(struct.pack("<QHHI", self.next_page, 0, OVERFLOW, count) + value)
+        return struct.pack("<IHHQQ", len(value), 1, 8, key, number)
+
+    def write(self, rows):
+        """Returns the tree's depth, branch pages, leaves, overflow pages, rows and root."""
+        nodes = [self.append_row(key, pages) for key, pages in enumerate(rows, 1)]
+        leaves = [(at + 1, self.append_nodes(LEAF, nodes[at:at + ROWS_PER_LEAF])) for at in range(0, len(nodes), ROWS_PER_LEAF)]
+        assert len(leaves) <= LEAVES_MAX, "the free list needs larger rows"
+        if len(leaves) < 2:
+            return len(leaves), 0, len(leaves), self.overflow_pages, len(nodes), leaves[0][1] if leaves else NO_PAGE
+        children = [struct.pack("<IHH", leaves[0][1], 0, 0)] + [struct.pack("<IHHQ", page, 0, 8, key) for key, page in leaves[1:]]
+        return 2, 1, len(leaves), self.overflow_pages, len(nodes), self.append_nodes(BRANCH, children)
+
+
+def replace_checkpoint(path, transaction, meta):
+    with open(path, "r+b") as file:
+        slots = [bytearray(file.read(PAGE_BYTES)) for _ in range(2)]
+        newest = max(range(2), key=lambda i: number_at(slots[i], SLOT_GENERATION_AT))
+        slot = slots[newest]
+        struct.pack_into("<Q", slot, SLOT_TRANSACTION_AT, transaction)
+        slot[SLOT_META_AT:SLOT_META_AT + META_BYTES] = meta
+        struct.pack_into("<I", slot, 4, crc32c(slot[8:SLOT_META_AT + META_BYTES]))
+        file.seek(newest * PAGE_BYTES)
+        file.write(slot)
+
+
+def stretch(data_dir, last_page, free_rows=()):
+    """Raises the store's last page, and replaces its free list. The free pages must lie above those in use."""
+    path = os.path.join(data_dir, "volume.mdb")
+    with open(path, "r+b", buffering=0) as file:
+        fd = file.fileno()
+        meta = max((bytearray(os.pread(fd, META_BYTES, i * PAGE_BYTES)) for i in range(2)), key=lambda m: number_at(m, META_TRANSACTION_AT))
+        tree = FreeListWriter(fd, number_at(meta, META_LAST_PAGE_AT) + 1).write(free_rows)
+        struct.pack_into("<H5Q", meta, META_FREE_LIST_DEPTH_AT, *tree)
+        # A row's key is the transaction that freed its pages. LMDB reuses them only if that is long past.
+        newest = number_at(meta, META_TRANSACTION_AT) + ROWS_PER_LEAF * LEAVES_MAX + 10
+        for transaction in newest - 1, newest:
+            struct.pack_into("<Q", meta, 0, transaction % 2)
+            struct.pack_into("<QQ", meta, META_LAST_PAGE_AT, last_page, transaction)
+            os.pwrite(fd, meta, transaction % 2 * PAGE_BYTES)
+        file.truncate((last_page + 1) * PAGE_BYTES)
+    replace_checkpoint(path + "-checkpoint", newest, meta)
