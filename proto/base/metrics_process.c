@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
@@ -88,6 +89,13 @@ enum err process_page_tables_bytes(uint64_t *out)
         }
     }
     return ERR_NOTFOUND;
+}
+
+uint64_t process_thread_cpu_us(void)
+{
+    struct timespec cpu = {.tv_sec = 0};
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &cpu);
+    return (uint64_t)cpu.tv_sec * 1000000 + (uint64_t)cpu.tv_nsec / 1000;
 }
 
 static enum err page_tables_render(struct buf *out)

@@ -11,7 +11,7 @@
 #include "storage/kv/wal.h"
 
 /* Commits are published when they reach one of these, which bounds the time that a reader sorts them. */
-#define BYTES_MAX ((size_t)4 << 20)
+#define BYTES_MAX ((size_t)8 << 20)
 #define CHANGES_MAX 32768
 
 /* The last change of each key in the first bytes of a log, in key order. It does not change. */

@@ -17,7 +17,6 @@ struct lmdb_cursor {
     struct kv_cursor base;
     MDB_cursor *cursor;
     bool past_end;
-    bool in_map;    /* its leaf is none that the writer has copied */
     uintptr_t page; /* that the last step forward ended in; 0: there was none */
     size_t fetched; /* pairs ahead whose values were asked for */
     size_t steps;   /* forward, since it last moved otherwise */
@@ -78,13 +77,11 @@ static enum err lmdb_get(struct kv_txn *base, struct slice key, struct slice *ou
     return OK;
 }
 
-/* may_copy: LMDB may have to copy a leaf for it. */
-static enum err change_begin(struct lmdb_txn *t, bool may_copy)
+static enum err change_begin(struct lmdb_txn *t)
 {
     struct lmdb_kv *kv = lmdb_kv_of(t->base.kv);
     ASSERT(t->write);
     TRY(t->failed);
-    kv->leaves_copied += may_copy;
     wal_fetch(kv->wal);
     return OK;
 }
@@ -106,7 +103,7 @@ static enum err lmdb_put(struct kv_txn *base, struct slice key, struct slice val
     MDB_val k = kv_lmdb_val_of(key);
     MDB_val v = kv_lmdb_val_of(value);
     check_key(key);
-    TRY(change_begin(t, true));
+    TRY(change_begin(t));
     TRY(logged(t, wal_put(kv->wal, key, value)));
     return txn_error(t, "mdb_put", LMDB_CALL(mdb_put(t->txn, kv->dbi, &k, &v, 0)));
 }
@@ -118,7 +115,7 @@ static enum err lmdb_reserve(struct kv_txn *base, struct slice key, size_t value
     MDB_val k = kv_lmdb_val_of(key);
     MDB_val v = {.mv_size = value_n, .mv_data = NULL};
     check_key(key);
-    TRY(change_begin(t, true));
+    TRY(change_begin(t));
     TRY(logged(t, wal_put_later(kv->wal, key, value_n)));
     TRY(txn_error(t, "mdb_put", LMDB_CALL(mdb_put(t->txn, kv->dbi, &k, &v, MDB_RESERVE))));
     wal_later_at(kv->wal, v.mv_data);
@@ -132,7 +129,7 @@ static enum err lmdb_del(struct kv_txn *base, struct slice key)
     struct lmdb_kv *kv = lmdb_kv_of(base->kv);
     MDB_val k = kv_lmdb_val_of(key);
     check_key(key);
-    TRY(change_begin(t, true));
+    TRY(change_begin(t));
     TRY(logged(t, wal_del(kv->wal, key)));
     return txn_error(t, "mdb_del", LMDB_CALL(mdb_del(t->txn, kv->dbi, &k, NULL)));
 }
@@ -173,7 +170,6 @@ static enum err kv_lmdb_cursor_move(struct lmdb_cursor *c, MDB_val *k, MDB_curso
     if (rc != MDB_SUCCESS) {
         return txn_error(lmdb_txn_of(c->base.txn), "mdb_cursor_get", rc);
     }
-    c->in_map = (uintptr_t)k->mv_data - (uintptr_t)map->base < map->bytes;
     if (op == MDB_NEXT && c->fetched > 0) {
         c->fetched--;
     } else {
@@ -264,7 +260,7 @@ static enum err lmdb_cursor_del(struct kv_cursor *base)
     MDB_val k;
     MDB_val v;
     ASSERT(!c->past_end);
-    TRY(change_begin(t, c->in_map));
+    TRY(change_begin(t));
     TRY(txn_error(t, "mdb_cursor_get", lmdb_cursor_get(&kv->map, c->cursor, &k, &v, MDB_GET_CURRENT)));
     TRY(txn_error(t, "mdb_cursor_del", lmdb_del_verify(kv, c->cursor, &v)));
     TRY(logged(t, wal_del(kv->wal, slice_of(&k))));
@@ -279,10 +275,10 @@ static enum err lmdb_cursor_reserve(struct kv_cursor *base, struct slice key, si
     MDB_val k = kv_lmdb_val_of(key);
     MDB_val v = {.mv_size = value_n, .mv_data = NULL};
     check_key(key);
-    TRY(change_begin(t, c->in_map));
+    TRY(change_begin(t));
     TRY(txn_error(t, "mdb_cursor_get", lmdb_put_verify(&kv->map, c->cursor, key)));
     TRY(logged(t, wal_put_later(kv->wal, key, value_n)));
-    TRY(txn_error(t, "mdb_cursor_put", LMDB_CALL(mdb_cursor_put(c->cursor, &k, &v, MDB_RESERVE))));
+    TRY(txn_error(t, "mdb_cursor_put", lmdb_cursor_put(&kv->map, c->cursor, &k, &v, MDB_RESERVE)));
     wal_later_at(kv->wal, v.mv_data);
     c->past_end = false;
     *out_p = v.mv_data;
@@ -335,32 +331,16 @@ static void lmdb_cursor_prefetch(struct kv_cursor *base, size_t pairs)
 
 /* --- figures --- */
 
-/* The pages of one of LMDB's trees, by its own count. Tree 0 is the list of free pages. */
-static uint64_t tree_pages(MDB_txn *txn, MDB_dbi dbi)
-{
-    MDB_stat st;
-    ASSERT(mdb_stat(txn, dbi, &st) == MDB_SUCCESS);
-    return st.ms_branch_pages + st.ms_leaf_pages + st.ms_overflow_pages;
-}
-
 static void lmdb_stat(struct kv *base, struct kv_stat *out)
 {
     struct lmdb_kv *kv = lmdb_kv_of(base);
     MDB_envinfo info;
-    MDB_stat st;
-    struct kv_txn *t;
-    uint64_t used = UINT64_MAX;
+    const uint64_t used = lmdb_used_pages(kv);
     memset(out, 0, sizeof(*out));
     lmdb_space_stat(kv, out);
-    if (lmdb_begin_published(base, &t) == OK) {
-        used = META_PAGES + tree_pages(lmdb_txn_of(t)->txn, FREE_LIST_DBI) + tree_pages(lmdb_txn_of(t)->txn, kv->dbi);
-        lmdb_abort(t);
-    }
     ASSERT(mdb_env_info(kv->env, &info) == MDB_SUCCESS);
-    ASSERT(mdb_env_stat(kv->env, &st) == MDB_SUCCESS);
-    const uint64_t pages = info.me_last_pgno + 1;
-    out->free_pages = u64_minus(pages, used);
-    out->used_bytes = (pages - out->free_pages) * st.ms_psize;
+    out->free_pages = u64_minus(info.me_last_pgno + 1, used);
+    out->used_bytes = u64_min(used, out->file_bytes / kv->map.page_bytes) * kv->map.page_bytes;
 }
 
 const struct kv_ops lmdb_ops = {

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -18,9 +17,13 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 
-/* While there are commits, a checkpoint is made at least this often. LMDB does not reuse the pages of the last
- * checkpoint's state until the next one is made, so the file grows meanwhile. */
-#define INTERVAL_MS 1000
+/* While there are commits, a checkpoint is taken at least this often. The longer the interval is, the more commits
+ * share one write of a page. */
+#define INTERVAL_MS 30000
+/* LMDB reuses no page of the last checkpoint's tree until the next checkpoint is taken. So this shorter interval
+ * applies when space is short, or when many pages have changed. That also bounds the pages that a replay reads. */
+#define BUSY_INTERVAL_MS 1000
+#define CHANGED_MAP_SHARE 64
 #define BYTES_MAX_DEFAULT ((uint64_t)64 << 20)
 /* On a small disk the log is smaller: 1/64 of the file system, at least BYTES_MAX_LEAST. Otherwise it could outgrow the
  * space that storage.reserve keeps free. */
@@ -28,12 +31,6 @@
 #define BYTES_MAX_LEAST ((uint64_t)1 << 20)
 /* When the log reaches this many times its bound while a checkpoint is being made, the writer waits for the disk. */
 #define BYTES_MAX_FACTOR 4
-/* The volume's file is written in pieces of this size, or in fewer and larger ones: a flush of the log waits for
- * whatever is in the disk's queue before it. In pieces, LMTP and APPEND are 8 to 14 % faster than in one piece. */
-#define PART_BYTES ((off_t)1 << 20)
-#define PARTS_MAX 65536
-/* A piece is a system call, so their number follows the writes, not the file's size. */
-#define WAL_BYTES_PER_PART 1024
 /* A replay commits after this fraction of the log's bound. */
 #define REPLAY_PARTS 4
 
@@ -67,26 +64,17 @@ static bool checkpoint_capture(struct lmdb_kv *kv)
     if (e != OK) {
         lmdb_stop("checkpoint", e);
     }
+    const struct written_pages empty = c->written_before_next;
+    c->written_before_next = c->written;
+    c->written = empty;
+    c->changed_pages = 0;
     return true;
 }
 
-/* Writes pages before mdb_env_sync flushes them. The descriptor is not LMDB's, so an error here is reported again by
- * that flush. */
-static void pages_write(const struct lmdb_kv *kv)
+void lmdb_checkpoint_add_pages(struct lmdb_kv *kv, const struct lmdb_write_txn *txn)
 {
-    struct stat st;
-    if (fstat(kv->lock_fd, &st) != 0) {
-        return;
-    }
-    const uint64_t parts = u64_min(kv->checkpointer.wal_bytes / WAL_BYTES_PER_PART + 1, PARTS_MAX);
-    const off_t part = (st.st_size / (off_t)parts / PART_BYTES + 1) * PART_BYTES;
-    for (off_t at = 0; at < st.st_size; at += part) {
-        int rc = sync_file_range(kv->lock_fd, at, part,
-                                 SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
-        if (rc != 0 && errno != EINTR) {
-            return; /* not every file system can */
-        }
-    }
+    kv->checkpointer.changed_pages += txn->dirty[0].number + txn->freed[0];
+    written_pages_add(&kv->checkpointer.written, txn);
 }
 
 /* Makes the captured state the checkpoint; blocks on the disk. Afterwards the log's other file and the pages of the
@@ -95,7 +83,8 @@ static void checkpoint_make(struct lmdb_kv *kv)
 {
     struct lmdb_checkpointer *c = &kv->checkpointer;
     fault_pass(FAULT_CHECKPOINT_BEFORE);
-    pages_write(kv);
+    /* This descriptor is not LMDB's, so the flush reports an error of these writes again. */
+    written_pages_write(&c->written_before_next, kv->lock_fd, kv->map.page_bytes);
     int rc = mdb_env_sync(kv->env, 1);
     if (rc != MDB_SUCCESS) {
         lmdb_fatal("mdb_env_sync", mdb_strerror(rc), rc);
@@ -158,11 +147,21 @@ static bool must_wait(const struct lmdb_kv *kv)
     return wal_bytes(kv->wal) >= BYTES_MAX_FACTOR * kv->checkpointer.bytes_max;
 }
 
+static uint64_t checkpoint_interval_ms(const struct lmdb_kv *kv)
+{
+    const struct lmdb_checkpointer *c = &kv->checkpointer;
+    const uint64_t changed_bytes_max = u64_min(c->bytes_max, kv->map.bytes / CHANGED_MAP_SHARE);
+    if (kv->is_short_of_space || c->changed_pages * kv->map.page_bytes >= changed_bytes_max) {
+        return BUSY_INTERVAL_MS;
+    }
+    return INTERVAL_MS;
+}
+
 bool lmdb_checkpoint_due(struct lmdb_kv *kv)
 {
     struct lmdb_checkpointer *c = &kv->checkpointer;
     bool full = wal_bytes(kv->wal) >= c->bytes_max;
-    bool old = !c->inline_only && clock_mono_ms(clock_system()) - c->began_ms >= INTERVAL_MS;
+    bool old = !c->inline_only && clock_mono_ms(clock_system()) - c->began_ms >= checkpoint_interval_ms(kv);
     return (full || old) && (must_wait(kv) || is_free(c, false));
 }
 
@@ -173,7 +172,6 @@ static void checkpoint_begin(struct lmdb_kv *kv)
     if (!checkpoint_capture(kv)) {
         return;
     }
-    c->wal_bytes = wal_bytes(kv->wal);
     wal_switch(kv->wal);
     c->began_ms = clock_mono_ms(clock_system());
     if (c->inline_only) {
@@ -445,6 +443,8 @@ static void resources_free(struct lmdb_kv *kv)
     if (kv->wal != NULL) {
         wal_close(kv->wal);
     }
+    written_pages_fini(&c->written);
+    written_pages_fini(&c->written_before_next);
 }
 
 static uint64_t bytes_max_of(const struct lmdb_kv *kv)
@@ -475,6 +475,8 @@ static enum err state_start(struct lmdb_kv *kv, const char *path, bool known, st
 enum err lmdb_checkpoint_start(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg, bool known, struct buf *why)
 {
     kv->checkpointer.bytes_max = cfg->checkpoint_bytes == 0 ? bytes_max_of(kv) : cfg->checkpoint_bytes;
+    written_pages_init(&kv->checkpointer.written);
+    written_pages_init(&kv->checkpointer.written_before_next);
     enum err e = state_start(kv, cfg->path, known, why);
     if (e != OK) {
         resources_free(kv);

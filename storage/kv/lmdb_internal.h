@@ -1,6 +1,6 @@
 /* Shared by the files of the store on LMDB: keys and cursors (kv_lmdb.c), transactions (lmdb_txn.c), opening and
- * closing (lmdb_open.c), free space (lmdb_space.c), durability (lmdb_checkpoint.c), damage (lmdb_verify.c,
- * lmdb_error.c).
+ * closing (lmdb_open.c), free space (lmdb_space.c, lmdb_free_list.c), durability (lmdb_checkpoint.c), damage
+ * (lmdb_verify.c, lmdb_error.c).
  *
  * A commit is durable when its record is in the write-ahead log (wal.h). For the readers LMDB commits the same
  * transaction without a flush, alone or together with later ones. From time to time the state after a commit becomes a
@@ -19,9 +19,7 @@
 #include "storage/kv/lmdb_page.h"
 #include "storage/kv/page_tables.h"
 #include "storage/kv/wal.h"
-
-/* Commits are published when they have changed so many leaves, which bounds the time that a publish takes. */
-#define HIDDEN_LEAVES_MAX 4096
+#include "storage/kv/written_pages.h"
 
 struct lmdb_txn {
     struct kv_txn base;
@@ -43,14 +41,16 @@ struct lmdb_checkpointer {
     struct checkpoint_file file;
     struct checkpoint last;
     struct checkpoint next;
-    MDB_txn *pin;       /* keeps the pages of `last` */
-    MDB_txn *pin_next;  /* of `next` */
-    uint64_t began_ms;  /* when the log's current file was begun */
-    uint64_t wal_bytes; /* of the file before it */
+    MDB_txn *pin;                 /* keeps the pages of `last` */
+    MDB_txn *pin_next;            /* of `next` */
+    uint64_t began_ms;            /* when the log's current file was begun */
+    uint64_t changed_pages;       /* Commits have written or freed this many pages since then. */
+    struct written_pages written; /* Those that were written. */
+    struct written_pages written_before_next;
     uint64_t bytes_max;
     bool inline_only; /* no thread: the writer makes them */
     pthread_t thread;
-    pthread_mutex_t mutex; /* phase; while it is WAITING, next and pin_next are the thread's */
+    pthread_mutex_t mutex; /* phase; while it is WAITING, the thread owns the members with `next` in their names */
     pthread_cond_t changed;
     enum checkpoint_phase phase;
 };
@@ -77,7 +77,9 @@ struct lmdb_kv {
     pthread_t writer_thread;         /* atomic: the last one that wrote, which must publish */
     uint64_t last_commit;            /* atomic: its number, hidden or not */
     uint64_t published;              /* atomic: the number of the last commit that LMDB has made */
-    size_t leaves_copied;            /* about so many since then */
+    uint64_t newest_txn;             /* Atomic. The last transaction of LMDB whose commit has begun. */
+    uint64_t hidden_used_pages;      /* Atomic. The pages in use with the hidden commits, or 0 if there are none. */
+    bool is_short_of_space;          /* The last commit that could have been hidden found too little space for that. */
     struct lmdb_copy copied_sibling; /* a run of deletes takes nodes from the same leaf, and need not seek it again */
     struct hidden hidden;
     struct wal *wal;
@@ -147,8 +149,8 @@ enum err lmdb_commit_checkpoint(struct kv_txn *base);
 void lmdb_abort(struct kv_txn *base);
 void lmdb_publish(struct kv *base);
 uint64_t lmdb_last_commit(struct kv *base);
-/* A struct lmdb_txn for reading. It lacks the hidden commits, unless this is the writer's thread. */
-MUST_CHECK enum err lmdb_begin_published(struct kv *base, struct kv_txn **out);
+/* The pages in use after the last commit, hidden or not. UINT64_MAX: all reader slots are taken. */
+uint64_t lmdb_used_pages(struct lmdb_kv *kv);
 /* Makes deferred commits durable, if there is room. Between transactions. */
 void lmdb_flush_deferred(struct lmdb_kv *kv);
 void lmdb_delay(uint32_t ms);
@@ -157,13 +159,31 @@ MUST_CHECK enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn);
 /* Makes the changes of one or more records in a transaction of LMDB. payload: their payloads, one behind the other. */
 MUST_CHECK enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slice payload);
 
+/* --- lmdb_free_list.c: the writer's thread --- */
+
+/* Pages that a commit has freed, and that are not in the free list yet. */
+struct lmdb_freed {
+    uint64_t *pages;
+    size_t n;
+    size_t passed;
+};
+
+/* Takes the freed pages from a transaction that is about to be committed, if listing them could take long. */
+void lmdb_freed_withhold(MDB_txn *txn, struct lmdb_freed *out);
+/* Passes the next of them to a new transaction, whose commit lists them. */
+void lmdb_freed_pass_row(struct lmdb_freed *freed, MDB_txn *txn);
+void lmdb_freed_fini(struct lmdb_freed *freed);
+/* mdb_cursor_put, with a bounded search for adjacent pages. */
+MUST_CHECK int lmdb_cursor_put(const struct lmdb_map *map, MDB_cursor *cursor, MDB_val *key, MDB_val *value,
+                               unsigned flags);
+
 /* --- lmdb_space.c: any thread --- */
 
 /* The size of the file's map: `wanted`, or for 0 enough for a file system that is enlarged. It is less where the file
  * cannot be that large. */
 uint64_t lmdb_map_bytes(int fd, uint64_t wanted);
-/* Whether the pages for this number of changes, with this number of bytes in them, will find room. */
-MUST_CHECK bool lmdb_space_for(struct lmdb_kv *kv, size_t changes, size_t bytes);
+/* Whether the transaction's pages will find space, also if its changes have to be made again. */
+MUST_CHECK bool lmdb_space_for(struct lmdb_kv *kv, const struct lmdb_write_txn *txn);
 /* The file's size and bound. When the disk or a quota does not let the file grow, the bound is its size. */
 void lmdb_space_stat(struct lmdb_kv *kv, struct kv_stat *out);
 
@@ -182,6 +202,8 @@ MUST_CHECK enum err lmdb_checkpoint_restore(struct lmdb_kv *kv, const char *path
  * result, and starts the thread. */
 MUST_CHECK enum err lmdb_checkpoint_start(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg, bool known,
                                           struct buf *why);
+/* Records the pages of a transaction that is about to be committed. */
+void lmdb_checkpoint_add_pages(struct lmdb_kv *kv, const struct lmdb_write_txn *txn);
 /* Whether it is time for a checkpoint. */
 bool lmdb_checkpoint_due(struct lmdb_kv *kv);
 /* After each publish: begins a checkpoint that is due. Waits only when the log has grown to several times its bound. */

@@ -77,7 +77,7 @@ static int open_dbi(struct lmdb_kv *kv)
     if (rc != MDB_SUCCESS) {
         return rc;
     }
-    rc = mdb_dbi_open(txn, NULL, 0, &kv->dbi);
+    rc = lmdb_txn_is_known(txn) ? mdb_dbi_open(txn, NULL, 0, &kv->dbi) : MDB_VERSION_MISMATCH;
     if (rc == MDB_SUCCESS) {
         rc = mdb_set_compare(txn, kv->dbi, compare_keys);
     }

@@ -121,3 +121,32 @@ bool lmdb_overflow_is_sound(const struct lmdb_map *map, uint64_t first, uint64_t
     }
     return true;
 }
+
+int page_number_order(const void *a, const void *b)
+{
+    const uint64_t *x = a;
+    const uint64_t *y = b;
+    return (*x > *y) - (*x < *y);
+}
+
+bool lmdb_txn_is_known(MDB_txn *txn)
+{
+    const struct lmdb_write_txn *t = lmdb_write_txn_of(txn);
+    const struct lmdb_env_tail *env = lmdb_env_tail_of(mdb_txn_env(txn));
+    if (env == NULL || env->freed != t->freed || env->dirty != t->dirty || env->merged != NULL) {
+        return false;
+    }
+    return t->id == mdb_txn_id(txn) && t->env == mdb_txn_env(txn) && t->trees_n == 2 && t->flags == 0 &&
+           t->spilled == NULL && t->dirty[0].number == 0 && t->freed[0] == 0 &&
+           t->freed[-1] >= STORE_PAGE_BYTES_MIN / sizeof(*t->freed);
+}
+
+uint64_t lmdb_txn_pages_taken(const struct lmdb_write_txn *txn)
+{
+    uint64_t pages = txn->spilled == NULL ? 0 : txn->spilled[0];
+    for (uint64_t i = 1; i <= txn->dirty[0].number; i++) {
+        const uint8_t *copy = txn->dirty[i].copy;
+        pages += (page_flags(copy) & P_OVERFLOW) != 0 ? overflow_pages(copy) : 1;
+    }
+    return pages;
+}

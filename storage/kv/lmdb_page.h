@@ -1,6 +1,6 @@
 /* All that we know of LMDB's private layout, on 64 bits: its pages (struct MDB_page, MDB_node, MDB_meta and MDB_db in
- * mdb.c), one field of MDB_env, and the end of MDB_cursor. Pages have no checksums, and LMDB trusts them: to change a
- * page it copies it to the heap and follows its offsets and sizes there.
+ * mdb.c), MDB_env, MDB_txn, and the end of MDB_cursor. Pages have no checksums, and LMDB trusts them: to
+ * change a page it copies it to the heap and follows its offsets and sizes there.
  *
  *   page      number(8) pad(2) flags(2) lower(2) upper(2), node offsets (2 each) up to lower, nodes from upper on
  *   overflow  number(8) pad(2) flags(2) pages(4), a large value
@@ -92,8 +92,47 @@ static inline const struct lmdb_path *lmdb_cursor_path(const MDB_cursor *cursor)
     return (const struct lmdb_path *)(const void *)((const char *)cursor + 8 * sizeof(void *));
 }
 
-/* No call of LMDB gives the map's address. In MDB_env it follows the path, which a call does give. */
-static inline const uint8_t *lmdb_env_map(MDB_env *env)
+struct lmdb_dirty_page {
+    uint64_t number;
+    const uint8_t *copy;
+};
+
+/* struct MDB_txn of a write transaction. The first element of each list is the number of the elements that follow. */
+struct __attribute__((may_alias)) lmdb_write_txn {
+    const void *relatives[2];
+    uint64_t next_page; /* The file ends before this page once the transaction is committed. */
+    uint64_t id;
+    MDB_env *env;
+    uint64_t *freed; /* The pages that the transaction has freed. The list's capacity precedes it. */
+    const void *loose;
+    int loose_n;
+    const uint64_t *spilled;             /* Changed pages that were written early for lack of memory, or NULL. */
+    const struct lmdb_dirty_page *dirty; /* The other changed pages. */
+    const void *trees[5];
+    unsigned trees_n;
+    unsigned flags;
+};
+#define TXN_MUST_WRITE 0x04 /* The commit is not skipped although no page has changed. */
+
+static inline struct lmdb_write_txn *lmdb_write_txn_of(MDB_txn *txn)
+{
+    return (struct lmdb_write_txn *)(void *)txn;
+}
+
+/* struct MDB_env from its path on. */
+struct __attribute__((may_alias)) lmdb_env_tail {
+    const char *path;
+    const uint8_t *map;
+    const void *unused[14];
+    const uint64_t *merged;   /* The write transaction's unused pages from rows of the free list, or NULL. */
+    uint64_t last_merged_row; /* The key of the last of those rows. */
+    const void *spare_pages;
+    const uint64_t *freed; /* These two are the write transaction's lists. */
+    const struct lmdb_dirty_page *dirty;
+};
+
+/* The path is found by its value, which a call of LMDB returns. */
+static inline struct lmdb_env_tail *lmdb_env_tail_of(MDB_env *env)
 {
     const void *words[ENV_WORDS];
     const char *path = NULL;
@@ -101,10 +140,17 @@ static inline const uint8_t *lmdb_env_map(MDB_env *env)
     memcpy(words, env, sizeof(words));
     for (size_t i = 0; i + 1 < ENV_WORDS; i++) {
         if (words[i] == path) {
-            return (const uint8_t *)words[i + 1];
+            return (struct lmdb_env_tail *)(void *)((char *)env + i * sizeof(words[0]));
         }
     }
     return NULL;
+}
+
+/* No call of LMDB gives the map's address. */
+static inline const uint8_t *lmdb_env_map(MDB_env *env)
+{
+    const struct lmdb_env_tail *tail = lmdb_env_tail_of(env);
+    return tail == NULL ? NULL : tail->map;
 }
 
 static inline uint64_t page_number(const uint8_t *page)
@@ -233,6 +279,13 @@ bool lmdb_page_has_bounds(const uint8_t *page, uint32_t page_bytes);
 /* Of a branch or a leaf: its bounds, the flags and key sizes of its nodes, and that the nodes fill the space from upper
  * on without a gap or an overlap. LMDB can change such a page safely. */
 bool lmdb_page_is_sound(const uint8_t *page, uint32_t page_bytes);
+
+/* For qsort() of page numbers. */
+int page_number_order(const void *a, const void *b);
+/* Whether a write transaction that has just begun, and its environment, look like the structs above. */
+bool lmdb_txn_is_known(MDB_txn *txn);
+/* The pages that the transaction has taken from the free list or from the end of the file. */
+uint64_t lmdb_txn_pages_taken(const struct lmdb_write_txn *txn);
 
 /* False: the library is not LMDB 0.9. */
 bool lmdb_map_find(MDB_env *env, struct lmdb_map *out);

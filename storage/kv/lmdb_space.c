@@ -20,9 +20,9 @@
 #define MAP_STEP_BYTES ((uint64_t)1 << 30)
 
 #define STEP_BYTES ((uint64_t)1 << 20)
-/* For each change of a row: changes share most pages of their paths through the tree. */
-#define CHANGE_PAGES 2
-#define SMALL_PAGE_BYTES 4096
+/* A commit needs pages of its own for the free list: some in any case, and one for this many that it frees. */
+#define COMMIT_PAGES 64
+#define FREED_PER_COMMIT_PAGE 16
 /* The free space that hidden commits need on file systems without fallocate. */
 #define BLIND_BYTES ((uint64_t)256 << 20)
 /* This fraction of the log's bound is always taken ahead: deletes and flags can use it when the disk is full. */
@@ -118,17 +118,14 @@ static bool blocks_take(struct lmdb_kv *kv, uint64_t used, uint64_t bytes)
     return true;
 }
 
-/* Large pages are shared by more changes, and hidden commits copy a bounded number of leaves. */
-static uint64_t changes_bytes(const struct lmdb_kv *kv, uint64_t changes)
-{
-    return CHANGE_PAGES * u64_max(changes * SMALL_PAGE_BYTES, u64_min(changes, HIDDEN_LEAVES_MAX) * kv->map.page_bytes);
-}
-
-bool lmdb_space_for(struct lmdb_kv *kv, size_t changes, size_t bytes)
+/* The growth counts twice, because changes that are made again may split other pages. */
+bool lmdb_space_for(struct lmdb_kv *kv, const struct lmdb_write_txn *txn)
 {
     uint64_t map;
-    uint64_t used = used_bytes(kv, &map);
-    uint64_t need = STEP_BYTES + changes_bytes(kv, changes) + 2 * (uint64_t)bytes;
+    const uint64_t used = used_bytes(kv, &map);
+    const uint64_t growth = txn->next_page * kv->map.page_bytes - used;
+    const uint64_t commit_pages = COMMIT_PAGES + (txn->freed[0] + txn->dirty[0].number) / FREED_PER_COMMIT_PAGE;
+    const uint64_t need = STEP_BYTES + 2 * growth + commit_pages * kv->map.page_bytes;
     return used + need <= map && blocks_take(kv, used, need);
 }
 

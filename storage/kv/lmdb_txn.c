@@ -12,11 +12,14 @@
 #include "proto/base/fault.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/scope.h"
 #include "storage/kv/lmdb_internal.h"
 #include "storage/kv/readahead.h"
 
 /* Deferred commits are flushed when they reach this: the next record has to find room for them. */
 #define DEFERRED_BYTES_MAX ((size_t)1 << 20)
+/* Commits are published when they have changed this many pages, which bounds the time that a publish takes. */
+#define HIDDEN_PAGES_MAX 4096
 
 METRIC_COUNTER(metric_publishes, "pillarbox_store_publishes_total",
                "Times that the pages which commits had changed were written to the store's file");
@@ -42,7 +45,7 @@ static void pool_push(struct lmdb_kv *kv, struct lmdb_txn *t)
     ASSERT(pthread_mutex_unlock(&kv->pool_mutex) == 0);
 }
 
-static enum err begin_read(struct lmdb_kv *kv, struct kv_txn **out)
+static enum err begin_read_once(struct lmdb_kv *kv, struct kv_txn **out)
 {
     struct lmdb_txn *t = pool_pop(kv);
     readahead_begin();
@@ -68,6 +71,24 @@ static enum err begin_read(struct lmdb_kv *kv, struct kv_txn **out)
     return OK;
 }
 
+/* LMDB copies a meta page after it has chosen the reader's transaction, and the second commit after that transaction
+ * overwrites the page. A reader that was delayed for so long may have got the wrong tree, so it begins again. */
+static enum err begin_read(struct lmdb_kv *kv, struct kv_txn **out)
+{
+    for (;;) {
+        struct kv_txn *base = NULL;
+        TRY(begin_read_once(kv, &base));
+        struct lmdb_txn *t = lmdb_txn_of(base);
+        /* Unlike a load, the addition cannot be reordered before LMDB's reads of the page. */
+        if (__atomic_add_fetch(&kv->newest_txn, 0, __ATOMIC_SEQ_CST) < mdb_txn_id(t->txn) + META_PAGES) {
+            *out = base;
+            return OK;
+        }
+        mdb_txn_reset(t->txn);
+        pool_push(kv, t);
+    }
+}
+
 static enum err begin_numbered(struct kv *base, struct kv_txn **out, uint64_t *out_state)
 {
     TRY(begin_read(lmdb_kv_of(base), out));
@@ -80,25 +101,40 @@ static bool is_writer(struct lmdb_kv *kv)
     return pthread_equal(__atomic_load_n(&kv->writer_thread, __ATOMIC_RELAXED), pthread_self());
 }
 
-enum err lmdb_begin_published(struct kv *base, struct kv_txn **out)
-{
-    if (is_writer(lmdb_kv_of(base))) {
-        lmdb_publish(base);
-    }
-    return begin_read(lmdb_kv_of(base), out);
-}
-
-/* The writer's thread repairs damage, so it reads the rows as the pages have them. */
 enum err lmdb_begin_since(struct kv *base, uint64_t commit, struct kv_txn **out)
 {
     struct lmdb_kv *kv = lmdb_kv_of(base);
     if (commit <= __atomic_load_n(&kv->published, __ATOMIC_ACQUIRE)) {
         return begin_read(kv, out);
     }
-    if (is_writer(kv)) {
-        return lmdb_begin_published(base, out);
-    }
     return hidden_begin(&kv->hidden, &(struct hidden_snapshots){base, begin_numbered}, out);
+}
+
+static uint64_t tree_pages(MDB_txn *txn, MDB_dbi dbi)
+{
+    MDB_stat st;
+    ASSERT(mdb_stat(txn, dbi, &st) == MDB_SUCCESS);
+    return st.ms_branch_pages + st.ms_leaf_pages + st.ms_overflow_pages;
+}
+
+static uint64_t txn_used_pages(const struct lmdb_kv *kv, MDB_txn *txn)
+{
+    return META_PAGES + tree_pages(txn, FREE_LIST_DBI) + tree_pages(txn, kv->dbi);
+}
+
+uint64_t lmdb_used_pages(struct lmdb_kv *kv)
+{
+    uint64_t pages = __atomic_load_n(&kv->hidden_used_pages, __ATOMIC_ACQUIRE);
+    struct kv_txn *t;
+    if (pages != 0) {
+        return pages;
+    }
+    if (begin_read(kv, &t) != OK) {
+        return UINT64_MAX;
+    }
+    pages = txn_used_pages(kv, lmdb_txn_of(t)->txn);
+    lmdb_abort(t);
+    return pages;
 }
 
 uint64_t lmdb_last_commit(struct kv *base)
@@ -118,7 +154,6 @@ static enum err begin_write(struct lmdb_kv *kv, struct kv_txn **out)
             t->txn = NULL;
             return lmdb_error("mdb_txn_begin", rc);
         }
-        kv->leaves_copied = 0;
     }
     t->busy = true;
     t->failed = OK;
@@ -133,6 +168,9 @@ enum err lmdb_begin(struct kv *base, bool write, struct kv_txn **out)
     if (write) {
         readahead_begin();
         return begin_write(lmdb_kv_of(base), out);
+    }
+    if (is_writer(lmdb_kv_of(base))) {
+        lmdb_publish(base); /* This thread repairs damage, so it must read the rows as the pages have them. */
     }
     return lmdb_begin_since(base, lmdb_last_commit(base), out);
 }
@@ -157,7 +195,7 @@ static int change_carry_out(struct lmdb_kv *kv, MDB_cursor *cursor, const struct
     if (change->del) {
         return LMDB_CALL(mdb_cursor_del(cursor, 0));
     }
-    return LMDB_CALL(mdb_cursor_put(cursor, &key, &value, 0));
+    return lmdb_cursor_put(&kv->map, cursor, &key, &value, 0);
 }
 
 static enum err changes_carry_out(struct lmdb_kv *kv, MDB_cursor *cursor, struct slice payload)
@@ -296,16 +334,41 @@ static enum err commit_failed(struct lmdb_kv *kv, int rc, bool short_write)
     return e;
 }
 
-enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn)
+static enum err txn_commit_once(struct lmdb_kv *kv, MDB_txn *txn)
 {
-    if (!lmdb_free_list_is_sound(&kv->map, txn)) {
-        kv_lmdb_stop_damaged();
-    }
+    __atomic_store_n(&kv->newest_txn, mdb_txn_id(txn), __ATOMIC_SEQ_CST);
     errno = 0;
     int rc = LMDB_CALL(mdb_txn_commit(txn));
     bool short_write = errno != EIO;
     if (rc != MDB_SUCCESS) {
         return commit_failed(kv, rc, short_write);
+    }
+    return OK;
+}
+
+static enum err freed_pages_commit(struct lmdb_kv *kv, struct lmdb_freed *freed)
+{
+    while (freed->passed < freed->n) {
+        MDB_txn *txn;
+        TRY(lmdb_error("mdb_txn_begin", mdb_txn_begin(kv->env, NULL, 0, &txn)));
+        lmdb_freed_pass_row(freed, txn);
+        TRY(txn_commit_once(kv, txn));
+    }
+    return OK;
+}
+
+enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn)
+{
+    SCOPED(lmdb_freed_fini) struct lmdb_freed freed = {.pages = NULL};
+    if (!lmdb_free_list_is_sound(&kv->map, txn)) {
+        kv_lmdb_stop_damaged();
+    }
+    lmdb_checkpoint_add_pages(kv, lmdb_write_txn_of(txn));
+    lmdb_freed_withhold(txn, &freed);
+    TRY(txn_commit_once(kv, txn));
+    const enum err e = freed_pages_commit(kv, &freed);
+    if (e != OK) {
+        lmdb_stop("listing of freed pages", e); /* The next start returns to the last checkpoint. */
     }
     return OK;
 }
@@ -320,6 +383,7 @@ static enum err txn_publish(struct lmdb_kv *kv, uint64_t commit)
     TRY(lmdb_pages_commit(kv, txn));
     __atomic_store_n(&kv->published, commit, __ATOMIC_RELEASE);
     __atomic_store_n(&kv->last_commit, commit, __ATOMIC_RELEASE);
+    __atomic_store_n(&kv->hidden_used_pages, 0, __ATOMIC_RELEASE);
     hidden_clear(&kv->hidden);
     metric_inc(&metric_publishes);
     return OK;
@@ -342,17 +406,19 @@ void lmdb_publish(struct kv *base)
 /* Whether the current record's commit may be hidden. */
 static bool hide_prepare(struct lmdb_kv *kv)
 {
-    struct hidden *h = &kv->hidden;
-    struct slice payload = wal_payload(kv->wal);
-    size_t changes_n = wal_changes(kv->wal);
-    return kv->leaves_copied <= HIDDEN_LEAVES_MAX && !lmdb_checkpoint_due(kv) &&
-           hidden_prepare(h, mdb_txn_id(kv->writer.txn) - 1, payload, changes_n) &&
-           lmdb_space_for(kv, h->changes_n + changes_n, hidden_payloads(h).n + payload.n);
+    const struct lmdb_write_txn *txn = lmdb_write_txn_of(kv->writer.txn);
+    if (txn->dirty[0].number > HIDDEN_PAGES_MAX || txn->spilled != NULL || lmdb_checkpoint_due(kv) ||
+        !hidden_prepare(&kv->hidden, txn->id - 1, wal_payload(kv->wal), wal_changes(kv->wal))) {
+        return false;
+    }
+    kv->is_short_of_space = !lmdb_space_for(kv, txn);
+    return !kv->is_short_of_space;
 }
 
 /* In this order: whoever begins after a reader that has seen the commit asks for it too. */
 static void hide(struct lmdb_kv *kv)
 {
+    __atomic_store_n(&kv->hidden_used_pages, txn_used_pages(kv, kv->writer.txn), __ATOMIC_RELEASE);
     __atomic_store_n(&kv->last_commit, kv->last_commit + 1, __ATOMIC_RELEASE);
     hidden_commit(&kv->hidden);
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Stores that span terabytes of a sparse file, with little mail in them. PB_SPAN_GIB sets the span for PageTables."""
+"""Stores that span terabytes of a sparse file, with little mail in them. PB_LARGE=1 selects the sizes of bench/terabytes.py."""
 # Covers: storage/kv
 
 import base64
@@ -10,6 +10,7 @@ import random
 import re
 import subprocess
 import tempfile
+import time
 import unittest
 
 import case
@@ -19,7 +20,8 @@ import sparse_store
 MIB = 1 << 20
 PAGES_PER_TABLE = 512
 PAGE_TABLES_BUDGET = 256 * MIB
-SPAN_GIB = int(os.environ.get("PB_SPAN_GIB", "200"))
+IS_LARGE = os.environ.get("PB_LARGE") == "1"
+SPAN_GIB = 1024 if IS_LARGE else 200
 ATTACHMENT_BYTES = 100_000
 FIRST_FREE_PAGE = 1 << 20
 
@@ -28,6 +30,10 @@ def attachment(number):
     """Returns a message that cannot be compressed to less than ATTACHMENT_BYTES."""
     content = base64.encodebytes(random.Random(number).randbytes(ATTACHMENT_BYTES)).replace(b"\n", b"\r\n")
     return b"Subject: %d\r\nContent-Type: application/pdf\r\nContent-Transfer-Encoding: base64\r\n\r\n" % number + content
+
+
+def metric(server, name):
+    return int(re.search(rf"^{name} (\d+)", server.get("/metrics")[1], re.M)[1])
 
 
 def peak_page_tables(pid, is_done):
@@ -154,6 +160,75 @@ class HighPages(SparseCase):
 
     def test_mail_across_page_2_32_survives_a_crash(self):
         self.cross(2**32)
+
+
+class Ageing(SparseCase):
+    """Mail of mixed sizes is replaced five times, in random order."""
+
+    mail_bytes = 10_000_000_000 if IS_LARGE else 200_000_000
+    users = 160 if IS_LARGE else 32
+    settings = {"storage.shards": str(users), "storage.text_index": "false", "storage.sole_log": "1 MiB",
+                "storage.map_size": f"{4 * mail_bytes // MIB} MiB", "storage.reserve": "1 MiB"}
+
+    def message(self):
+        """Most messages are short, and most bytes are in attachments."""
+        size = int(min(self.random.lognormvariate(9.5, 1.8), 2_000_000))
+        lines = self.random.randrange(len(self.noise) // 78 - size // 57 - 1), size // 57 + 1
+        return b"Subject: x\r\nContent-Type: application/pdf\r\nContent-Transfer-Encoding: base64\r\n\r\n" + self.noise[lines[0] * 78:sum(lines) * 78]
+
+    def top_up(self, client, user):
+        while sum(self.sizes[user]) < self.mail_bytes // self.users:
+            message = self.message()
+            client.sendmail("sender@example.test", [user], message)
+            self.sizes[user].append(len(message) * 57 // 78)
+
+    def expunge_some(self, user):
+        """Returns the number of bytes."""
+        chosen = self.random.sample(range(len(self.sizes[user])), len(self.sizes[user]) // 4 + 1)
+        client = self.imap(user, "INBOX")
+        self.ok(client.store(",".join(str(i + 1) for i in chosen), "+FLAGS.SILENT", "(\\Deleted)"))
+        self.ok(client.close())
+        client.logout()
+        return sum(self.sizes[user].pop(i) for i in sorted(chosen, reverse=True))
+
+    def test_freed_space_is_reused(self):
+        self.random = random.Random(1)
+        self.noise = base64.encodebytes(self.random.randbytes(8_000_000)).replace(b"\n", b"\r\n")
+        self.server.restart()
+        self.sizes = {self.server.add_user(f"u{n}"): [] for n in range(self.users)}
+        client = self.lmtp()
+        for user in self.sizes:
+            self.top_up(client, user)
+        replaced = peak_use = 0
+        for step in range(100 * self.users):
+            if step % 5 == 0:
+                peak_use = max(peak_use, metric(self.server, "pillarbox_store_used_bytes"))
+            if replaced >= 5 * sum(map(sum, self.sizes.values())):
+                break
+            user = self.random.choice(list(self.sizes))
+            replaced += self.expunge_some(user)
+            self.top_up(client, user)
+        longest_turn_ms = metric(self.server, "pillarbox_storage_longest_turn_cpu_microseconds") / 1000
+        self.shut_down()
+        ratio = os.path.getsize(self.server.data + "/volume.mdb") / peak_use
+        print(f"after replacing {replaced // MIB} MiB: the file has {ratio:.3f} times the peak use of {peak_use // MIB} MiB; longest turn {longest_turn_ms:.0f} ms")
+        self.assertGreater(replaced, 2 * peak_use)
+        self.assertLess(ratio, 1.2)
+        status, output = self.server.check()
+        self.assertEqual(status, 0, output)
+
+
+class SmallWrites(case.ServerCase):
+    def test_pauses_and_changes_of_the_directory_do_not_write_pages(self):
+        user = self.new_user("slow")
+        self.deliver(user, b"Subject: x\r\n\r\nx\r\n")
+        client = self.imap(user, "INBOX")
+        before = metric(self.server, "pillarbox_store_publishes_total")
+        for number in range(30):
+            self.ok(client.store("1", "FLAGS", f"(k{number})"))
+            time.sleep(0.1)
+            self.server.add_domain(f"d{number}.test")
+        self.assertLess(metric(self.server, "pillarbox_store_publishes_total") - before, 10)
 
 
 if __name__ == "__main__":

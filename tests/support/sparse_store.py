@@ -10,8 +10,8 @@ PAGE_BYTES = 4096
 PAGE_HEAD_BYTES = 16
 BRANCH, LEAF, OVERFLOW = 1, 2, 4
 NO_PAGE = 2**64 - 1
-ROWS_PER_LEAF = 140
-LEAVES_MAX = 200  # This many fit into one branch page.
+NODES_PER_PAGE = 140
+FIRST_ROW_KEY = 1_000_000  # A row's key is the transaction that freed its pages.
 
 META_BYTES = 256
 META_FREE_LIST_DEPTH_AT = 46
@@ -36,11 +36,16 @@ def number_at(data, offset):
     return struct.unpack_from("<Q", data, offset)[0]
 
 
-def scattered_rows(first, runs, run_pages, stride_pages, runs_per_row=256):
-    """Yields rows of free pages: `runs` runs of adjacent pages, which begin `stride_pages` apart."""
+def scattered_rows(first, runs, run_pages, stride_pages, row_pages=256):
+    """Yields rows of free pages, in descending order: `runs` runs of adjacent pages, which begin `stride_pages` apart."""
+    runs_per_row = row_pages // run_pages
     for row in range(0, runs, runs_per_row):
-        starts = range(first + row * stride_pages, first + min(runs, row + runs_per_row) * stride_pages, stride_pages)
-        yield [start + offset for start in starts for offset in range(run_pages)]
+        start, count = first + row * stride_pages, min(runs_per_row, runs - row)
+        pages = array.array("Q", bytes(8 * count * run_pages))
+        for offset in range(run_pages):
+            pages[offset::run_pages] = array.array("Q", range(start + offset, start + offset + count * stride_pages, stride_pages))
+        pages.reverse()
+        yield pages
 
 
 class FreeListWriter:
@@ -66,21 +71,27 @@ class FreeListWriter:
 
     def append_row(self, key, pages):
         """Stores the row's value in overflow pages, and returns its node."""
-        value = array.array("Q", [len(pages), *sorted(pages, reverse=True)]).tobytes()
+        value = struct.pack("<Q", len(pages)) + pages.tobytes()
         count = -(-(PAGE_HEAD_BYTES + len(value)) // PAGE_BYTES)
         self.overflow_pages += count
         number = self.append(struct.pack("<QHHI", self.next_page, 0, OVERFLOW, count) + value)
         return struct.pack("<IHHQQ", len(value), 1, 8, key, number)
 
+    def append_branch(self, children):
+        """Each child is its lowest key and its page. The first node of a branch has no key."""
+        nodes = [struct.pack("<IHH", children[0][1], 0, 0)] + [struct.pack("<IHHQ", page, 0, 8, key) for key, page in children[1:]]
+        return children[0][0], self.append_nodes(BRANCH, nodes)
+
     def write(self, rows):
         """Returns the tree's depth, branch pages, leaves, overflow pages, rows and root."""
-        nodes = [self.append_row(key, pages) for key, pages in enumerate(rows, 1)]
-        leaves = [(at + 1, self.append_nodes(LEAF, nodes[at:at + ROWS_PER_LEAF])) for at in range(0, len(nodes), ROWS_PER_LEAF)]
-        assert len(leaves) <= LEAVES_MAX, "the free list needs larger rows"
-        if len(leaves) < 2:
-            return len(leaves), 0, len(leaves), self.overflow_pages, len(nodes), leaves[0][1] if leaves else NO_PAGE
-        children = [struct.pack("<IHH", leaves[0][1], 0, 0)] + [struct.pack("<IHHQ", page, 0, 8, key) for key, page in leaves[1:]]
-        return 2, 1, len(leaves), self.overflow_pages, len(nodes), self.append_nodes(BRANCH, children)
+        nodes = [self.append_row(key, pages) for key, pages in enumerate(rows, FIRST_ROW_KEY)]
+        level = [(FIRST_ROW_KEY + at, self.append_nodes(LEAF, nodes[at:at + NODES_PER_PAGE])) for at in range(0, len(nodes), NODES_PER_PAGE)]
+        depth, branches, leaves = min(len(level), 1), 0, len(level)
+        while len(level) > 1:
+            count = -(-len(level) // NODES_PER_PAGE)
+            level = [self.append_branch(level[i * len(level) // count:(i + 1) * len(level) // count]) for i in range(count)]
+            depth, branches = depth + 1, branches + count
+        return depth, branches, leaves, self.overflow_pages, len(nodes), level[0][1] if level else NO_PAGE
 
 
 def replace_checkpoint(path, transaction, meta):
@@ -103,8 +114,7 @@ def stretch(data_dir, last_page, free_rows=()):
         meta = max((bytearray(os.pread(fd, META_BYTES, i * PAGE_BYTES)) for i in range(2)), key=lambda m: number_at(m, META_TRANSACTION_AT))
         tree = FreeListWriter(fd, number_at(meta, META_LAST_PAGE_AT) + 1).write(free_rows)
         struct.pack_into("<H5Q", meta, META_FREE_LIST_DEPTH_AT, *tree)
-        # A row's key is the transaction that freed its pages. LMDB reuses them only if that is long past.
-        newest = number_at(meta, META_TRANSACTION_AT) + ROWS_PER_LEAF * LEAVES_MAX + 10
+        newest = number_at(meta, META_TRANSACTION_AT) + 2 * FIRST_ROW_KEY  # LMDB reuses only the pages of past transactions.
         for transaction in newest - 1, newest:
             struct.pack_into("<Q", meta, 0, transaction % 2)
             struct.pack_into("<QQ", meta, META_LAST_PAGE_AT, last_page, transaction)

@@ -129,7 +129,7 @@ static enum err replica_take(struct node_table *t)
     if (applied == 0) {
         return OK;
     }
-    TRY(kv_begin(n->kv, false, &txn));
+    TRY(kv_begin_since(n->kv, kv_last_commit(n->kv), &txn)); /* kv_begin would publish on this thread. */
     struct store s = {.t = txn};
     TRY(volume_state_prefix(n->volume, directory, s.prefix));
     pthread_mutex_lock(&t->rows_lock);

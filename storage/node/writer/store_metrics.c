@@ -1,6 +1,7 @@
 #include "storage/node/writer/store_metrics.h"
 
 #include "proto/base/metrics.h"
+#include "proto/base/metrics_process.h"
 #include "proto/base/minmax.h"
 #include "storage/node/local/node_dir.h"
 
@@ -23,6 +24,8 @@ METRIC_GAUGE(metric_log, "pillarbox_store_log_bytes",
              "Approximate space used by the shards' logs, deleted mail included");
 METRIC_GAUGE(metric_log_cut, "pillarbox_store_logs_cut", "1: room is short, logs end before storage.log_retention");
 METRIC_GAUGE(metric_shards, "pillarbox_shards", "Shards of the cluster, the directory included");
+METRIC_GAUGE(metric_longest_turn, "pillarbox_storage_longest_turn_cpu_microseconds",
+             "The most CPU time that one turn of the writer has taken since the start");
 
 static void turn_count(const struct node_common *n, const struct volume_stats *v)
 {
@@ -62,7 +65,16 @@ void store_metrics_update(const struct node_common *n, uint64_t now_ms, struct s
     volume_stats(n->volume, &v);
     if (m->checked_ms == 0 || now_ms - m->checked_ms >= CHECK_MS || m->full != v.above_watermark) {
         space_check(n);
-        *m = (struct store_metrics){.checked_ms = now_ms, .full = v.above_watermark};
+        m->checked_ms = now_ms;
+        m->full = v.above_watermark;
     }
     turn_count(n, &v);
+}
+
+void store_metrics_count_turn(struct store_metrics *m)
+{
+    const uint64_t cpu_us = process_thread_cpu_us();
+    m->longest_turn_us = u64_max(m->longest_turn_us, u64_minus(cpu_us, m->cpu_us));
+    m->cpu_us = cpu_us;
+    metric_set(&metric_longest_turn, (int64_t)m->longest_turn_us);
 }

@@ -17,7 +17,7 @@
 #include "storage/node/writer/shards.h"
 #include "storage/node/writer/store_metrics.h"
 
-#define QUIET_MS 50       /* commits are published after such a pause, which exceeds VOLUME_DEFER_MS */
+#define QUIET_MS 1000     /* Commits are published after such a pause, which a busy node never has. */
 #define STOP_TURN_MS 20   /* while the node stops: between looks whether the thread may end */
 #define HAND_OVER_MS 2000 /* for others to take over; there may be none */
 
@@ -281,7 +281,6 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
     uint64_t now = clock_mono_ms(w->node->clock);
     bool tables;
     if (shards_take_directory_change(w->shards, &tables) || node_table_retry_is_due(w->cluster->table, now)) {
-        kv_publish(w->node->kv);
         node_table_refresh(w->cluster->table, tables);
         peers_follow_table(w->cluster->peers);
     }
@@ -328,6 +327,7 @@ static void *writer_run(void *arg)
         prefetched_take(w);
         pulls_take(w, volume_pull);
         wait = turn_ended(w, turn_run(w));
+        store_metrics_count_turn(&w->metrics);
         liveness_beat(&liveness);
     }
     liveness_end(&liveness);

@@ -113,6 +113,30 @@ TEST_F(Hidden, AReaderOnAnotherThreadSeesThemWithoutAPublish)
     }));
 }
 
+TEST_F(Hidden, ItsOwnThreadReadsItWithoutAPublishIfItNamesTheCommit)
+{
+    struct kv_txn *t = nullptr;
+    ASSERT_EQ(put_durable("a", "1"), OK);
+    EXPECT_FALSE(publishes([&] { ASSERT_EQ(kv_begin_since(kv, kv_last_commit(kv), &t), OK); }));
+    EXPECT_EQ(get(t, "a"), "1");
+    kv_abort(t);
+}
+
+TEST_F(Hidden, CountAsUsedSpaceWithoutAPublish)
+{
+    struct kv_stat before;
+    struct kv_stat hidden;
+    struct kv_stat published;
+    kv_stat(kv, &before);
+    ASSERT_EQ(put_durable("large", std::string(100 * PAGE, 'x')), OK);
+    EXPECT_FALSE(publishes([&] { kv_stat(kv, &hidden); }));
+    EXPECT_GE(hidden.used_bytes, before.used_bytes + 100 * PAGE);
+    EXPECT_LE(hidden.used_bytes, hidden.file_bytes);
+    kv_publish(kv);
+    kv_stat(kv, &published);
+    EXPECT_LE(published.used_bytes - hidden.used_bytes, PAGE); /* The free list may have got its first page. */
+}
+
 TEST_F(Hidden, AReaderSeesNoneWhoseFlushIsUnderWay)
 {
     std::string seen;
@@ -234,16 +258,35 @@ TEST_F(Hidden, OnAFullDiskNoneIs)
 TEST_F(Hidden, AreBoundedInBytesAndChanges)
 {
     EXPECT_TRUE(publishes([&] {
-        for (int i = 0; i < 60; i++) {
+        for (int i = 0; i < 100; i++) {
             ASSERT_EQ(put_durable("k" + std::to_string(i), std::string(100000, 'x')), OK);
         }
     }));
     kv_publish(kv);
     EXPECT_TRUE(publishes([&] {
-        for (int i = 0; i < 100; i++) {
+        for (int i = 0; i < 330; i++) {
             struct kv_txn *t = begin();
             for (int j = 0; j < 100; j++) {
                 ASSERT_EQ(kv_put(t, str("s" + std::to_string(j)), str("v")), OK);
+            }
+            ASSERT_EQ(kv_commit_durable(t), OK);
+        }
+    }));
+}
+
+TEST_F(Hidden, AreBoundedInPages)
+{
+    constexpr int kRowsPerLeaf = 3; /* At most this many of the rows fit. */
+    struct kv_txn *t = begin();
+    for (int i = 0; i < 4200 * kRowsPerLeaf; i++) {
+        ASSERT_EQ(kv_put(t, str(std::to_string(100000 + i)), str(std::string(1100, 'x'))), OK);
+    }
+    ASSERT_EQ(kv_commit(t), OK);
+    EXPECT_TRUE(publishes([&] {
+        for (int i = 0; i < 4200 * kRowsPerLeaf; i += 30 * kRowsPerLeaf) {
+            t = begin();
+            for (int j = i; j < i + 30 * kRowsPerLeaf; j += kRowsPerLeaf) {
+                ASSERT_EQ(kv_put(t, str(std::to_string(100000 + j) + "-"), str("v")), OK);
             }
             ASSERT_EQ(kv_commit_durable(t), OK);
         }

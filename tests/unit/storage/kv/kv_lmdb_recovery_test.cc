@@ -12,6 +12,10 @@
 #include "disk_sim.h"
 #include "kv_fixture.h"
 
+extern "C" {
+#include "storage/kv/written_pages.h"
+}
+
 static std::atomic<int> ranges_written;
 
 extern "C" int sync_file_range(int fd, off64_t at, off64_t n, unsigned flags)
@@ -163,16 +167,39 @@ TEST_F(Recovery, TheLogStaysSmallHoweverMuchIsWritten)
     EXPECT_EQ(value_after_a_crash("k9"), "499");
 }
 
-TEST_F(Recovery, ASmallCheckpointOfALargeFileTakesFewSystemCalls)
+TEST_F(Recovery, ACheckpointWaitsOnceForEachBatchOfPagesHoweverLargeTheFileIs)
 {
+    struct kv_txn *t;
     open(OFTEN);
     std::filesystem::resize_file(dir.file(), uint64_t{8} << 30);
-    ranges_written = 0;
-    for (int i = 0; i < 20; i++) {
-        put(kv, "k", std::to_string(i));
+    ASSERT_EQ(kv_begin(kv, true, &t), OK);
+    for (int i = 0; i < 1000; i++) {
+        ASSERT_EQ(kv_put(t, str(std::to_string(i)), str(std::string(KV_CHUNK_BYTES, 'x'))), OK);
     }
-    EXPECT_GT(ranges_written, 20);
-    EXPECT_LT(ranges_written, 200);
+    ranges_written = 0;
+    ASSERT_EQ(kv_commit(t), OK);
+    EXPECT_EQ(ranges_written, 4); /* The pages are adjacent, and a batch has 1 MiB. */
+}
+
+TEST(WrittenPages, ScatteredPagesAreInFlightTogether)
+{
+    QuickDir dir;
+    std::vector<struct lmdb_dirty_page> dirty = {{320, nullptr}};
+    for (uint64_t i = 320; i > 0; i--) {
+        dirty.push_back({i * 9000000, nullptr});
+    }
+    struct lmdb_write_txn txn = {};
+    struct written_pages pages;
+    const int fd = ::open(dir.file().c_str(), O_RDWR | O_CREAT, 0600);
+    txn.dirty = dirty.data();
+    written_pages_init(&pages);
+    written_pages_add(&pages, &txn);
+    ranges_written = 0;
+    written_pages_write(&pages, fd, PAGE);
+    written_pages_write(&pages, fd, PAGE); /* The set is empty now. */
+    EXPECT_EQ(ranges_written, 10);
+    written_pages_fini(&pages);
+    ::close(fd);
 }
 
 /* By the thread, too, and while it works. */
