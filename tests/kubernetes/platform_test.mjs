@@ -99,6 +99,12 @@ await runTests({
     assert.match(await notes({ service: BALANCED }), /WARNING: .* two balancers/);
   },
 
+  async 'the notes advise more memory for large volumes'() {
+    assert.match(await notes({ storage: { size: '16T' } }), /WARNING: storage.resources.limits.memory .* Raise it to 13Gi\./);
+    assert.doesNotMatch(await notes({ storage: { size: '3700G' } }), /limits.memory/);
+    assert.doesNotMatch(await notes({ storage: { size: '16T', resources: { limits: { memory: '13Gi' } } } }), /limits.memory/);
+  },
+
   async 'each Service has its own name, address and annotations'() {
     const values = { service: { ...BALANCED, annotations: { pool: 'a', both: 'yes' }, loadBalancerClass: 'example.test/lb', labels: { open: 'yes' },
       mx: { hostname: 'mx.example.test', loadBalancerIP: '192.0.2.25', annotations: { pool: 'b' } },

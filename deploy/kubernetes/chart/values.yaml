@@ -95,6 +95,7 @@ storage:
   spreadByZone: auto
   # How long a pod that is scaled away may take to drain.
   terminationGracePeriodSeconds: 21600
+  # A pod needs 1.5 GB of memory, and 0.75 GB more for each TB of `size`. The limit below is enough for 3.7 TB.
   resources:
     requests:
       cpu: 500m

@@ -208,3 +208,11 @@ spec:
     matchLabels:
       {{- include "pillarbox.podLabels" . | nindent 6 }}
 {{- end }}
+
+{{/* The memory that sizing.md advises for a storage pod whose volume is three quarters full. It is empty if the limit allows that much. */}}
+{{- define "pillarbox.storageMemoryAdvice" -}}
+{{- $needed := addf 1.5e9 (mulf 0.00075 (include "pillarbox.quantity" .Values.storage.size)) -}}
+{{- with ((.Values.storage.resources).limits).memory -}}
+  {{- if lt (include "pillarbox.quantity" . | float64) $needed }}{{ divf $needed 0x40000000 | ceil | int }}Gi{{ end -}}
+{{- end -}}
+{{- end }}
