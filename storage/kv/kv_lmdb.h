@@ -18,6 +18,7 @@ struct kv_lmdb_config {
     uint32_t readers_max;    /* default 512 */
     uint32_t flush_delay_ms; /* 0 */
     uint64_t checkpoint_bytes; /* bytes of log after which a checkpoint is made; default 64 MiB, less on small disks */
+    uint64_t checkpoint_ms;    /* The longest interval between checkpoints. 0 selects 30 s. */
     bool checkpoint_inline;    /* tests: made by the committing thread, by bytes only */
 };
 

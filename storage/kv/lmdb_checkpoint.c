@@ -19,7 +19,7 @@
 
 /* While there are commits, a checkpoint is taken at least this often. The longer the interval is, the more commits
  * share one write of a page. */
-#define INTERVAL_MS 30000
+#define INTERVAL_MS_DEFAULT 30000
 /* LMDB reuses no page of the last checkpoint's tree until the next checkpoint is taken. So this shorter interval
  * applies when space is short, or when many pages have changed. That also bounds the pages that a replay reads. */
 #define BUSY_INTERVAL_MS 1000
@@ -154,7 +154,7 @@ static uint64_t checkpoint_interval_ms(const struct lmdb_kv *kv)
     if (kv->is_short_of_space || c->changed_pages * kv->map.page_bytes >= changed_bytes_max) {
         return BUSY_INTERVAL_MS;
     }
-    return INTERVAL_MS;
+    return c->interval_ms;
 }
 
 bool lmdb_checkpoint_due(struct lmdb_kv *kv)
@@ -423,6 +423,7 @@ static void thread_start(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg)
 {
     struct lmdb_checkpointer *c = &kv->checkpointer;
     c->inline_only = cfg->checkpoint_inline;
+    c->interval_ms = cfg->checkpoint_ms == 0 ? INTERVAL_MS_DEFAULT : cfg->checkpoint_ms;
     c->began_ms = clock_mono_ms(clock_system());
     ASSERT(pthread_mutex_init(&c->mutex, NULL) == 0);
     ASSERT(pthread_cond_init(&c->changed, NULL) == 0);

@@ -48,6 +48,7 @@ struct lmdb_checkpointer {
     struct written_pages written; /* Those that were written. */
     struct written_pages written_before_next;
     uint64_t bytes_max;
+    uint64_t interval_ms;
     bool inline_only; /* no thread: the writer makes them */
     pthread_t thread;
     pthread_mutex_t mutex; /* phase; while it is WAITING, the thread owns the members with `next` in their names */

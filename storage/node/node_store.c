@@ -91,7 +91,10 @@ static enum err checked_open(const struct node_common *n, const struct node_conf
     char path[1100];
     struct kv *inner;
     snprintf(path, sizeof(path), "%s/volume.mdb", n->data_dir);
-    struct kv_lmdb_config kc = {.path = path, .map_bytes = cfg->map_bytes, .flush_delay_ms = cfg->flush_delay_ms};
+    struct kv_lmdb_config kc = {.path = path,
+                                .map_bytes = cfg->map_bytes,
+                                .flush_delay_ms = cfg->flush_delay_ms,
+                                .checkpoint_ms = cfg->checkpoint_ms};
     TRY(kv_lmdb_open(&kc, &inner, why));
     enum err e = kv_checked_open(inner, out);
     if (e != OK) {

@@ -82,7 +82,7 @@ def main(rounds):
     with tempfile.TemporaryDirectory(prefix="pb-disk-") as folder:
         disk = NbdDisk(folder, DISK_MB)
         disk.mount()
-        rig = Rig({"data_dir": os.path.join(disk.path, "data")})
+        rig = Rig({"data_dir": os.path.join(disk.path, "data"), "storage.checkpoint_interval": "1 s"})
 
         def errors(_rig):
             calls = itertools.cycle(CALLS) if may_trace() else None

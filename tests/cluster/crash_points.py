@@ -72,7 +72,7 @@ def main(rounds):
             run, name = todo[i % len(todo)]
             run(rig, name)
         rig.enough(20, rare=not rounds)
-    Rig().run(faults)
+    Rig({"storage.checkpoint_interval": "1 s"}).run(faults)
 
 
 if __name__ == "__main__":

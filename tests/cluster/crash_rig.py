@@ -42,7 +42,9 @@ class Rig:
         print(f"seed {self.seed} (PB_SEED), {self.program}")
         self.rng = random.Random(self.seed)
         self.ledger = Ledger(USERS, TREE_USERS)
-        self.server = pillarbox.Server({"log_level": "warn", **(settings or {})}, program=self.program)
+        # With the short interval, faults meet checkpoints. With the default, a recovery has many commits to replay.
+        interval = self.rng.choice(["1 s", "1 s", "30 s"])
+        self.server = pillarbox.Server({"log_level": "warn", "storage.checkpoint_interval": interval, **(settings or {})}, program=self.program)
         self.rounds = 0
         self.may_refuse = False  # refusals must be temporary, since the server survives the fault
         self.started = time.monotonic()

@@ -261,7 +261,7 @@ class Publishing(Case):
         for n in range(1, 301):
             c.append("INBOX", MAIL)
             self.assertIn(b"(MESSAGES %d)" % n, c.must("STATUS INBOX (MESSAGES)")[0])
-        most = BACKGROUND + (time.monotonic() - began) * 100  # 10 ms without a commit bring one
+        most = BACKGROUND + (time.monotonic() - began)  # A second without a commit causes one.
         self.assertLess(self.metric("store_publishes_total") - before, most)
 
 

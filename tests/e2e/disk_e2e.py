@@ -152,7 +152,7 @@ class FullAtStart(Disk):
     def die_before_a_checkpoint(self):
         """How many messages were acknowledged: the last ones in the log alone."""
         self.stop()
-        self.server.environment = {"PILLARBOX_FAULT": "checkpoint.before:3:kill"}
+        self.server.environment = {"PILLARBOX_FAULT": "checkpoint.before:3:kill", "PILLARBOX_STORAGE_CHECKPOINT_INTERVAL": "1 s"}
         self.server.start()
         acknowledged = 0
         node = self.server.processes[0]

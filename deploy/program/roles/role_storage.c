@@ -186,6 +186,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .log_entries = c->storage_log_entries,
         .sole_log_bytes = c->storage_sole_log_bytes,
         .text_index = c->storage_text_index,
+        .checkpoint_ms = c->storage_checkpoint_ms,
         .flush_delay_ms = (uint32_t)c->storage_flush_delay_ms,
         .dedupe_ms = c->storage_dedupe_ms,
         .lease_drift_percent = (uint32_t)c->read_lease_drift_percent,

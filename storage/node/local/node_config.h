@@ -49,6 +49,7 @@ struct node_config {
     uint64_t log_entries;           /* and how many entries; 0 = no bound */
     uint64_t sole_log_bytes;        /* of a shard whose only server this is; 0 = 4 MiB until its first backup */
     bool text_index;                /* the node keeps a full-text index, in <data_dir>/text.mdb */
+    uint64_t checkpoint_ms;         /* 0 selects the default. */
     uint32_t flush_delay_ms;
     uint64_t dedupe_ms;           /* 15 minutes */
     uint32_t lease_drift_percent; /* of reads, 0 = no leases (replication/raft/lease.h) */
