@@ -212,8 +212,11 @@ class Ageing(SparseCase):
         self.shut_down()
         ratio = os.path.getsize(self.server.data + "/volume.mdb") / peak_use
         print(f"after replacing {replaced // MIB} MiB: the file has {ratio:.3f} times the peak use of {peak_use // MIB} MiB; longest turn {longest_turn_ms:.0f} ms")
+        branch_bytes, messages = sparse_store.branch_bytes(self.server.data), sum(map(len, self.sizes.values()))
+        print(f"inner pages: {branch_bytes / peak_use:.3%} of the store, {branch_bytes / messages:.0f} bytes for each of {messages} messages")
         self.assertGreater(replaced, 2 * peak_use)
         self.assertLess(ratio, 1.2)
+        self.assertLess(longest_turn_ms, 100)
         status, output = self.server.check()
         self.assertEqual(status, 0, output)
 

@@ -15,6 +15,7 @@ FIRST_ROW_KEY = 1_000_000  # A row's key is the transaction that freed its pages
 
 META_BYTES = 256
 META_FREE_LIST_DEPTH_AT = 46
+META_BRANCH_PAGES_AT = 96
 META_LAST_PAGE_AT = 136
 META_TRANSACTION_AT = 144
 
@@ -34,6 +35,16 @@ def crc32c(data):
 
 def number_at(data, offset):
     return struct.unpack_from("<Q", data, offset)[0]
+
+
+def newest_meta(fd):
+    return max((bytearray(os.pread(fd, META_BYTES, i * PAGE_BYTES)) for i in range(2)), key=lambda meta: number_at(meta, META_TRANSACTION_AT))
+
+
+def branch_bytes(data_dir):
+    """Returns the size of the tree's inner pages."""
+    with open(os.path.join(data_dir, "volume.mdb"), "rb") as file:
+        return number_at(newest_meta(file.fileno()), META_BRANCH_PAGES_AT) * PAGE_BYTES
 
 
 def scattered_rows(first, runs, run_pages, stride_pages, row_pages=256):
@@ -111,7 +122,7 @@ def stretch(data_dir, last_page, free_rows=()):
     path = os.path.join(data_dir, "volume.mdb")
     with open(path, "r+b", buffering=0) as file:
         fd = file.fileno()
-        meta = max((bytearray(os.pread(fd, META_BYTES, i * PAGE_BYTES)) for i in range(2)), key=lambda m: number_at(m, META_TRANSACTION_AT))
+        meta = newest_meta(fd)
         tree = FreeListWriter(fd, number_at(meta, META_LAST_PAGE_AT) + 1).write(free_rows)
         struct.pack_into("<H5Q", meta, META_FREE_LIST_DEPTH_AT, *tree)
         newest = number_at(meta, META_TRANSACTION_AT) + 2 * FIRST_ROW_KEY  # LMDB reuses only the pages of past transactions.
