@@ -5,6 +5,7 @@
 #include "proto/base/calendar.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/cluster/level.h"
 #include "storage/mailbox/mail_counts.h"
 #include "storage/mailbox/pb.h"
 
@@ -176,24 +177,35 @@ static void owners_key(struct key *k, const struct store *s, uint32_t block, str
     key_u8(k, 0);
 }
 
-enum err dir_usage_note_owner(const struct store *s, struct slice domain, uint64_t now_ms)
+enum err dir_usage_note_owner(const struct store *s, struct slice domain, uint64_t now_ms, uint8_t level)
 {
-    struct dir_domain row = {.tenant = 0};
+    struct dir_domain row;
     struct key k;
     uint8_t v[8];
-    TRY(store_optional(dir_domain_get(s, domain, &row)));
-    if (row.tenant == 0) {
-        return OK;
+    enum err e = dir_domain_get(s, domain, &row);
+    if (e != OK || (row.tenant == 0 && level < LEVEL_LONG_ROUNDS)) {
+        return store_optional(e);
     }
     owners_key(&k, s, day_of(now_ms) / BLOCK_DAYS, domain);
     key_u64(&k, now_ms);
+    if (row.tenant == 0) {
+        e = store_get_row(s, &k, v, sizeof(v));
+        if (e != ERR_NOTFOUND) {
+            return e; /* the tenant that has lost the domain in this millisecond keeps its mail */
+        }
+    }
     put_le64(v, row.tenant);
     return store_put_row(s, &k, v, sizeof(v));
 }
 
-/* The first tenant that has lost the domain at `ms` or later, within the block's days. ERR_NOTFOUND. */
+struct domain_owner {
+    uint64_t tenant;   /* 0: the domain had none */
+    uint64_t until_ms; /* UINT64_MAX: it is the present owner */
+};
+
+/* The first owner that has lost the domain at `ms` or later, within the block's days. ERR_NOTFOUND. */
 static enum err former_owner_find(const struct store *s, uint32_t block, struct slice domain, uint64_t ms,
-                                  uint64_t *out)
+                                  struct domain_owner *out)
 {
     struct key k;
     struct slice rest;
@@ -203,15 +215,15 @@ static enum err former_owner_find(const struct store *s, uint32_t block, struct 
     TRY(scan_open(&sc, s, &k));
     key_u64(&k, ms);
     TRY(scan_seek(&sc, &k, &rest, &value));
-    if (value.n != sizeof(*out)) {
+    if (rest.n != sizeof(out->until_ms) || value.n != sizeof(out->tenant)) {
         return ERR_HERE(ERR_CORRUPT);
     }
-    *out = get_le64(value.p);
+    *out = (struct domain_owner){.tenant = get_le64(value.p), .until_ms = get_be64(rest.p)};
     return OK;
 }
 
-/* 0: the domain had no tenant then. */
-static enum err owner_at(const struct store *s, struct slice domain, uint64_t ms, uint64_t now_ms, uint64_t *out)
+static enum err owner_at(const struct store *s, struct slice domain, uint64_t ms, uint64_t now_ms,
+                         struct domain_owner *out)
 {
     const uint32_t first = day_of(ms) / BLOCK_DAYS;
     struct dir_domain row = {.tenant = 0};
@@ -222,46 +234,70 @@ static enum err owner_at(const struct store *s, struct slice domain, uint64_t ms
         }
     }
     TRY(store_optional(dir_domain_get(s, domain, &row)));
-    *out = row.tenant;
+    *out = (struct domain_owner){.tenant = row.tenant, .until_ms = UINT64_MAX};
     return OK;
 }
 
-/* ERR_EXISTS: the count has come before. */
-static enum err last_count_advance(const struct store *s, uint32_t shard, const Pb__MailCount *count)
+static enum err tenant_mail_add(const struct store *s, uint64_t tenant, struct mail_count_period mail, uint64_t now_ms)
 {
-    struct key k;
-    struct key next = {.n = 0};
-    struct slice last = slice_str("");
-    mail_count_key(&next, count);
-    table_key(&k, s, USAGE_LAST_COUNTS);
-    key_u32(&k, shard);
-    TRY(store_optional(store_get(s, &k, &last)));
-    if (slice_cmp(key_slice(&next), last) <= 0) {
-        return ERR_EXISTS;
-    }
-    return store_put(s, &k, key_slice(&next));
-}
-
-enum err dir_usage_add_mail(const struct store *s, uint32_t shard, const Pb__MailCount *count, uint64_t now_ms)
-{
-    const uint64_t ms = u64_min(count->first_ms, now_ms); /* the shard's clock may be ahead */
+    const uint32_t day = day_of(mail.first_ms);
     struct dir_tenant t;
     struct block b;
-    uint64_t tenant = 0;
-    const enum err e = last_count_advance(s, shard, count);
-    if (e != OK) {
-        return e == ERR_EXISTS ? OK : e;
-    }
-    TRY(owner_at(s, slice_str(count->domain), ms, now_ms, &tenant));
     TRY(store_optional(tenant_note(s, tenant, now_ms, &t)));
-    TRY(block_get(s, tenant, day_of(ms), &b));
-    uint64_t *figures = block_day(&b, day_of(ms));
+    TRY(block_get(s, tenant, day, &b));
+    uint64_t *figures = block_day(&b, day);
     if (figures[FIGURE_MAILBOXES] == 0) {
         return OK; /* there was no such tenant on that day */
     }
-    figures[FIGURE_MAIL_IN] += count->mail_in;
-    figures[FIGURE_MAIL_OUT] += count->mail_out;
-    return block_put(s, tenant, day_of(ms), &b);
+    figures[FIGURE_MAIL_IN] += mail.mail_in;
+    figures[FIGURE_MAIL_OUT] += mail.mail_out;
+    return block_put(s, tenant, day, &b);
+}
+
+/* Writes one record for each owner that the domain has had during the count's periods. */
+static enum err mail_count_add(const struct store *s, const Pb__MailCount *count, uint64_t now_ms)
+{
+    const size_t n = mail_count_periods(count);
+    for (size_t i = 0; i < n;) {
+        struct mail_count_period sum = mail_count_period_at(count, i++);
+        struct domain_owner owner;
+        sum.first_ms = u64_min(sum.first_ms, now_ms); /* the shard's clock may be ahead */
+        TRY(owner_at(s, slice_str(count->domain), sum.first_ms, now_ms, &owner));
+        for (; i < n && mail_count_period_at(count, i).first_ms <= owner.until_ms; i++) {
+            sum.mail_in += mail_count_period_at(count, i).mail_in;
+            sum.mail_out += mail_count_period_at(count, i).mail_out;
+        }
+        TRY(tenant_mail_add(s, owner.tenant, sum, now_ms));
+    }
+    return OK;
+}
+
+enum err dir_usage_add_mail(const struct store *s, const Pb__MailCounts *row, uint64_t now_ms)
+{
+    struct key k;
+    struct key last = {.n = 0};
+    struct slice stored = slice_str("");
+    bool added = false;
+    table_key(&k, s, USAGE_LAST_COUNTS);
+    key_u32(&k, row->shard);
+    TRY(store_optional(store_get(s, &k, &stored)));
+    if (stored.n > sizeof(last.b)) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    key_bytes(&last, stored.p, stored.n);
+    for (size_t i = 0; i < row->n_counts; i++) {
+        struct key next = {.n = 0};
+        mail_count_key(&next, row->counts[i]);
+        if (slice_cmp(key_slice(&next), key_slice(&last)) > 0) {
+            TRY(mail_count_add(s, row->counts[i], now_ms));
+            last = next;
+            added = true;
+        }
+    }
+    if (!added) {
+        return OK;
+    }
+    return store_put(s, &k, key_slice(&last));
 }
 
 /* --- expiry --- */

@@ -14,11 +14,11 @@ MUST_CHECK enum err dir_usage_note_users(const struct store *s, const struct dir
                                          uint64_t now_ms);
 /* The same, with a measurement. */
 MUST_CHECK enum err dir_usage_note_size(const struct store *s, const Pb__TenantSize *size, uint64_t now_ms);
-/* Before a domain is removed or gets another owner: mail that shards report later still counts for the present one. */
-MUST_CHECK enum err dir_usage_note_owner(const struct store *s, struct slice domain, uint64_t now_ms);
-/* Adds a count, unless the shard has sent it or a later one before. */
-MUST_CHECK enum err dir_usage_add_mail(const struct store *s, uint32_t shard, const Pb__MailCount *count,
-                                       uint64_t now_ms);
+/* Before a domain is removed or gets another owner: mail that shards report later still counts for the present one.
+ * From LEVEL_LONG_ROUNDS on it is also noted that the domain has had no owner. level: the entry's. */
+MUST_CHECK enum err dir_usage_note_owner(const struct store *s, struct slice domain, uint64_t now_ms, uint8_t level);
+/* Adds the counts of a valid row. A count is skipped if the shard has sent it or a later one before. */
+MUST_CHECK enum err dir_usage_add_mail(const struct store *s, const Pb__MailCounts *row, uint64_t now_ms);
 
 /* When the last day of the oldest block ends. ERR_NOTFOUND. */
 MUST_CHECK enum err dir_usage_oldest_ms(const struct store *s, uint64_t *out_ms);

@@ -128,6 +128,39 @@ class OverTime(case.ServerCase):
             eventually(lambda count=count: totals(records_of(restored, "acme"))[2] == count, f"{count} messages after {days} days")
 
 
+class LongRounds(case.ServerCase):
+    settings = {"usage.interval": "1 d", "storage.shards": "1"}
+    users = ()
+    restart = OverTime.restart
+
+    def mail_in(self):
+        return sum(r["mail_in"] for r in records_of(self.server, "acme"))
+
+    def test_a_shard_with_many_domains_among_many_shards_waits_and_then_sends_all(self):
+        ctl = self.server.ctl
+        users = [f"u@d{i}.test" for i in range(120)]
+        ctl("tenant", "set", "acme")
+        for user in users:
+            ctl("domain", "add", user[2:], "--no-dkim")
+            ctl("domain", "set", user[2:], "--tenant", "acme")
+        ctl("account", "import", "-", stdin="".join(f"{user}:{{SHA}}{'A' * 27}=\n" for user in users))
+        for first in range(0, len(users), 40):
+            self.smtp().sendmail("shop@far.test", users[first:first + 40], message("shop@far.test"))
+        ctl("shard", "add", "--total", "1000")
+        to_noon_s = DAY_S * 1.5 - time.time() % DAY_S
+        clock = WallClock(self.enterContext(tempfile.TemporaryDirectory()), to_noon_s)
+        self.server.environment = clock.environment
+        self.restart("4 min")  # The 120 counts use the shard's share of the budget for 80 seconds.
+        eventually(lambda: self.mail_in() == 120, "the first round")
+        self.smtp().sendmail("shop@far.test", users[:3], message("shop@far.test"))
+        clock.move(to_noon_s - 240)  # so that a slow start does not use up the wait
+        self.restart("1 s")
+        time.sleep(3)
+        self.assertEqual(self.mail_in(), 120)
+        clock.move(to_noon_s + 90)
+        eventually(lambda: self.mail_in() == 123, "the second round")
+
+
 class Cluster(NodesCase):
     def node(self, name):
         node = super().node(name)

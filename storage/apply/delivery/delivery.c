@@ -479,13 +479,13 @@ static enum err count_mail(struct op_context *ox, const struct delivery *d)
         const char *name;
         if (d->statuses[i]->err == OK && d->statuses[i]->mailbox != 0 && !is_sent_copy(req->recipients[i])) {
             TRY(delivery_account_name(ox, d, i, (struct account_id){req->recipients[i]->account}, &name));
-            TRY(mail_counts_add(&ox->store, slice_str(name), MAIL_IN, ox->head.entry_ms));
+            TRY(mail_counts_add(&ox->store, slice_str(name), MAIL_IN, ox->head.entry_ms, ox->head.level));
         }
     }
     if (submitter == NULL || req->handoff) {
         return OK;
     }
-    return mail_counts_add(&ox->store, slice_str(submitter), MAIL_OUT, ox->head.entry_ms);
+    return mail_counts_add(&ox->store, slice_str(submitter), MAIL_OUT, ox->head.entry_ms, ox->head.level);
 }
 
 enum err delivery_end(struct op_context *ox, const struct delivery *d)

@@ -167,7 +167,7 @@ static enum err former_owner_note(struct op_context *ox, struct slice domain)
     if (ox->head.level < LEVEL_USAGE_RECORDS) {
         return OK;
     }
-    return dir_usage_note_owner(&ox->store, domain, ox->head.entry_ms);
+    return dir_usage_note_owner(&ox->store, domain, ox->head.entry_ms, ox->head.level);
 }
 
 static enum err removal_commit(struct op_context *ox, struct domain_set_plan *p)

@@ -1,5 +1,6 @@
 /* OpMailCountsAdd: the directory adds the shards' counts of mail to the usage records. ERR_INVAL, ERR_LIMIT. */
-#include "storage/apply/context/op.h"
+#include "proto/base/scope.h"
+#include "storage/apply/context/op_internal.h"
 #include "storage/directory/usage_records.h"
 #include "storage/mailbox/mail_counts.h"
 #include "storage/outbox/outbox.h"
@@ -26,17 +27,32 @@ static enum err mail_counts_add_commit(struct op_context *ox, const void *reques
     (void)plan;
     (void)result;
     for (size_t i = 0; i < req->n_rows; i++) {
-        const Pb__MailCounts *row = req->rows[i];
-        for (size_t k = 0; k < row->n_counts; k++) {
-            TRY(dir_usage_add_mail(&ox->store, row->shard, row->counts[k], ox->head.entry_ms));
-        }
+        TRY(dir_usage_add_mail(&ox->store, req->rows[i], ox->head.entry_ms));
     }
     return OK;
 }
 
+static uint8_t mail_counts_add_level(struct slice request)
+{
+    ProtobufCMessage *m;
+    SCOPED_ARENA(arena, OP_ARENA_BYTES);
+    if (pb_unpack(&pb__op_mail_counts_add__descriptor, request, &arena, &m) != OK) {
+        return LEVEL_USAGE_RECORDS; /* apply refuses it */
+    }
+    const Pb__OpMailCountsAdd *req = (const void *)m;
+    for (size_t i = 0; i < req->n_rows; i++) {
+        for (size_t k = 0; k < req->rows[i]->n_counts; k++) {
+            if (req->rows[i]->counts[k]->earlier.len > 0) {
+                return LEVEL_LONG_ROUNDS;
+            }
+        }
+    }
+    return LEVEL_USAGE_RECORDS;
+}
+
 STORAGE_OP(mail_counts_add) = {
     .method = METHOD_MAIL_COUNTS_ADD,
-    .level = LEVEL_USAGE_RECORDS,
+    .level_of = mail_counts_add_level,
     .prepare = mail_counts_add_prepare,
     .commit = mail_counts_add_commit,
 };

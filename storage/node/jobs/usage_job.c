@@ -10,12 +10,12 @@
 #include "proto/base/scope.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/directory/usage_records.h"
+#include "storage/driver/count_rounds.h"
 #include "storage/mailbox/mail_counts.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/propose_wait.h"
 
-#define ROUNDS_PER_INTERVAL 12
 #define READ_ACCOUNTS 500
 #define READ_ARENA_BYTES (16 * 1024 * 1024)
 #define LIST_BYTES_MAX ((size_t)1 << 31)
@@ -41,20 +41,24 @@ static enum err snapshot_begin(const struct usage_job *j, struct shard_id shard,
 
 /* --- counts of mail --- */
 
-static enum err counts_waiting(const struct usage_job *j, struct shard_id shard, uint64_t *out)
+static enum err round_read(const struct usage_job *j, struct shard_id shard, struct count_round *out)
 {
+    const struct count_rounds rounds = {shard, node_n_shards(j->worker.node) - 1, j->interval_ms};
     struct store s;
     SCOPED_TXN(t);
     TRY(snapshot_begin(j, shard, &t, &s));
-    return mail_counts_waiting(&s, out);
+    return count_rounds_next(&rounds, &s, clock_wall_ms(j->worker.node->clock), out);
 }
 
 static enum err counts_close(const struct usage_job *j, struct shard_id shard)
 {
-    const Pb__OpMailCountsClose op = PB__OP_MAIL_COUNTS_CLOSE__INIT;
-    uint64_t n;
-    TRY(counts_waiting(j, shard, &n));
-    for (uint64_t moved = 0; moved < n && !job_stopping(&j->job); moved += MAIL_COUNTS_CLOSE_MAX) {
+    Pb__OpMailCountsClose op = PB__OP_MAIL_COUNTS_CLOSE__INIT;
+    struct count_round round;
+    TRY(round_read(j, shard, &round));
+    if (node_table_level(j->worker.cluster->table) >= LEVEL_LONG_ROUNDS) {
+        op.next_ms = round.next_ms;
+    }
+    for (uint64_t moved = 0; moved < round.counts && !job_stopping(&j->job); moved += MAIL_COUNTS_CLOSE_MAX) {
         struct proposal_spec spec = {.shard = shard, .method = METHOD_MAIL_COUNTS_CLOSE};
         TRY(propose_op_and_wait(&j->worker, &spec, &op.base));
     }
@@ -251,7 +255,7 @@ static void usage_job_round(struct usage_job *j)
 static void usage_job_run(void *arg)
 {
     struct usage_job *j = arg;
-    while (job_sleep(&j->job, j->interval_ms / ROUNDS_PER_INTERVAL) == OK) {
+    while (job_sleep(&j->job, j->interval_ms / COUNT_ROUNDS_PER_INTERVAL) == OK) {
         if (node_table_level(j->worker.cluster->table) >= LEVEL_USAGE_RECORDS) {
             usage_job_round(j);
         }

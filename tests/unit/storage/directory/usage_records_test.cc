@@ -3,6 +3,7 @@ extern "C" {
 #include "proto/base/calendar.h"
 #include "proto/schema/audit.pb-c.h"
 #include "storage/directory/usage_records.h"
+#include "storage/mailbox/mail_counts.h"
 #include "storage/outbox/outbox.h"
 }
 
@@ -112,6 +113,55 @@ TEST_F(UsageRecords, LateMailCountsForItsOwnDayAndTheOwnerOfThatTime)
     ASSERT_EQ(OK, run(directory, outbox_of(s)));
     EXPECT_EQ((Lines{"0 a 0 - 2", "1 a 0 - 0", "1 b 0 - 0", "2 b 0 - 1"}), records());
     EXPECT_EQ((Lines{"0 a 0 - 2", "1 a 0 - 0"}), records(a));
+}
+
+TEST_F(UsageRecords, ALongRoundIsDividedAmongTheOwnersOfItsTime)
+{
+    int n = 0;
+    const auto receive = [&](int messages) {
+        for (int i = 0; i < messages; i++) {
+            directory.now_ms = s.now_ms += 360000;
+            ASSERT_EQ(OK, s.deliver({1}, simple_mail(n++)).status);
+        }
+        directory.now_ms = s.now_ms += 1000;
+    };
+    directory.level = s.level = LEVEL_LONG_ROUNDS;
+    ASSERT_EQ(OK, run(directory, tenant_set("b")));
+    const uint64_t b = tenant_of(directory, "b").id;
+    receive(2);
+    ASSERT_EQ(OK, run(directory, domain_give("example.test", 0)));
+    ASSERT_EQ(OK, run(directory, tenant_set("a", tenant_of(directory, "a").version, {}, true)));
+    receive(8);
+    ASSERT_EQ(OK, run(directory, domain_give("example.test", b)));
+    receive(4);
+    ASSERT_EQ(OK, run(directory, domain_set("example.test", true)));
+    ASSERT_EQ(OK, run(directory, domain_set("example.test")));
+    receive(16);
+    ASSERT_EQ(OK, run(directory, domain_set("example.test", true)));
+    ASSERT_EQ(OK, run(directory, domain_give("example.test", b)));
+    receive(1);
+    go_to(1);
+    const Request counts = outbox_of(s);
+    EXPECT_EQ(LEVEL_LONG_ROUNDS, storage_op_level(counts.method, slice_make(counts.op.data(), counts.op.size())));
+    for (int i = 0; i < 2; i++) {
+        ASSERT_EQ(OK, run(directory, counts));
+        EXPECT_EQ((Lines{"0 a 0 - 2", "0 b 0 - 5", "1 b 0 - 0"}), records());
+    }
+}
+
+TEST_F(UsageRecords, EntriesBelowTheLevelOfLongRoundsWriteTheFormerRows)
+{
+    for (int i = 0; i < 2; i++) {
+        s.now_ms += 360000;
+        ASSERT_EQ(OK, s.deliver({1}, simple_mail(i)).status);
+    }
+    const Request counts = outbox_of(s);
+    EXPECT_EQ(LEVEL_USAGE_RECORDS, storage_op_level(counts.method, slice_make(counts.op.data(), counts.op.size())));
+    ASSERT_EQ(OK, run(directory, domain_set("nobodys.test")));
+    ASSERT_EQ(OK, run(directory, domain_give("nobodys.test", a)));
+    for (const auto &row : directory.state()) {
+        EXPECT_NE(0u, row.first.find("dUo"));
+    }
 }
 
 TEST_F(UsageRecords, RequestsThatAreLostRepeatedOrLateCountEachMessageOnce)

@@ -110,9 +110,6 @@ TEST_F(NodeTest, OnANearlyFullDiskOnlyWhatGrowsIsRefused)
         if (m == METHOD_CLUSTER_SET) {
             request = "\25abcd"; /* no caller may set field 1 */
         }
-        if (m == METHOD_MAIL_COUNTS_CLOSE) {
-            request = "\15a"; /* it has no field, so only a request that is cut short is refused */
-        }
         if (m == METHOD_RESTORE) {
             request = "\x2a\x01x"; /* only a step with data grows */
         }

@@ -1,0 +1,1 @@
+set(LINK pb_test_shard pb_storage_check pb_storage pb_kv pb_replication pb_message pb_schema pb_base)
