@@ -11,6 +11,7 @@
 #include "storage/apply/delivery/pending.h"
 #include "storage/apply/queue/queue_transit.h"
 #include "storage/mailbox/archive_pack.h"
+#include "storage/mailbox/fence_timeouts.h"
 #include "storage/mailbox/index_switch.h"
 #include "storage/mailbox/moving.h"
 #include "storage/directory/alias_parts.h"
@@ -237,6 +238,7 @@ static enum err remove_rest(struct op_context *ox, const struct op_account *acco
     uint32_t budget = PURGE_ROWS_MAX;
     struct key k;
     TRY(index_switch_put(&ox->store, a, false));
+    TRY(fence_timeouts_del(&ox->store, a));
     key_shard(&k, &ox->store, SHARD_COPIES);
     key_u64(&k, a.v);
     TRY(store_del_range(&ox->store, &k, &budget, out_done));

@@ -1,6 +1,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
+#include "storage/mailbox/fence_timeouts.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/subscription.h"
@@ -109,6 +110,22 @@ static enum err check_index_switch(struct check_account *a)
     return check_walk(a->run, &prefix, a, index_switch_row);
 }
 
+static enum err fence_timeouts_row_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    if (rest.n != 0 || value.n != sizeof(struct fence_timeouts_row)) {
+        check_problem_row(a->run, prefix, rest, "a count of abandoned moves that cannot be read");
+    }
+    return OK;
+}
+
+static enum err check_fence_timeouts(struct check_account *a)
+{
+    struct key prefix;
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_FENCE_TIMEOUTS);
+    return check_walk(a->run, &prefix, a, fence_timeouts_row_check);
+}
+
 static void check_totals_of(struct check_account *a, const struct key *row_key)
 {
     static const struct counted none;
@@ -142,6 +159,7 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
     TRY(check_kept(a));
     TRY(check_queue(a));
     TRY(check_index_switch(a));
+    TRY(check_fence_timeouts(a));
     if (!parts) {
         TRY(check_cross_copies(a));
         TRY(check_emails(a));

@@ -1,5 +1,6 @@
 #include "storage/directory/growth.h"
 
+#include "proto/cluster/level.h"
 #include "proto/schema/growth.pb-c.h"
 #include "storage/mailbox/pb.h"
 
@@ -41,6 +42,16 @@ void dir_split_to(const struct dir_split *s, Pb__Split *out)
     out->first = s->first;
     out->last = s->last;
     out->stays = s->stays;
+}
+
+uint32_t dir_splits_max(uint32_t level)
+{
+    return level >= LEVEL_MANY_SPLITS ? DIR_SPLITS_MAX : DIR_SPLITS_OLD_MAX;
+}
+
+bool dir_growth_may_split(const struct dir_growth *g, uint32_t level)
+{
+    return !g->stopped && g->n_splits + DIR_SPLITS_RESERVED < dir_splits_max(level);
 }
 
 bool dir_growth_splits(const struct dir_growth *g, struct shard_id shard)

@@ -7,8 +7,10 @@
 
 #define DIR_VOTERS_MAX 5
 #define DIR_FOUNDING_MAX 32
-#define DIR_SPLITS_MAX 64
-#define DIR_SPLITS_BY_SIZE_MAX 8 /* with so many under way, none begins by itself */
+/* Splits under way in the cluster. They are part of a row of the tables, which has TABLES_VALUE_BYTES_MAX. */
+#define DIR_SPLITS_MAX 512
+#define DIR_SPLITS_OLD_MAX 64  /* below LEVEL_MANY_SPLITS */
+#define DIR_SPLITS_RESERVED 56 /* for the operator: splits that begin by themselves leave so many free */
 #define DIR_SPLIT_BYTES_DEFAULT UINT64_C(100000000000)
 
 /* The messages of proto/schema/growth.proto. No struct has padding, and what is not used is zero: they can be compared
@@ -53,6 +55,10 @@ bool dir_founding_from(const struct Pb__Founding *m, struct dir_founding *out);
 bool dir_founding_has(const struct dir_founding *f, struct node_id node);
 struct dir_split dir_split_from(const struct Pb__Split *m);
 void dir_split_to(const struct dir_split *s, struct Pb__Split *out);
+/* How many splits a cluster of this level can have under way. */
+uint32_t dir_splits_max(uint32_t level);
+/* Whether the cluster lets another split begin because of a shard's size. */
+bool dir_growth_may_split(const struct dir_growth *g, uint32_t level);
 /* Whether accounts leave the shard, or come to it, by a split. */
 bool dir_growth_splits(const struct dir_growth *g, struct shard_id shard);
 

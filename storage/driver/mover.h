@@ -8,8 +8,6 @@
 #include "proto/rpc/method.h"
 #include "storage/mailbox/moving.h"
 
-/* A fence that lasts longer is given up, below the deadline of a frontend's call. */
-#define MOVER_FENCE_MS_MAX 15000u
 /* How long the fence waits for uploads to end. */
 #define MOVER_UPLOADS_MS_MAX 10000u
 

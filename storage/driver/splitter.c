@@ -3,7 +3,7 @@
 #include "proto/base/minmax.h"
 #include "storage/mailbox/moving.h"
 
-/* The pause doubles with each pass, up to an hour: an account that cannot move is copied in vain each time. */
+/* The pause doubles with each pass, up to an hour, because an account whose move fails may be copied in vain. */
 #define PAUSE_MS 1000
 #define DOUBLINGS_MAX 12
 
@@ -12,15 +12,12 @@ void splitter_init(struct splitter *sp, const struct dir_split *split)
     *sp = (struct splitter){.split = *split, .next = split->first};
 }
 
-/* The first account of the split with this number or a higher one. ERR_NOTFOUND. */
+/* The first account with this number or a higher one that the split still has to move. ERR_NOTFOUND. */
 static enum err account_left(const struct dir_split *split, const struct store *s, uint64_t from,
                              struct account_id *out)
 {
     uint64_t bytes;
-    TRY(shard_size_next(s, from, out, &bytes));
-    if (out->v == split->stays) {
-        TRY(shard_size_next(s, out->v + 1, out, &bytes));
-    }
+    TRY(shard_size_next_movable(s, from, split->stays, out, &bytes));
     if (out->v > split->last) {
         return ERR_NOTFOUND;
     }

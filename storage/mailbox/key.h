@@ -67,6 +67,7 @@ enum account_table {
     ACCOUNT_HOLD = 'H',             /* one row */
     ACCOUNT_INDEX_OFF = 'I',        /* one row */
     ACCOUNT_FAILOVER = 'J',         /* storage/mailbox/cut.h */
+    ACCOUNT_FENCE_TIMEOUTS = 'K',   /* one row */
     ACCOUNT_SEND_COUNTS = 'L',      /* one row */
     ACCOUNT_MAILBOXES = 'M',        /* mailbox(4) */
     ACCOUNT_NODES = 'N',            /* node(4) */

@@ -389,7 +389,8 @@ static bool steps_over(struct moving_walk *w, struct slice rest)
     if (w->copies || rest.n == 0) {
         return false;
     }
-    bool over = rest.p[0] == ACCOUNT_ROW || rest.p[0] == ACCOUNT_EMAILS || rest.p[0] == ACCOUNT_KEPT_TOTAL;
+    bool over = rest.p[0] == ACCOUNT_ROW || rest.p[0] == ACCOUNT_EMAILS || rest.p[0] == ACCOUNT_KEPT_TOTAL ||
+                rest.p[0] == ACCOUNT_FENCE_TIMEOUTS;
     if (over) {
         seek_table(w, (uint8_t)(rest.p[0] + 1));
     }

@@ -8,6 +8,8 @@
 
 #define MOVE_ID_BYTES 16
 #define MOVES_MAX 64 /* accounts that leave a shard at a time */
+/* A fence that lasts longer is given up, below the deadline of a frontend's call. Apply depends on this value. */
+#define MOVER_FENCE_MS_MAX 15000u
 /* Below LEVEL_HANDOFF_RECEIPTS: how long the old shard says where an account has moved, after it has purged the
  * account's rows. Entry time. From that level on the forwarding row stays. */
 #define MOVED_KEEP_MS (24u * 3600 * 1000)

@@ -4,6 +4,7 @@
 
 import base64
 import collections
+import itertools
 import json
 import os
 import re
@@ -120,6 +121,70 @@ class ToRest(Grown):
         eventually(lambda: sorted(collections.Counter(homes(ctl).values()).values()) == [4] * 4, "four shards")
         time.sleep(8)
         self.assertEqual(status(ctl)["wanted"], 4)
+
+
+class PerNode(Grown):
+    settings = {"storage.shards": "4"}
+
+    def test_a_node_splits_two_shards_at_a_time(self):
+        users = [f"u{i}" for i in range(8)]
+        self.add(*users)
+        for user in users:
+            self.deliver(user, make_message(user, 60000))
+        self.server.ctl("shard", "split", "--size", "100KiB")
+        eventually(lambda: self.server.logs().count('"split.done"') == 4, "four splits")
+        steps = [1 if event == "begin" else -1 for event in re.findall(r'"split\.(begin|done)"', self.server.logs())]
+        self.assertEqual(max(itertools.accumulate(steps)), 2)
+        self.assertEqual(sorted(homes(self.server.ctl).values()), list(range(1, 9)))
+
+
+class LeftBehind(Grown):
+    FENCE_S = 15
+
+    def multiply(self, user, size, doublings):
+        self.deliver(user, make_message(user, size))
+        with self.wire_imap(user, "INBOX") as c:
+            for messages in (2 ** i for i in range(doublings)):
+                for first in range(1, messages + 1, 8192):
+                    c.must(f"COPY {first}:{min(first + 8191, messages)} INBOX")
+
+    def outlast_fence(self, user):
+        """Stops the server while the user's account is fenced, until the fence's time is over."""
+        def is_fenced():
+            moves = json.loads(self.server.ctl("account", "move", "--status", "--json").stdout)
+            return any(m["user"] == self.address(user) and m["state"] == "fenced" for m in moves)
+        given_up = self.server.logs().count('"move.given_up"')
+        eventually(is_fenced, "the fence", pause_s=0.01)
+        pid = self.server.processes[0].pid
+        pillarbox.suspend(pid)
+        time.sleep(self.FENCE_S + 0.5)
+        os.kill(pid, signal.SIGCONT)
+        eventually(lambda: self.server.logs().count('"move.given_up"') > given_up, "the move's end")
+
+    def test_a_split_ends_without_an_account_whose_fence_takes_too_long(self):
+        ctl = self.server.ctl
+        self.add("many", "small", "largest")
+        self.multiply("many", 10, 18)
+        self.multiply("largest", 1000000, 10)
+        many = int(re.search(r"^many@\S+\taccount=(\d+)", ctl("user", "list").stdout, re.M)[1])
+        waiting = subprocess.Popen([pillarbox.binary(), "ctl", "--data", self.server.data, "shard", "split", "1"], stdout=subprocess.PIPE, text=True)
+        self.addCleanup(waiting.kill)
+        for _ in range(2):
+            self.outlast_fence("many")
+        eventually(lambda: not status(ctl)["splits"], "the split's end")
+        self.assertEqual(homes(ctl), {"many": 1, "small": 2, "largest": 1})
+        self.assertIn(f"account {many} stays in shard 1", waiting.communicate(timeout=60)[0])
+        self.assertEqual(waiting.returncode, 0)
+        self.assertIn('"split.left_behind"', self.server.logs())
+        self.assertIn("pillarbox_splits_left_behind_total 1", self.server.get("/metrics")[1])
+
+        self.server.kill9()
+        self.server.restart()
+        ctl("shard", "split", "--size", "2MiB")
+        eventually(lambda: '"split.unmovable"' in self.server.logs() and status(ctl)["large"], "the look at the shard")
+        self.assertEqual([(s["shard"], s["left_behind"]) for s in status(ctl)["large"]], [(1, [many])])
+        self.assertIn("failed too often", self.refused("split", "1"))
+        self.assertEqual(status(ctl)["wanted"], 2)
 
 
 class Founders(members_e2e.Members):

@@ -7,6 +7,7 @@
 #include "storage/apply/context/op.h"
 #include "storage/apply/copy/cross_cause.h"
 #include "storage/apply/queue/queue_work.h"
+#include "storage/mailbox/fence_timeouts.h"
 #include "storage/mailbox/moving.h"
 
 struct move_step_plan {
@@ -102,6 +103,17 @@ static enum err purge_moved(struct op_context *ox, const struct move_step_plan *
     return purge_queue_put(&ox->store, p->account->id, 0, &q);
 }
 
+/* A fence that is given up sooner was cancelled by the operator, which says nothing about the account. */
+static enum err fence_give_up(struct op_context *ox, const struct move_step_plan *p)
+{
+    struct op_account *a = p->account;
+    a->row.state = ACCOUNT_LIVE;
+    if (ox->head.level >= LEVEL_LEFT_BEHIND && ox->head.entry_ms > p->row.state_ms + MOVER_FENCE_MS_MAX) {
+        TRY(fence_timeouts_add(&ox->store, a->id, a->row.used_messages));
+    }
+    return queue_announce_account(ox, a->id);
+}
+
 /* Changes the account with the move. */
 static enum err change_account(struct op_context *ox, const struct move_step_plan *p, uint32_t to)
 {
@@ -125,8 +137,7 @@ static enum err change_account(struct op_context *ox, const struct move_step_pla
         /* A hint without a MODSEQ. Else frontends would go on looking for the account's lost hints in this shard. */
         TRY(event_log_push(ox->events, &(struct storage_event){.shard = ox->head.shard, .account = a->id}));
     } else {
-        a->row.state = ACCOUNT_LIVE;
-        TRY(queue_announce_account(ox, a->id));
+        TRY(fence_give_up(ox, p));
     }
     a->dirty = true;
     return OK;

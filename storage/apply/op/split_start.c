@@ -2,9 +2,9 @@
  * sources move them (storage/driver/splitter.h). ERR_EXISTS, ERR_LOCKED, ERR_LIMIT, ERR_INVAL. */
 #include "storage/apply/directory/growth_op.h"
 
-static enum err check_by_size(const struct dir_growth *g, const struct dir_split *s)
+static enum err check_by_size(const struct dir_growth *g, const struct dir_split *s, uint32_t level)
 {
-    if (g->stopped || g->n_splits >= DIR_SPLITS_BY_SIZE_MAX || dir_growth_splits(g, s->from)) {
+    if (!dir_growth_may_split(g, level) || dir_growth_splits(g, s->from)) {
         return ERR_LOCKED;
     }
     return OK;
@@ -23,7 +23,7 @@ static enum err check_others(const struct dir_growth *g, const struct dir_split 
     return OK;
 }
 
-static enum err split_add(struct dir_cluster *c, struct dir_split s)
+static enum err split_add(struct dir_cluster *c, struct dir_split s, uint32_t level)
 {
     struct dir_growth *g = &c->growth;
     if (s.from.v == 0 || s.from.v > c->shards || s.to.v == s.from.v || s.to.v > g->wanted || s.first == 0 ||
@@ -31,7 +31,7 @@ static enum err split_add(struct dir_cluster *c, struct dir_split s)
         return ERR_INVAL;
     }
     TRY(check_others(g, &s));
-    if (g->n_splits == DIR_SPLITS_MAX || (s.to.v == 0 && g->wanted == SHARDS_MAX)) {
+    if (g->n_splits >= dir_splits_max(level) || (s.to.v == 0 && g->wanted == SHARDS_MAX)) {
         return ERR_LIMIT;
     }
     if (s.to.v == 0) {
@@ -49,9 +49,9 @@ static enum err split_start_prepare(struct op_context *ox, const void *request, 
     for (size_t i = 0; i < req->n_splits; i++) {
         const struct dir_split s = dir_split_from(req->splits[i]);
         if (req->by_size) {
-            TRY(check_by_size(&c->growth, &s));
+            TRY(check_by_size(&c->growth, &s, ox->head.level));
         }
-        TRY(split_add(c, s));
+        TRY(split_add(c, s, ox->head.level));
     }
     return OK;
 }

@@ -12,6 +12,7 @@ static enum err shard_size_run(struct read_context *rc, const ProtobufCMessage *
     const struct store s = method_store(rc);
     Pb__ReadShardSizeResult answer = PB__READ_SHARD_SIZE_RESULT__INIT;
     struct shard_size size;
+    struct shard_remaining remaining;
     (void)attach;
     if (req->n_parts > PARTS_MAX) {
         return ERR_LIMIT;
@@ -26,9 +27,13 @@ static enum err shard_size_run(struct read_context *rc, const ProtobufCMessage *
     answer.largest = size.largest.v;
     answer.largest_bytes = size.largest_bytes;
     if (req->split != NULL) {
-        TRY(shard_size_of_range(&s, req->split->first, req->split->last, req->split->stays, &size));
-        answer.left = size.accounts;
+        TRY(shard_size_remaining(&s, req->split->first, req->split->last, req->split->stays, &remaining));
+        answer.left = remaining.movable;
+    } else {
+        TRY(shard_size_remaining(&s, 1, UINT64_MAX, 0, &remaining));
     }
+    answer.n_left_behind = remaining.n_left_behind;
+    answer.left_behind = remaining.left_behind;
     return pb_pack(&answer.base, meta);
 }
 

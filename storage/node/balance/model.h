@@ -48,6 +48,7 @@ struct model_node {
     struct model_replica *replicas;
     uint32_t copies;   /* of large shards, under way */
     double bulk_bytes; /* of small shards, on their way here */
+    uint32_t filling;  /* replicas that splits are filling; counted only while new shards are placed */
     /* By the rows, from model_leaders_count on: */
     struct model_shard *led;
     uint32_t weight; /* MODEL_LEADER_WEIGHT for each account shard, and 1 for the directory */

@@ -169,14 +169,29 @@ static double bytes_to_expect(const struct model *m, size_t extra)
     return bytes / (double)(m->in->n_shards + extra);
 }
 
-enum err planner_place_new(struct planner *p, const struct model_input *in, size_t n_new, struct node_table_plan *io,
-                           size_t n_founding)
+/* A shard that several splits write to counts for each of them. */
+static void filling_count(const struct dir_growth *growth, const struct model_shard *s, size_t id)
+{
+    for (uint32_t i = 0; i < growth->n_splits; i++) {
+        for (size_t k = 0; growth->splits[i].to.v == id && k < DIR_REPLICAS_MAX; k++) {
+            if (s->places[k].node != NULL) {
+                s->places[k].node->filling++;
+            }
+        }
+    }
+}
+
+enum err planner_place_new(struct planner *p, const struct model_input *in, const struct dir_growth *growth,
+                           size_t n_new, struct node_table_plan *io, size_t n_founding)
 {
     struct model m;
     SCOPED_ARENA(arena, ARENA_BYTES);
     TRY(model_build(&m, in, &p->loads, (uint32_t)(n_founding + n_new), &arena));
     model_leaders_count(&m);
     const double bytes = bytes_to_expect(&m, n_founding + n_new);
+    for (size_t i = 1; i < in->n_shards; i++) {
+        filling_count(growth, &m.shards[i], i);
+    }
     for (size_t i = 0; i < n_founding + n_new; i++) {
         struct model_shard *s = &m.shards[in->n_shards + i];
         s->bytes = bytes;
@@ -186,6 +201,7 @@ enum err planner_place_new(struct planner *p, const struct model_input *in, size
             repair_place_new(&m, s);
             places_give(s, &io[i]);
         }
+        filling_count(growth, s, in->n_shards + i);
     }
     return OK;
 }

@@ -2,6 +2,7 @@
  * come out. One thread at a time. */
 #pragma once
 
+#include "storage/directory/growth.h"
 #include "storage/node/balance/round.h"
 
 struct planner;
@@ -17,6 +18,7 @@ const struct shard_load *planner_shard(const struct planner *p, struct shard_id 
  * the next call. ERR_NOMEM. */
 MUST_CHECK enum err planner_run(struct planner *p, const struct model_input *in, const struct round **out);
 /* Nodes and leaders for n_new shards, after the n_founding in `io` that have theirs but are not in the table yet. A
- * shard gets too few nodes, or none, if too few are up and have room. ERR_NOMEM. */
-MUST_CHECK enum err planner_place_new(struct planner *p, const struct model_input *in, size_t n_new,
-                                      struct node_table_plan *io, size_t n_founding);
+ * shard gets too few nodes, or none, if too few are up and have room. Nodes that many of the splits in `growth` write
+ * to are avoided. ERR_NOMEM. */
+MUST_CHECK enum err planner_place_new(struct planner *p, const struct model_input *in, const struct dir_growth *growth,
+                                      size_t n_new, struct node_table_plan *io, size_t n_founding);

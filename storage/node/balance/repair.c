@@ -3,7 +3,7 @@
 #include "proto/base/minmax.h"
 
 /* Criteria, the weightiest first. Less is better. */
-#define RANK_N 6
+#define RANK_N 7
 struct rank {
     double by[RANK_N];
 };
@@ -40,6 +40,10 @@ static double repair_cost_change(const struct model *m, const struct model_shard
 
 /* --- where a replica goes --- */
 
+/* A node that so many splits write to gets another new shard only when the other nodes have as many. Otherwise the
+ * emptiest node would receive the mail of all the cluster's splits at once. */
+#define FILLING_STEP 8
+
 struct choice {
     struct model_node *node; /* NULL: there is none */
     size_t overlap;
@@ -49,8 +53,9 @@ struct choice {
 static struct rank rank_arrival(const struct model *m, const struct model_shard *s, const struct model_node *n,
                                 size_t overlap)
 {
-    return (struct rank){{(double)overlap, !n->ready, !model_holds(s, n->at->id.v), repair_cost_change(m, s, n, 1),
-                          fullness(s, n, 1), model_draw(s, n)}};
+    const uint32_t busy = n->filling / FILLING_STEP;
+    return (struct rank){{(double)overlap, !n->ready, busy, !model_holds(s, n->at->id.v),
+                          repair_cost_change(m, s, n, 1), fullness(s, n, 1), model_draw(s, n)}};
 }
 
 /* A node that is not ready is chosen if it alone spreads the shard best. The shard then waits for it, and is not copied

@@ -133,7 +133,16 @@ static bool goes_on(const struct dir_growth *g, const struct awaited *w)
     return false;
 }
 
-static enum err accounts_left(struct verb *v, const struct awaited *w, uint64_t *out)
+static void left_behind_say(struct verb *v, struct shard_id shard, const Pb__ReadShardSizeResult *size)
+{
+    for (size_t i = 0; i < size->n_left_behind; i++) {
+        verb_say(v, "account %" PRIu64 " stays in shard %u, because its moves blocked its writes for too long",
+                 size->left_behind[i], shard.v);
+    }
+}
+
+/* Once the splits have ended, this also names the accounts that were left behind. */
+static enum err accounts_left(struct verb *v, const struct awaited *w, bool ended, uint64_t *out)
 {
     *out = 0;
     for (size_t i = 0; i < w->n; i++) {
@@ -144,6 +153,9 @@ static enum err accounts_left(struct verb *v, const struct awaited *w, uint64_t 
         req.split = &split;
         TRY(verb_shard_size(v, w->splits[i].from, &req, &size));
         *out += size->left;
+        if (ended) {
+            left_behind_say(v, w->splits[i].from, size);
+        }
     }
     return OK;
 }
@@ -158,7 +170,7 @@ static enum err splits_look(struct verb *v, void *user, bool *out_done)
     if (!*out_done && w->polls++ % POLLS_A_LINE != 0) {
         return OK;
     }
-    TRY(accounts_left(v, w, &left));
+    TRY(accounts_left(v, w, *out_done, &left));
     if (*out_done && left > 0) {
         return ERR_STALE;
     }

@@ -26,15 +26,15 @@ MUST_CHECK enum err verb_shard_size(struct verb *v, struct shard_id shard, const
                                     const Pb__ReadShardSizeResult **out);
 /* A `to` of 0 becomes the added shard. Errors of OpSplitStart. */
 MUST_CHECK enum err verb_split_start(struct verb *v, struct dir_split *io_split);
-/* Says how many accounts of these splits are left, until all have ended. ERR_STALE: they were stopped before their
- * end. Leaves the arena as it is. */
+/* Says how many accounts of these splits are left, until all have ended, and names those that were left behind.
+ * ERR_STALE: they were stopped before their end. Leaves the arena as it is. */
 MUST_CHECK enum err verb_splits_await(struct verb *v, const struct dir_split *splits, size_t n);
 
 /* What the errors above mean, for a descriptor. */
-static_assert(SHARDS_MAX == 16384 && DIR_SPLITS_MAX == 64, "the texts name them");
+static_assert(SHARDS_MAX == 16384 && DIR_SPLITS_MAX == 512 && DIR_SPLITS_OLD_MAX == 64, "the texts name them");
 #define VERB_GROWTH_ERRORS                                                                                             \
     {                                                                                                                  \
-        {ERR_LIMIT, "a cluster has at most 16384 shards, and 64 splits at a time"},                                    \
+        {ERR_LIMIT, "a cluster has at most 16384 shards, and 512 splits at a time (64 below level 11)"},               \
             {ERR_EXISTS, "a split is under way (see `pillarbox ctl shard split --status`)"},                           \
             {ERR_STALE, "it was stopped before all accounts had moved"},                                               \
         {                                                                                                              \

@@ -54,6 +54,7 @@ static const struct verb_cell large_cells[] = {
     {"bytes", CELL_BYTES, "its size", .before = "\tbytes="},
     {"accounts", CELL_NUMBER, "that it has", .before = "\taccounts="},
     {"state", CELL_TEXT, "what follows from that"},
+    {"left_behind", CELL_NUMBERS, "the ids of up to 100 accounts that splits no longer try to move", .only = FORM_JSON},
     {NULL},
 };
 
@@ -97,6 +98,15 @@ static enum err splits_list(struct verb *v, const struct verb_shard_growth *g)
     return OK;
 }
 
+static const char *large_state(const Pb__ReadShardSizeResult *size)
+{
+    if (size->accounts == 1) {
+        return "one account, which cannot be split";
+    }
+    return size->n_left_behind > 0 ? "new accounts avoid it, and splits leave some of its accounts behind"
+                                   : "new accounts avoid it";
+}
+
 static enum err large_list(struct verb *v, const struct verb_shard_growth *g)
 {
     const Pb__ReadShardSize req = PB__READ_SHARD_SIZE__INIT;
@@ -107,9 +117,9 @@ static enum err large_list(struct verb *v, const struct verb_shard_growth *g)
             continue;
         }
         TRY(verb_shard_size(v, shard, &req, &size));
-        VERB_ROW(
-            v, {"shard", .number = shard.v}, {"bytes", .number = size->bytes}, {"accounts", .number = size->accounts},
-            {"state", .text = size->accounts == 1 ? "one account, which cannot be split" : "new accounts avoid it"});
+        VERB_ROW(v, {"shard", .number = shard.v}, {"bytes", .number = size->bytes},
+                 {"accounts", .number = size->accounts}, {"state", .text = large_state(size)},
+                 {"left_behind", .numbers = size->left_behind, .n = size->n_left_behind});
     }
     return OK;
 }
@@ -156,7 +166,9 @@ static enum err half_find(struct verb *v, struct shard_id shard, struct dir_spli
     TRY(verb_shard_size(v, shard, &req, &size));
     if (size->n_lasts != 1 || size->lasts[0] == 0) {
         return verb_fail_on(v, ERR_NOTFOUND, "shard", verb_text(v, "shard"),
-                            "it has fewer than two accounts, and an account cannot be split");
+                            size->accounts < 2 ? "it has fewer than two accounts, and an account cannot be split"
+                                               : "its largest account stays, and moves of the others have failed too "
+                                                 "often (see `pillarbox ctl account move`)");
     }
     *out = (struct dir_split){.from = shard, .first = 1, .last = size->lasts[0], .stays = size->largest};
     return OK;

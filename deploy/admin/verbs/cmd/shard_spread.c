@@ -117,7 +117,7 @@ static enum err shard_plan(struct spread *s, struct shard_id from)
 /* The directory takes a limited number at a time, and leaves room for those that begin by themselves. */
 static enum err splits_run(struct spread *s, bool no_wait)
 {
-    const size_t at_a_time = DIR_SPLITS_MAX - DIR_SPLITS_BY_SIZE_MAX;
+    const size_t at_a_time = DIR_SPLITS_RESERVED;
     size_t ended = 0;
     for (size_t i = 0; i < s->n; i++) {
         if (i - ended == at_a_time) {

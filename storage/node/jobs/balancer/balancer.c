@@ -334,12 +334,13 @@ void balancer_take(struct balancer *b, struct rpc_request *r)
 /* --- other threads --- */
 
 /* The last round must have seen all shards, or those that were added since would not count. */
-enum err balancer_place_new(struct balancer *b, size_t n_new, struct node_table_plan *io, size_t n_founding)
+enum err balancer_place_new(struct balancer *b, const struct dir_growth *growth, size_t n_new,
+                            struct node_table_plan *io, size_t n_founding)
 {
     enum err e = ERR_UNAVAILABLE;
     pthread_mutex_lock(&b->planning);
     if (b->input.n_shards == node_n_shards(b->by.node)) {
-        e = planner_place_new(b->planner, &b->input, n_new, io, n_founding);
+        e = planner_place_new(b->planner, &b->input, growth, n_new, io, n_founding);
     }
     pthread_mutex_unlock(&b->planning);
     return e;

@@ -23,4 +23,5 @@ void balancer_take(struct balancer *b, struct rpc_request *r);
 
 /* As planner_place_new. It may wait for a round of the planner. ERR_UNAVAILABLE: the planner does not run here, or not
  * yet. */
-MUST_CHECK enum err balancer_place_new(struct balancer *b, size_t n_new, struct node_table_plan *io, size_t n_founding);
+MUST_CHECK enum err balancer_place_new(struct balancer *b, const struct dir_growth *growth, size_t n_new,
+                                       struct node_table_plan *io, size_t n_founding);

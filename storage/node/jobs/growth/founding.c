@@ -126,7 +126,7 @@ static void voters_name(const struct worker *by, struct balancer *balancer, cons
             plans[n_named++].n = f->n_voters;
         }
     }
-    if (n_new == 0 || balancer_place_new(balancer, n_new, plans, n_named) != OK) {
+    if (n_new == 0 || balancer_place_new(balancer, &c->growth, n_new, plans, n_named) != OK) {
         return;
     }
     struct dir_founding f;

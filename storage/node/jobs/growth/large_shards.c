@@ -13,6 +13,10 @@
 /* In eighths of the size for a split: new accounts avoid a shard from the first on, until it is below the second. */
 #define LARGE_EIGHTHS 6
 #define SMALL_EIGHTHS 5
+/* With so many of its shards being split, a node begins no further split. Its splits share the threads of
+ * account_moves.c, so more would not be faster. The second one goes on while the first waits. */
+#define NODE_SPLITS_MAX 2
+#define TABLES_LAG_MS 5000 /* that a split counts although the node's tables do not show it */
 
 METRIC_GAUGE(metric_over, "pillarbox_shards_oversized", "Shards led by this node that are above the size for a split");
 
@@ -20,6 +24,8 @@ METRIC_GAUGE(metric_over, "pillarbox_shards_oversized", "Shards led by this node
 struct size_check {
     const struct worker *by;
     const struct dir_growth *growth;
+    uint32_t level;
+    uint32_t node_splits; /* under way, of the shards that this node leads */
     struct shard_id shard;
     uint64_t limit;
     uint64_t stored;
@@ -69,8 +75,8 @@ static bool may_split(const struct size_check *l)
     const struct dir_growth *g = l->growth;
     struct volume_stats stats;
     volume_stats(l->by->node->volume, &stats);
-    return !g->stopped && g->n_splits < DIR_SPLITS_BY_SIZE_MAX && g->wanted < SHARDS_MAX && !stats.above_watermark &&
-           (g->split_bytes != 0 || !node_table_is_alone(l->by->cluster->table));
+    return l->node_splits < NODE_SPLITS_MAX && dir_growth_may_split(g, l->level) && g->wanted < SHARDS_MAX &&
+           !stats.above_watermark && (g->split_bytes != 0 || !node_table_is_alone(l->by->cluster->table));
 }
 
 static enum err split_start(const struct size_check *l)
@@ -90,6 +96,18 @@ static enum err split_start(const struct size_check *l)
     return OK;
 }
 
+static void unsplittable_log(const struct size_check *l)
+{
+    if (l->size.accounts == 1) {
+        log_warn("split.one_account", "a shard is above the size for a split, but it is one account: it stays as it is",
+                 LOG_U64("shard", l->shard.v), LOG_U64("account", l->size.largest.v), LOG_U64("bytes", bytes_of(l)));
+    } else {
+        log_warn("split.unmovable",
+                 "a shard is above the size for a split, but a split would move none of its accounts",
+                 LOG_U64("shard", l->shard.v), LOG_U64("accounts", l->size.accounts), LOG_U64("bytes", bytes_of(l)));
+    }
+}
+
 static enum err shard_check(struct size_check *l, struct large_shard *known)
 {
     const uint64_t now_ms = clock_mono_ms(l->by->node->clock);
@@ -104,34 +122,65 @@ static enum err shard_check(struct size_check *l, struct large_shard *known)
     /* After a split the bytes fall for a while. */
     const bool splitting = dir_growth_splits(l->growth, l->shard);
     const bool steady = !splitting && known->stored != 0 && l->stored >= known->stored;
-    const bool one_account = bytes_of(l) > l->limit && l->half.last == 0;
-    if (one_account && !known->told) {
-        log_warn("split.one_account", "a shard is above the size for a split, but it is one account: it stays as it is",
-                 LOG_U64("shard", l->shard.v), LOG_U64("account", l->size.largest.v), LOG_U64("bytes", bytes_of(l)));
+    const bool unsplittable = bytes_of(l) > l->limit && l->half.last == 0;
+    if (unsplittable && !known->told) {
+        unsplittable_log(l);
     }
     *known = (struct large_shard){.next_ms = now_ms + CHECK_MS + l->size.accounts,
                                   .stored = splitting ? 0 : l->stored,
+                                  .begun_ms = known->begun_ms,
                                   .over = bytes_of(l) > l->limit,
-                                  .told = one_account};
+                                  .told = unsplittable};
     TRY(mark(l));
-    if (l->half.last == 0 || !steady || !may_split(l)) {
+    if (l->half.last == 0 || !steady || known->begun_ms != 0 || !may_split(l)) {
         return OK;
     }
-    return split_start(l);
+    TRY(split_start(l));
+    known->begun_ms = clock_mono_ms(l->by->node->clock);
+    l->node_splits++;
+    return OK;
+}
+
+static uint32_t node_splits_count(struct large_shard *by_shard, const struct worker *by, const struct dir_growth *g)
+{
+    const uint64_t now_ms = clock_mono_ms(by->node->clock);
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < g->n_splits; i++) {
+        const struct shard_id from = g->splits[i].from;
+        uint64_t term;
+        if (from.v < node_n_shards(by->node) && volume_leads(by->node->volume, from, &term)) {
+            by_shard[from.v].begun_ms = 0;
+            n++;
+        }
+    }
+    for (struct large_shard *known = by_shard + 1; known < by_shard + node_n_shards(by->node); known++) {
+        if (known->begun_ms != 0 && now_ms > known->begun_ms + TABLES_LAG_MS) {
+            known->begun_ms = 0;
+        }
+        n += known->begun_ms != 0;
+    }
+    return n;
 }
 
 void large_shards_tick(struct large_shard *by_shard, const struct worker *by, const struct dir_cluster *c)
 {
     const uint64_t limit = dir_growth_split_bytes(&c->growth);
+    uint32_t node_splits = node_splits_count(by_shard, by, &c->growth);
     int64_t over = 0;
     for (struct shard_id shard = {1}; shard.v < node_n_shards(by->node); shard.v++) {
         uint64_t term;
         if (!volume_leads(by->node->volume, shard, &term)) {
             continue;
         }
-        struct size_check l = {.by = by, .growth = &c->growth, .shard = shard, .limit = limit};
+        struct size_check l = {.by = by,
+                               .growth = &c->growth,
+                               .level = c->level,
+                               .node_splits = node_splits,
+                               .shard = shard,
+                               .limit = limit};
         l.stored = volume_replica_bytes(by->node->volume, shard);
         enum err e = shard_check(&l, &by_shard[shard.v]);
+        node_splits = l.node_splits;
         over += by_shard[shard.v].over;
         if (e == ERR_NOT_LEADER || e == ERR_TIMEOUT) {
             return; /* the directory has no leader: the other shards need not wait for it too */

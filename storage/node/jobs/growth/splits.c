@@ -14,6 +14,8 @@
 
 METRIC_GAUGE(metric_splits, "pillarbox_splits", "Splits under way of the shards that this node leads");
 METRIC_COUNTER(metric_ended, "pillarbox_splits_total", "Splits that this node has brought to their end");
+METRIC_COUNTER(metric_left_behind, "pillarbox_splits_left_behind_total",
+               "Accounts that splits of this node have left behind");
 
 /* Queued mail moves with its account, and must not begin to leave by that. */
 static enum err queue_stop_follows(const struct worker *by, const struct dir_split *split)
@@ -67,6 +69,24 @@ static void moves_start(const struct worker *by, const struct dir_split *split, 
     propose_wait_fini(&wait);
 }
 
+static enum err left_behind_log(const struct worker *by, const struct dir_split *split)
+{
+    struct shard_remaining remaining;
+    struct store s;
+    SCOPED_TXN(t);
+    TRY(worker_led_prefix(by, split->from, s.prefix));
+    TRY(volume_snapshot(by->node->volume, split->from, &t));
+    s.t = t;
+    TRY(shard_size_remaining(&s, split->first, split->last, split->stays, &remaining));
+    for (size_t i = 0; i < remaining.n_left_behind; i++) {
+        log_warn("split.left_behind",
+                 "a split leaves an account behind, because its moves blocked its writes for too long",
+                 LOG_U64("account", remaining.left_behind[i]), LOG_U64("shard", split->from.v));
+    }
+    metric_add(&metric_left_behind, (int64_t)remaining.n_left_behind);
+    return OK;
+}
+
 static enum err split_end(const struct worker *by, const struct dir_split *split)
 {
     Pb__OpSplitSet op = PB__OP_SPLIT_SET__INIT;
@@ -94,12 +114,15 @@ static enum err split_drive(const struct worker *by, struct split_run *r)
     if (step.state != SPLITTER_OVER) {
         return OK;
     }
+    if (!r->told) {
+        TRY(left_behind_log(by, split));
+        r->told = true;
+    }
     TRY(split_end(by, split));
     if (!r->over) {
         r->over = true;
         metric_inc(&metric_ended);
-        log_info("split.done", "all accounts of a split have moved", LOG_U64("from", split->from.v),
-                 LOG_U64("to", split->to.v));
+        log_info("split.done", "a split has ended", LOG_U64("from", split->from.v), LOG_U64("to", split->to.v));
     }
     return OK;
 }

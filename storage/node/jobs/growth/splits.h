@@ -12,6 +12,7 @@ struct splits {
     struct split_run {
         struct splitter splitter;
         bool queue_checked;
+        bool told; /* the log has named the accounts that are left behind */
         bool over; /* the directory was told, though the tables may not show it yet */
     } at[DIR_SPLITS_MAX];
 };

@@ -401,8 +401,9 @@ TEST(Planner, NewShardsGoWhereThereIsLeastAndIntoAllZones)
     c.settle();
     std::vector<node_table_plan> fresh(10);
     const model_input in = c.input();
-    ASSERT_EQ(OK, planner_place_new(c.own, &in, 4, fresh.data(), 0));
-    ASSERT_EQ(OK, planner_place_new(c.own, &in, 6, fresh.data(), 4));
+    const dir_growth growth = {};
+    ASSERT_EQ(OK, planner_place_new(c.own, &in, &growth, 4, fresh.data(), 0));
+    ASSERT_EQ(OK, planner_place_new(c.own, &in, &growth, 6, fresh.data(), 4));
     for (const node_table_plan &p : fresh) {
         c.groups.push_back({0, 0, {p.nodes, p.nodes + p.n}, p.leader, 1});
         EXPECT_EQ(3u, distinct(&c, c.groups.size() - 1, &placement_node::zone));
@@ -413,6 +414,36 @@ TEST(Planner, NewShardsGoWhereThereIsLeastAndIntoAllZones)
     const uint64_t copies = c.copies;
     c.settle();
     EXPECT_EQ(copies, c.copies);
+}
+
+TEST(Planner, EmptyNodesDoNotReceiveAllSplitsAtOnce)
+{
+    PlannedCluster c(1, 12, 96);
+    c.replicas = 3;
+    for (size_t s = 1; s < c.groups.size(); s++) {
+        c.groups[s].bytes = 10 * GIB;
+    }
+    c.settle();
+    c.stopped = true;
+    for (int i = 0; i < 3; i++) {
+        c.add(1024 * GIB);
+    }
+    dir_growth growth = {};
+    std::map<uint64_t, int> filling;
+    for (uint32_t from = 1; from <= 24; from++) {
+        node_table_plan p = {};
+        growth.splits[growth.n_splits++] = {{from}, {96 + from}, 1, 9, 0};
+        c.step();
+        const model_input in = c.input();
+        ASSERT_EQ(OK, planner_place_new(c.own, &in, &growth, 1, &p, 0));
+        c.groups.push_back({0, 0, {p.nodes, p.nodes + p.n}, p.leader, 1});
+        c.pins.resize(c.groups.size());
+        c.plans.resize(c.groups.size());
+        for (const uint64_t node : c.groups.back().members) {
+            EXPECT_LE(++filling[node], 8) << "node " << node;
+        }
+    }
+    EXPECT_EQ(8, filling[15]);
 }
 
 void change_something(PlannedCluster *c, uint64_t disk, uint64_t zones)

@@ -1,6 +1,7 @@
 #include <random>
 
 extern "C" {
+#include "proto/cluster/tables.h"
 #include "proto/schema/growth.pb-c.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/counts.h"
@@ -165,6 +166,45 @@ TEST_F(Growth, a_shard_is_split_by_size_once_at_a_time_and_not_while_that_is_sto
     EXPECT_EQ(5u, cluster().growth.wanted);
     set([](Pb__OpSplitSet *op) { op->resume = true; });
     EXPECT_EQ(OK, split(3, 0, 1, 9, true));
+}
+
+TEST_F(Growth, the_limit_on_splits_rises_with_the_level_and_they_fit_into_the_tables)
+{
+    ASSERT_EQ(OK, want(600));
+    for (uint32_t shard = 5; shard <= 604; shard++) {
+        ASSERT_EQ(OK, found(shard, {2, 3, 4}));
+        ASSERT_EQ(OK, found(shard, {2, 3, 4}, true));
+    }
+    uint32_t next = 1;
+    const auto fill = [&](bool by_size) {
+        while (next <= 604 && split(next, 0, UINT64_MAX - 1, UINT64_MAX, by_size) == OK) {
+            next++;
+        }
+        return cluster().growth.n_splits;
+    };
+    s.level = LEVEL_MANY_SPLITS - 1;
+    EXPECT_EQ(8u, fill(true));
+    EXPECT_EQ(64u, fill(false));
+    s.level = LEVEL_MANY_SPLITS;
+    EXPECT_EQ(456u, fill(true));
+    s.level = LEVEL_MANY_SPLITS - 1;
+    EXPECT_EQ(456u, fill(false));
+    s.level = LEVEL_MANY_SPLITS;
+    EXPECT_EQ(512u, fill(false));
+
+    struct dir_growth largest;
+    struct arena arena;
+    struct slice row;
+    memset(&largest, 0xff, sizeof(largest));
+    largest.n_founding = DIR_FOUNDING_MAX;
+    largest.n_splits = DIR_SPLITS_MAX;
+    for (struct dir_founding &f : largest.founding) {
+        f.n_voters = DIR_VOTERS_MAX;
+    }
+    arena_init(&arena, 1 << 20);
+    EXPECT_EQ(OK, dir_growth_pack(&largest, SHARDS_MAX, &arena, &row));
+    EXPECT_LT(row.n + 1024, size_t{TABLES_VALUE_BYTES_MAX});
+    arena_fini(&arena);
 }
 
 TEST_F(Growth, new_accounts_avoid_large_shards_unless_all_are)
