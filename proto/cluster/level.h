@@ -116,9 +116,10 @@
 #define LEVEL_PASSED_ON 11        /* Mail that a domain's lists pass on is counted for that domain. */
 #define LEVEL_PRIVATE_FORWARDS 11 /* A forward that keeps a copy reports its failures only to its owner. */
 
-#define LEVEL_LEFT_BEHIND 11 /* A shard counts the fences that time out, and splits leave such accounts behind. */
-#define LEVEL_MANY_SPLITS 11 /* A cluster can have 512 splits under way. */
-#define LEVEL_LONG_ROUNDS 11 /* A shard can keep its counts of mail for up to a day. */
+#define LEVEL_LEFT_BEHIND 11   /* A shard counts the fences that time out, and splits leave such accounts behind. */
+#define LEVEL_MANY_SPLITS 11   /* A cluster can have 512 splits under way. */
+#define LEVEL_LONG_ROUNDS 11   /* A shard can keep its counts of mail for up to a day. */
+#define LEVEL_STREAM_CANCEL 11 /* A backup stream can cancel a file. */
 
 #define LEVEL_OWNERSHIP 11      /* Buckets record which running cluster owns them, and backups record their history. */
 #define LEVEL_ARCHIVE_DAMAGE 11 /* Lost packs count as damage, and a restore repairs their messages. */

@@ -96,7 +96,7 @@ enum err backup_output_add(struct backup_output *o, struct slice records, uint64
 
 bool backup_output_can_drop(const struct backup_take_config *cfg)
 {
-    return cfg->dir != NULL || cfg->level >= LEVEL_OWNERSHIP;
+    return cfg->dir != NULL || cfg->level >= LEVEL_STREAM_CANCEL;
 }
 
 void backup_output_drop(struct backup_output *o)

@@ -40,7 +40,7 @@ TEST_F(InterruptedStream, IsReceivedWithoutTheCancelledFile)
 
 TEST_F(InterruptedStream, FailsWhileAnOlderReleaseMayReceiveIt)
 {
-    at(0).level = LEVEL_OWNERSHIP - 1;
+    at(0).level = LEVEL_STREAM_CANCEL - 1;
     EXPECT_EQ(ERR_STALE, try_take(false));
     EXPECT_NE(std::string::npos, why.text().find("its copy ended")) << why.text();
 }
