@@ -25,6 +25,7 @@
 struct kv;
 struct kv_txn;
 struct kv_cursor;
+struct kv_load;
 
 struct kv_stat {
     uint64_t map_bytes;  /* the limit of the store */
@@ -74,6 +75,8 @@ struct kv_ops {
     /* For a transaction that decides by rows which its caller does not get (storage/kv/overlay.h). May be NULL. */
     void (*check_keys)(struct kv_txn *t, struct kv_key_check check);
     enum err (*get)(struct kv_txn *t, struct slice key, struct slice *out_value);
+    /* See kv_load.h. May be NULL. */
+    void (*load)(struct kv_txn *t, const struct kv_load *load);
     /* Insert or replace. reserve: *out_p gets value_n writable bytes (valid until the next write), nothing is copied.
      */
     enum err (*put)(struct kv_txn *t, struct slice key, struct slice value);

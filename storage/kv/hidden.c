@@ -245,6 +245,7 @@ static const struct kv_ops txn_ops = {
     .abort = txn_abort,
     .check_keys = overlay_check_keys,
     .get = overlay_get,
+    .load = overlay_load,
     .cursor_open = overlay_cursor_open,
     .cursor_close = overlay_cursor_close,
     .cursor_seek = overlay_seek,

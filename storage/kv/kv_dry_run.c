@@ -112,6 +112,7 @@ static void dry_run_abort(struct kv_txn *t)
 static const struct kv_ops dry_run_ops = {
     .abort = dry_run_abort,
     .get = overlay_get,
+    .load = overlay_load,
     .put = dry_run_put,
     .reserve = dry_run_reserve,
     .del = dry_run_del,

@@ -6,6 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "storage/kv/lmdb_leaf.h"
+#include "storage/kv/lmdb_load.h"
 #include "storage/kv/readahead.h"
 
 #define PREFETCH_BYTES 4096
@@ -354,6 +355,7 @@ const struct kv_ops lmdb_ops = {
     .last_commit = lmdb_last_commit,
     .abort = lmdb_abort,
     .get = lmdb_get,
+    .load = lmdb_load,
     .put = lmdb_put,
     .reserve = lmdb_reserve,
     .del = lmdb_del,

@@ -5,6 +5,7 @@
  * fails the caller's check is given before any change, and no change replaces it. */
 #include "storage/kv/overlay.h"
 
+#include "proto/base/kv_load.h"
 #include "proto/base/mem.h"
 #include "storage/kv/key_order.h"
 
@@ -88,6 +89,11 @@ enum err overlay_get(struct kv_txn *t, struct slice key, struct slice *out_value
     }
     *out_value = value_of(&o->changes[at]);
     return OK;
+}
+
+void overlay_load(struct kv_txn *t, const struct kv_load *load)
+{
+    kv_load(overlay_of(t)->base, load);
 }
 
 /* --- the base's cursor --- */

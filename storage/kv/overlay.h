@@ -30,6 +30,7 @@ size_t overlay_search(const struct overlay_change *changes, size_t n, struct sli
 
 void overlay_check_keys(struct kv_txn *t, struct kv_key_check check);
 enum err overlay_get(struct kv_txn *t, struct slice key, struct slice *out_value);
+void overlay_load(struct kv_txn *t, const struct kv_load *load);
 enum err overlay_cursor_open(struct kv_txn *t, struct kv_cursor **out);
 void overlay_cursor_close(struct kv_cursor *cursor);
 enum err overlay_seek(struct kv_cursor *cursor, struct slice key, struct slice *out_key, struct slice *out_value);

@@ -36,6 +36,7 @@ static _Thread_local struct {
     uint64_t read_bytes; /* at the last look */
     uint64_t read_ms;    /* when a scan last read from the disk; 0: the thread does not scan */
     uint32_t credit;
+    bool is_suspended; /* until the next transaction */
     struct window windows[WINDOWS];
 } self;
 
@@ -132,13 +133,19 @@ static void scan_check(void)
 void readahead_begin(void)
 {
     self.pages = 0;
+    self.is_suspended = false;
     scan_end_if_over();
+}
+
+void readahead_suspend(void)
+{
+    self.is_suspended = true;
 }
 
 void readahead_record(const void *p)
 {
     const uintptr_t page = (uintptr_t)p / PAGE_BYTES;
-    if (page == self.page) {
+    if (page == self.page || self.is_suspended) {
         return;
     }
     self.page = page;

@@ -11,7 +11,9 @@
 
 /* The thread begins a transaction. */
 void readahead_begin(void);
-/* It uses the page of this address, which need not lie in the map. */
+/* The transaction requests its own pages (lmdb_load.h), so windows would only add pages that it does not need. */
+void readahead_suspend(void);
+/* The thread uses the page of this address, which need not lie in the map. */
 void readahead_record(const void *p);
 
 /* Starts to read the pages of these bytes, and does not wait. */
