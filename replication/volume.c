@@ -222,6 +222,7 @@ void volume_close(struct volume *v)
         group_free(v->groups[i]);
     }
     prefetch_gate_fini(&v->garbage_gate);
+    prefetch_gate_fini(&v->count_gate);
     for (size_t i = 0; i < VOLUME_TABLE_PAGES; i++) {
         mem_free(v->table[i]);
     }

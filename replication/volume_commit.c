@@ -143,7 +143,7 @@ static enum err write_cleanup(struct volume *v, struct kv_txn *t, struct turn *t
         rows_left += CLEANUP_ROWS_HURRIED;
     }
     if (v->garbage && rows_left > 0) {
-        TRY(volume_garbage_step(v, t, &rows_left, &turn->changed, &turn->cleaned));
+        TRY(volume_garbage_step(v, t, turn, rows_left));
     }
     return fault_hit(FAULT_CLEANUP_AFTER);
 }

@@ -96,8 +96,10 @@ void volume_prefetched(struct volume *v, struct repl_prefetch *job)
     struct group *g = volume_group(v, job->shard);
     prefetch_end(job);
     if (g != NULL) {
+        copy_in_admit(g);
         volume_activate(v, g);
         volume_cleanup(v, g);
         volume_catch_up_prefetched(g);
+        v->grid_ms = copy_in_may_pull(g) ? 0 : v->grid_ms;
     }
 }

@@ -82,12 +82,16 @@ MUST_CHECK enum err volume_order_rebuild(struct node_id self, struct shard_id sh
 
 /* --- the scrub --- */
 
-/* One replica's. A volume has one scrub at a time. The caller sets the first four fields, and zeroes the others. */
+struct body_part;
+
+/* One replica's. A volume has one scrub at a time. The caller sets the first five fields, and zeroes the others. */
 struct volume_scrub {
     struct shard_id shard;
     /* Gets each row of the state. It reports the bodies that the row names and that are not all there
      * (repl_body_report). ERR_CORRUPT does not end the scrub. May be NULL. */
     enum err (*state_row)(void *ctx, struct kv_txn *t, const uint8_t prefix[5], struct slice key, struct slice row);
+    /* Returns whether state_row will look at a body for this row, which is not checked yet. May be NULL. */
+    bool (*state_body)(struct slice key, struct slice row, struct body_part *out);
     void *ctx;
     uint64_t stall_ms_max; /* that it may go without progress; 0: any time */
 
@@ -102,6 +106,7 @@ struct volume_scrub {
     uint64_t id;
     uint64_t stepped_ms;
     uint64_t stalled_ms;
+    uint64_t loaded_bytes; /* The rows are in memory until `bytes` reaches this. */
     uint32_t replica;
     uint16_t at_n;
     uint8_t at[KV_KEY_BYTES_MAX];

@@ -207,7 +207,8 @@ static enum err write_batches(struct volume *v, struct group *g)
     (void)kv_checked_skip(t, DAMAGE_WAITING); /* the new replica's first row may lie beside the damaged one */
     TRY(copy_in_write(g, t, &v->next_replica));
     if (copy_in_has_last(g)) {
-        TRY(carry_log(v, g, t));
+        struct kv_tracker tracker;
+        TRY(carry_log(v, g, copy_in_counted(g, &tracker, t)));
     }
     volume_end_reader(v);
     TRY(kv_commit(kv_txn_take(&t)));

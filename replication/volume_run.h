@@ -63,6 +63,11 @@ struct volume {
     struct volume_health_state health;
     struct repl_prefetcher prefetcher;
     struct prefetch_gate garbage_gate;
+    uint32_t garbage_replica; /* of that gate's last job, */
+    size_t garbage_bytes;     /* which has loaded so many bytes */
+    uint64_t garbage_at_ms;   /* monotonic: the rate allows no deletion before this time */
+    struct prefetch_gate count_gate;
+    uint32_t count_replica; /* of that gate's last job */
 
     struct group **groups; /* all, owned */
     size_t n_groups;
@@ -239,10 +244,6 @@ MUST_CHECK enum err volume_step_transfer(struct volume *v, struct group *g, stru
 /* Sets v->dead when the store is. */
 void volume_start_groups(struct volume *v, uint64_t now_ms);
 
-/* Deletes up to *rows_left rows of replicas that nobody uses; *out_done: none is left. */
-MUST_CHECK enum err volume_garbage_step(struct volume *v, struct kv_txn *t, size_t *rows_left, bool *out_changed,
-                                        bool *out_done);
-
 /* One turn on its way. */
 struct turn {
     uint64_t now_ms;
@@ -256,6 +257,8 @@ struct turn {
     bool in_cleanup;   /* and where */
     uint64_t refused;  /* kv_checked.refused before the transaction */
 };
+/* Deletes up to `rows` rows of replicas that nobody uses, as far as the rate of copies allows. */
+MUST_CHECK enum err volume_garbage_step(struct volume *v, struct kv_txn *t, struct turn *turn, size_t rows);
 /* The turn's transaction, if there is something for one, and what follows. */
 void volume_turn_commit(struct volume *v, struct turn *turn);
 

@@ -4,14 +4,18 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
+#include "proto/base/scope.h"
+#include "replication/log/body_load.h"
+#include "replication/log/replica_load.h"
 #include "replication/log/rows.h"
 #include "replication/volume_run.h"
 
 #define PAGE_BYTES 4096
-#define ROW_COST_BYTES 16 /* what LMDB adds to a row */
-#define SUM_ROWS 512      /* a step of the volume's thread, */
-#define SUM_MS 2          /* and the pause after it */
-#define GAP_MS_MAX 2000   /* that count as a stall between two steps: the process may have been stopped */
+#define ROW_COST_BYTES 16  /* what LMDB adds to a row */
+#define LOAD_BYTES 2097152 /* The rows are brought into memory in pieces of this size. */
+#define SUM_ROWS 512       /* a step of the volume's thread, */
+#define SUM_MS 2           /* and the pause after it */
+#define GAP_MS_MAX 2000    /* that count as a stall between two steps: the process may have been stopped */
 
 /* --- the scrub's thread --- */
 
@@ -88,6 +92,46 @@ static enum err walk_rows(struct walk *w, size_t bytes_max)
     return OK;
 }
 
+/* Lists the bodies that the next rows name. It reads below the checks, so that walk_rows is the one to note damage. */
+static enum err named_bodies_list(const struct walk *w, size_t bytes_max, struct buf *out)
+{
+    const struct checked_txn *t = checked_txn_of(w->t);
+    struct slice key;
+    struct slice row;
+    struct body_part part;
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(t->inner, &c));
+    TRY(kv_cursor_seek(c, slice_make(w->s->at, w->s->at_n), &key, &row));
+    for (size_t bytes = 0;
+         bytes <= bytes_max + PAGE_BYTES && key.n >= KEY_HEAD_BYTES && get_be32(key.p) == w->s->replica;) {
+        row.n = u64_minus(row.n, checked_has_trailer(t, key) ? ROW_TRAILER_BYTES : 0);
+        bytes += key.n + row.n + ROW_COST_BYTES;
+        if (key.p[4] == 'S' && w->s->state_body(key, row, &part)) {
+            TRY(body_parts_add(out, part));
+        }
+        TRY(kv_cursor_next(c, &key, &row));
+    }
+    return OK;
+}
+
+/* Brings into memory what walk_rows will read. Of a named body that is its keys and its first chunk. */
+static void slice_load(const struct walk *w, size_t bytes_max)
+{
+    struct volume_scrub *s = w->s;
+    struct checked_txn *t = checked_txn_of(w->t);
+    SCOPED_BUF(bodies, SIZE_MAX / 2);
+    if (s->bytes + bytes_max + 2 * PAGE_BYTES > s->loaded_bytes) {
+        const size_t bytes = u64_max(bytes_max + 2 * PAGE_BYTES, LOAD_BYTES);
+        replica_load(w->t, s->replica, key_without_replica(slice_make(s->at, s->at_n)), 0, bytes);
+        s->loaded_bytes = s->bytes + bytes;
+    }
+    if (s->state_body != NULL) {
+        (void)!named_bodies_list(w, bytes_max, &bodies);
+        body_parts_load(t->inner, s->replica, &bodies, KV_LOAD_FIRST_VALUE);
+        t->is_noted = false; /* The errors of these reads were dropped. */
+    }
+}
+
 /* The volume's own rows are few, and most of them are otherwise read only at a start. */
 static enum err check_own_rows(struct kv_txn *t)
 {
@@ -116,6 +160,7 @@ static enum err read_slice(struct volume *v, const struct group *g, struct volum
     (void)kv_checked_skip(t, DAMAGE_WAITING);
     enum err e = s->bytes == 0 ? check_own_rows(t) : OK;
     if (e == OK) {
+        slice_load(&w, bytes_max);
         e = walk_rows(&w, bytes_max);
     }
     s->damaged += checked_txn_of(t)->noted;
@@ -141,6 +186,7 @@ static void scrub_begin(struct volume_scrub_shared *shared, struct volume_scrub 
     s->at_n = KEY_REPLICA_BYTES;
     put_be32(s->at, replica);
     shared->shard = s->shard;
+    s->loaded_bytes = 0;
     shared->read.n = 0;
 }
 

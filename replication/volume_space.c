@@ -22,16 +22,45 @@ struct space {
     int64_t bytes; /* below 0: the margin is touched */
 };
 
+struct count_prefetch {
+    struct repl_prefetch job;
+    struct key_rest from;
+    struct slice end; /* a constant */
+};
+
 /* --- counting --- */
 
-static enum err count_rows(struct volume *v)
+static enum err count_dry_run(struct repl_prefetch *job, struct kv_txn *t, const struct repl_fsm *fsm)
 {
-    struct kv_txn *t;
-    TRY(volume_reader(v, &t));
-    for (size_t rows_left = COUNT_ROWS; rows_left > 0 && !list_empty(&v->counting);) {
+    const struct count_prefetch *c = (const struct count_prefetch *)(void *)job;
+    (void)fsm;
+    return usage_count_load(t, job->replica, c->from, c->end, COUNT_ROWS);
+}
+
+/* Whether the pages for the next step of the first group in the list are in memory. */
+static bool count_is_loaded(struct volume *v)
+{
+    const struct group *g = LIST_ENTRY(v->counting.next, struct group, count);
+    struct count_prefetch c = {.job = {.shard = g->shard, .replica = g->replica, .is_scan = true, .run = count_dry_run},
+                               .end = group_count_end(g)};
+    if (g->count_at != NULL) {
+        c.from = *g->count_at;
+    }
+    if (v->count_gate.job == NULL && v->count_replica != g->replica) {
+        v->count_gate.rows = 0;
+        v->count_replica = g->replica;
+    }
+    return prefetch_pass(&v->count_gate, &v->prefetcher, &c.job, sizeof(c)) != 0;
+}
+
+static enum err count_rows(struct volume *v, size_t *rows_left)
+{
+    while (*rows_left > 0 && !list_empty(&v->counting) && count_is_loaded(v)) {
+        struct kv_txn *t;
+        TRY(volume_reader(v, &t));
         struct group *g = LIST_ENTRY(list_pop_front(&v->counting), struct group, count);
         (void)kv_checked_skip(t, DAMAGE_WAITING);
-        enum err e = group_stats_count(g, t, &rows_left);
+        enum err e = group_stats_count(g, t, rows_left);
         (void)kv_checked_skip(t, DAMAGE_REPAIRING);
         if (e == ERR_CORRUPT && v->health.store != NULL && damage_nth(volume_damage(v), 0) != NULL) {
             list_push_back(&v->counting, &g->count);
@@ -44,6 +73,14 @@ static enum err count_rows(struct volume *v)
         volume_cleanup(v, g);
     }
     return OK;
+}
+
+static void count_step(struct volume *v, uint64_t now_ms)
+{
+    size_t rows_left = COUNT_ROWS;
+    const enum err e = count_rows(v, &rows_left);
+    v->count_fails = e != OK || (v->count_fails && rows_left == COUNT_ROWS && v->count_gate.job != NULL);
+    v->count_at_ms = now_ms + (e != OK ? VOLUME_RETRY_MS : COUNT_MS * (COUNT_ROWS - rows_left) / COUNT_ROWS);
 }
 
 /* --- the watermark --- */
@@ -180,8 +217,7 @@ void volume_space_check(struct volume *v, const struct turn *turn)
     uint64_t check_bytes = v->cfg.reserve_bytes == 0 ? CHECK_BYTES : u64_min(CHECK_BYTES, v->cfg.reserve_bytes / 4);
     check_pin(v, turn->now_ms);
     if (!list_empty(&v->counting) && turn->now_ms >= v->count_at_ms) {
-        v->count_fails = count_rows(v) != OK;
-        v->count_at_ms = turn->now_ms + (v->count_fails ? VOLUME_RETRY_MS : COUNT_MS);
+        count_step(v, turn->now_ms);
     }
     if (turn->now_ms >= v->space_at_ms || v->bytes_since_check >= check_bytes) {
         v->space_at_ms = turn->now_ms + CHECK_MS;
@@ -192,7 +228,7 @@ void volume_space_check(struct volume *v, const struct turn *turn)
 
 uint64_t volume_space_wait_ms(const struct volume *v, const struct turn *turn)
 {
-    if (!list_empty(&v->counting)) {
+    if (!list_empty(&v->counting) && v->count_gate.job == NULL) {
         return u64_minus(v->count_at_ms, turn->now_ms);
     }
     if (v->limits.log_age_ms != 0) {

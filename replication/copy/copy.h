@@ -17,7 +17,8 @@
  * deleted in bounded steps (volume_garbage.c), but not the rows that another copy may go on from (group.partial).
  *
  * The last batch has the digest of the source's state (group_health.h), and the receiver adds up the rows that it
- * writes. If they differ, the source's disk has lost a write, and the copy is refused.
+ * writes. If they differ, the source's disk has lost a write, and the copy is refused. The receiver also counts the
+ * rows' bytes (log/usage.h), so that it need not read the new replica again.
  *
  * Everything here runs on the volume's thread. */
 #pragma once
@@ -56,6 +57,10 @@ MUST_CHECK enum copy_in_outcome copy_in_received(struct group *g, const struct r
                                                  struct repl_received *received, uint64_t now_ms);
 /* Pulls again what is late. */
 MUST_CHECK enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, uint64_t now_ms);
+/* After a dry run: the batches that have waited for it go into the next transaction. */
+void copy_in_admit(struct group *g);
+/* Whether a pull has waited for its dry run, and the next tick will send it. */
+bool copy_in_may_pull(const struct group *g);
 /* The leader, or this copy's source if none is known. */
 struct node_id copy_in_source(const struct group *g);
 /* Whether the last batch is among those that wait. */
@@ -64,6 +69,8 @@ bool copy_in_has_last(const struct group *g);
 uint64_t copy_in_bytes(const struct group *g);
 /* Writes the batches that wait (group.copied). The first time it takes the number *next_replica for the new replica. */
 MUST_CHECK enum err copy_in_write(struct group *g, struct kv_txn *t, uint32_t *next_replica);
+/* Wraps t for further writes to the new replica in the same transaction, so that their bytes are counted too. */
+struct kv_txn *copy_in_counted(struct group *g, struct kv_tracker *tracker, struct kv_txn *t);
 /* The transaction is durable. True: the group has another replica now and must start again. */
 MUST_CHECK bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms);
 /* After copy_in_written: whether the copy has ended with other rows than its source should have. */

@@ -4,6 +4,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "replication/copy/copy.h"
+#include "replication/copy/copy_load.h"
 #include "replication/copy/copy_ranges.h"
 #include "replication/copy/copy_row.h"
 #include "replication/log/replicas.h"
@@ -15,14 +16,15 @@
 #define WAITING_MAX (WINDOW + 1)
 
 struct copy_in {
+    const struct repl_prefetcher *prefetcher;
     struct node_id from;
     uint64_t id;
     uint16_t attempt;
     uint32_t replica;        /* where the rows go; 0: not chosen yet */
     bool resumable;          /* the source says that another copy may go on from its rows */
     struct copy_marks marks; /* of the last batch that was written */
-    bool is_summed;          /* as in the group, with the open transaction */
-    uint32_t digest;
+    bool is_counted;         /* as in the group, with the open transaction */
+    struct usage usage;
     bool is_refused;
     uint64_t bytes;
     uint64_t done;  /* batches that are durable */
@@ -31,14 +33,20 @@ struct copy_in {
         struct slice rows;
         struct repl_received *received;
     } waiting[WAITING_MAX];
-    size_t in_transaction; /* of the group.copied waiting ones */
-    bool named;            /* the open transaction chose the replica's number */
-    bool last;             /* the last batch is among the waiting ones */
-    struct repl_meta meta; /* of the new replica, then */
+    size_t held; /* These follow the group.copied waiting ones. The first of them waits for its dry run. */
+    struct prefetch_gate write_gate;
+    struct key_rest highest; /* key of the batches that are not held any more */
+    size_t in_transaction;   /* of the group.copied waiting ones */
+    bool named;              /* the open transaction chose the replica's number */
+    bool last;               /* the last batch is among the waiting ones */
+    struct repl_meta meta;   /* of the new replica, then */
     uint8_t *configuration;
     size_t configuration_n;
     uint64_t progress_ms;
     uint64_t pulled_ms;
+    struct prefetch_gate pull_gate;
+    bool pull_waits; /* for the pages of its ranges, */
+    bool pull_again; /* and is to have this flag */
 };
 
 /* The copy replaces a damaged replica, whose raft does not run (volume_rebuild.c). */
@@ -61,13 +69,28 @@ static enum err send_pull(const struct copy_host *h, const struct copy_in *c, st
     return h->send(h->ctx, m);
 }
 
+static bool ranges_in_memory(const struct group *g, struct copy_in *c)
+{
+    const struct copy_load load = {
+        .job = {.shard = g->shard, .replica = c->replica, .is_scan = true, .run = copy_load_ranges},
+        .from = c->marks.cursor,
+        .copy = c->id};
+    return c->marks.cursor.n == 0 || prefetch_pass(&c->pull_gate, c->prefetcher, &load.job, sizeof(load)) != 0;
+}
+
 /* Asks for the next batches; again: from the first one on that is not here. */
 static void pull_batches(const struct copy_host *h, struct group *g, bool again, uint64_t now_ms)
 {
     struct copy_in *c = g->copy_in;
+    again = again || c->pull_again;
+    c->pull_waits = !ranges_in_memory(g, c);
+    c->pull_again = c->pull_waits && again;
+    if (c->pull_waits) {
+        return;
+    }
     if (again) {
         c->attempt++;
-        c->taken = c->done + g->copied;
+        c->taken = c->done + g->copied + c->held;
     }
     struct repl_message m = {
         .type = REPL_MESSAGE_COPY_PULL,
@@ -91,6 +114,13 @@ static size_t batch_cost(struct slice rows)
     return 2 * rows.n;
 }
 
+/* The first held batch goes into the next transaction. */
+static void admit_batch(struct group *g)
+{
+    g->copied_bytes += batch_cost(g->copy_in->waiting[g->copied++].rows);
+    g->copy_in->held--;
+}
+
 static void release_batches(struct group *g, size_t n)
 {
     struct copy_in *c = g->copy_in;
@@ -99,7 +129,7 @@ static void release_batches(struct group *g, size_t n)
         group_received_unref(c->waiting[i].received);
     }
     g->copied -= n;
-    memmove(c->waiting, c->waiting + n, g->copied * sizeof(c->waiting[0]));
+    memmove(c->waiting, c->waiting + n, (g->copied + c->held) * sizeof(c->waiting[0]));
 }
 
 void copy_in_drop(struct group *g)
@@ -108,7 +138,12 @@ void copy_in_drop(struct group *g)
     if (c == NULL) {
         return;
     }
+    while (c->held > 0) {
+        admit_batch(g);
+    }
     release_batches(g, g->copied);
+    prefetch_gate_fini(&c->pull_gate);
+    prefetch_gate_fini(&c->write_gate);
     mem_free(c->configuration);
     mem_free(c);
     g->copy_in = NULL;
@@ -119,6 +154,7 @@ enum err copy_in_begin(const struct copy_host *h, struct group *g, struct node_i
     copy_in_drop(g);
     struct copy_in *c = mem_zalloc(sizeof(*c));
     TRY_ALLOC(c);
+    c->prefetcher = h->prefetcher;
     c->from = from;
     c->id = rng_u64(h->rng);
     c->replica = g->partial;
@@ -135,9 +171,15 @@ uint32_t copy_in_replica(const struct group *g)
     return g->copy_in == NULL ? 0 : g->copy_in->replica;
 }
 
+bool copy_in_may_pull(const struct group *g)
+{
+    const struct copy_in *c = g->copy_in;
+    return c != NULL && c->pull_waits && c->pull_gate.job == NULL && g->copied + c->held == 0;
+}
+
 bool copy_in_has_last(const struct group *g)
 {
-    return g->copy_in->last;
+    return g->copy_in->last && g->copy_in->held == 0;
 }
 
 uint64_t copy_in_bytes(const struct group *g)
@@ -192,6 +234,29 @@ static void take_first(struct group *g, struct copy_in *c, const struct repl_mes
     }
 }
 
+/* Most batches only append, to pages that were written a moment ago. Rows that are sent again need older pages. */
+static bool held_in_memory(const struct group *g, struct copy_in *c)
+{
+    const struct copy_load load = {.job = {.shard = g->shard, .replica = c->replica, .run = copy_load_changes}};
+    if (c->write_gate.job != NULL) {
+        return false;
+    }
+    if (c->write_gate.rows != 0) {
+        c->write_gate.rows = 0;
+        return true;
+    }
+    SCOPED_BUF(list, SIZE_MAX / 2);
+    return copy_load_batch_put(&list, c->replica, c->waiting[g->copied].rows, &c->highest) != OK || list.len == 0 ||
+           c->replica == 0 || !copy_load_start(&c->write_gate, c->prefetcher, load, buf_slice(&list));
+}
+
+void copy_in_admit(struct group *g)
+{
+    while (g->copy_in != NULL && g->copy_in->held > 0 && held_in_memory(g, g->copy_in)) {
+        admit_batch(g);
+    }
+}
+
 enum copy_in_outcome copy_in_received(struct group *g, const struct repl_message *m, struct repl_received *received,
                                       uint64_t now_ms)
 {
@@ -206,7 +271,7 @@ enum copy_in_outcome copy_in_received(struct group *g, const struct repl_message
         c->progress_ms = now_ms;
         return COPY_IN_GOES_ON;
     }
-    if (m->sequence != c->taken + 1 || g->copied == WAITING_MAX) {
+    if (m->sequence != c->taken + 1 || g->copied + c->held == WAITING_MAX) {
         return COPY_IN_GOES_ON;
     }
     if (m->last && !take_last(g, c, m)) {
@@ -217,12 +282,11 @@ enum copy_in_outcome copy_in_received(struct group *g, const struct repl_message
         take_first(g, c, m);
     }
     c->bytes += m->rows.n;
-    c->waiting[g->copied].rows = m->rows;
-    c->waiting[g->copied++].received = received;
-    g->copied_bytes += batch_cost(m->rows);
+    c->waiting[g->copied + c->held++] = (struct waiting){m->rows, received};
     received->refs++;
     c->taken = m->sequence;
     c->progress_ms = now_ms;
+    copy_in_admit(g);
     return COPY_IN_GOES_ON;
 }
 
@@ -231,6 +295,9 @@ enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, ui
     struct copy_in *c = g->copy_in;
     if (c == NULL) {
         return COPY_IN_GOES_ON;
+    }
+    if (c->held > 0) {
+        c->progress_ms = now_ms; /* The copy waits for this node's own disk. */
     }
     bool stands_still = now_ms > c->progress_ms + MOVE_ON_MS;
     /* While the library waits for a snapshot it votes for nobody, and the others may need that vote. */
@@ -245,6 +312,8 @@ enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, ui
     }
     if (now_ms > c->progress_ms + TIMEOUT_MS && now_ms > c->pulled_ms + TIMEOUT_MS && g->copied == 0) {
         pull_batches(h, g, true, now_ms);
+    } else if (copy_in_may_pull(g)) {
+        pull_batches(h, g, false, now_ms);
     }
     return COPY_IN_GOES_ON;
 }
@@ -265,14 +334,14 @@ static enum err keep_vote(struct kv_txn *t, struct shard_id shard, struct repl_m
 }
 
 /* The new replica becomes the shard's, the old one garbage. */
-static enum err write_switch(struct group *g, struct kv_txn *t)
+static enum err write_switch(struct group *g, struct kv_txn *t, struct kv_txn *counted)
 {
     struct copy_in *c = g->copy_in;
     c->meta.term = u64_max(g->next.term, c->meta.snapshot_term);
     c->meta.vote = c->meta.term == g->next.term ? g->next.vote : 0;
     c->meta.floor_index = g->next.floor_index;
     c->meta.floor_term = g->next.floor_term;
-    TRY(copy_drop_later_bodies(t, c->replica, c->meta.applied));
+    TRY(copy_drop_later_bodies(counted, c->replica, c->meta.applied));
     TRY(log_configuration_put(t, c->replica, c->meta.snapshot_configuration,
                               slice_make(c->configuration, c->configuration_n)));
     if (g->health.store != NULL && g->health.store->begun) {
@@ -304,31 +373,44 @@ static uint32_t digest_change(const struct group *g)
 
 static bool differs_from_source(const struct group *g, const struct copy_in *c)
 {
-    return c->is_summed && c->marks.has_digest && c->digest != c->marks.digest && !g->health.rebuild.is_ordered;
+    return c->is_counted && c->usage.has_digest && c->marks.has_digest && c->usage.digest != c->marks.digest &&
+           !g->health.rebuild.is_ordered;
+}
+
+static enum err count_write(void *ctx, const struct kv_write *w)
+{
+    return usage_copied(ctx, w);
+}
+
+struct kv_txn *copy_in_counted(struct group *g, struct kv_tracker *tracker, struct kv_txn *t)
+{
+    return kv_tracker_init(tracker, t, count_write, &g->copy_in->usage);
 }
 
 enum err copy_in_write(struct group *g, struct kv_txn *t, uint32_t *next_replica)
 {
     struct copy_in *c = g->copy_in;
-    c->is_summed = g->health.store != NULL && (c->replica == 0 || g->partial_is_summed);
-    c->digest = c->replica == 0 ? 0 : g->partial_digest;
+    struct kv_tracker tracker;
+    struct kv_txn *counted = copy_in_counted(g, &tracker, t);
+    c->is_counted = c->replica == 0 || g->copy_counted == c->replica;
+    c->usage = c->replica == 0 ? (struct usage){.has_digest = g->health.store != NULL} : g->copy_usage;
     if (c->replica == 0) {
         TRY(choose_replica(g, t, next_replica));
     }
     (void)digest_change(g); /* not this copy's */
     for (size_t i = 0; i < g->copied; i++) {
-        TRY(copy_ranges_write(t, c->replica, c->waiting[i].rows, &c->marks));
+        TRY(copy_ranges_write(counted, c->replica, c->waiting[i].rows, &c->marks));
     }
-    c->digest += digest_change(g);
+    c->usage.digest += digest_change(g);
     c->in_transaction = g->copied;
-    if (c->last && differs_from_source(g, c)) {
+    if (copy_in_has_last(g) && differs_from_source(g, c)) {
         c->is_refused = true;
         c->last = false;
     }
-    if (!c->last) {
+    if (!copy_in_has_last(g)) {
         return OK;
     }
-    return write_switch(g, t);
+    return write_switch(g, t, counted);
 }
 
 bool copy_in_is_refused(const struct group *g, struct node_id *out_source)
@@ -363,16 +445,16 @@ bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms
     release_batches(g, c->in_transaction);
     c->in_transaction = 0;
     c->named = false;
-    g->partial = c->resumable && !c->last ? c->replica : 0;
-    g->partial_is_summed = c->is_summed;
-    g->partial_digest = c->digest;
+    g->partial = c->resumable && !copy_in_has_last(g) ? c->replica : 0;
+    g->copy_counted = c->is_counted ? c->replica : 0;
+    g->copy_usage = c->usage;
     if (c->is_refused) {
         log_warn("replica.copy", "the copy is refused: its source's rows are not those that were written",
                  LOG_U64("shard", g->shard.v), LOG_U64("from", c->from.v));
         g->partial = 0;
         return false;
     }
-    if (!c->last) {
+    if (!copy_in_has_last(g)) {
         pull_batches(h, g, false, now_ms);
         return false;
     }

@@ -4,6 +4,7 @@
 
 #include "proto/base/hmap.h"
 #include "replication/copy/copy.h"
+#include "replication/copy/copy_load.h"
 
 #define COPY_BATCHES_OPEN 8 /* sent and not known to be durable */
 
@@ -61,6 +62,9 @@ struct copy_out {
     uint32_t left_out; /* of them, because they are damaged */
     uint64_t retry_ms; /* it has met damage, which is being repaired; 0: it has not */
     struct prefetch_gate gate;
+    copy_load_fn *load; /* the last dry run */
+    uint64_t loaded;    /* The batches before this one have their pages in memory, */
+    uint64_t loading;   /* and so will those before this one, when the gate's job has ended. */
 };
 
 /* Whether there is no batch c->next: the last one is sent, or it needs ranges that the receiver has not listed yet. */

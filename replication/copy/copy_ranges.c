@@ -5,11 +5,9 @@
 #include "replication/copy/copy_row.h"
 
 #define RANGE_ROWS 16
-#define RANGES_MAX 256                   /* of a pull, */
-#define READ_BYTES_MAX ((size_t)1 << 20) /* and what is read for them */
+#define RANGES_MAX (COPY_RANGES_ROWS_MAX / RANGE_ROWS) /* of a pull, */
+#define READ_BYTES_MAX ((size_t)1 << 20)               /* and what is read for them */
 #define RANGE_HEAD_BYTES 10
-#define ROW_CLEAR 2  /* from the key up to the value */
-#define ROW_CURSOR 4 /* the key */
 
 /* --- digests --- */
 
@@ -106,12 +104,12 @@ enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct slice rows
         if (r.failed || key.n == 0 || key.n > KEY_REST_BYTES_MAX) {
             return ERR_HERE(ERR_CORRUPT);
         }
-        if (flags == ROW_CURSOR) {
+        if (flags == COPY_ROW_CURSOR) {
             key_rest_set(&out->cursor, key);
         } else if (flags == COPY_ROW_DIGEST && value.n == sizeof(out->digest)) {
             out->has_digest = true;
             out->digest = get_le32(value.p);
-        } else if (flags == ROW_CLEAR) {
+        } else if (flags == COPY_ROW_CLEAR) {
             TRY(clear_range(t, replica, key, value));
         } else {
             TRY(copy_rows_write(t, replica, slice_make(row, (size_t)(r.p - row)), &n));
@@ -152,10 +150,10 @@ enum err copy_range_compare(struct copy_walk *w, uint64_t copy, const struct cop
 
 enum err copy_range_put_clear(struct buf *rows, struct slice from, struct slice end)
 {
-    return copy_row_put(rows, from, end, ROW_CLEAR);
+    return copy_row_put(rows, from, end, COPY_ROW_CLEAR);
 }
 
 enum err copy_ranges_put_cursor(struct buf *rows, struct slice cursor)
 {
-    return copy_row_put(rows, cursor, slice_make("", 0), ROW_CURSOR);
+    return copy_row_put(rows, cursor, slice_make("", 0), COPY_ROW_CURSOR);
 }

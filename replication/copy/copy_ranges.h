@@ -16,6 +16,7 @@
 #include "replication/copy/copy_walk.h"
 
 #define COPY_RANGES_BYTES_MAX ((size_t)160 * 1024)
+#define COPY_RANGES_ROWS_MAX 4096 /* in the ranges of one pull */
 
 struct copy_range {
     uint64_t digest;

@@ -8,6 +8,8 @@
 
 #define COPY_ROW_HEAD_BYTES 7
 #define COPY_ROW_GONE 1
+#define COPY_ROW_CLEAR 2    /* no row: the rows from the key up to the value are deleted */
+#define COPY_ROW_CURSOR 4   /* no row: the key is the source's cursor */
 #define COPY_ROW_DIGEST 8   /* no row: the value is the digest(4) of the state. It ends a copy for a server */
 #define COPY_ROW_DAMAGED 16 /* with GONE, in a backup: the state has this row, but it could not be read */
 

@@ -5,6 +5,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
+#include "proto/base/scope.h"
 #include "replication/copy/copy_out_run.h"
 #include "replication/copy/copy_ranges.h"
 #include "replication/copy/copy_row.h"
@@ -15,6 +16,8 @@
 #define DIRTY_KEYS_MAX 65536
 #define PATCH_KEYS (DIRTY_KEYS_MAX / 4) /* when so many keys were written, they are sent before the walk goes on */
 #define BATCHES_PER_S_MIN 4             /* under a low rate they are smaller: a receiver pulls again what is late */
+#define LOAD_BATCHES 12                 /* One dry run loads so many. */
+#define LOAD_AGAIN_BATCHES 4            /* The next dry run begins when only so many are left. */
 
 /* --- keys written meanwhile --- */
 
@@ -80,10 +83,15 @@ void copy_out_wrote(struct group *g, struct slice key)
 
 /* --- batches --- */
 
+static size_t batch_bytes(const struct copy_out *c)
+{
+    const uint64_t paced = c->scheduler->rate.bytes_per_s / BATCHES_PER_S_MIN;
+    return paced == 0 ? BATCH_BYTES : u64_min(paced, BATCH_BYTES);
+}
+
 static bool is_full(const struct copy_out *c)
 {
-    uint64_t paced = c->scheduler->rate.bytes_per_s / BATCHES_PER_S_MIN;
-    return c->n_rows >= BATCH_ROWS || c->rows.len > BATCH_BYTES || (paced != 0 && c->rows.len > paced);
+    return c->n_rows >= BATCH_ROWS || c->rows.len > batch_bytes(c);
 }
 
 /* A planted bug: the copy lacks the answers to earlier requests. */
@@ -274,36 +282,72 @@ bool copy_rows_wait(const struct copy_out *c)
     return (c->at.ended && c->done + 1 != c->next) || (c->at.compares && c->next > 1 && c->ranges_for != c->next);
 }
 
-struct walk_prefetch {
-    struct repl_prefetch job;
-    struct key_rest from;
-};
+/* --- dry runs --- */
 
-static enum err walk_dry_run(struct repl_prefetch *job, struct kv_txn *t, const struct repl_fsm *fsm)
+/* The one that suits batch c->next, which add_next builds. */
+static copy_load_fn *next_load(const struct copy_out *c)
 {
-    size_t bytes = 0;
-    (void)fsm;
-    SCOPED_CURSOR(cursor);
-    TRY(kv_cursor_open(t, &cursor));
-    struct copy_walk w = {.at = {.c = cursor, .replica = job->replica}, .t = t, .bodies_upto = UINT64_MAX};
-    TRY(copy_walk_seek(&w, key_rest_slice(&((struct walk_prefetch *)(void *)job)->from)));
-    for (size_t n = 0; w.at.more && n < BATCH_ROWS && bytes <= BATCH_BYTES; n++) {
-        if (!w.dead && w.at.row.n > 0) {
-            (void)*(const volatile uint8_t *)w.at.row.p; /* a large row has a page of its own */
-            bytes += w.at.rest.n + w.at.row.n;
-        }
-        TRY(copy_walk_next(&w));
+    if (c->n_dirty >= PATCH_KEYS || c->at.walked) {
+        return copy_load_changes;
+    }
+    return c->at.compares && c->ranges.len > 0 ? copy_load_compared : copy_load_walk;
+}
+
+static enum err load_list_put(const struct copy_out *c, struct buf *out)
+{
+    size_t n = 0;
+    if (c->load == copy_load_compared) {
+        return buf_append_slice(out, buf_slice(&c->ranges));
+    }
+    for (const struct list *it = c->dirty_list.next;
+         c->load == copy_load_changes && it != &c->dirty_list && n < BATCH_ROWS; it = it->next, n++) {
+        const struct dirty *d = LIST_ENTRY(it, const struct dirty, list);
+        TRY(copy_load_key_put(out, c->group->replica, slice_make(d->key, d->n)));
     }
     return OK;
 }
 
-/* What follows the walk was written lately. */
+/* Starts c->load for so many batches from the next one on. False: it cannot run. */
+static bool load_start(struct copy_out *c, size_t batches)
+{
+    const struct group *g = c->group;
+    struct copy_load load = {.job = {.shard = g->shard, .replica = g->replica, .run = c->load},
+                             .from = c->at.cursor,
+                             .rows_max = (batches + 1) * BATCH_ROWS, /* One more allows for rows written meanwhile. */
+                             .bytes_max = (batches + 1) * batch_bytes(c),
+                             .copy = c->id};
+    if (c->load == copy_load_changes) {
+        key_rest_set(&load.from, slice_make(c->at.later.b, c->n_dirty >= PATCH_KEYS ? 0 : c->at.later.n));
+    }
+    const struct repl_prefetcher *by = c->scheduler->host.prefetcher;
+    SCOPED_BUF(list, SIZE_MAX / 2);
+    c->loading = c->next + batches;
+    return by->submit != NULL && load_list_put(c, &list) == OK && copy_load_start(&c->gate, by, load, buf_slice(&list));
+}
+
+/* Only the walk's batches are known in advance. Their next dry run begins while the last loaded ones are sent. */
 bool copy_rows_in_memory(struct copy_out *c)
 {
-    const struct walk_prefetch w = {{.shard = c->group->shard, .replica = c->group->replica, .run = walk_dry_run},
-                                    c->at.cursor};
-    return c->at.walked || prefetch_pass(&c->gate, c->scheduler->host.prefetcher, &w.job, sizeof(w)) != 0;
+    copy_load_fn *const load = next_load(c);
+    const bool is_walk = load == copy_load_walk;
+    if (c->at.compares && c->next == 1) {
+        return true; /* The batch has only the cursor. */
+    }
+    if (c->gate.rows != 0) {
+        c->gate.rows = 0;
+        c->loaded = c->loading;
+    }
+    if (c->gate.job == NULL && (load != c->load || c->loaded <= c->next + (is_walk ? LOAD_AGAIN_BATCHES : 0))) {
+        c->loaded = load == c->load ? c->loaded : 0;
+        c->load = load;
+        if (!load_start(c, is_walk ? LOAD_BATCHES : 1)) {
+            return true;
+        }
+    }
+    return load == c->load && c->next < c->loaded;
 }
+
+/* --- building --- */
 
 enum err copy_rows_build(const struct group *g, struct copy_out *c, struct kv_txn *t, struct repl_message *m)
 {

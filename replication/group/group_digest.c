@@ -30,7 +30,7 @@ void group_digest_wrote(struct group *g, struct slice key)
     if (h->write_is_scrubbed) {
         g->next_stats.scrub_sum += change;
     }
-    h->write_is_counted = g->counted || is_before(key, g->count_at);
+    h->write_is_counted = g->counted || (key.n > 0 && group_counts_row(g, key));
     h->write_is_scrubbed = is_before(key, h->scrub_at);
 }
 

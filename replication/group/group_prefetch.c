@@ -27,7 +27,7 @@ size_t prefetch_pass(struct prefetch_gate *gate, const struct repl_prefetcher *b
     if (gate->job != NULL || rows != 0) {
         return rows;
     }
-    if (by->submit == NULL || (gate->job = mem_alloc(bytes)) == NULL) {
+    if (by->submit == NULL || (by->is_warm && !job->is_scan) || (gate->job = mem_alloc(bytes)) == NULL) {
         return SIZE_MAX;
     }
     memcpy(gate->job, job, bytes);
@@ -111,7 +111,7 @@ void group_prefetch_entries(struct group *g, const struct repl_prefetcher *by)
         g->apply_gate.rows = 0;
         g->prefetched = g->prefetching;
     }
-    g->holds_apply = by->submit != NULL && !raft_driver_leads(g->raft);
+    g->holds_apply = by->submit != NULL && !by->is_warm && !raft_driver_leads(g->raft);
     const uint64_t first = u64_max(g->prefetched, g->meta.applied) + 1;
     if (!g->holds_apply || g->apply_gate.job != NULL || first > g->meta.log_last) {
         return;

@@ -15,6 +15,7 @@ struct repl_prefetch {
     struct shard_id shard;
     uint32_t replica;
     bool is_urgent; /* clients wait for it */
+    bool is_scan;   /* It is a step through a whole replica, and runs even if the host's store is warm. */
     /* On any thread. The state machine is one of the caller's own, for that shard and replica. */
     enum err (*run)(struct repl_prefetch *job, struct kv_txn *dry_run, const struct repl_fsm *fsm);
     size_t rows;                /* that it has read; 0: it does not say */
@@ -25,6 +26,7 @@ struct repl_prefetch {
 struct repl_prefetcher {
     void (*submit)(void *ctx, struct repl_prefetch *job);
     void *ctx;
+    bool is_warm; /* No pages were missed lately, so only scans get dry runs. */
 };
 
 /* The dry run of a proposal, which its submitter makes before the volume gets it. Any thread. */

@@ -114,6 +114,7 @@ struct group {
     struct group_stats next_stats;
     bool counted;              /* the usage has all rows */
     struct key_rest *count_at; /* else the rows before this key; NULL = none */
+    bool counts_only_dead;     /* The usage also has the rows behind the 'Q' rows, since a copy has counted them. */
     bool backed_up;            /* a backup has copied the replica */
 
     struct group_health health;
@@ -158,9 +159,9 @@ struct group {
     size_t copied_bytes;     /* and what they add to it */
     struct list copies;      /* of this replica, for others: struct group_copy */
     uint32_t partial;        /* the replica that has the rows of an unfinished copy, to go on from; 0 = none */
-    bool partial_is_summed;  /* this process has written all of them, */
-    uint32_t partial_digest; /* and those of the state have this digest */
     uint64_t partial_ms;     /* when a copy last used it */
+    uint32_t copy_counted;   /* the replica of the last copy, if this process has written all its rows; else 0 */
+    struct usage copy_usage; /* of those rows, with dead bodies counted as live ones */
     struct list lags;        /* followers that catch up from the log (volume_catch_up.c) */
 
     /* --- cleanup --- */
@@ -338,6 +339,21 @@ MUST_CHECK enum err group_stats_write(struct group *g, struct kv_txn *t);
 void group_stats_committed(struct group *g);
 /* Between transactions: counts rows of a group that is not g->counted, within *rows_left. */
 MUST_CHECK enum err group_stats_count(struct group *g, struct kv_txn *t, size_t *rows_left);
+/* The key before which that count ends. Empty: it goes to the replica's end. */
+static inline struct slice group_count_end(const struct group *g)
+{
+    return slice_make("R", g->counts_only_dead ? 1 : 0);
+}
+/* Whether the usage has the row of this key. */
+static inline bool group_counts_row(const struct group *g, struct slice key)
+{
+    if (g->counted || g->count_at == NULL) {
+        return g->counted;
+    }
+    const struct slice rest = key_without_replica(key);
+    return slice_cmp(rest, key_rest_slice(g->count_at)) < 0 ||
+           (g->counts_only_dead && slice_cmp(rest, group_count_end(g)) >= 0);
+}
 /* Between transactions: its rows have to be counted again. */
 void group_stats_recount(struct group *g);
 /* Between transactions. */

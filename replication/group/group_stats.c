@@ -14,12 +14,26 @@ static void end_count(struct group *g)
 {
     mem_free(g->count_at);
     g->count_at = NULL;
+    g->counts_only_dead = false;
 }
 
 void group_stats_recount(struct group *g)
 {
     end_count(g);
     g->counted = false;
+}
+
+/* A copy has counted all rows as it wrote them. Only the bytes of the dead bodies among them are still unknown. */
+static void take_copy_usage(struct group *g)
+{
+    if (!g->counted && g->copy_counted == g->replica && (g->count_at = mem_alloc(sizeof(*g->count_at))) != NULL) {
+        key_rest_set(g->count_at, slice_make("Q", 1));
+        g->counts_only_dead = true;
+        g->next_stats.usage = g->copy_usage;
+    }
+    if (g->copy_counted == g->replica) {
+        g->copy_counted = 0; /* Writes will make it out of date. */
+    }
 }
 
 enum err group_stats_load(struct group *g, struct kv_txn *t)
@@ -30,6 +44,7 @@ enum err group_stats_load(struct group *g, struct kv_txn *t)
     g->next_stats = (struct group_stats){.due = false};
     TRY(row_optional(usage_get(t, g->replica, &g->meta, &g->next_stats.usage), &g->counted));
     g->counted = g->counted && (g->next_stats.usage.has_digest || g->health.store == NULL);
+    take_copy_usage(g);
     g->next_stats.usage.has_digest = g->health.store != NULL;
     group_stats_committed(g);
     return row_optional(kv_get(t, repl_key_slice(&backed_up), &row), &g->backed_up);
@@ -41,8 +56,7 @@ enum err group_stats_wrote(struct group *g, const struct kv_write *w)
         group_stats_recount(g);
     }
     group_digest_wrote(g, w->key);
-    if (g->counted ||
-        (g->count_at != NULL && slice_cmp(key_without_replica(w->key), key_rest_slice(g->count_at)) < 0)) {
+    if (group_counts_row(g, w->key)) {
         return usage_wrote(&g->next_stats.usage, w, g->next.applied);
     }
     return OK;
@@ -70,7 +84,7 @@ enum err group_stats_count(struct group *g, struct kv_txn *t, size_t *rows_left)
     if (!begun) {
         g->stats.usage = g->next_stats.usage = (struct usage){.has_digest = g->health.store != NULL};
     }
-    TRY(usage_count(&g->next_stats.usage, t, g->replica, g->count_at, rows_left, &g->counted));
+    TRY(usage_count(&g->next_stats.usage, t, g->replica, g->count_at, group_count_end(g), rows_left, &g->counted));
     if (g->counted) {
         g->next_stats.due = g->next_stats.due || begun; /* what one step counts is not worth a commit */
         end_count(g);

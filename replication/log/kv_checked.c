@@ -1,5 +1,6 @@
 #include "replication/log/kv_checked.h"
 
+#include "proto/base/kv_load.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "replication/log/kv_checked_run.h"
@@ -138,6 +139,11 @@ static enum err checked_commit_deferred(struct kv_txn *t)
     return commit_by(t, kv_commit_deferred);
 }
 
+static void checked_load(struct kv_txn *t, const struct kv_load *load)
+{
+    kv_load(checked_txn_of(t)->inner, load);
+}
+
 /* --- the store --- */
 
 static void checked_publish(struct kv *kv)
@@ -182,6 +188,7 @@ static const struct kv_ops checked_ops = {
     .last_commit = checked_last_commit,
     .abort = checked_abort,
     .get = checked_get,
+    .load = checked_load,
     .put = checked_put,
     .reserve = checked_reserve,
     .del = checked_del,

@@ -1,7 +1,10 @@
 #include "replication/log/usage.h"
 
 #include "proto/base/hash.h"
+#include "proto/base/scope.h"
+#include "replication/log/body_load.h"
 #include "replication/log/body_run.h"
+#include "replication/log/replica_load.h"
 #include "replication/log/row_checksum.h"
 #include "replication/log/rows.h"
 
@@ -150,7 +153,23 @@ enum err usage_wrote(struct usage *u, const struct kv_write *w, uint64_t applied
     return OK;
 }
 
+enum err usage_copied(struct usage *u, const struct kv_write *w)
+{
+    const int64_t dead = u->dead;
+    if (key_without_replica(w->key).p[0] == 'Q') {
+        return OK;
+    }
+    TRY(usage_wrote(u, w, UINT64_MAX));
+    u->dead = dead;
+    return OK;
+}
+
 /* --- counting again --- */
+
+static bool has_row_before(const struct replica_rows *w, struct slice end)
+{
+    return w->more && (end.n == 0 || slice_cmp(w->rest, end) < 0);
+}
 
 static enum err count_row(struct usage *u, struct kv_txn *t, const struct replica_rows *w)
 {
@@ -171,7 +190,7 @@ static enum err count_row(struct usage *u, struct kv_txn *t, const struct replic
     return OK;
 }
 
-enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t replica, struct key_rest *io_from,
+enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t replica, struct key_rest *io_from, struct slice end,
                      size_t *io_rows_left, bool *out_done)
 {
     struct usage sum = *u;
@@ -180,7 +199,7 @@ enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t replica, struct
     TRY(kv_cursor_open(t, &c));
     struct replica_rows w = {.c = c, .replica = replica};
     TRY(replica_rows_seek(&w, key_rest_slice(io_from)));
-    for (; w.more && rows_left > 0; rows_left--) {
+    for (; has_row_before(&w, end) && rows_left > 0; rows_left--) {
         TRY(count_row(&sum, t, &w));
         TRY(replica_rows_next(&w));
     }
@@ -189,7 +208,36 @@ enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t replica, struct
     }
     *u = sum;
     *io_rows_left = rows_left;
-    *out_done = !w.more;
+    *out_done = !has_row_before(&w, end);
+    return OK;
+}
+
+/* Lists the dead bodies among the next rows, and loads each letter's rows before it goes over them. */
+static enum err dead_bodies_list(struct replica_rows *w, struct slice end, size_t rows, struct buf *out)
+{
+    for (uint8_t letter = 0; has_row_before(w, end) && rows > 0; rows--) {
+        if (w->rest.p[0] != letter) {
+            letter = w->rest.p[0];
+            replica_load_letter(w->c->txn, w->replica, w->rest, rows + 1, 0);
+        }
+        if (letter == 'Q' && w->rest.n == KEY_BODY_BYTES - KEY_REPLICA_BYTES) {
+            const struct body_part part = {get_be64(w->rest.p + 1), get_be16(w->rest.p + 9), 0, UINT32_MAX};
+            TRY(body_parts_add(out, part));
+        }
+        TRY(replica_rows_next(w));
+    }
+    return OK;
+}
+
+enum err usage_count_load(struct kv_txn *t, uint32_t replica, struct key_rest from, struct slice end, size_t rows)
+{
+    SCOPED_BUF(dead, SIZE_MAX / 2);
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(t, &c));
+    struct replica_rows w = {.c = c, .replica = replica};
+    TRY(replica_rows_seek(&w, key_rest_slice(&from)));
+    TRY(dead_bodies_list(&w, end, rows, &dead));
+    body_parts_load(t, replica, &dead, KV_LOAD_KEYS);
     return OK;
 }
 

@@ -24,11 +24,16 @@ uint64_t usage_log_bytes(const struct usage *u);
 
 /* Takes a write of one of the replica's rows into account. Bodies above `applied` come and go with their entries. */
 MUST_CHECK enum err usage_wrote(struct usage *u, const struct kv_write *w, uint64_t applied);
+/* The same for a row of a copy, but `dead` stays as it is: a body's rows may arrive before or after its 'Q' row. */
+MUST_CHECK enum err usage_copied(struct usage *u, const struct kv_write *w);
 
-/* Adds up to *io_rows_left rows from *io_from on, which moves past them. *out_done: there are no more. After an error
- * nothing has changed. */
+/* Adds up to *io_rows_left rows from *io_from on, which moves past them. *out_done: there are no more before `end`,
+ * which is empty for no bound. After an error nothing has changed. */
 MUST_CHECK enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t replica, struct key_rest *io_from,
-                                size_t *io_rows_left, bool *out_done);
+                                struct slice end, size_t *io_rows_left, bool *out_done);
+/* Brings the pages into memory that usage_count needs for so many rows (proto/base/kv_load.h). */
+MUST_CHECK enum err usage_count_load(struct kv_txn *t, uint32_t replica, struct key_rest from, struct slice end,
+                                     size_t rows);
 
 MUST_CHECK enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, const struct usage *u);
 /* Deletes that row. A running replica that sees this write counts its rows again. */

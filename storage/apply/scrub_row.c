@@ -19,6 +19,16 @@ static bool row_body(struct slice key, struct slice row, struct body_ref *out)
     return true;
 }
 
+bool storage_scrub_body(struct slice key, struct slice row, struct body_part *out)
+{
+    struct body_ref body;
+    if (!row_body(slice_sub(key, STORE_PREFIX_BYTES, key.n), row, &body)) {
+        return false;
+    }
+    *out = (struct body_part){.index = body.index, .ordinal = body.ordinal, .pieces_to = body.blob ? 0 : body.bytes};
+    return true;
+}
+
 enum err storage_scrub_row(void *ctx, struct kv_txn *t, const uint8_t prefix[5], struct slice key, struct slice row)
 {
     struct store s = {.t = t};

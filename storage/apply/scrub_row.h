@@ -2,9 +2,11 @@
  * only what is there, so a body that has gone missing is found by the row that names it. */
 #pragma once
 
-#include "proto/base/kv.h"
+#include "replication/log/body_load.h"
 
 /* key begins with the prefix, and ctx is not used. ERR_CORRUPT: the row names a body that is not all there, which has
  * been reported (repl_body_report), or a damaged row was met. */
 MUST_CHECK enum err storage_scrub_row(void *ctx, struct kv_txn *t, const uint8_t prefix[5], struct slice key,
                                       struct slice row);
+/* The body that storage_scrub_row will look at (volume_scrub.state_body). False: the row names none. */
+bool storage_scrub_body(struct slice key, struct slice row, struct body_part *out);

@@ -228,7 +228,8 @@ static enum err replica_step(struct scrub *s, struct volume_scrub *replica)
 
 static struct volume_scrub replica_begin(struct shard_id shard)
 {
-    return (struct volume_scrub){.shard = shard, .state_row = storage_scrub_row, .stall_ms_max = STALL_MS};
+    return (struct volume_scrub){
+        .shard = shard, .state_row = storage_scrub_row, .state_body = storage_scrub_body, .stall_ms_max = STALL_MS};
 }
 
 static void scrub_failure_log(const struct volume_scrub *replica, enum err e)

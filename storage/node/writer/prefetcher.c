@@ -151,7 +151,7 @@ struct repl_prefetcher prefetcher_for_turn(struct prefetcher *p)
         p->count_at_us = now_us + COUNT_US;
         metric_add(&metric_writer_misses, misses_count(p, &p->writer_misses));
     }
-    return (struct repl_prefetcher){is_active(p) ? job_submit : NULL, p};
+    return (struct repl_prefetcher){.submit = job_submit, .ctx = p, .is_warm = !is_active(p)};
 }
 
 /* --- the threads --- */
@@ -215,7 +215,7 @@ static void work_run(void *owner, void *memory, void *work)
 {
     struct prefetcher *p = owner;
     const struct work *w = work;
-    if (is_active(p)) {
+    if (is_active(p) || (w->job != NULL && w->job->is_scan)) {
         (void)!dry_run(p, w); /* the volume meets the same error, and knows what to do */
         metric_add(&metric_prefetch_misses, misses_count(p, memory));
         metric_inc(&metric_dry_runs);

@@ -2,7 +2,8 @@
  * own pages, and for earlier writes of its account (write_queue.h).
  *
  * A dry run costs as much as applying the write. So there are none while the store is in memory: each miss of the page
- * cache, by the volume's thread or by these, turns them on for a moment longer. */
+ * cache, by the volume's thread or by these, turns them on for a moment longer. Scans of whole replicas always have
+ * dry runs. */
 #pragma once
 
 #include "storage/node/local/node_common.h"

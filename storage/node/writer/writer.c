@@ -411,7 +411,7 @@ void writer_free(struct writer *w)
     if (w == NULL) {
         return;
     }
-    volume_prefetch_by(w->node->volume, (struct repl_prefetcher){NULL, NULL});
+    volume_prefetch_by(w->node->volume, (struct repl_prefetcher){.submit = NULL});
     prefetcher_free(w->prefetcher);
     prefetched_take(w);
     received_drop(w);

@@ -310,7 +310,7 @@ void Node::dry_run(uint32_t shard, uint32_t replica,
 void Node::end_dry_runs(uint64_t until)
 {
     const bool pause = world_->options.prefetch_ms == 0 || (until / 1000 + id) % 4 == 0;
-    volume_prefetch_by(volume, {pause ? nullptr : prefetch, this});
+    volume_prefetch_by(volume, {world_->options.prefetch_ms == 0 ? nullptr : prefetch, this, pause});
     while (!dry_runs_.empty() && dry_runs_.begin()->first <= until) {
         struct repl_prefetch *job = dry_runs_.extract(dry_runs_.begin()).mapped();
         dry_run(job->shard.v, job->replica, [job](auto *t, auto *fsm) { return job->run(job, t, fsm); });

@@ -4,6 +4,7 @@
 #include <utility>
 
 extern "C" {
+#include "replication/volume_counted.h"
 #include "storage/kv/kv_dry_run.h"
 }
 
@@ -26,7 +27,7 @@ class Prefetch : public Peers
     {
         id = node;
         auto submit = [](void *ctx, struct repl_prefetch *job) { static_cast<Prefetch *>(ctx)->jobs.push_back(job); };
-        volume_prefetch_by(nodes[id]->volume, {submit, this});
+        volume_prefetch_by(nodes[id]->volume, {submit, this, is_warm});
     }
     /* Runs the jobs that there are, and gives them back. */
     void finish_jobs()
@@ -58,7 +59,14 @@ class Prefetch : public Peers
             ASSERT_EQ(one(1, "entry", body), OK);
         }
     }
+    uint64_t sent()
+    {
+        struct volume_stats s;
+        volume_stats(nodes[1]->volume, &s);
+        return s.copy_bytes;
+    }
     uint64_t id = 0;
+    bool is_warm = false;
     Machine dry;
     std::vector<struct repl_prefetch *> jobs;
 };
@@ -139,7 +147,7 @@ TEST_F(PrefetchOfManyShards, FourAtATimeReadAheadForCleanupAndAllGetTheirTurn)
     config.sole_entries_max = 8;
     start(SHARDS);
     auto submit = [](void *ctx, struct repl_prefetch *job) { static_cast<decltype(jobs) *>(ctx)->push_back(job); };
-    volume_prefetch_by(volume, {submit, &jobs});
+    volume_prefetch_by(volume, {submit, &jobs, false});
     for (uint32_t i = 0; i < 20 * SHARDS; i++) {
         ASSERT_EQ(one(i % SHARDS, "entry"), OK);
     }
@@ -174,13 +182,16 @@ class PrefetchCopy : public Prefetch
     }
 };
 
-TEST_F(PrefetchCopy, EachBatchIsSentAfterItsDryRun)
+TEST_F(PrefetchCopy, BatchesAreSentAfterTheirDryRunEvenIfTheStoreIsWarm)
 {
+    is_warm = true;
     prefetch_at(1);
     run(1000);
+    EXPECT_EQ(sent(), 0u);
     finish_jobs();
     run(200);
-    EXPECT_NE(state(3), state(1));
+    EXPECT_EQ(sent() / 20000, 40u) << "one dry run is enough for several batches";
+    EXPECT_NE(state(3), state(1)) << "the rows that have changed meanwhile have their own";
     run_with_jobs(2000);
     EXPECT_EQ(state(3), state(1));
 }
@@ -188,11 +199,107 @@ TEST_F(PrefetchCopy, EachBatchIsSentAfterItsDryRun)
 TEST_F(PrefetchCopy, TheReplicaThatItReplacesIsDeletedAfterTheDryRun)
 {
     const std::string old(reinterpret_cast<const char *>(nodes[3]->machine.prefix), 4);
+    is_warm = true;
     prefetch_at(3);
     run(3000);
     EXPECT_EQ(state(3), state(1));
     EXPECT_GT(count(3, old), 0u);
     run_with_jobs(500);
+    EXPECT_EQ(count(3, old), 0u);
+}
+
+/* Node 3 needs a copy of 20,000 rows and of 4 MB of bodies. */
+class LargeCopy : public Prefetch
+{
+  protected:
+    void SetUp() override
+    {
+        Prefetch::SetUp();
+        log_entries_max = 200;
+        copy_bytes_per_s = 1 << 20;
+        for (auto &n : nodes) {
+            n.second->machine.kill_next = "dead";
+        }
+        start();
+        write(40, std::string(100000, 'b'));
+        stop(3);
+        run(11000);
+        std::list<Write> writes;
+        for (int i = 0; i < 20000; i++) {
+            nodes[1]->queued.push_back(&writes.emplace_back(SHARD.v, "entry", ""));
+        }
+        run(2000);
+        ASSERT_EQ(writes.back().answers, 1);
+        open(3);
+        old.assign(reinterpret_cast<const char *>(nodes[3]->machine.prefix), 4);
+    }
+    void run_until_copied()
+    {
+        for (int i = 0; i < 400 && memcmp(nodes[3]->machine.prefix, old.data(), 4) == 0; i++) {
+            run_with_jobs(50);
+        }
+        ASSERT_NE(memcmp(nodes[3]->machine.prefix, old.data(), 4), 0);
+    }
+    /* Returns the number of dry runs that the count of node 3 needs. */
+    int count_steps()
+    {
+        int steps = 0;
+        for (int i = 0; i < 100 && !volume_replica_counted(nodes[3]->volume, SHARD); i++) {
+            for (const struct repl_prefetch *job : jobs) {
+                steps += job->is_scan && job->replica == get_be32(nodes[3]->machine.prefix);
+            }
+            run_with_jobs(50);
+        }
+        run_with_jobs(500);
+        EXPECT_EQ(volume_replica_bytes(nodes[3]->volume, SHARD), volume_replica_bytes(nodes[1]->volume, SHARD));
+        return steps;
+    }
+    std::string old;
+};
+
+TEST_F(LargeCopy, TheReceiverCountsTheRowsAsTheyArrive)
+{
+    prefetch_at(3);
+    run(2000);
+    ASSERT_EQ(one(1, "dead", std::string(100000, 'd')), OK);
+    run_until_copied();
+    EXPECT_EQ(count_steps(), 1);
+    stop(3);
+    open(3);
+    EXPECT_TRUE(volume_replica_counted(nodes[3]->volume, SHARD)) << "the count is stored";
+}
+
+TEST_F(LargeCopy, RowsThatAreSentAgainAreWrittenAfterADryRun)
+{
+    prefetch_at(3);
+    run(2000);
+    ASSERT_EQ(one(1, "entry", "a body that follows the walk"), OK);
+    run(30000);
+    EXPECT_EQ(memcmp(nodes[3]->machine.prefix, old.data(), 4), 0);
+    const uint64_t bytes = sent();
+    run_until_copied();
+    EXPECT_EQ(sent(), bytes) << "the copy was not given up";
+}
+
+TEST_F(LargeCopy, AReceiverThatHasRestartedComparesAndCountsItsRowsAfterDryRuns)
+{
+    run(2000);
+    stop(3);
+    open(3);
+    prefetch_at(3);
+    run(10000);
+    EXPECT_EQ(memcmp(nodes[3]->machine.prefix, old.data(), 4), 0);
+    run_until_copied();
+    EXPECT_EQ(count_steps(), 3);
+}
+
+TEST_F(LargeCopy, TheOldReplicaIsDeletedAtTheRateOfCopies)
+{
+    run_until_copied();
+    run(3000);
+    EXPECT_GT(count(3, old), 100u);
+    EXPECT_LT(count(3, old), 400u);
+    run(2000);
     EXPECT_EQ(count(3, old), 0u);
 }
 

@@ -465,7 +465,7 @@ TEST_F(Room, TheRowsOfACopyThatNeverGoesOnAreDeleted)
     run(60000);
     EXPECT_GT(used(3), 3 * MB);
     clock.ms += 3600000;
-    run(2000);
+    run(5000);
     EXPECT_LT(used(3), MB);
 }
 

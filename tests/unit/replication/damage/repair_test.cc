@@ -484,6 +484,7 @@ TEST_P(Rebuild, AReplicaKeepsWhatItHasAcknowledged)
     store("b");
     expect_equal_states();
     EXPECT_EQ(read_body(3, mail, MAIL), OK);
+    EXPECT_EQ(volume_replica_bytes(nodes[2]->volume, SHARD), volume_replica_bytes(nodes[3]->volume, SHARD));
 }
 
 INSTANTIATE_TEST_SUITE_P(OfARowThatAStartReads, Rebuild, testing::Values('M', 'C', 'T'));
