@@ -4,6 +4,7 @@
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 #include "replication/log/body.h"
+#include "storage/driver/mover_load.h"
 #include "storage/driver/mover_make.h"
 #include "storage/mailbox/secret.h"
 
@@ -89,7 +90,9 @@ static enum err mover_emails(struct mover *m, const struct store *s, const struc
         m->staged_email = email;
         m->staged_index = 0;
         m->staged = 0;
+        m->loaded_staged = MOVER_LOAD_BYTES;
     }
+    mover_load_email(m, s, email);
     TRY(mover_make_email(m, s, row, email, out));
     if (out->alone && m->out > 0) {
         *next = MOVER_WAIT; /* large bodies go one at a time */

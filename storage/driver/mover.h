@@ -37,8 +37,10 @@ struct mover {
     bool cancelled;
     uint64_t locked_ms; /* since when the fence waits for uploads; 0: it does not */
     uint64_t staged_index;
-    uint64_t staged_email; /* whose body the reservation is for */
-    uint64_t staged;       /* octets of it */
+    uint64_t staged_email;  /* whose body the reservation is for */
+    uint64_t staged;        /* octets of it */
+    uint64_t loaded_email;  /* The emails up to this one were brought into memory (mover_load.h), */
+    uint64_t loaded_staged; /* and the pieces of staged_email up to this offset. */
 };
 
 struct mover_request {

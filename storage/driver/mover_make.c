@@ -1,9 +1,11 @@
 #include "storage/driver/mover_make.h"
 
 #include "proto/base/hash.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 #include "storage/apply/copy/cross_cause.h"
+#include "storage/driver/mover_load.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/pb.h"
@@ -131,6 +133,7 @@ enum err mover_make_keep(struct mover *m, const struct store *s, const struct mo
     uint8_t numbers[OP_UIDS_MAX * 8];
     size_t n = 0;
     Pb__OpArriveKeep op = PB__OP_ARRIVE_KEEP__INIT;
+    mover_load_numbers(m, s, OP_UIDS_MAX);
     TRY(live_numbers(m, s, numbers, &n));
     bool last = n < OP_UIDS_MAX;
     op.account = m->account.v;
@@ -161,6 +164,7 @@ static enum err page_append(struct buf *page, const struct moving_row *row)
 static enum err page_fill(struct mover *m, const struct store *s, struct buf *page)
 {
     SCOPED(moving_walk_close) struct moving_walk walk = {.store = NULL};
+    mover_load_rows(m, s, slice_make(m->cursor, m->cursor_bytes), PAGE_BYTES);
     TRY(moving_walk_open(&walk, s, m->account, slice_make(m->cursor, m->cursor_bytes)));
     while (page->len < PAGE_BYTES) {
         struct moving_row row;
@@ -207,7 +211,12 @@ static enum err count_rows(struct mover *m, const struct store *s)
     m->rows = 0;
     m->crc = 0;
     TRY(moving_walk_open(&walk, s, m->account, slice_make(NULL, 0)));
-    while ((e = moving_walk_next(&walk, &row)) == OK) {
+    for (size_t loaded = 0; (e = moving_walk_next(&walk, &row)) == OK;) {
+        if (loaded == 0) {
+            loaded = MOVER_LOAD_BYTES;
+            mover_load_rows(m, s, row.key, loaded);
+        }
+        loaded = u64_minus(loaded, MOVING_HEAD_BYTES + row.key.n + row.value.n);
         m->rows++;
         m->crc = moving_row_crc(m->crc, &row);
     }
