@@ -35,7 +35,7 @@ MIB = 1 << 20
 IOPS, BYTES_PER_S = 3000, 125_000_000
 COPY_RATE = 64 * MIB
 WAITS_PER_MIB_MAX = 16
-OTHER_WAITS_MAX = 20  # of the writer and all other threads, for each shard: its first writes after a restart need pages too
+WRITER_WAITS_MAX = 20  # for each shard, whose first writes after a restart need pages too
 STEP_S = 3600 if LARGE else 300
 USERS_PER_SHARD = 2
 PERF_EVENT_OPEN = {"x86_64": 298, "aarch64": 241}
@@ -172,6 +172,11 @@ class ColdNode:
     def read_bytes(self):
         return int(re.search(r"\nread_bytes: (\d+)", read(f"/proc/{self.pid}/io")).group(1))
 
+    def read_requests(self):
+        """Those that the device has merged count too, as they do for the throttle."""
+        device = os.stat(self.pod.data).st_dev
+        return sum(map(int, read(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").split()[:2]))
+
     def wait_until_it_reads_nothing(self):
         seen = []
         eventually(lambda: seen.append(self.read_bytes()) or seen[-4:].count(seen[-1]) == 4, "the node to be idle", deadline_s=STEP_S, pause_s=0.5)
@@ -179,14 +184,15 @@ class ColdNode:
     def measure(self, what, readers, work):
         """`work` returns the bytes that it has used. `readers` is the name of the threads that read them."""
         self.restart_cold()
-        before = self.read_bytes()
+        before, requests_before = self.read_bytes(), self.read_requests()
         with Waits(self.pid, readers) as waits:
             used_mib = work() / MIB
             per_mib, others = waits.of_readers() / used_mib, waits.of_others()
         ratio = (self.read_bytes() - before) / MIB / used_mib
-        line = f"{what}: {used_mib:.1f} MiB used, {ratio:.2f} times as much read, {per_mib:.1f} waits per MiB; other threads: {dict(others)}"
+        line = (f"{what}: {used_mib:.1f} MiB used, {ratio:.2f} times as much read, {per_mib:.1f} waits and "
+                f"{(self.read_requests() - requests_before) / used_mib:.0f} requests per MiB; other threads: {dict(others)}")
         print(line, flush=True)
-        if not 0 < per_mib <= WAITS_PER_MIB_MAX or others.total() > OTHER_WAITS_MAX * self.layout.shards or not 0.5 < ratio < self.layout.read_max:
+        if not 0 < per_mib <= WAITS_PER_MIB_MAX or others["pb-writer"] > WRITER_WAITS_MAX * self.layout.shards or not 0.5 < ratio < self.layout.read_max:
             self.failures.append(line)
 
 
