@@ -112,6 +112,12 @@ struct volume_scrub {
     uint8_t at[KV_KEY_BYTES_MAX];
 };
 
+/* Before the first step: continues an earlier scrub, which had read `bytes` up to the key `at`. The key begins with the
+ * replica's number, so a replica that was replaced meanwhile is read from its beginning. */
+void volume_scrub_resume(struct volume_scrub *s, struct slice at, uint64_t bytes);
+/* Returns the key for volume_scrub_resume. It is empty once the scrub has reached the state's rows: their sum is kept
+ * only in memory, so a later scrub has to read all of them again. */
+struct slice volume_scrub_position(const struct volume_scrub *s);
 /* Reads and checks about bytes_max of the replica, in one short read transaction. The volume's thread then adds up the
  * same rows of the state, which are in memory by then; the scrub is done when it has. A replica that is replaced
  * meanwhile is begun anew. ERR_LOCKED: it waits for the volume's thread; call again a little later. ERR_NOTFOUND: no

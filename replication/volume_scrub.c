@@ -176,15 +176,38 @@ static enum err read_slice(struct volume *v, const struct group *g, struct volum
     return e;
 }
 
+static bool is_before_state(struct slice key)
+{
+    return key.n >= KEY_HEAD_BYTES && key.p[4] < 'S';
+}
+
+void volume_scrub_resume(struct volume_scrub *s, struct slice at, uint64_t bytes)
+{
+    if (is_before_state(at) && at.n <= sizeof(s->at)) {
+        memcpy(s->at, at.p, at.n);
+        s->at_n = (uint16_t)at.n;
+        s->bytes = bytes;
+    }
+}
+
+struct slice volume_scrub_position(const struct volume_scrub *s)
+{
+    const struct slice at = slice_make(s->at, s->at_n);
+    return is_before_state(at) ? at : slice_str("");
+}
+
 static void scrub_begin(struct volume_scrub_shared *shared, struct volume_scrub *s, uint32_t replica)
 {
+    if (s->id != 0 || s->at_n == 0 || get_be32(s->at) != replica) {
+        s->bytes = 0;
+        s->at_n = KEY_REPLICA_BYTES;
+        put_be32(s->at, replica);
+    }
     s->id = ++shared->id;
     s->replica = shared->replica = replica;
     s->walked = shared->walked = shared->done = shared->differs = false;
-    s->bytes = s->stalled_ms = 0;
+    s->stalled_ms = 0;
     shared->obstacle = OK;
-    s->at_n = KEY_REPLICA_BYTES;
-    put_be32(s->at, replica);
     shared->shard = s->shard;
     s->loaded_bytes = 0;
     shared->read.n = 0;

@@ -5,12 +5,9 @@ pb_library(pb_storage
   LINK pb_base pb_schema pb_message pb_pack pb_encryption pb_rpc pb_replication pb_kv PkgConfig::UTF8PROC)
 pb_table(pb_storage storage/apply/op storage_op storage_op)
 pb_table(pb_storage storage/method/read storage_method storage_method)
-# Offline verification: its own library, so that a node does not carry it.
-file(GLOB check_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/check/*.c)
-if(check_sources)
-  pb_library(pb_storage_check DIRS storage/check LINK pb_storage)
-endif()
-# Backups: their files and restore. A node does not carry it either.
+# Verification of a replica, offline and online.
+pb_library(pb_storage_check DIRS storage/check LINK pb_storage)
+# Backups: their files and restore. A node does not carry it.
 pb_library(pb_backup DIRS storage/backup storage/backup/take storage/backup/restore storage/backup/encrypted storage/backup/failover
   LINK pb_storage pb_encryption PkgConfig::ZSTD)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/node/CMakeLists.txt)

@@ -397,10 +397,10 @@ static inline bool group_may_trim(const struct group *g)
 {
     return g->trim_due && g->copy_in == NULL;
 }
-/* Not while the rows are counted: a dead body is counted in two places. */
+/* Not while the rows are counted: a dead body is counted in two places. Nor during an online check. */
 static inline bool group_may_purge(const struct group *g)
 {
-    return g->purge_due && g->count_at == NULL;
+    return g->purge_due && g->count_at == NULL && !checked_watch_holds_purge(g->health.store, g->replica);
 }
 static inline bool group_wants_cleanup(const struct group *g)
 {

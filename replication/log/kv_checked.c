@@ -62,6 +62,7 @@ static void checked_abort(struct kv_txn *base)
     struct checked_txn *t = checked_txn_of(base);
     if (t->write) {
         t->store->pending.value = NULL;
+        checked_watch_set_writing(t->store, false);
     }
     kv_abort(txn_free(base));
 }
@@ -80,6 +81,9 @@ static enum err txn_wrap(struct kv_checked *s, struct kv_txn *inner, bool write,
     t->store = s;
     t->write = write;
     t->all = complete;
+    if (write) {
+        checked_watch_set_writing(s, true);
+    }
     enum err e = complete ? OK : progress_get(t);
     if (e != OK) {
         checked_abort(&t->base);
@@ -118,10 +122,14 @@ static enum err commit_by(struct kv_txn *base, enum err (*commit)(struct kv_txn 
         checked_abort(base);
         return ERR_HERE(ERR_CORRUPT);
     }
-    if (t->write) {
-        (void)kv_checked_take_change(t->store);
+    if (!t->write) {
+        return commit(txn_free(base));
     }
-    return commit(txn_free(base));
+    struct kv_checked *s = t->store;
+    (void)kv_checked_take_change(s);
+    const enum err e = commit(txn_free(base));
+    checked_watch_set_writing(s, false);
+    return e;
 }
 
 static enum err checked_commit(struct kv_txn *t)
@@ -169,6 +177,7 @@ static void checked_stat(struct kv *kv, struct kv_stat *out)
 void kv_checked_free(struct kv *kv)
 {
     damage_list_fini(&store_of(kv)->damage);
+    pthread_mutex_destroy(&store_of(kv)->watch.lock);
     mem_free(kv);
 }
 
@@ -269,6 +278,7 @@ enum err kv_checked_open(struct kv *inner, struct kv **out)
     s->base.ops = &checked_ops;
     s->inner = inner;
     damage_list_init(&s->damage);
+    pthread_mutex_init(&s->watch.lock, NULL);
     enum err e = store_load(s);
     if (e != OK) {
         kv_checked_free(&s->base);
@@ -373,7 +383,20 @@ enum err kv_checked_start(struct kv *kv)
 
 /* --- ctl check --- */
 
-enum err kv_checked_verify(struct kv *kv, void (*found)(void *ctx, struct slice key), void *ctx)
+/* Moves from a chunk to the last row before the replica's next letter. That row may be one of the next letter whose key
+ * is damaged. */
+static enum err chunks_skip(struct kv_cursor *c, struct stored_row *io)
+{
+    const struct repl_key after = key_head(get_be32(io->key.p), 'B' + 1);
+    const struct slice chunk = io->key;
+    TRY(row_before(c, &after, &io->key, &io->bytes));
+    if (slice_cmp(io->key, chunk) < 0) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    return OK;
+}
+
+enum err kv_checked_verify_part(struct kv *kv, const struct kv_checked_scan *scan)
 {
     struct stored_row r;
     struct slice before = slice_make("", 0);
@@ -382,13 +405,26 @@ enum err kv_checked_verify(struct kv *kv, void (*found)(void *ctx, struct slice 
     SCOPED_CURSOR(c);
     TRY(kv_begin(kv, false, &t));
     TRY(kv_cursor_open(checked_txn_of(t)->inner, &c));
-    TRY(row_optional(kv_cursor_next(c, &r.key, &r.bytes), &more));
-    while (more) {
+    TRY(row_optional(scan->prefix.n > 0 ? kv_cursor_seek(c, scan->prefix, &r.key, &r.bytes)
+                                        : kv_cursor_next(c, &r.key, &r.bytes),
+                     &more));
+    while (more && slice_eq(slice_sub(r.key, 0, scan->prefix.n), scan->prefix)) {
+        if (scan->skips_chunks && row_is_chunk(r.key)) {
+            TRY(chunks_skip(c, &r));
+        }
         if ((checked_has_trailer(checked_txn_of(t), r.key) && !row_is_sound(&r)) || slice_cmp(before, r.key) >= 0) {
-            found(ctx, r.key);
+            scan->found(scan->ctx, r.key);
+        }
+        if (scan->progress != NULL) {
+            scan->progress(scan->ctx, r.key.n + r.bytes.n);
         }
         before = r.key;
         TRY(row_optional(kv_cursor_next(c, &r.key, &r.bytes), &more));
     }
     return OK;
+}
+
+enum err kv_checked_verify(struct kv *kv, void (*found)(void *ctx, struct slice key), void *ctx)
+{
+    return kv_checked_verify_part(kv, &(struct kv_checked_scan){.prefix = slice_str(""), .found = found, .ctx = ctx});
 }

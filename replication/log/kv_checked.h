@@ -27,3 +27,13 @@ void kv_checked_on_damage(struct kv *kv, void (*wake)(void *ctx), void *ctx);
 /* For a store that no volume has open: reads all rows, and calls `found` with the key of each one whose checksum is
  * wrong or that is out of order. Chunks are left to replication/offline/check.h. */
 MUST_CHECK enum err kv_checked_verify(struct kv *kv, void (*found)(void *ctx, struct slice key), void *ctx);
+
+struct kv_checked_scan {
+    struct slice prefix; /* Only the keys that begin with it are read. */
+    bool skips_chunks;   /* The order of chunks is not checked either, so that their pages stay unread. */
+    void (*found)(void *ctx, struct slice key);
+    void (*progress)(void *ctx, uint64_t bytes); /* Gets the size of each row. May be NULL. */
+    void *ctx;
+};
+/* As kv_checked_verify, for a part of the rows. */
+MUST_CHECK enum err kv_checked_verify_part(struct kv *kv, const struct kv_checked_scan *scan);

@@ -1,6 +1,7 @@
 /* The checked store (kv_checked.h) as the rest of replication/ uses it, and what its files share:
  *
  *   kv_checked_read.c    cursors; what proves that a row is absent
+ *   kv_checked_watch.c   reporting the old values of one replica's rows
  *   kv_checked_write.c   writes, and what they change of the state's digest
  *   kv_checked_repair.c  finding a damaged row again, and replacing it
  *   kv_checked.c         transactions; opening; adding checksums to an older store */
@@ -9,6 +10,7 @@
 #include "proto/base/buf.h"
 #include "replication/log/damage.h"
 #include "replication/log/kv_checked.h"
+#include "replication/log/kv_checked_watch.h"
 #include "replication/log/row_checksum.h"
 
 /* A value that its writer may still be filling: the trailer is made when the next write comes. */
@@ -21,12 +23,21 @@ struct checked_pending {
     bool is_state;
 };
 
+struct checked_watch {
+    pthread_mutex_t lock;
+    struct kv_watch wanted; /* Its replica is 0 if there is no watch. */
+    bool is_writing;        /* A write transaction is open. */
+    uint32_t replica;       /* Atomic: the replica whose writes are reported, or 0. */
+    uint32_t held_replica;  /* Atomic: the replica whose dead bodies are not deleted, or 0. */
+};
+
 struct kv_checked {
     struct kv base;
     struct kv *inner;
     bool begun;    /* the volume's own rows have checksums. Written between transactions */
     bool complete; /* atomic: all rows have */
     struct damage_list damage;
+    struct checked_watch watch;
     /* The writer's. */
     struct checked_pending pending;
     uint32_t change;  /* of the states' digests, since kv_checked_take_change */
@@ -104,6 +115,18 @@ void kv_checked_report_missing(struct kv_txn *t, struct slice key, uint32_t soun
 uint32_t kv_checked_skip(struct kv_txn *t, enum damage_state state);
 /* Whether such a transaction is to pass over this chunk, whose checksum is wrong. It counts as passed then. */
 bool kv_checked_skips(struct kv_txn *t, struct slice key);
+
+/* --- kv_checked_watch.c --- */
+
+/* The writer calls this before the first write of a transaction, and after the transaction has ended. */
+void checked_watch_set_writing(struct kv_checked *s, bool is_writing);
+/* Reports a row that is about to be written or deleted. `old` is NULL if the row does not exist. */
+void checked_watch_report(const struct checked_txn *t, struct slice key, const struct stored_row *old);
+/* `s` may be NULL. */
+static inline bool checked_watch_holds_purge(const struct kv_checked *s, uint32_t replica)
+{
+    return s != NULL && __atomic_load_n(&s->watch.held_replica, __ATOMIC_RELAXED) == replica;
+}
 
 /* --- kv_checked_write.c --- */
 

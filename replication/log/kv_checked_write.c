@@ -33,6 +33,7 @@ static enum err take_old(struct checked_txn *t, struct kv_cursor *c, const struc
 {
     uint32_t crc;
     const bool has_trailer = checked_has_trailer(t, r->key);
+    checked_watch_report(t, r->key, r);
     if (!has_letter(r->key, 'S')) {
         if (has_letter(r->key, 'Q')) {
             damage_forget_body(&t->store->damage, r->key);
@@ -77,6 +78,9 @@ enum err checked_reserve(struct kv_txn *base, struct slice key, size_t value_n, 
         p.key_crc = row_key_crc(key_without_replica(key));
     }
     TRY(row_optional(begin_write(t, key), &found));
+    if (!found) {
+        checked_watch_report(t, key, NULL);
+    }
     TRY(checked_result(t, key,
                        kv_cursor_reserve(t->own, key, value_n + (p.has_trailer ? ROW_TRAILER_BYTES : 0), &p.value)));
     if (p.has_trailer || p.is_state) {

@@ -9,7 +9,7 @@
 /* What is known of the replica whose rows the walk is in. Rows come in key order: B, C, L, M, P, Q, S, T. */
 struct replica_walk {
     uint32_t number;
-    bool garbage; /* to be deleted: a copy that was broken off, or what one replaced */
+    bool skipped; /* by the caller's wish, or it is to be deleted: a copy that was broken off, or what one replaced */
     struct repl_meta meta;
     bool has_meta;
     uint64_t entries_next; /* index that the next log row must have */
@@ -33,6 +33,7 @@ struct walk {
     struct repl_check_totals *totals;
     struct kv_txn *t;
     struct buf *scratch;
+    struct slice range; /* The walk covers the keys that begin with these bytes. */
     struct replica_walk replica;
     struct body_walk body;
 };
@@ -60,7 +61,11 @@ static enum err end_body(struct walk *w)
     TRY(body_is_dead(w->t, b->replica, b->index, b->ordinal, &dead));
     w->totals->body_bytes += b->bytes;
     if (b->ordinal == REPL_ORDINAL_PIECE) {
-        w->replica.pieces += !dead && (!w->replica.has_meta || b->index <= w->replica.meta.applied);
+        const bool is_named = !dead && (!w->replica.has_meta || b->index <= w->replica.meta.applied);
+        w->replica.pieces += is_named;
+        if (is_named && w->check->piece != NULL) {
+            w->check->piece(w->check->ctx, b->index, b->bytes);
+        }
         return OK;
     }
     w->totals->bodies++;
@@ -69,13 +74,21 @@ static enum err end_body(struct walk *w)
     return OK;
 }
 
+static void chunk_problem(struct walk *w, const char *what, struct slice key)
+{
+    problem(w, what, key);
+    w->body.broken = true;
+    if (w->check->bad_chunk != NULL && key.n >= KEY_INDEX_BYTES) {
+        w->check->bad_chunk(w->check->ctx, get_be64(key.p + KEY_HEAD_BYTES));
+    }
+}
+
 static enum err check_chunk(struct walk *w, struct slice key, struct slice row)
 {
     struct body_walk *b = &w->body;
     struct slice data;
     if (body_chunk_decode(key, row, &data) != OK) {
-        problem(w, "body chunk: wrong checksum, place or size", key);
-        b->broken = true;
+        chunk_problem(w, "body chunk: wrong checksum, place or size", key);
         return OK;
     }
     uint64_t index = get_be64(key.p + KEY_HEAD_BYTES);
@@ -88,8 +101,7 @@ static enum err check_chunk(struct walk *w, struct slice key, struct slice row)
         b->next_chunk = chunk & BODY_SHORT_FIRST;
     }
     if (chunk != b->next_chunk || b->short_chunk) {
-        problem(w, "body chunk: one before it is missing or too short", key);
-        b->broken = true;
+        chunk_problem(w, "body chunk: one before it is missing or too short", key);
     }
     b->next_chunk = chunk + 1;
     b->bytes += data.n;
@@ -174,7 +186,11 @@ static enum err check_piece(struct walk *w, struct slice key, struct slice row)
         return e;
     }
     TRY(body_is_dead(w->t, get_be32(key.p), get_be64(key.p + KEY_HEAD_BYTES), 0, &dead));
-    w->replica.piece_rows -= dead && e == OK && bytes == 0;
+    if (dead && e == OK && bytes == 0) {
+        w->replica.piece_rows--;
+    } else if (w->check->piece_row != NULL) {
+        w->check->piece_row(w->check->ctx, get_be64(key.p + KEY_HEAD_BYTES), &piece);
+    }
     if (e == ERR_CORRUPT || (bytes != piece.bytes && !dead && !replica_is_loading(w, prefix))) {
         problem(w, "piece of a staged body: its bytes are missing", key);
     }
@@ -213,8 +229,12 @@ static enum err begin_replica(struct walk *w, uint32_t number, struct slice key)
     struct repl_key garbage = key_garbage(number);
     struct slice none;
     *r = fresh;
+    if (w->check->skips != NULL && w->check->skips(w->check->ctx, number)) {
+        r->skipped = true;
+        return OK;
+    }
     enum err e = kv_get(w->t, repl_key_slice(&garbage), &none);
-    r->garbage = e == OK;
+    r->skipped = e == OK;
     if (e != ERR_NOTFOUND) {
         return e;
     }
@@ -297,15 +317,25 @@ static enum err check_row(struct walk *w, struct slice key, struct slice row)
     }
 }
 
-/* The state machine's rows are skipped at once, and all of a replica that is to be deleted. */
+static enum err walk_pause(const struct walk *w, uint64_t bytes)
+{
+    if (w->check->pause == NULL) {
+        return OK;
+    }
+    return w->check->pause(w->check->ctx, bytes);
+}
+
+/* The state machine's rows are skipped at once, and so are all rows of a skipped replica. */
 static enum err next_row(const struct walk *w, struct kv_cursor *c, struct slice *key, struct slice *row)
 {
-    if (w->replica.garbage) {
+    const bool is_state = key->n >= KEY_HEAD_BYTES && key->p[4] == 'S' && get_be32(key->p) != 0;
+    TRY(walk_pause(w, key->n + row->n));
+    if (w->replica.skipped) {
         struct repl_key after = key_head(w->replica.number + 1, 0);
         return kv_cursor_seek(c, slice_make(after.b, 4), key, row);
     }
-    if (key->n >= KEY_HEAD_BYTES && key->p[4] == 'S' && get_be32(key->p) != 0) {
-        struct repl_key after = key_head(get_be32(key->p), 'S' + 1);
+    if (is_state) {
+        struct repl_key after = key_head(w->replica.number, 'S' + 1);
         return kv_cursor_seek(c, repl_key_slice(&after), key, row);
     }
     return kv_cursor_next(c, key, row);
@@ -326,7 +356,7 @@ static enum err check_any_row(struct walk *w, struct slice key, struct slice row
         end_replica(w);
         TRY(begin_replica(w, number, key));
     }
-    if (w->replica.garbage) {
+    if (w->replica.skipped) {
         return OK;
     }
     if (key.p[4] != 'B') {
@@ -338,30 +368,46 @@ static enum err check_any_row(struct walk *w, struct slice key, struct slice row
     return check_row(w, key, row);
 }
 
-static enum err walk_store(struct walk *w, struct kv_cursor *c)
+static enum err walk_rows(struct walk *w, struct kv_cursor *c)
 {
     struct slice key;
     struct slice row;
-    enum err e = kv_cursor_next(c, &key, &row);
-    while (e != ERR_NOTFOUND) {
-        if (e != OK) {
-            return e;
-        }
+    enum err e = w->range.n > 0 ? kv_cursor_seek(c, w->range, &key, &row) : kv_cursor_next(c, &key, &row);
+    while (e == OK && slice_eq(slice_sub(key, 0, w->range.n), w->range)) {
         TRY(check_any_row(w, key, row));
         e = next_row(w, c, &key, &row);
+    }
+    if (e != OK && e != ERR_NOTFOUND) {
+        return e;
     }
     TRY(end_body(w));
     end_replica(w);
     return OK;
 }
 
-enum err repl_check_run(struct kv_txn *t, const struct repl_check *c, struct repl_check_totals *out)
+static enum err walk_range(struct kv_txn *t, struct slice range, const struct repl_check *c,
+                           struct repl_check_totals *out)
 {
     const struct repl_check_totals none = {0};
     SCOPED_BUF(scratch, REPL_ENTRY_BYTES_MAX);
-    struct walk w = {.check = c, .totals = out, .t = t, .scratch = &scratch};
+    struct walk w = {.check = c, .totals = out, .t = t, .scratch = &scratch, .range = range};
     *out = none;
     SCOPED_CURSOR(cursor);
     TRY(kv_cursor_open(t, &cursor));
-    return walk_store(&w, cursor);
+    if (range.n > 0) {
+        kv_cursor_within(cursor, range);
+    }
+    return walk_rows(&w, cursor);
+}
+
+enum err repl_check_run(struct kv_txn *t, const struct repl_check *c, struct repl_check_totals *out)
+{
+    return walk_range(t, slice_str(""), c, out);
+}
+
+enum err repl_check_replica(struct kv_txn *t, uint32_t replica, const struct repl_check *c,
+                            struct repl_check_totals *out)
+{
+    const struct repl_key head = key_head(replica, 0);
+    return walk_range(t, slice_make(head.b, KEY_REPLICA_BYTES), c, out);
 }

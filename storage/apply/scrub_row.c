@@ -7,8 +7,7 @@
 
 #define EMAIL_KEY_BYTES 18 /* table, account, table, email */
 
-/* Messages, kept and queued ones too, name an email. Uploads are left out: they end within an hour. */
-static bool row_body(struct slice key, struct slice row, struct body_ref *out)
+bool storage_row_body(struct slice key, struct slice row, struct body_ref *out)
 {
     struct email_row email;
     if (key.n != EMAIL_KEY_BYTES || key.p[0] != SHARD_ACCOUNTS || key.p[9] != ACCOUNT_EMAILS ||
@@ -22,7 +21,7 @@ static bool row_body(struct slice key, struct slice row, struct body_ref *out)
 bool storage_scrub_body(struct slice key, struct slice row, struct body_part *out)
 {
     struct body_ref body;
-    if (!row_body(slice_sub(key, STORE_PREFIX_BYTES, key.n), row, &body)) {
+    if (!storage_row_body(slice_sub(key, STORE_PREFIX_BYTES, key.n), row, &body)) {
         return false;
     }
     *out = (struct body_part){.index = body.index, .ordinal = body.ordinal, .pieces_to = body.blob ? 0 : body.bytes};
@@ -35,7 +34,7 @@ enum err storage_scrub_row(void *ctx, struct kv_txn *t, const uint8_t prefix[5],
     struct restoring_row restoring;
     struct body_ref body;
     (void)ctx;
-    if (!row_body(slice_sub(key, STORE_PREFIX_BYTES, key.n), row, &body)) {
+    if (!storage_row_body(slice_sub(key, STORE_PREFIX_BYTES, key.n), row, &body)) {
         return OK;
     }
     memcpy(s.prefix, prefix, STORE_PREFIX_BYTES);

@@ -4,6 +4,12 @@
 
 #include "replication/log/body_load.h"
 
+struct body_ref;
+
+/* Whether the row is that of an email or a handoff, and which body it names. The key is without the prefix. Messages,
+ * kept and queued ones too, name an email. Uploads are left out: they end within an hour. */
+bool storage_row_body(struct slice key, struct slice row, struct body_ref *out);
+
 /* key begins with the prefix, and ctx is not used. ERR_CORRUPT: the row names a body that is not all there, which has
  * been reported (repl_body_report), or a damaged row was met. */
 MUST_CHECK enum err storage_scrub_row(void *ctx, struct kv_txn *t, const uint8_t prefix[5], struct slice key,

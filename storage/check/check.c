@@ -1,5 +1,6 @@
 #include "storage/check/check.h"
 
+#include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
 #include "storage/apply/restoring.h"
@@ -167,28 +168,42 @@ static enum err check_accounts(struct check_run *r)
             return OK;
         }
         TRY(check_account(r, id));
+        TRY(check_pause(r, 0));
         at = id.v + 1;
     }
 }
 
 static void run_fini(struct check_run *r)
 {
-    counts_fini(&r->bodies);
+    mem_free(r->buckets);
     counts_fini(&r->staged);
     counts_fini(&r->uploads);
 }
 
-static bool is_loading(const struct restoring_row *row)
+const char *check_step_name(enum check_step step)
 {
-    return row->phase == RESTORING_WIPING || row->phase == RESTORING_LOADING;
+    static const char *const names[] = {[CHECK_STEP_ROWS] = "rows",
+                                        [CHECK_STEP_ACCOUNTS] = "accounts",
+                                        [CHECK_STEP_BODIES] = "bodies",
+                                        [CHECK_STEP_REFERENCES] = "references"};
+    return names[step];
 }
 
-bool storage_check_is_loading(struct kv_txn *t, const uint8_t prefix[5])
+static enum err check_state(struct check_run *r)
 {
-    struct store store = {.t = t};
-    struct restoring_row row;
-    memcpy(store.prefix, prefix, STORE_PREFIX_BYTES);
-    return restoring_get(&store, &row) == OK && is_loading(&row);
+    TRY(check_tables(r));
+    TRY(check_shard_rows(r));
+    TRY(check_names(r));
+    TRY(check_traces(r));
+    r->totals.step = CHECK_STEP_ACCOUNTS;
+    TRY(check_accounts(r));
+    TRY(check_abuse(r));
+    TRY(check_usage(r));
+    TRY(check_audit(r));
+    TRY(check_kept_shard(r));
+    TRY(check_queue_shard(r));
+    TRY(check_body_sweep(r));
+    return check_bodies(r);
 }
 
 enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct check_config *cfg,
@@ -197,25 +212,13 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
     SCOPED(run_fini) struct check_run r = {.store = {.t = t}, .cfg = cfg};
     struct restoring_row restoring;
     memcpy(r.store.prefix, prefix, STORE_PREFIX_BYTES);
-    counts_init(&r.bodies);
     counts_init(&r.staged);
     counts_init(&r.uploads);
-    TRY(restoring_get(&r.store, &restoring));
-    if (is_loading(&restoring)) {
-        *out = (struct check_totals){.half_restored = true};
-        return OK;
-    }
-    TRY(check_tables(&r));
-    TRY(check_shard_rows(&r));
-    TRY(check_names(&r));
-    TRY(check_traces(&r));
-    TRY(check_accounts(&r));
-    TRY(check_abuse(&r));
-    TRY(check_usage(&r));
-    TRY(check_audit(&r));
-    TRY(check_kept_shard(&r));
-    TRY(check_queue_shard(&r));
-    TRY(check_bodies(&r));
+    r.buckets = mem_calloc(BODY_BUCKETS, sizeof(*r.buckets));
+    TRY_ALLOC(r.buckets);
+    TRY(restoring_get(&r.store, &restoring)); /* the next call hides errors */
+    r.totals.half_restored = storage_check_is_loading(t, prefix);
+    TRY(r.totals.half_restored ? check_log_and_bodies(&r) : check_state(&r));
     *out = r.totals;
     return OK;
 }

@@ -221,14 +221,24 @@ static void account_fini(struct check_account *a)
     counts_fini(&a->mailboxes);
 }
 
+/* ctx is the account with its row, and without counts. */
+static enum err check_account_part(void *ctx, struct counts_part part)
+{
+    struct key k;
+    SCOPED(account_fini) struct check_account a = *(const struct check_account *)ctx;
+    counts_init(&a.emails);
+    counts_init(&a.threads);
+    counts_init(&a.mailboxes);
+    a.emails.part = a.threads.part = part;
+    key_account(&k, &a.run->store, a.id, ACCOUNT_ROW);
+    return check_rows(&a, &k);
+}
+
 enum err check_account(struct check_run *r, struct account_id id)
 {
     struct key k;
     bool found;
-    SCOPED(account_fini) struct check_account a = {.run = r, .id = id};
-    counts_init(&a.emails);
-    counts_init(&a.threads);
-    counts_init(&a.mailboxes);
+    struct check_account a = {.run = r, .id = id};
     key_account(&k, &r->store, id, ACCOUNT_ROW);
     TRY(check_found(account_get(&r->store, id, &a.row), &found));
     if (!found) {
@@ -244,7 +254,8 @@ enum err check_account(struct check_run *r, struct account_id id)
     TRY(check_arrival(r, id, &a.row, &k));
     TRY(check_fence(r, id, &a.row, &k));
     TRY(check_restorable(&a, &k));
-    return check_rows(&a, &k);
+    key_account(&k, &r->store, id, ACCOUNT_EMAILS);
+    return check_in_parts(r, &k, a.row.next_email, &a, check_account_part);
 }
 
 /* --- the folder tree --- */

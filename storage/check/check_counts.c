@@ -4,6 +4,7 @@
 
 void counts_init(struct counts *c)
 {
+    c->part = (struct counts_part){.n = 0};
     hmap_init(&c->map);
     arena_init(&c->arena, SIZE_MAX / 2);
 }
@@ -20,6 +21,12 @@ static uint64_t name_hash(uint64_t a, uint64_t b)
     return hash_stable(name, sizeof(name));
 }
 
+/* The map uses the low bits of the hash. */
+bool counts_covers(const struct counts *c, uint64_t a, uint64_t b)
+{
+    return c->part.n == 0 || (name_hash(a, b) >> 32) % c->part.n == c->part.nth;
+}
+
 struct counted *counts_find(const struct counts *c, uint64_t a, uint64_t b)
 {
     for (struct hmap_node *n = hmap_first(&c->map, name_hash(a, b)); n != NULL; n = hmap_next(n)) {
@@ -33,6 +40,10 @@ struct counted *counts_find(const struct counts *c, uint64_t a, uint64_t b)
 
 struct counted *counts_get(struct counts *c, uint64_t a, uint64_t b)
 {
+    if (!counts_covers(c, a, b)) {
+        c->ignored = (struct counted){.a = a, .b = b};
+        return &c->ignored;
+    }
     struct counted *x = counts_find(c, a, b);
     if (x != NULL) {
         return x;

@@ -22,17 +22,6 @@ static enum err take_thread(struct check_account *a, uint64_t id, uint64_t subje
     return OK;
 }
 
-static enum err take_body(struct check_account *a, const struct email_row *row, const struct key *prefix,
-                          struct slice rest)
-{
-    bool agrees;
-    TRY(check_body_take(a->run, email_body(row), &agrees));
-    if (!agrees) {
-        check_problem_row(a->run, prefix, rest, "a body with two sizes or forms");
-    }
-    return OK;
-}
-
 static enum err check_email_record(struct email_walk *w, const struct key *prefix, struct slice rest, uint64_t email)
 {
     struct email_row row;
@@ -58,13 +47,13 @@ static enum err check_email(struct email_walk *w, const struct key *prefix, stru
         return OK;
     }
     struct counted *refs = counts_find(&a->emails, email, 0);
-    if (refs == NULL) {
-        check_problem_row(a->run, prefix, rest, "an email that no message refers to");
-    } else {
+    if (refs != NULL) {
         refs->seen = true;
+    } else if (counts_covers(&a->emails, email, 0)) {
+        check_count_problem(a->run, prefix, rest, "an email that no message refers to");
     }
     if (refs != NULL && refs->value != email_bytes(&row)) {
-        check_problem_row(a->run, prefix, rest, "an email of another size than its messages");
+        check_count_problem(a->run, prefix, rest, "an email of another size than its messages");
     }
     TRY(check_email_record(w, prefix, rest, email));
     if (email_is_archived(&row)) {
@@ -73,7 +62,7 @@ static enum err check_email(struct email_walk *w, const struct key *prefix, stru
     if (email >= a->row.next_email) {
         check_problem_row(a->run, prefix, rest, "an email number that was not given out");
     }
-    TRY(take_body(a, &row, prefix, rest));
+    check_body_take(a->run, email_body(&row));
     TRY(take_thread(a, row.thread_own, row.thread_subject));
     return take_thread(a, row.thread_parent, row.thread_subject);
 }
@@ -116,13 +105,15 @@ static enum err body_of_row(void *ctx, const struct key *prefix, struct slice re
 {
     struct check_account *a = ctx;
     struct email_row row;
+    (void)prefix;
     (void)value;
     if (rest.n != 8) {
         return OK;
     }
     a->run->totals.emails++;
     TRY(email_get(&a->run->store, a->id, get_be64(rest.p), &row));
-    return take_body(a, &row, prefix, rest);
+    check_body_take(a->run, email_body(&row));
+    return OK;
 }
 
 enum err check_bodies_of(struct check_account *a)
@@ -135,9 +126,13 @@ enum err check_bodies_of(struct check_account *a)
 static enum err check_email_ref_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_account *a = ctx;
-    struct counted *refs = rest.n == 8 ? counts_find(&a->emails, get_be64(rest.p), 0) : NULL;
+    const uint64_t email = rest.n == 8 ? get_be64(rest.p) : 0;
+    if (!counts_covers(&a->emails, email, 0)) {
+        return OK;
+    }
+    struct counted *refs = rest.n == 8 ? counts_find(&a->emails, email, 0) : NULL;
     if (refs == NULL || value.n != 4 || get_le32(value.p) != refs->refs || refs->refs < 2) {
-        check_problem_row(a->run, prefix, rest, "an email's count is wrong");
+        check_count_problem(a->run, prefix, rest, "an email's count is wrong");
     } else {
         refs->counted = true;
     }
@@ -147,9 +142,14 @@ static enum err check_email_ref_row(void *ctx, const struct key *prefix, struct 
 static enum err thread_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_account *a = ctx;
-    struct counted *t = rest.n == 16 ? counts_find(&a->threads, get_be64(rest.p), get_be64(rest.p + 8)) : NULL;
+    const uint64_t id = rest.n == 16 ? get_be64(rest.p) : 0;
+    const uint64_t subject = rest.n == 16 ? get_be64(rest.p + 8) : 0;
+    if (!counts_covers(&a->threads, id, subject)) {
+        return OK;
+    }
+    struct counted *t = rest.n == 16 ? counts_find(&a->threads, id, subject) : NULL;
     if (t == NULL || value.n != THREAD_ROW_BYTES || get_le32(value.p + 16) != t->refs) {
-        check_problem_row(a->run, prefix, rest, "a row of the thread index is wrong");
+        check_count_problem(a->run, prefix, rest, "a row of the thread index is wrong");
         return OK;
     }
     t->seen = true;
@@ -166,9 +166,9 @@ static void check_counted(struct check_account *a)
         key_account(&k, &a->run->store, a->id, ACCOUNT_EMAILS);
         key_u64(&k, x->a);
         if (!x->seen) {
-            check_problem(a->run, &k, "a message's email is missing");
+            check_count_problem(a->run, &k, slice_str(""), "a message's email is missing");
         } else if (x->refs > 1 && !x->counted) {
-            check_problem(a->run, &k, "an email with several messages has no count");
+            check_count_problem(a->run, &k, slice_str(""), "an email with several messages has no count");
         }
     }
     it = hmap_iter_make(&a->threads.map);
@@ -178,7 +178,7 @@ static void check_counted(struct check_account *a)
             key_account(&k, &a->run->store, a->id, ACCOUNT_THREADS);
             key_u64(&k, x->a);
             key_u64(&k, x->b);
-            check_problem(a->run, &k, "a row of the thread index is missing");
+            check_count_problem(a->run, &k, slice_str(""), "a row of the thread index is missing");
         }
     }
 }

@@ -31,7 +31,7 @@ static enum err take_email(struct kept_check *c, const struct kept_row *row, con
     TRY_ALLOC(email);
     email->refs++;
     if (email->refs > 1 && email->value != row->size) {
-        check_problem_row(c->a->run, prefix, rest, "a kept message of another size than its copies");
+        check_count_problem(c->a->run, prefix, rest, "a kept message of another size than its copies");
     }
     email->value = row->size;
     c->have.messages++;

@@ -178,7 +178,7 @@ static enum err message_row(void *ctx, const struct key *prefix, struct slice re
     TRY_ALLOC(email);
     email->refs++;
     if (email->refs > 1 && email->value != row.size) {
-        mailbox_problem(m, prefix, rest, "copies of one email with different sizes");
+        check_count_problem(m->a->run, prefix, rest, "copies of one email with different sizes");
     }
     email->value = row.size;
     return count_uses(m, uid, &row);

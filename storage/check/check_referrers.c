@@ -30,15 +30,17 @@ static enum err derived_note(const struct store *s, const struct key *k, void *c
     if (found && counts_get(&w->derived, hash_stable(rest.p, rest.n), rest.n) == NULL) {
         return ERR_NOMEM;
     }
-    return OK;
+    return check_pause(w->run, k->n);
 }
 
 static enum err referrer_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct referrers_walk *w = ctx;
     const bool is_state = rest.n == 1 && rest.p[0] == 0;
-    if (!is_state && (value.n != 0 || counts_find(&w->derived, hash_stable(rest.p, rest.n), rest.n) == NULL)) {
-        check_problem_row(w->run, prefix, rest, "a referrer that no alias or grant calls for");
+    const uint64_t hash = hash_stable(rest.p, rest.n);
+    if (!is_state && counts_covers(&w->derived, hash, rest.n) &&
+        (value.n != 0 || counts_find(&w->derived, hash, rest.n) == NULL)) {
+        check_count_problem(w->run, prefix, rest, "a referrer that no alias or grant calls for");
     }
     return OK;
 }
@@ -52,11 +54,13 @@ static enum err referrers_derive(struct referrers_walk *w)
     return dir_referrers_derive(&w->run->store, derived_note, w);
 }
 
-enum err check_referrers(struct check_run *r)
+static enum err check_referrers_part(void *ctx, struct counts_part part)
 {
+    struct check_run *r = ctx;
     SCOPED(referrers_walk_fini) struct referrers_walk w = {.run = r};
     bool readable;
     counts_init(&w.derived);
+    w.derived.part = part;
     dir_key(&w.table, &r->store, DIRECTORY_REFERRERS);
     TRY(check_found(referrers_derive(&w), &readable));
     if (!readable) {
@@ -64,4 +68,11 @@ enum err check_referrers(struct check_run *r)
         return OK;
     }
     return check_walk(r, &w.table, &w, referrer_row);
+}
+
+enum err check_referrers(struct check_run *r)
+{
+    struct key table;
+    dir_key(&table, &r->store, DIRECTORY_REFERRERS);
+    return check_in_parts(r, &table, UINT64_MAX, r, check_referrers_part);
 }

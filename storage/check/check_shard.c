@@ -39,11 +39,7 @@ static enum err check_handoff(struct check_run *r, const struct key *prefix, str
         check_problem(r, &k, "a handoff that cannot be read");
         return OK;
     }
-    bool agrees;
-    TRY(check_body_take(r, handoff_body(&head), &agrees));
-    if (!agrees) {
-        check_problem(r, &k, "a body with two sizes or forms");
-    }
+    check_body_take(r, handoff_body(&head));
     return OK;
 }
 

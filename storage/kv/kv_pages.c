@@ -244,6 +244,23 @@ static void leaf_check(struct walk *w, uint64_t number, const uint8_t *page, uin
     if (w->totals->findings == before && !lmdb_page_is_sound(page, w->page_bytes)) {
         finding(w, number, "has nodes that overlap or leave a gap");
     }
+    if (w->cfg->progress != NULL) {
+        w->cfg->progress(w->cfg->ctx, w->totals->pages * w->page_bytes, w->file_pages * w->page_bytes);
+    }
+}
+
+/* Whether child i of a branch can hold keys with the configured prefix. A child before a damaged node counts as one. */
+static bool child_is_wanted(struct walk *w, uint64_t number, const uint8_t *page, unsigned i, struct slice first_key)
+{
+    const struct slice prefix = w->cfg->prefix;
+    struct node next;
+    if (prefix.n == 0) {
+        return true;
+    }
+    if (i > 0 && slice_cmp(slice_sub(first_key, 0, prefix.n), prefix) > 0) {
+        return false;
+    }
+    return i + 1 == page_nodes(page) || !node_at(w, number, page, i + 1, &next) || slice_cmp(next.key, prefix) > 0;
 }
 
 /* Recurses to the depth that the meta page says, at most DEPTH_MAX. */
@@ -266,7 +283,9 @@ static void subtree_check(struct walk *w, uint64_t number, uint64_t referrer, un
         if (i > 0 && !key_follows(w, number, node.key, true)) {
             return;
         }
-        subtree_check(w, node_child(node.p), number, levels_left - 1);
+        if (child_is_wanted(w, number, page, i, node.key)) {
+            subtree_check(w, node_child(node.p), number, levels_left - 1);
+        }
     }
 }
 
@@ -283,8 +302,9 @@ static void tree_check(struct walk *w, const struct lmdb_tree *said, uint64_t me
     if (said->depth > 0) {
         subtree_check(w, said->root, meta_page, said->depth);
     }
-    if (w->totals->findings == before && (counted.branches != said->branches || counted.leaves != said->leaves ||
-                                          counted.overflow != said->overflow || counted.rows != said->rows)) {
+    const bool is_whole = w->totals->findings == before && w->cfg->prefix.n == 0;
+    if (is_whole && (counted.branches != said->branches || counted.leaves != said->leaves ||
+                     counted.overflow != said->overflow || counted.rows != said->rows)) {
         finding(w, meta_page, "has wrong counters");
     }
     if (!said->free_list) {
@@ -338,7 +358,9 @@ static enum err walk_all(struct walk *w, const struct lmdb_meta *newest, uint64_
         return ERR_NOMEM;
     }
     tree_check(w, &newest->rows, meta_page);
-    tree_check(w, &newest->free_list, meta_page);
+    if (w->cfg->prefix.n == 0) {
+        tree_check(w, &newest->free_list, meta_page);
+    }
     if (walk_stopped(w)) {
         return ERR_SHUTDOWN;
     }

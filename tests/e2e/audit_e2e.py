@@ -217,6 +217,7 @@ STEPS = [
     Step("balance start", [("cluster", "balancing=stopped", "balancing=on")]),
     Step("scrub start 2", [("node 2", "", "scrub=started")]),
     Step("scrub stop", [(f"node {n}", "", "scrub=stopped") for n in (1, 2)]),
+    Step("shard check 0 {voter}", [("node {voter}", "", "shard=0 check=started")]),
     Step("shard repair 0 --from {voter}", [("node {other}", "", "shard=0 rebuilt_from={voter}")]),
     Step("shard transfer 0 {voter} --no-wait", [("shard 0", "", "leader={voter}")]),
     Step("shard move 0 {voter} {other} --no-wait", [("shard 0", "leader={voter}", "nodes={other} leader={voter}")]),

@@ -81,8 +81,10 @@ class Passes(Case):
         self.server.ctl("scrub", "start")
         first = eventually(lambda: self.node()["read_bytes"], "progress", pause_s=0.05)
         eventually(lambda: first < self.node()["read_bytes"] < 1_000_000, "more progress", pause_s=0.05)
+        before = eventually(lambda: (n := self.node()["read_bytes"]) > 150_000 and n, "progress in the body", pause_s=0.05)
         self.restart()
         self.assertEqual(self.node()["state"], "running")
+        self.assertGreaterEqual(self.node()["read_bytes"], before)
         self.server.ctl("scrub", "stop")
         self.assertEqual((self.node()["state"], self.node()["last"]), ("idle", None))
 
@@ -120,6 +122,41 @@ class Passes(Case):
         self.server.settings.update({"storage.scrub_interval": "1 h", "storage.scrub_rate": "64 KiB"})
         self.restart(note_skipped_replica)
         health.finds(self.server, "PillarboxScrubOverdue", "24 hours")
+
+
+class Rates(Case):
+    def test_the_rate_follows_the_interval_and_a_ceiling_that_is_too_low_is_reported(self) -> None:
+        eventually(lambda: self.metric("pillarbox_scrub_rate_bytes") == 8 << 20, "the lowest default rate")
+        self.wire_imap("alice").append("INBOX", mail.dense(0, 2_000_000))
+        self.server.settings["storage.scrub_interval"] = "100 ms"
+        self.restart()
+        eventually(lambda: self.metric("pillarbox_scrub_rate_bytes") > 30_000_000, "a rate that meets the interval")
+        self.assertEqual(self.server.ctl("scrub", "status").stderr, "")
+        self.assertNotIn('"scrub.too_slow"', self.server.logs())
+
+        self.server.settings.update({"storage.scrub_interval": "10 s", "storage.scrub_rate": "64 KiB"})
+        self.restart()
+        self.server.await_log('"scrub.too_slow"')
+        self.assertEqual(self.metric("pillarbox_scrub_rate_bytes"), 64 << 10)
+        self.assertRegex(self.server.ctl("scrub", "status").stderr, r"node 1 cannot read its store .* set storage.scrub_rate to \d+")
+
+
+class Killed(Case):
+    settings = {"storage.scrub_rate": "64 KiB"}
+
+    def test_a_pass_continues_within_a_replica_after_kill_9(self) -> None:
+        self.wire_imap("alice").append("INBOX", mail.dense(0, 9_000_000))
+        self.server.ctl("scrub", "start")
+        eventually(lambda: self.node()["read_bytes"] > 900_000, "fourteen seconds of reading", pause_s=0.5)
+        self.server.kill9()
+        self.server.restart()
+        self.assertGreater(self.node()["read_bytes"], 500_000)
+        self.server.settings["storage.scrub_rate"] = "1 GiB"
+        self.restart()
+        done = eventually(lambda: (node := self.node())["state"] == "idle" and node, "the end of the pass")
+        self.assertEqual(done["found"], 0)
+        self.server.ctl("scrub", "start", "--wait")
+        self.assertAlmostEqual(done["read_bytes"], self.node()["read_bytes"], delta=50_000)
 
 
 if __name__ == "__main__":

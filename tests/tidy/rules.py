@@ -94,7 +94,7 @@ EDGES = {
     "storage/node/requests/": NODE + ["storage/node/cluster/", "storage/node/writer/", "storage/node/requests/",
                                       "storage/node/indexer/indexer.h", "storage/node/scrub/scrub.h", "storage/text/",
                                       "storage/search/search_cache.h"],
-    "storage/node/scrub/": NODE + ["storage/node/scrub/"],
+    "storage/node/scrub/": NODE + ["storage/node/scrub/", "storage/check/check.h", "storage/kv/overlay.h"],
     "storage/node/indexer/": NODE + ["storage/node/indexer/", "storage/kv/kv_cache.h", "storage/text/"],
     "storage/node/jobs/": JOBS + ["storage/node/jobs/account_moves.h", "storage/node/jobs/cross_copies.h",
                                   "storage/node/jobs/idn_duplicates.h", "storage/node/jobs/archive_job.h", "storage/node/jobs/usage_job.h"],

@@ -19,6 +19,7 @@
 #include "storage/directory/nodes.h"
 
 #define MAP_BYTES_MIN ((uint64_t)64 << 20)
+#define SCRUB_RATE_MIN ((uint64_t)64 << 10)
 #define URLS_BYTES_MAX 1024
 
 /* A watermark close to the map's size would refuse mail from the first day on. */
@@ -31,6 +32,14 @@ static enum err room_check(const struct config *c, struct buf *why)
         return OK;
     }
     return EXPLAIN(why, ERR_INVAL, "storage.reserve is more than half of storage.map_size: hardly any mail would fit");
+}
+
+static enum err scrub_rate_check(const struct config *c, struct buf *why)
+{
+    if (c->storage_scrub_bytes_per_s != 0 && c->storage_scrub_bytes_per_s < SCRUB_RATE_MIN) {
+        return EXPLAIN(why, ERR_INVAL, "storage.scrub_rate must be 0 or at least 64 KiB");
+    }
+    return OK;
 }
 
 static enum err location_check(const char *key, const char *name, struct buf *why)
@@ -62,6 +71,7 @@ static enum err restricted_sockets_check(const struct config *c, struct buf *why
 enum err config_check_storage(const struct config *c, struct buf *why)
 {
     TRY(room_check(c, why));
+    TRY(scrub_rate_check(c, why));
     TRY(archive_keys_check(c, why));
     TRY(restricted_sockets_check(c, why));
     TRY(location_check("cluster.zone", c->cluster_zone, why));

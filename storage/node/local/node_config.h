@@ -42,7 +42,7 @@ struct node_config {
     uint64_t audit_ms;              /* how long audit lines are kept; 0: for ever */
     uint64_t audit_bytes;           /* and how much of them for each tenant; 0: all */
     uint64_t copy_bytes_per_s;      /* sent of copies of replicas, all together; 0 = no bound */
-    uint64_t scrub_bytes_per_s;     /* 0 = no bound */
+    uint64_t scrub_bytes_per_s;     /* 0 = derived from the interval and the size of the store */
     uint64_t scrub_interval_ms;     /* 0 = passes are begun by hand */
     uint64_t log_ms;                /* how long a shard's log is kept, */
     uint64_t log_bytes;             /* how much of it, */

@@ -18,6 +18,7 @@
 #define PATH_BYTES_MAX 4096
 #define TABLES "node.tables"
 #define SCRUB "node.scrub"
+#define SCRUB_POSITION SCRUB ".position"
 #define STAMPS "node.stamps"
 #define RELAYS "node.relays"
 #define LOG_PIN "node.hold"
@@ -521,6 +522,16 @@ enum err node_dir_scrub_get(const char *path, struct buf *out)
 enum err node_dir_scrub_put(const char *path, struct slice bytes)
 {
     return bytes_put(path, SCRUB, SCRUB ".new", bytes);
+}
+
+enum err node_dir_scrub_position_get(const char *path, struct buf *out)
+{
+    return bytes_get(path, SCRUB_POSITION, out);
+}
+
+enum err node_dir_scrub_position_put(const char *path, struct slice bytes)
+{
+    return bytes_put(path, SCRUB_POSITION, SCRUB_POSITION ".new", bytes);
 }
 
 enum err node_dir_stamps_get(const char *path, struct buf *out)

@@ -61,6 +61,9 @@ MUST_CHECK enum err node_dir_tables_put(const char *path, struct slice bytes);
 /* The same for `node.scrub` (scrub/scrub_file.h). */
 MUST_CHECK enum err node_dir_scrub_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_scrub_put(const char *path, struct slice bytes);
+/* The same for `node.scrub.position`. */
+MUST_CHECK enum err node_dir_scrub_position_get(const char *path, struct buf *out);
+MUST_CHECK enum err node_dir_scrub_position_put(const char *path, struct slice bytes);
 /* The same for `node.stamps` (cluster/stamps.h). */
 MUST_CHECK enum err node_dir_stamps_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_stamps_put(const char *path, struct slice bytes);

@@ -89,6 +89,10 @@ static enum err action_run(const struct damage_parts *p, const Pb__ReadScrub *re
         return rebuild_order(p, req);
     } else if (req->action == PB__READ_SCRUB__ACTION__OFFER && req->rows.len <= VOLUME_OFFER_BYTES_MAX) {
         return order_send(p, req);
+    } else if (req->action == PB__READ_SCRUB__ACTION__CHECK_START) {
+        return shard_check_begin(scrub_shard_check(p->scrub), (struct shard_id){req->shard}, req->rate);
+    } else if (req->action == PB__READ_SCRUB__ACTION__CHECK_STOP) {
+        shard_check_cancel(scrub_shard_check(p->scrub), (struct shard_id){req->shard});
     } else if (req->action != PB__READ_SCRUB__ACTION__STATUS) {
         return ERR_INVAL;
     }
@@ -191,7 +195,11 @@ enum err damage_answer(const struct damage_parts *p, const Pb__ReadScrub *req, s
 {
     TRY(action_run(p, req));
     const struct scrub_state state = scrub_state(p->scrub, &out->next_ms);
+    const struct scrub_rate rate = scrub_rate(p->scrub);
     out->shard = state.shard.v;
+    out->rate = rate.bytes_per_s;
+    out->needed_rate = rate.needed_bytes_per_s;
+    TRY(shard_check_status(scrub_shard_check(p->scrub), arena, &out->check));
     TRY(pass_fill(&state.pass, arena, &out->pass));
     TRY(pass_fill(&state.last, arena, &out->last));
     TRY(unsound_fill(p, arena, out));

@@ -16,6 +16,7 @@
 
 #define TICK_MS 1000
 #define SAVE_MS 10000 /* of the position; a node may have thousands of small replicas */
+#define WARN_MS (24 * 3600 * 1000)
 #define LOCKED_MS 2
 #define STALL_MS 60000
 #define STEPS_PER_S 64
@@ -28,24 +29,30 @@ METRIC_GAUGE(metric_age, "pillarbox_scrub_age_seconds",
 METRIC_GAUGE(metric_interval, "pillarbox_scrub_interval_seconds",
              "Time between passes of the scrub (storage.scrub_interval); 0: by hand");
 METRIC_GAUGE(metric_pass, "pillarbox_scrub_pass_bytes", "Bytes read by the scrub's pass that is under way, or 0");
+METRIC_GAUGE(metric_rate, "pillarbox_scrub_rate_bytes", "Bytes per second that the scrub reads during a pass, at most");
 
 struct scrub {
     const struct node_common *node;
-    uint64_t bytes_per_s;
+    uint64_t configured_bytes_per_s; /* 0: the rate is derived */
+    uint64_t configured_interval_ms;
     uint64_t interval_ms; /* this node's; 0: passes are begun by hand */
+    struct shard_check *check;
     struct job job;
 
     pthread_mutex_t lock;
     struct scrub_state state;
-    uint64_t replica_bytes; /* that the pass has read of state.shard, */
-    uint64_t replica_found; /* and found there */
-    uint64_t orders;        /* passes that were begun or given up */
-    uint64_t save_ms;       /* monotonic: when the file is due. UINT64_MAX: it is up to date */
+    uint64_t replica_bytes;         /* that the pass has read of state.shard, */
+    uint64_t replica_found;         /* and found there */
+    struct scrub_position position; /* in state.shard: where the pass would continue after a restart */
+    uint64_t orders;                /* passes that were begun or given up */
+    uint64_t save_ms;               /* monotonic: when the file is due. UINT64_MAX: it is up to date */
     bool was_damaged[SHARDS_MAX + 1];
 
     /* The thread's: */
     uint64_t tick_ms;
-    uint64_t rest_us;             /* that it owes to the rate */
+    struct scrub_rate rate;
+    struct scrub_pace pace;
+    uint64_t warn_ms;             /* monotonic: a rate that is too low is not logged again before this time */
     bool unsaved;                 /* which has been logged */
     bool damaged[SHARDS_MAX + 1]; /* as in the file */
 };
@@ -63,7 +70,7 @@ static void pass_replace(struct scrub *s, uint64_t started_ms)
     s->state.pass = (struct scrub_pass){.started_ms = started_ms};
     s->state.shard.v = 0;
     s->state.skipped = false;
-    s->replica_bytes = s->replica_found = 0;
+    s->replica_bytes = s->replica_found = s->position.key_n = 0;
     s->orders++;
     s->save_ms = 0;
 }
@@ -81,7 +88,7 @@ static void pass_advance(struct scrub *s)
     struct scrub_state *state = &s->state;
     state->pass.bytes += s->replica_bytes;
     state->pass.found += s->replica_found;
-    s->replica_bytes = s->replica_found = 0;
+    s->replica_bytes = s->replica_found = s->position.key_n = 0;
     s->save_ms = u64_min(s->save_ms, clock_mono_ms(s->node->clock) + SAVE_MS);
     if (++state->shard.v < node_n_shards(s->node)) {
         return;
@@ -130,6 +137,18 @@ struct scrub_state scrub_state(struct scrub *s, uint64_t *out_next_ms)
     return state;
 }
 
+struct scrub_rate scrub_rate(const struct scrub *s)
+{
+    struct kv_stat stat;
+    kv_stat(s->node->kv, &stat);
+    return scrub_rate_of(s->configured_bytes_per_s, s->configured_interval_ms, stat.used_bytes);
+}
+
+struct shard_check *scrub_shard_check(const struct scrub *s)
+{
+    return s->check;
+}
+
 bool scrub_was_damaged(struct scrub *s, struct shard_id shard)
 {
     return __atomic_load_n(&s->was_damaged[shard.v], __ATOMIC_ACQUIRE);
@@ -144,11 +163,32 @@ static enum err file_load(struct scrub *s)
     return scrub_file_decode(buf_slice(&text), &s->state, s->was_damaged);
 }
 
-static enum err file_save(const struct scrub *s, const struct scrub_state *state)
+/* Without a usable position, the pass reads its replica from the beginning. */
+static void position_load(struct scrub *s)
+{
+    struct scrub_position position;
+    SCOPED_BUF(text, SCRUB_FILE_BYTES_MAX);
+    if (node_dir_scrub_position_get(s->node->data_dir, &text) == OK &&
+        scrub_position_decode(buf_slice(&text), &position) == OK && position.started_ms == s->state.pass.started_ms &&
+        position.shard.v == s->state.shard.v) {
+        s->position = position;
+        s->replica_bytes = position.bytes;
+        s->replica_found = position.found;
+    }
+}
+
+/* The position comes last, so that it never passes damage which `node.scrub` does not list yet. */
+static enum err file_save(const struct scrub *s, const struct scrub_state *state, const struct scrub_position *position)
 {
     SCOPED_BUF(text, SCRUB_FILE_BYTES_MAX);
     TRY(scrub_file_encode(state, s->damaged, &text));
-    return node_dir_scrub_put(s->node->data_dir, buf_slice(&text));
+    TRY(node_dir_scrub_put(s->node->data_dir, buf_slice(&text)));
+    if (position->key_n == 0) {
+        return OK;
+    }
+    buf_reset(&text);
+    TRY(scrub_position_encode(position, &text));
+    return node_dir_scrub_position_put(s->node->data_dir, buf_slice(&text));
 }
 
 /* Returns whether the set of damaged replicas has changed. */
@@ -171,6 +211,7 @@ static void file_update(struct scrub *s, uint64_t by_ms)
     const bool changed = damaged_update(s);
     pthread_mutex_lock(&s->lock);
     const struct scrub_state state = s->state;
+    const struct scrub_position position = s->position;
     const bool due = changed || s->unsaved || s->save_ms < by_ms;
     if (due) {
         s->save_ms = UINT64_MAX;
@@ -179,7 +220,7 @@ static void file_update(struct scrub *s, uint64_t by_ms)
     if (!due) {
         return;
     }
-    enum err e = file_save(s, &state);
+    enum err e = file_save(s, &state, &position);
     if (e != OK && !s->unsaved) {
         log_warn("scrub.file", "node.scrub could not be written; it will be tried again", LOG_ERR(e));
     }
@@ -187,6 +228,20 @@ static void file_update(struct scrub *s, uint64_t by_ms)
 }
 
 /* --- the thread --- */
+
+static void rate_update(struct scrub *s, uint64_t now_ms)
+{
+    s->rate = scrub_rate(s);
+    metric_set(&metric_rate, (int64_t)s->rate.bytes_per_s);
+    if (s->rate.needed_bytes_per_s != 0 && now_ms >= s->warn_ms) {
+        s->warn_ms = now_ms + WARN_MS;
+        log_warn("scrub.too_slow",
+                 "the scrub cannot read this store within storage.scrub_interval; raise storage.scrub_rate or the "
+                 "interval",
+                 LOG_U64("bytes_per_s", s->rate.bytes_per_s),
+                 LOG_U64("needed_bytes_per_s", s->rate.needed_bytes_per_s));
+    }
+}
 
 static void tick_if_due(struct scrub *s)
 {
@@ -199,6 +254,7 @@ static void tick_if_due(struct scrub *s)
     const struct scrub_state state = scrub_state(s, &next_ms);
     metric_set(&metric_age, (int64_t)(u64_minus(scrub_wall_ms(s), state.complete_ms) / 1000));
     metric_set(&metric_pass, (int64_t)state.pass.bytes);
+    rate_update(s, now_ms);
     file_update(s, now_ms);
     if (state.pass.started_ms == 0 && next_ms != 0 && scrub_wall_ms(s) >= next_ms) {
         scrub_pass_begin(s);
@@ -209,20 +265,16 @@ static void tick_if_due(struct scrub *s)
 static enum err replica_step(struct scrub *s, struct volume_scrub *replica)
 {
     const uint64_t before = replica->bytes;
-    const uint64_t began_us = clock_perf_us();
-    enum err e = volume_scrub_step(s->node->volume, replica, u64_min(s->bytes_per_s / STEPS_PER_S, STEP_BYTES_MAX));
+    const uint64_t bytes_per_s = s->rate.bytes_per_s;
+    enum err e = volume_scrub_step(s->node->volume, replica, u64_min(bytes_per_s / STEPS_PER_S, STEP_BYTES_MAX));
     if (e == ERR_NOTFOUND || e == ERR_CORRUPT || e == ERR_TIMEOUT) {
         return e;
     }
-    s->rest_us += u64_minus(replica->bytes, before) * 1000000 / s->bytes_per_s;
+    uint64_t rest_ms = scrub_pace_rest_ms(&s->pace, u64_minus(replica->bytes, before), bytes_per_s, clock_perf_us());
     if (e != OK) {
-        s->rest_us = u64_max(s->rest_us, 1000 * (e == ERR_LOCKED ? LOCKED_MS : TICK_MS));
-    } else {
-        s->rest_us = u64_minus(s->rest_us, clock_perf_us() - began_us);
+        rest_ms = u64_max(rest_ms, e == ERR_LOCKED ? LOCKED_MS : TICK_MS);
     }
     tick_if_due(s);
-    const uint64_t rest_ms = s->rest_us / 1000;
-    s->rest_us %= 1000;
     return job_sleep(&s->job, rest_ms);
 }
 
@@ -244,6 +296,23 @@ static void scrub_failure_log(const struct volume_scrub *replica, enum err e)
     }
 }
 
+/* With the lock held. A restart forgets damage whose repair is under way, so the position does not pass it. */
+static void position_advance(struct scrub *s, const struct volume_scrub *replica)
+{
+    const struct slice key = volume_scrub_position(replica);
+    if (key.n == 0 || volume_has_new_damage(s->node->volume) ||
+        volume_replica_health(s->node->volume, replica->shard) == VOLUME_REPLICA_REPAIRING) {
+        return;
+    }
+    s->position = (struct scrub_position){.started_ms = s->state.pass.started_ms,
+                                          .shard = replica->shard,
+                                          .bytes = replica->bytes,
+                                          .found = replica->damaged,
+                                          .key_n = key.n};
+    memcpy(s->position.key, key.p, key.n);
+    s->save_ms = u64_min(s->save_ms, clock_mono_ms(s->node->clock) + SAVE_MS);
+}
+
 /* Reads the pass's next replica. False: no pass is under way. */
 static bool pass_run(struct scrub *s)
 {
@@ -252,9 +321,14 @@ static bool pass_run(struct scrub *s)
     const bool runs = s->state.pass.started_ms != 0;
     const uint64_t orders = s->orders;
     struct volume_scrub replica = replica_begin(s->state.shard);
+    if (s->position.key_n > 0) {
+        volume_scrub_resume(&replica, slice_make(s->position.key, s->position.key_n), s->position.bytes);
+        replica.damaged = s->position.found;
+    }
     while (runs && orders == s->orders && e == OK && !replica.done) {
         s->replica_bytes = replica.bytes;
         s->replica_found = replica.damaged;
+        position_advance(s, &replica);
         pthread_mutex_unlock(&s->lock);
         e = replica_step(s, &replica);
         pthread_mutex_lock(&s->lock);
@@ -299,6 +373,7 @@ static void scrub_thread_run(void *arg)
 {
     struct scrub *s = arg;
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICE); /* this thread's alone */
+    rate_update(s, clock_mono_ms(s->node->clock));
     damaged_read_again(s);
     do {
         tick_if_due(s);
@@ -319,13 +394,20 @@ enum err scrub_new(const struct node_common *n, const struct node_config *cfg, s
 {
     struct scrub *s = mem_zalloc(sizeof(*s));
     TRY_ALLOC(s);
+    enum err e = shard_check_new(n, &s->check);
+    if (e != OK) {
+        mem_free(s);
+        return e;
+    }
     s->node = n;
-    s->bytes_per_s = cfg->scrub_bytes_per_s != 0 ? cfg->scrub_bytes_per_s : UINT64_MAX;
+    s->configured_bytes_per_s = cfg->scrub_bytes_per_s;
+    s->configured_interval_ms = cfg->scrub_interval_ms;
     s->interval_ms = own_interval_ms(n->self, cfg->scrub_interval_ms);
     s->state.complete_ms = s->state.since_ms = scrub_wall_ms(s);
     pthread_mutex_init(&s->lock, NULL);
-    enum err e = file_load(s);
+    e = file_load(s);
     if (e == OK) {
+        position_load(s);
         s->save_ms = UINT64_MAX;
     } else if (e != ERR_NOTFOUND) {
         log_warn("scrub.file", "node.scrub cannot be used, so a pass begins now", LOG_ERR(e));
@@ -339,12 +421,14 @@ enum err scrub_new(const struct node_common *n, const struct node_config *cfg, s
 
 enum err scrub_start(struct scrub *s)
 {
+    TRY(shard_check_start(s->check));
     return job_start(&s->job, "pb-scrub", scrub_thread_run, s);
 }
 
 void scrub_stop(struct scrub *s)
 {
     if (s != NULL) {
+        shard_check_stop(s->check);
         job_stop(&s->job);
     }
 }
@@ -352,6 +436,7 @@ void scrub_stop(struct scrub *s)
 void scrub_free(struct scrub *s)
 {
     if (s != NULL) {
+        shard_check_free(s->check);
         pthread_mutex_destroy(&s->lock);
         mem_free(s);
     }

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "proto/base/hex.h"
 #include "proto/base/piece.h"
 
 #define FORMAT 1
@@ -79,5 +80,37 @@ enum err scrub_file_decode(struct slice text, struct scrub_state *out, bool *out
                              .pass = {.started_ms = pass[0], .bytes = pass[2], .found = pass[3]},
                              .shard = {(uint32_t)pass[1]},
                              .skipped = pass[4] != 0};
+    return OK;
+}
+
+enum err scrub_position_encode(const struct scrub_position *position, struct buf *out)
+{
+    char key[2 * sizeof(position->key)];
+    const uint64_t numbers[] = {position->started_ms, position->shard.v, position->bytes, position->found};
+    hex_encode(slice_make(position->key, position->key_n), key);
+    TRY(line_put("pillarbox-scrub-position", (uint64_t[]){FORMAT}, 1, out));
+    TRY(line_put("replica", numbers, 4, out));
+    TRY(buf_append(out, key, 2 * position->key_n));
+    return buf_append_str(out, "\n");
+}
+
+enum err scrub_position_decode(struct slice text, struct scrub_position *out)
+{
+    uint64_t format;
+    uint64_t numbers[4];
+    TRY(line_take(&text, "pillarbox-scrub-position", 1, &format));
+    TRY(line_take(&text, "replica", 4, numbers));
+    const bool ends_line = text.n > 0 && text.p[text.n - 1] == '\n';
+    const struct slice key = piece_cut(&text, '\n');
+    struct scrub_position position = {.started_ms = numbers[0],
+                                      .shard = {(uint32_t)numbers[1]},
+                                      .bytes = numbers[2],
+                                      .found = numbers[3],
+                                      .key_n = key.n / 2};
+    if (format != FORMAT || numbers[1] > SHARDS_MAX || !ends_line || key.n > 2 * sizeof(position.key) ||
+        !hex_decode(key, position.key)) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    *out = position;
     return OK;
 }

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/context/wording.h"
 #include "proto/base/hex.h"
 
 enum err verb_scrub_nodes(struct verb *v, struct verb_node_list *out)
@@ -154,6 +155,18 @@ static enum err status_read(struct verb *v, const struct verb_node *node, Pb__Re
     return verb_scrub(v, node->id, &req, out);
 }
 
+static void slow_scrub_warn(struct verb *v, const Pb__ReadScrubResult *r)
+{
+    char rate[VERB_SIZE_TEXT_BYTES];
+    char needed[VERB_SIZE_TEXT_BYTES];
+    if (r != NULL && r->needed_rate != 0) {
+        verb_warn(v,
+                  "node %" PRIu64 " cannot read its store within storage.scrub_interval at %s per second; set "
+                  "storage.scrub_rate to %s, or lengthen the interval",
+                  r->node, verb_size_text(r->rate, rate), verb_size_text(r->needed_rate, needed));
+    }
+}
+
 /* Keeps the replies that tell of damage. Returns the last failure. */
 static enum err nodes_list(struct verb *v, const struct verb_node_list *nodes, struct verb_unsound *out)
 {
@@ -164,6 +177,7 @@ static enum err nodes_list(struct verb *v, const struct verb_node_list *nodes, s
         Pb__ReadScrubResult *r = NULL;
         const enum err e = status_read(v, node, &r);
         node_row(v, node->id, r);
+        slow_scrub_warn(v, r);
         if (e != OK) {
             failed = verb_scrub_report(v, node->id, e);
         } else if (r->n_unsound > 0 || r->n_damage > 0) {

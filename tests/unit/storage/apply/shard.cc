@@ -335,6 +335,7 @@ std::string Shard::check()
     EXPECT_EQ(OK, kv_begin(kv, false, &t));
     EXPECT_EQ(OK, storage_check(t, prefix, &cfg, &totals));
     kv_abort(t);
+    EXPECT_TRUE(totals.findings > 0 || totals.step != CHECK_STEP_REFERENCES) << "sound bodies were read twice";
     last_totals = totals;
     return text;
 }

@@ -1,6 +1,7 @@
 /* A check that finds nothing may be blind: here every kind of row is damaged, one at a time, and each damage must be
  * found. */
 extern "C" {
+#include "proto/base/kv_scope.h"
 #include "storage/apply/context/staging.h"
 }
 
@@ -13,6 +14,23 @@ namespace
 
 constexpr uint64_t kFenced = 13;
 constexpr uint64_t kArriving = 14;
+
+/* Each check is repeated with accounts that are divided into parts, and must find as much. */
+struct ShardCheckedInParts : Shard {
+    std::string check()
+    {
+        const std::string found = Shard::check();
+        struct check_config cfg = {};
+        struct check_totals totals = {};
+        SCOPED_TXN(t);
+        cfg.emails_max = 8;
+        EXPECT_EQ(OK, kv_begin(kv, false, &t));
+        EXPECT_EQ(OK, storage_check(t, prefix, &cfg, &totals));
+        EXPECT_EQ(last_totals.findings, totals.findings) << found;
+        EXPECT_EQ(last_totals.messages, totals.messages);
+        return found;
+    }
+};
 
 class Check : public ::testing::Test
 {
@@ -154,7 +172,7 @@ class Check : public ::testing::Test
         return key[0] == 'a' ? std::string("a") + key[9] : key.substr(0, 1);
     }
 
-    Shard s;
+    ShardCheckedInParts s;
     uint64_t inbox = 0;
 };
 

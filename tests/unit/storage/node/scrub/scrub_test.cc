@@ -42,6 +42,7 @@ class ScrubPass : public Repair
         node.shard_count = &shards;
         node.clock = &own_clock.base;
         node.volume = nodes[1]->volume;
+        node.kv = nodes[1]->kv;
         node.data_dir = dir.path.data();
         ASSERT_EQ(scrub_new(&node, &cfg, &s), OK);
         const uint64_t complete_ms = scrub_state(s, &next_ms).complete_ms;
@@ -76,6 +77,43 @@ TEST_F(ScrubPass, AReplicaWithADamagedStructureIsOneFindingAndLeavesThePassIncom
     ASSERT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_LOST));
     kv_mem_faults(disks[1])->get_corrupt_nth = 1;
     expect_pass_to_skip_the_replica();
+}
+
+TEST_F(ScrubPass, AScrubResumesOnlyInTheReplicaThatItHasRead)
+{
+    struct volume_scrub first = {};
+    first.shard = SHARD;
+    ASSERT_EQ(volume_scrub_step(nodes[1]->volume, &first, 5000), OK);
+    std::string key = string_of(volume_scrub_position(&first));
+    ASSERT_FALSE(key.empty());
+    const auto bytes_of_resumed = [&] {
+        struct volume_scrub s = {};
+        s.shard = SHARD;
+        volume_scrub_resume(&s, slice_of(key), 1000000);
+        EXPECT_TRUE(until([&] { return volume_scrub_step(nodes[1]->volume, &s, 10000) == OK && s.done; }));
+        EXPECT_EQ(s.damaged + s.differs + volume_scrub_position(&s).n, 0u);
+        return s.bytes;
+    };
+    const uint64_t whole_bytes = scrub(1).bytes;
+    EXPECT_EQ(bytes_of_resumed(), 1000000 + whole_bytes - first.bytes);
+    key[KEY_REPLICA_BYTES - 1]++;
+    EXPECT_EQ(bytes_of_resumed(), whole_bytes) << "the position is that of a replaced replica";
+}
+
+TEST(ScrubPosition, AFileThatIsCutShortIsRefused)
+{
+    const struct scrub_position saved = {7, {3}, 100, 1, 3, {0, 0xab, 'B'}};
+    struct scrub_position loaded = {};
+    SCOPED_BUF(text, 4096);
+    ASSERT_EQ(scrub_position_encode(&saved, &text), OK);
+    for (size_t n = 0; n < text.len; n++) {
+        EXPECT_EQ(scrub_position_decode(slice_sub(buf_slice(&text), 0, n), &loaded), ERR_CORRUPT) << n;
+    }
+    ASSERT_EQ(scrub_position_decode(buf_slice(&text), &loaded), OK);
+    EXPECT_EQ(string_of(slice_make(loaded.key, loaded.key_n)), std::string("\0\xab"
+                                                                           "B",
+                                                                           3));
+    EXPECT_EQ(loaded.bytes, 100u);
 }
 
 } // namespace
