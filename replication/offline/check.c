@@ -6,6 +6,8 @@
 #include "replication/raft/raft_configuration.h"
 #include "replication/volume_owner.h"
 
+#define FETCH_ROWS 40 /* Chunks that are requested from the disk together. */
+
 /* What is known of the replica whose rows the walk is in. Rows come in key order: B, C, L, M, P, Q, S, T. */
 struct replica_walk {
     uint32_t number;
@@ -368,12 +370,27 @@ static enum err check_any_row(struct walk *w, struct slice key, struct slice row
     return check_row(w, key, row);
 }
 
+/* Shards that receive mail at the same time share the file's pages, so only the chunks of one body are adjacent. The
+ * request is repeated for each body, because the store ends it early at a row that is already in memory. */
+static void chunks_fetch(const struct walk *w, struct kv_cursor *c, struct slice key)
+{
+    if (key.n != KEY_BODY_BYTES + 4 || key.p[4] != 'B' ||
+        (w->replica.skipped && get_be32(key.p) == w->replica.number)) {
+        return;
+    }
+    const uint32_t chunk = get_be32(key.p + KEY_BODY_BYTES);
+    if (chunk < BODY_SHORT_FIRST && chunk % FETCH_ROWS == 0) {
+        kv_cursor_prefetch(c, FETCH_ROWS);
+    }
+}
+
 static enum err walk_rows(struct walk *w, struct kv_cursor *c)
 {
     struct slice key;
     struct slice row;
     enum err e = w->range.n > 0 ? kv_cursor_seek(c, w->range, &key, &row) : kv_cursor_next(c, &key, &row);
     while (e == OK && slice_eq(slice_sub(key, 0, w->range.n), w->range)) {
+        chunks_fetch(w, c, key);
         TRY(check_any_row(w, key, row));
         e = next_row(w, c, &key, &row);
     }

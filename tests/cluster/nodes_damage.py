@@ -5,6 +5,7 @@ No client's command fails, and the node heals. The scrub finds what nobody reads
 A node on an older copy of its data directory helps nobody to the lead who lacks mail."""
 # Covers: storage/node/scrub replication/copy
 
+import concurrent.futures
 import json
 import os
 import shutil
@@ -104,8 +105,17 @@ class Test:
         refused = self.cluster.run("ctl", "--", "shard", "repair", "1", "--from", "4", check=False)
         assert refused.returncode == 1 and "no working replica" in refused.stderr, refused
         before = self.nodes()
-        self.cluster.ctl("shard", "repair", "1", "--from", "2")
+        with self.imap() as c:
+            c.append("Sent", mail.dense(2, 4_000_000))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            checking = pool.submit(self.cluster.run, "ctl", "--", "shard", "check", "1", "3", "--rate", "64KiB", check=False)
+            eventually(lambda: self.has_logged(3, "check.begun"), "the check of node 3's replica")
+            self.cluster.ctl("shard", "repair", "1", "--from", "2")
+        assert "the replica was moved or copied anew" in checking.result().stderr, checking.result()
+        assert not self.has_logged(3, "check.finding")
         eventually(lambda: (nodes := self.nodes()) and all(nodes[n]["rebuilt"] > before[n]["rebuilt"] for n in (1, 3)), "the copies")
+        for node in "123":
+            self.cluster.ctl("shard", "check", "1", node)
         self.must_have_all()
 
     def a_node_starts_on_an_older_copy(self):

@@ -5,6 +5,7 @@
 import concurrent.futures
 import os
 import re
+import struct
 import subprocess
 import unittest
 
@@ -68,9 +69,26 @@ class Sound(Case):
         self.assertEqual(self.check("0").returncode, 0)
         self.assertNotIn('"check.finding"', self.server.logs())
 
-    def test_a_check_is_paced_excludes_another_and_can_be_stopped(self) -> None:
+    def oldest_reader(self) -> int:
+        """Returns the oldest transaction in LMDB's table of readers, whose slots of 64 bytes begin with that number and a process id."""
+        pids = {pid for p in self.server.processes for pid in (p.pid, *pillarbox.descendants(p.pid))}
+        with open(os.path.join(self.server.data, "volume.mdb-lock"), "rb") as f:
+            table = f.read()
+        slots = (struct.unpack_from("=Qi", table, at) for at in range(128, len(table) - 63, 64))
+        return min(txn for txn, pid in slots if pid in pids)
+
+    def test_a_check_holds_no_old_snapshot_excludes_another_and_can_be_stopped(self) -> None:
+        c = self.imap("alice", "INBOX")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             running = self.begin_slow_check(pool, "64KiB")
+            begun = self.oldest_reader()
+
+            def has_advanced() -> bool:
+                for change in "+FLAGS", "-FLAGS":
+                    self.ok(c.uid("STORE", "1", change, "(\\Seen)"))
+                return self.oldest_reader() > begun + 2
+
+            eventually(has_advanced, "all readers to leave the check's first snapshot", pause_s=0.5)
             self.assertIn("is checking another shard", self.check("0").stderr)
             self.assertEqual(self.check("1", "--stop").returncode, 0)
         self.assertEqual(running.result().returncode, 1)

@@ -23,6 +23,7 @@
 #define OLD_ROWS_BYTES_MAX ((size_t)256 << 20)
 #define EMAILS_MAX 500000 /* Their counts take about 100 MB. */
 #define LISTED_MAX 100
+#define LISTED_KEY_BYTES_MAX 128 /* Longer keys are cut, so that the list fits into a reply beside the damage. */
 #define RETRY_MS 5
 #define IDLE_MS 3600000
 #define CHECK_NICE 10
@@ -30,7 +31,7 @@
 struct listed_finding {
     const char *what;
     size_t key_n;
-    uint8_t key[KV_KEY_BYTES_MAX];
+    uint8_t key[LISTED_KEY_BYTES_MAX];
 };
 
 struct check_report {
@@ -115,6 +116,9 @@ static enum err slice_try(struct replica_check *r, uint64_t rest_ms)
     const enum err e = frozen_view_resume(r->view);
     if (e == ERR_LIMIT) {
         r->report.state = PB__SHARD_CHECK__STATE__OUTRUN;
+    } else if (e == ERR_CORRUPT) { /* storage_check would take this error for a finding, and read on */
+        r->report.state = PB__SHARD_CHECK__STATE__DAMAGED;
+        return ERR_SHUTDOWN;
     }
     return e;
 }
@@ -150,7 +154,7 @@ static enum err on_check_pause(void *ctx, uint64_t bytes, const struct check_tot
 static void on_check_finding(void *ctx, const struct check_finding *f)
 {
     struct replica_check *r = ctx;
-    char key[2 * KV_KEY_BYTES_MAX + 1] = {0};
+    char key[2 * LISTED_KEY_BYTES_MAX + 1] = {0};
     if (frozen_view_met_damage(r->view) || replica_is_replaced(r) || r->report.findings++ >= LISTED_MAX) {
         return;
     }

@@ -1,5 +1,6 @@
 extern "C" {
 #include "proto/base/mem.h"
+#include "replication/log/kv_checked_watch.h"
 #include "replication/log/row_checksum.h"
 #include "replication/volume_counted.h"
 }
@@ -916,6 +917,30 @@ TEST_F(Alone, ABackupLeavesOutADamagedChunkAndSaysSo)
     EXPECT_EQ(b->left_out, 1u);
     EXPECT_TRUE(b->rows == rest);
     to_disk(1, chunk_key(lost, 1), saved_chunk); /* for the check at the end */
+}
+
+/* --- a watch --- */
+
+TEST_F(Repair, DeadBodiesWaitForTheEndOfAWatchAndAreThenDeletedWithoutFurtherWrites)
+{
+    log_entries_max = 8;
+    begin();
+    const struct kv_watch watch = {get_be32(nodes[1]->machine.prefix),
+                                   [](void *, struct slice, const struct slice *) {}};
+    kv_watch_begin(nodes[1]->kv, &watch);
+    kv_watch_hold_purge(nodes[1]->kv, true);
+    for (auto &[id, n] : nodes) {
+        n->machine.kill_next = "dead";
+    }
+    const uint64_t dead = store("dead", MAIL);
+    for (int i = 0; i < 30; i++) {
+        store("a row");
+    }
+    ASSERT_TRUE(until([&] { return on_disk(2, chunk_key(dead, 0)).empty(); }, 130000));
+    run(1000);
+    EXPECT_EQ(read_body(1, dead, MAIL), OK);
+    kv_watch_end(nodes[1]->kv);
+    EXPECT_TRUE(until([&] { return on_disk(1, chunk_key(dead, 0)).empty(); }));
 }
 
 } // namespace
