@@ -10,13 +10,27 @@
  * A page that is both in use and free would be two pages at once to LMDB, so that counts as damage too. */
 #include "storage/kv/cache_verify.h"
 
+#include <unistd.h>
+
+#include "proto/base/arena.h"
+#include "proto/base/hmap.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 
 #define COMMIT_PAGES 32 /* new pages of a commit, besides two for each page of the free list that it reads */
+#define BLOCK_PAGES 32
+/* LMDB does not write pages that a transaction took and gave back, so the last pages may be missing from the file. This
+ * is the most that a transaction holds in memory. */
+#define UNWRITTEN_PAGES_MAX ((uint64_t)1 << 17)
 
 enum mark { UNSEEN, USED, FREE };
 enum side { LEFT, RIGHT };
+
+/* The marks of BLOCK_PAGES adjacent pages. */
+struct mark_block {
+    struct hmap_node node; /* Its hash is the number of the block. */
+    uint64_t marks;        /* Two bits for each page. */
+};
 
 /* A verified page. Its keys are at least `low` and less than `high`; an empty one is no bound. */
 struct level {
@@ -41,6 +55,7 @@ struct free_rows {
     struct path path; /* at the first row that is not verified */
     bool begun;
     bool ended;
+    uint64_t first;   /* the key of the first row */
     uint64_t rows;    /* verified */
     uint64_t pages;   /* in those */
     uint64_t longest; /* pages in one of them */
@@ -56,17 +71,20 @@ struct cache_verify {
     uint64_t deletes;
     struct reach reach[DEPTH_MAX];
     struct free_rows free;
-    uint8_t marks[]; /* an enum mark for each page */
+    struct hmap blocks; /* Only blocks with a marked page exist. */
+    struct arena arena; /* Holds the blocks. */
 };
 
 struct cache_verify *cache_verify_new(const struct lmdb_map *map, const struct lmdb_meta *meta)
 {
-    struct cache_verify *v = mem_zalloc(sizeof(*v) + meta->last_page / 4 + 1);
+    struct cache_verify *v = mem_zalloc(sizeof(*v));
     if (v == NULL) {
         return NULL;
     }
     v->map = map;
     v->meta = *meta;
+    hmap_init(&v->blocks);
+    arena_init(&v->arena, SIZE_MAX);
     v->free.path.tree = &v->meta.free_list;
     put_le64(v->free.low, 1);
     put_le64(v->free.high, meta->txn + 1);
@@ -75,6 +93,11 @@ struct cache_verify *cache_verify_new(const struct lmdb_map *map, const struct l
 
 void cache_verify_free(struct cache_verify *v)
 {
+    if (v == NULL) {
+        return;
+    }
+    hmap_fini(&v->blocks);
+    arena_fini(&v->arena);
     mem_free(v);
 }
 
@@ -86,16 +109,77 @@ static enum err require(bool sound)
     return ERR_HERE(ERR_CORRUPT);
 }
 
-/* --- pages --- */
+/* --- the meta pages --- */
+
+static bool meta_read(int fd, uint64_t number, uint32_t page_bytes, struct lmdb_meta *out)
+{
+    uint8_t page[META_BYTES];
+    return pread(fd, page, sizeof(page), (off_t)(number * page_bytes)) == (ssize_t)sizeof(page) &&
+           page_number(page) == number && lmdb_meta_decode(page, out);
+}
+
+static bool tree_is_possible(const struct lmdb_tree *tree)
+{
+    return tree->depth <= DEPTH_MAX && (tree->root == NO_PAGE) == (tree->depth == 0);
+}
+
+uint64_t cache_used_pages(const struct lmdb_meta *meta)
+{
+    const struct lmdb_tree *rows = &meta->rows;
+    const struct lmdb_tree *list = &meta->free_list;
+    return META_PAGES + rows->branches + rows->leaves + rows->overflow + list->branches + list->leaves + list->overflow;
+}
+
+/* Commits write the two meta pages in turn, so their transactions are one apart. Both are 0 in a new file. */
+bool cache_verify_metas(int fd, uint64_t file_bytes)
+{
+    struct lmdb_meta m[META_PAGES];
+    if (!meta_read(fd, 0, 0, &m[0]) || !meta_read(fd, 1, m[0].page_bytes, &m[1])) {
+        return false;
+    }
+    const bool second = m[1].txn > m[0].txn;
+    const struct lmdb_meta *newer = &m[second];
+    const uint64_t file_pages = file_bytes / newer->page_bytes;
+    return m[0].page_bytes == m[1].page_bytes && m[0].txn % 2 == 0 &&
+           (newer->txn == m[!second].txn + 1 || newer->txn == 0) && tree_is_possible(&newer->rows) &&
+           tree_is_possible(&newer->free_list) && cache_used_pages(newer) <= file_pages &&
+           newer->last_page >= m[!second].last_page && newer->last_page < file_pages + UNWRITTEN_PAGES_MAX;
+}
+
+/* --- reads --- */
+
+enum err cache_verify_read(struct cache_verified *io, const struct lmdb_map *map, const MDB_cursor *cursor)
+{
+    const struct lmdb_path *path = lmdb_cursor_path(cursor);
+    for (unsigned level = 0; level < path->depth; level++) {
+        const uint8_t *page = path->pages[level];
+        if (page != io->pages[level]) {
+            const uint64_t number = (uint64_t)(page - map->base) / map->page_bytes;
+            TRY(require(page_is(page, number, level + 1 == path->depth ? P_LEAF : P_BRANCH)));
+            TRY(require(lmdb_page_is_sound(page, map->page_bytes)));
+            io->pages[level] = page;
+        }
+    }
+    return OK;
+}
+
+/* --- the pages of a write transaction --- */
 
 static bool is_in_file(const struct cache_verify *v, uint64_t number)
 {
     return number >= META_PAGES && number <= v->meta.last_page;
 }
 
+static struct mark_block *block_find(const struct cache_verify *v, uint64_t number)
+{
+    struct hmap_node *node = hmap_first(&v->blocks, number / BLOCK_PAGES);
+    return node == NULL ? NULL : HMAP_ENTRY(node, struct mark_block, node);
+}
+
 static enum mark mark_of(const struct cache_verify *v, uint64_t number)
 {
-    return (enum mark)(v->marks[number / 4] >> number % 4 * 2 & 3);
+    const struct mark_block *block = block_find(v, number);
+    return block == NULL ? UNSEEN : (enum mark)(block->marks >> number % BLOCK_PAGES * 2 & 3);
 }
 
 /* A page in use may be met again; a free one may not. */
@@ -105,7 +189,13 @@ static enum err mark_set(struct cache_verify *v, uint64_t number, enum mark mark
     if (mark_of(v, number) != UNSEEN) {
         return require(mark == USED && mark_of(v, number) == USED);
     }
-    v->marks[number / 4] |= (uint8_t)(mark << number % 4 * 2);
+    struct mark_block *block = block_find(v, number);
+    if (block == NULL) {
+        block = arena_zalloc(&v->arena, sizeof(*block));
+        TRY_ALLOC(block);
+        TRY(hmap_insert(&v->blocks, &block->node, number / BLOCK_PAGES));
+    }
+    block->marks |= (uint64_t)mark << number % BLOCK_PAGES * 2;
     v->used += mark == USED;
     return OK;
 }
@@ -258,7 +348,9 @@ static enum err free_row_verify(struct cache_verify *v, const uint8_t *node)
         TRY(mark_set(v, number, FREE));
         before = number;
     }
-    v->free.rows++;
+    if (v->free.rows++ == 0) {
+        v->free.first = get_le64(node_key(node).p);
+    }
     v->free.pages += n;
     v->free.longest = u64_max(v->free.longest, n);
     return OK;
@@ -281,7 +373,9 @@ static enum err free_rows_verify(struct cache_verify *v, uint64_t pages)
         if (++leaf->node == page_nodes(leaf->page)) {
             enum err e = path_step(v, &f->path, depth - 1, RIGHT);
             f->ended = e == ERR_NOTFOUND;
-            TRY(require(e == OK || f->ended));
+            if (!f->ended) {
+                TRY(e);
+            }
         }
     }
     return OK;
@@ -293,12 +387,17 @@ static enum err free_list_verify(struct cache_verify *v)
 }
 
 /* Whether a row that the commit adds to the free list may need several pages. One row has the pages that the
- * transaction freed, another those that it took and did not use. */
+ * transaction freed. Further rows have those that it took and did not use. LMDB gives each of these rows one page if it
+ * has enough keys for them, and it counts the keys down from the last row that it read. */
 static bool commit_may_be_large(const struct cache_verify *v)
 {
     const uint64_t row_pages_max = (v->map->page_bytes - PAGE_HEAD) / 8 - 1;
     const uint64_t given_back = v->deletes * (v->meta.rows.depth + 1U);
-    return u64_max(v->used + COMMIT_PAGES, v->free.longest) + given_back > row_pages_max;
+    if (v->used + COMMIT_PAGES > row_pages_max) {
+        return true;
+    }
+    return v->free.longest + given_back > row_pages_max &&
+           (v->free.pages + given_back) / row_pages_max >= v->free.first;
 }
 
 enum err cache_verify_commit(struct cache_verify *v)
@@ -306,11 +405,12 @@ enum err cache_verify_commit(struct cache_verify *v)
     struct path last = {.tree = &v->meta.free_list};
     TRY(path_descend(v, &last, 0, last.tree->depth, RIGHT));
     TRY(free_rows_verify(v, COMMIT_PAGES));
-    for (unsigned level = 1; level < last.tree->depth && !v->free.ended; level++) {
-        TRY(siblings_verify(v, v->free.path, level, RIGHT, v->free.rows + 1));
-    }
     if (commit_may_be_large(v)) {
         return free_list_verify(v);
+    }
+    /* The commit merges only a few of these siblings, and COMMIT_PAGES allows for those. */
+    for (unsigned level = 1; level < last.tree->depth && !v->free.ended; level++) {
+        TRY(siblings_verify(v, v->free.path, level, RIGHT, v->free.rows + 1));
     }
     return OK;
 }

@@ -1,6 +1,7 @@
 #include "storage/kv/kv_cache.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <lmdb.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "storage/kv/cache_verify.h"
 #include "storage/kv/kv_pages.h"
 #include "storage/kv/map_guard.h"
@@ -19,6 +21,7 @@
 
 #define FETCH_BYTES_MIN ((size_t)4 * KV_CHUNK_BYTES) /* the pages of such a value are read together */
 #define READERS_MAX 512
+#define SMALL_FILE_BYTES (1 << 20) /* Such a file is verified in full when it is opened. */
 #define COPIES_BYTES_MAX ((size_t)256 << 20)
 #define DAMAGED "a page is damaged or cannot be read"
 
@@ -43,6 +46,8 @@ struct cache_txn {
     bool write;
     enum err failed;             /* LMDB refuses everything after a failure */
     struct cache_verify *verify; /* of a write transaction */
+    struct cache_verified read;  /* of a read transaction */
+    MDB_cursor *getter;          /* A read transaction gets rows with it, so that their pages are known. */
     struct arena copies;         /* of the keys and values that cursors gave out */
     struct arena got;            /* of the value that the last get gave out */
 };
@@ -103,6 +108,7 @@ struct call {
     MDB_txn *txn;
     MDB_cursor *cursor;
     struct cache_verify *verify;
+    struct cache_verified *read;
     unsigned flags; /* or the MDB_cursor_op */
     MDB_val key;
     MDB_val value;
@@ -128,6 +134,20 @@ static int code_of(bool sound)
     return sound ? MDB_SUCCESS : MDB_CORRUPTED;
 }
 
+static int code_of_verify(enum err e)
+{
+    return e == ERR_NOMEM ? ENOMEM : code_of(e == OK);
+}
+
+static int cursor_get_make(struct call *x)
+{
+    const int rc = mdb_cursor_get(x->cursor, &x->key, &x->value, (MDB_cursor_op)x->flags);
+    if (x->write || (rc != MDB_SUCCESS && rc != MDB_NOTFOUND)) {
+        return rc;
+    }
+    return cache_verify_read(x->read, &x->cache->map, x->cursor) == OK ? rc : MDB_CORRUPTED;
+}
+
 static int call_make(struct call *x)
 {
     struct cache *c = x->cache;
@@ -151,7 +171,7 @@ static int call_make(struct call *x)
     case CURSOR_OPEN:
         return mdb_cursor_open(x->txn, c->dbi, &x->cursor);
     case CURSOR_GET:
-        return mdb_cursor_get(x->cursor, &x->key, &x->value, (MDB_cursor_op)x->flags);
+        return cursor_get_make(x);
     case COPY:
         memcpy(x->copy, x->key.mv_data, x->key.mv_size);
         memcpy((uint8_t *)x->copy + x->key.mv_size, x->value.mv_data, x->value.mv_size);
@@ -164,11 +184,11 @@ static int call_make(struct call *x)
         return code_of(memcmp(c->metas[0], lmdb_map_page(&c->map, 0), META_BYTES) == 0 &&
                        memcmp(c->metas[1], lmdb_map_page(&c->map, 1), META_BYTES) == 0);
     case PUT_VERIFY:
-        return code_of(cache_verify_put(x->verify, key, x->value.mv_size) == OK);
+        return code_of_verify(cache_verify_put(x->verify, key, x->value.mv_size));
     case DEL_VERIFY:
-        return code_of(cache_verify_del(x->verify, key) == OK);
+        return code_of_verify(cache_verify_del(x->verify, key));
     case COMMIT_VERIFY:
-        return code_of(cache_verify_commit(x->verify) == OK);
+        return code_of_verify(cache_verify_commit(x->verify));
     }
     return MDB_SUCCESS;
 }
@@ -243,6 +263,7 @@ static enum err txn_run(struct cache_txn *t, struct call *x)
     x->write = t->write;
     x->txn = t->txn;
     x->verify = t->verify;
+    x->read = &t->read;
     enum err e = call_run(cache_of(t->base.kv), x);
     if (e != ERR_NOTFOUND) {
         t->failed = e;
@@ -274,8 +295,9 @@ static enum err txn_read(struct cache_txn *t, struct call *x, struct arena *to, 
 static enum err txn_verify(struct cache_txn *t, enum verb verb, MDB_val key, MDB_val value)
 {
     TRY(txn_usable(t));
-    return call_run(cache_of(t->base.kv),
-                    &(struct call){.verb = verb, .verify = t->verify, .key = key, .value = value});
+    t->failed =
+        call_run(cache_of(t->base.kv), &(struct call){.verb = verb, .verify = t->verify, .key = key, .value = value});
+    return t->failed;
 }
 
 static enum err txn_write(struct cache_txn *t, struct call *x)
@@ -361,6 +383,9 @@ static enum err txn_end(struct cache_txn *t, enum verb how)
 {
     struct cache *c = cache_of(t->base.kv);
     struct call x = {.verb = how, .write = t->write, .txn = t->txn};
+    if (t->getter != NULL) {
+        mdb_cursor_close(t->getter);
+    }
     enum err e = call_run(c, &x);
     if (e == OK && t->write && how == COMMIT) {
         e = call_run(c, &(struct call){.verb = METAS_KEEP});
@@ -400,11 +425,20 @@ static void cache_publish(struct kv *kv)
 
 /* --- keys and cursors --- */
 
-static enum err cache_get(struct kv_txn *t, struct slice key, struct slice *out_value)
+static enum err cache_get(struct kv_txn *base, struct slice key, struct slice *out_value)
 {
-    struct arena *got = &txn_of(t)->got;
-    arena_reset(got);
-    return txn_read(txn_of(t), &(struct call){.verb = GET, .key = val_of(key)}, got, &key, out_value);
+    struct cache_txn *t = txn_of(base);
+    if (!t->write && t->getter == NULL) {
+        struct call opening = {.verb = CURSOR_OPEN};
+        TRY(txn_run(t, &opening));
+        t->getter = opening.cursor;
+    }
+    struct call x = {.verb = GET, .key = val_of(key)};
+    if (!t->write) {
+        x = (struct call){.verb = CURSOR_GET, .cursor = t->getter, .flags = MDB_SET, .key = val_of(key)};
+    }
+    arena_reset(&t->got);
+    return txn_read(t, &x, &t->got, &key, out_value);
 }
 
 static enum err cache_put(struct kv_txn *t, struct slice key, struct slice value)
@@ -499,13 +533,17 @@ static enum err cache_cursor_del(struct kv_cursor *base)
 
 /* --- the file --- */
 
-/* Free pages are not counted, and so count as used. */
+/* The writer's thread only. */
 static void cache_stat(struct kv *kv, struct kv_stat *out)
 {
     const struct cache *c = cache_of(kv);
     struct stat st;
     uint64_t bytes = fstat(c->map.fd, &st) == 0 ? (uint64_t)st.st_size : 0;
+    struct lmdb_meta meta;
     *out = (struct kv_stat){.map_bytes = c->map.bytes, .used_bytes = bytes, .file_bytes = bytes};
+    if (lmdb_meta_decode(c->metas[meta_txn(c->metas[1]) > meta_txn(c->metas[0])], &meta)) {
+        out->used_bytes = u64_min(bytes, cache_used_pages(&meta) * meta.page_bytes);
+    }
 }
 
 /* A stuck store stays until the process ends, and gives back only its room on the disk. */
@@ -543,6 +581,20 @@ static const struct kv_ops cache_ops = {
     .close = cache_close,
 };
 
+static enum err metas_verify(const char *path, uint64_t file_bytes, struct buf *why)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: %s", path, strerror(errno));
+    }
+    const bool sound = cache_verify_metas(fd, file_bytes);
+    close(fd);
+    if (!sound) {
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: its first pages are damaged, or it was cut short", path);
+    }
+    return OK;
+}
+
 static enum err file_verify(const struct kv_cache_config *cfg, struct buf *why)
 {
     struct stat st;
@@ -552,6 +604,9 @@ static enum err file_verify(const struct kv_cache_config *cfg, struct buf *why)
     }
     if (!S_ISREG(st.st_mode)) {
         return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: not a regular file", cfg->path);
+    }
+    if (st.st_size > SMALL_FILE_BYTES) {
+        return metas_verify(cfg->path, (uint64_t)st.st_size, why);
     }
     TRY(kv_pages_verify(cfg->path, &(struct kv_pages_config){.stop = cfg->stop}, &totals, why));
     if (totals.findings > 0) {

@@ -1,6 +1,12 @@
 /* The cache finds damage in its open file before LMDB copies it. */
 #include <algorithm>
+#include <fstream>
 #include <random>
+
+extern "C" {
+#include "proto/base/kv_scope.h"
+#include "storage/kv/kv_pages.h"
+}
 
 #include "kv_fixture.h"
 #include "page_file.h"
@@ -235,8 +241,170 @@ TEST_F(CacheVerify, ASoundFileIsNeverCalledDamaged)
             ASSERT_EQ(kv_commit(t), OK);
         }
     }
-    keep();
-    go_back(); /* opening verifies all pages */
+    struct kv_pages_config config = {};
+    struct kv_pages_totals totals = {};
+    SCOPED_BUF(why, 1000);
+    ASSERT_EQ(kv_pages_verify(dir.file().c_str(), &config, &totals, &why), OK);
+    EXPECT_EQ(totals.findings, 0u);
+}
+
+/* The file is too large to be verified when it is opened. */
+class LargeCache : public CacheVerify
+{
+  protected:
+    void SetUp() override
+    {
+        CacheVerify::SetUp();
+        std::filesystem::resize_file(dir.path + "/kept", 16 << 20);
+        go_back();
+    }
+    /* Closes the store, lets `change` alter its file, and opens it again. */
+    template <typename F> enum err reopen_after(F change, uint64_t map_bytes = 1 << 30)
+    {
+        if (kv != nullptr) {
+            kv_close(kv);
+        }
+        kv = nullptr;
+        change(PageFile(dir.file()));
+        return open_cache(dir.file(), &kv, map_bytes);
+    }
+    enum err get_all()
+    {
+        SCOPED_TXN(t);
+        struct slice v;
+        TRY(kv_begin(kv, false, &t));
+        for (uint64_t row = 0; row < ROWS; row++) {
+            TRY(kv_get(t, str(key_of(row)), &v));
+        }
+        return OK;
+    }
+    /* Deletes and then adds rows of one page each, as the text index does. */
+    enum err chunks_change(uint64_t first, uint64_t deletes, uint64_t puts)
+    {
+        SCOPED_TXN(t);
+        TRY(kv_begin(kv, true, &t));
+        for (uint64_t i = 0; i < deletes; i++) {
+            TRY(kv_del(t, str("chunk" + std::to_string(100000 + first + i))));
+        }
+        for (uint64_t i = 0; i < puts; i++) {
+            TRY(kv_put(t, str("chunk" + std::to_string(100000 + first + i)), str(std::string(KV_CHUNK_BYTES, 'v'))));
+        }
+        return kv_commit(kv_txn_take(&t));
+    }
+    void TearDown() override
+    {
+        if (kv != nullptr) {
+            kv_close(kv);
+        }
+    }
+};
+
+uint64_t process_figure(const char *file, const std::string &name)
+{
+    std::ifstream in(std::string("/proc/self/") + file);
+    std::string word;
+    uint64_t value = 0;
+    while (in >> word && word != name) {
+    }
+    EXPECT_TRUE(in >> value) << name;
+    return value;
+}
+
+TEST_F(LargeCache, OpeningReadsNoTree)
+{
+    const uint64_t before = process_figure("io", "rchar:");
+    ASSERT_EQ(reopen_after([](const PageFile &) {}), OK);
+    EXPECT_LT(process_figure("io", "rchar:") - before, 4 * PAGE);
+    EXPECT_EQ(get_all(), OK);
+}
+
+TEST_F(LargeCache, AReaderFindsAWrongBitInAnyPageThatItUses)
+{
+    std::mt19937_64 random(3);
+    std::vector<uint64_t> pages = {PageFile(dir.file()).root(PageFile::ROWS)};
+    for (uint64_t level = 1; level < PageFile(dir.file()).depth(PageFile::ROWS); level++) {
+        pages.push_back(PageFile(dir.file()).child(pages.back(), 1));
+    }
+    for (uint64_t page : pages) {
+        for (uint64_t at : {0, 14}) { /* LMDB's readers ignore a page's number, and where its nodes begin. */
+            const uint64_t bit = 1 + random() % 8;
+            ASSERT_EQ(reopen_after([&](const PageFile &file) { file.flip(page * PAGE + at, bit); }), OK);
+            EXPECT_EQ(get_all(), ERR_CORRUPT) << "page " << page << ", byte " << at;
+            EXPECT_NE(kv_cache_broken(kv), nullptr);
+            ASSERT_EQ(reopen_after([&](const PageFile &file) { file.flip(page * PAGE + at, bit); }), OK);
+        }
+    }
+    EXPECT_EQ(get_all(), OK);
+}
+
+TEST_F(LargeCache, AnyWrongBitInAMetaPageOfAClosedFileIsSurvived)
+{
+    int refused = 0;
+    std::filesystem::resize_file(dir.path + "/kept", 2 << 20);
+    for (uint64_t bit = 0; bit < 152 * 8; bit += short_or_thorough(7u, 1u)) {
+        enum err e = reopen_after([&](const PageFile &file) {
+            std::filesystem::copy_file(dir.path + "/kept", dir.file(),
+                                       std::filesystem::copy_options::overwrite_existing);
+            file.flip(file.meta(), bit);
+        });
+        refused += e != OK || get_all() != OK || transact(bit) != OK;
+    }
+    EXPECT_GT(refused, 50);
+}
+
+TEST_F(LargeCache, AFileThatWasCutIsRefused)
+{
+    ASSERT_EQ(chunks_change(0, 0, 1000), OK);
+    EXPECT_EQ(reopen_after([&](const PageFile &) { std::filesystem::resize_file(dir.file(), 3 << 20); }), ERR_CORRUPT);
+}
+
+TEST_F(LargeCache, ATransactionTakesNoMoreMemoryInATerabyte)
+{
+    constexpr uint64_t TERABYTE = uint64_t{1} << 40;
+    const auto enlarge = [&](const PageFile &file) {
+        file.flip(136, 28); /* Both meta pages get 2^28 more pages. */
+        file.flip(PAGE + 136, 28);
+        std::filesystem::resize_file(dir.file(), TERABYTE + (16 << 20));
+    };
+    ASSERT_EQ(reopen_after(enlarge, 2 * TERABYTE), OK);
+    SCOPED_TXN(t);
+    const uint64_t before_kib = process_figure("status", "VmSize:");
+    ASSERT_EQ(kv_begin(kv, true, &t), OK);
+    ASSERT_EQ(changes_make(t, 1), OK);
+    EXPECT_LT(process_figure("status", "VmSize:"), before_kib + 8192);
+    EXPECT_EQ(kv_commit(kv_txn_take(&t)), OK);
+}
+
+/* A transaction that read the whole free list would find the damage in its last row. */
+TEST_F(LargeCache, ATransactionReadsOnlyTheStartOfALongFreeList)
+{
+    constexpr uint64_t CHUNKS = 12000;
+    for (uint64_t first = 0; first < CHUNKS; first += 1000) {
+        ASSERT_EQ(chunks_change(first, 0, 1000), OK);
+    }
+    for (uint64_t first = KV_CACHE_DELETES_MAX; first < CHUNKS; first += KV_CACHE_DELETES_MAX) {
+        ASSERT_EQ(chunks_change(first, KV_CACHE_DELETES_MAX, 0), OK);
+    }
+    PageFile file(dir.file());
+    uint64_t leaf = file.root(PageFile::FREE_LIST);
+    while (file.kind(leaf) == PageFile::BRANCH) {
+        leaf = file.child(leaf, file.nodes(leaf) - 1);
+    }
+    file.flip(file.value(file.node(leaf, file.nodes(leaf) - 1)), 40);
+    EXPECT_EQ(chunks_change(0, KV_CACHE_DELETES_MAX, KV_CACHE_DELETES_MAX), OK);
+    EXPECT_EQ(chunks_change(KV_CACHE_DELETES_MAX, 0, 1000), ERR_CORRUPT);
+}
+
+TEST_F(LargeCache, FreePagesDoNotCountAsUsed)
+{
+    struct kv_stat full;
+    struct kv_stat emptied;
+    ASSERT_EQ(chunks_change(0, 0, 200), OK);
+    kv_stat(kv, &full);
+    ASSERT_EQ(chunks_change(0, 200, 0), OK);
+    kv_stat(kv, &emptied);
+    EXPECT_NEAR(static_cast<double>(full.used_bytes - emptied.used_bytes), 200 * PAGE, 10 * PAGE);
+    EXPECT_EQ(full.file_bytes, emptied.file_bytes);
 }
 
 } // namespace
