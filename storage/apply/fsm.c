@@ -12,6 +12,7 @@
 #include "storage/apply/queue/warning.h"
 #include "storage/apply/restoring.h"
 #include "storage/directory/revocations.h"
+#include "storage/mailbox/email_watch.h"
 
 /* Old dedupe records that each entry drops from its account. */
 #define EXPIRE_PER_ENTRY 4
@@ -315,10 +316,21 @@ static enum err fsm_apply_entry(struct storage_fsm *f, struct op_context *ox, en
     return buf_append_slice(result, buf_slice(&f->value));
 }
 
-static void fsm_notify_touched(const struct storage_fsm *f, const struct op_context *ox)
+static void fsm_notify(void *ctx, struct account_id account, uint64_t deleted_email)
 {
-    for (const struct op_account *a = ox->accounts; a != NULL && f->cfg.touched != NULL; a = a->next) {
-        f->cfg.touched(f->cfg.touched_ctx, f->cfg.shard, a->id);
+    const struct storage_fsm *f = ctx;
+    if (f->cfg.touched != NULL) {
+        f->cfg.touched(f->cfg.touched_ctx, f->cfg.shard, account, deleted_email);
+    }
+}
+
+static void fsm_notify_touched(struct storage_fsm *f, const struct op_context *ox)
+{
+    for (const struct op_account *a = ox->accounts; a != NULL; a = a->next) {
+        fsm_notify(f, a->id, 0);
+    }
+    if (ox->head.method == METHOD_RESTORE) {
+        fsm_notify(f, (struct account_id){0}, 1);
     }
 }
 
@@ -338,7 +350,10 @@ static enum err fsm_apply(void *ctx, struct kv_txn *txn, struct repl_position po
     ox.body_bytes = body_bytes;
     ox.events = &f->events;
     ox.trace_end = f->trace_end;
+    const struct email_watch watch = {.deleted = fsm_notify, .ctx = f};
+    email_watch_set(&watch);
     enum err e = fsm_apply_entry(f, &ox, decoded, op_bytes, result);
+    email_watch_set(NULL);
     f->trace_end = head.method == METHOD_DELIVER ? ox.trace_end : 0;
     fsm_notify_touched(f, &ox);
     op_context_fini(&ox);

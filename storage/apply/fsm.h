@@ -12,8 +12,9 @@ struct storage_fsm_config {
     struct shard_id shard;
     uint8_t prefix[5];  /* volume_state_prefix */
     uint64_t dedupe_ms; /* dedupe records older than this by entry time are dropped (15 minutes) */
-    /* May be NULL. Told of each account that an entry has worked on, before the entry is committed. */
-    void (*touched)(void *ctx, struct shard_id shard, struct account_id account);
+    /* May be NULL. Called before an entry is committed: for each email that it deletes, with that email's number, and
+     * for each account that it has worked on, with 0. A restore may delete any email; it names email 1 of account 0. */
+    void (*touched)(void *ctx, struct shard_id shard, struct account_id account, uint64_t deleted_email);
     void *touched_ctx;
     /* Its entries are those of a backup: they pass though the shard is closed (restoring.h), and OpRestore does not. */
     bool replays;

@@ -5,9 +5,12 @@
 #include "proto/message/record.h"
 #include "replication/volume.h"
 #include "storage/mailbox/archive_location.h"
+#include "storage/mailbox/email_watch.h"
 
 #define PAGE_BYTES 4096
 #define CACHE_LINE_BYTES 64
+
+static _Thread_local const struct email_watch *email_watcher;
 
 /* --- counted rows: le32, only there from two references on --- */
 
@@ -162,11 +165,27 @@ static enum err record_copy(const struct store *s, const struct email_row *row, 
     return buf_append_slice(out, record);
 }
 
+static enum err email_row_del(const struct store *s, struct account_id a, uint64_t email, uint64_t entry_ms)
+{
+    struct email_row row;
+    struct key k;
+    uint8_t chunk = 1;
+    TRY(email_get(s, a, email, &row));
+    email_key(&k, s, a, email);
+    TRY(store_del_must(s, &k));
+    for (size_t off = first_chunk_room(&row); off < row.record_bytes; off += KV_CHUNK_BYTES) {
+        struct key piece = k;
+        key_u8(&piece, chunk++);
+        TRY(store_del_must(s, &piece));
+    }
+    return body_ref_drop(s, row.body_index, row.body_ordinal, entry_ms);
+}
+
 enum err email_replace(const struct store *s, const struct email_row *row, uint64_t entry_ms)
 {
     SCOPED_BUF(record, (size_t)EMAIL_CHUNKS_MAX * KV_CHUNK_BYTES);
     TRY(record_copy(s, row, &record));
-    TRY(email_drop_row(s, row->account, row->number, entry_ms));
+    TRY(email_row_del(s, row->account, row->number, entry_ms));
     return email_put(s, row->account, row->number, row, buf_slice(&record));
 }
 
@@ -239,20 +258,17 @@ enum err email_get(const struct store *s, struct account_id a, uint64_t email, s
     return e;
 }
 
+void email_watch_set(const struct email_watch *watch)
+{
+    email_watcher = watch;
+}
+
 enum err email_drop_row(const struct store *s, struct account_id a, uint64_t email, uint64_t entry_ms)
 {
-    struct email_row row;
-    struct key k;
-    uint8_t chunk = 1;
-    TRY(email_get(s, a, email, &row));
-    email_key(&k, s, a, email);
-    TRY(store_del_must(s, &k));
-    for (size_t off = first_chunk_room(&row); off < row.record_bytes; off += KV_CHUNK_BYTES) {
-        struct key piece = k;
-        key_u8(&piece, chunk++);
-        TRY(store_del_must(s, &piece));
+    if (email_watcher != NULL) {
+        email_watcher->deleted(email_watcher->ctx, a, email);
     }
-    return body_ref_drop(s, row.body_index, row.body_ordinal, entry_ms);
+    return email_row_del(s, a, email, entry_ms);
 }
 
 static enum err email_delete(const struct store *s, struct account_id a, uint64_t email, uint64_t entry_ms)

@@ -220,10 +220,10 @@ static void queue_changed(void *ctx, struct shard_id shard, const struct queue_e
     scheduler_thread_events(n->scheduler, shard, events, count);
 }
 
-static void account_touched(void *ctx, struct shard_id shard, struct account_id account)
+static void account_touched(void *ctx, struct shard_id shard, struct account_id account, uint64_t deleted_email)
 {
     const struct node *n = ctx;
-    indexer_account_changed(n->indexer, shard, account);
+    indexer_account_changed(n->indexer, shard, account, deleted_email);
 }
 
 static enum err writer_make(struct node *n)
@@ -711,6 +711,7 @@ static void node_init(struct node *n, const struct node_config *cfg, struct buf 
                                      .audit_ms = cfg->audit_ms,
                                      .audit_bytes = cfg->audit_bytes,
                                      .reserve_bytes = cfg->reserve_bytes,
+                                     .text_index = cfg->text_index,
                                      .self_started = cfg->self_started,
                                      .level_known = level_known(cfg)};
     n->cluster.node = &n->common;

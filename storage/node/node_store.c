@@ -14,7 +14,7 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/local/node_config.h"
-#include "storage/node/local/node_dir.h"
+#include "storage/node/local/index_share.h"
 
 #define LOG_ENTRIES_MAX                                                                                                \
     500000000 /* the library counts a log's entries in 32 bits, and it may hold four times these                       \
@@ -28,8 +28,7 @@ METRIC_GAUGE(metric_reserve, "pillarbox_store_reserve_bytes", "With less free, m
 
 static uint64_t disk_free(void *ctx)
 {
-    const char *data_dir = ctx;
-    return node_dir_free_bytes(data_dir);
+    return index_share_disk_left(ctx);
 }
 
 /* Other nodes have the data and go on without this one. A node that is alone serves what it still can. */
@@ -152,7 +151,7 @@ enum err node_store_volume(const struct node_common *n, const struct node_config
                                .flush = peers_flush,
                                .send_ctx = c->peers,
                                .disk_free = disk_free,
-                               .disk_ctx = n->data_dir,
+                               .disk_ctx = (void *)(uintptr_t)n,
                                .broken = store_broken,
                                .broken_ctx = c};
     metric_set(&metric_reserve, (int64_t)cfg->reserve_bytes);

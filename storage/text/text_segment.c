@@ -89,13 +89,16 @@ enum err text_segment_put(const struct text_rows *rows, struct text_head head, s
     return row_put(rows, 0, &k, slice_make(&head, sizeof(head)));
 }
 
-enum err text_segment_del(const struct text_rows *rows, uint32_t last)
+enum err text_segment_del(const struct text_rows *rows, uint32_t last, uint32_t *io_budget, bool *out_done)
 {
     struct key k;
-    segment_key(&k, rows, TABLE_HEADS, last);
-    TRY(store_del_any(&rows->store, &k));
     segment_key(&k, rows, TABLE_CONTENT, last);
-    return store_del_long(&rows->store, &k);
+    TRY(store_del_range(&rows->store, &k, io_budget, out_done));
+    if (!*out_done) {
+        return OK;
+    }
+    segment_key(&k, rows, TABLE_HEADS, last);
+    return store_del_range(&rows->store, &k, io_budget, out_done);
 }
 
 /* --- heads --- */

@@ -73,7 +73,9 @@ void text_heads_fini(struct text_heads *h);
 
 /* Sets the head's version, bytes and sum. */
 MUST_CHECK enum err text_segment_put(const struct text_rows *rows, struct text_head head, struct slice content);
-MUST_CHECK enum err text_segment_del(const struct text_rows *rows, uint32_t last);
+/* Deletes up to *io_budget rows, and subtracts them from it. The head goes last, so a segment that is partly deleted is
+ * found as a damaged one. out_done: no row is left. */
+MUST_CHECK enum err text_segment_del(const struct text_rows *rows, uint32_t last, uint32_t *io_budget, bool *out_done);
 
 struct text_segment {
     struct text_rows rows;

@@ -9,7 +9,7 @@
 struct index_file {
     const struct index_host *host;
     char path[1100];
-    uint64_t swept_ms; /* wall clock: when the last check of all accounts began, or the file was made */
+    uint64_t swept_ms; /* wall clock: when the last sweep began, or the file was made */
     struct kv *kv;     /* NULL: it is closed. Changed under the lock */
     uint32_t borrowed;
     pthread_mutex_t lock;

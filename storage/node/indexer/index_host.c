@@ -31,10 +31,13 @@ static void host_facts(const void *ctx, struct index_facts *out)
 {
     const struct node_common *n = ctx;
     struct volume_stats stats;
+    struct kv_stat store;
     volume_stats(n->volume, &stats);
+    kv_stat(n->kv, &store);
     *out = (struct index_facts){
         .load = {.entries = entries_applied(n), .cpu_ms = u64_minus(cpu_ms(RUSAGE_SELF), cpu_ms(RUSAGE_THREAD))},
         .disk_free_bytes = node_dir_free_bytes(n->data_dir),
+        .store_free_bytes = u64_minus(store.file_bytes, store.used_bytes),
         .above_watermark = stats.above_watermark};
 }
 

@@ -11,7 +11,8 @@ struct node_config;
 struct index_facts {
     struct throttle_load load;
     uint64_t disk_free_bytes;
-    bool above_watermark; /* the volume refuses mail */
+    uint64_t store_free_bytes; /* The free pages in the store's file. */
+    bool above_watermark;      /* the volume refuses mail */
 };
 
 struct index_host {

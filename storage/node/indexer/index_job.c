@@ -52,13 +52,13 @@ static enum err account_wanted(const struct store *s, const struct index_job *jo
     }
     TRY(account_get(s, job->account, out));
     TRY(index_switch_get(s, job->account, &off));
-    if (off || job->drop || account_readable(out->state) != OK) {
+    if (off || account_readable(out->state) != OK) {
         return ERR_NOTFOUND;
     }
     return OK;
 }
 
-static enum err account_drop(const struct index_round *r, struct index_job *job, struct index_write *out)
+static enum err account_drop(const struct index_round *r, const struct index_job *job, struct index_write *out)
 {
     uint64_t next = 0;
     TRY(indexed_next(r, job->shard, job->account.v, &next));
@@ -73,11 +73,13 @@ static enum err account_drop(const struct index_round *r, struct index_job *job,
 static enum err account_check(const struct index_round *r, const struct store *s, struct index_job *job,
                               struct index_write *out)
 {
-    TRY(text_index_check(r->index, s, job->account, true, &job->from, &out->change));
-    if (out->change != NULL && !r->room && text_change_info(out->change).bytes > 0) {
-        text_change_free(out->change);
-        out->change = NULL;
-        job->drop = true;
+    if (job->verify) {
+        TRY(text_index_check(r->index, s, job->account, true, &job->from, &out->change));
+    } else {
+        TRY(text_index_erase(r->index, s, job->account, &job->from, &out->change));
+    }
+    if (out->change != NULL && !r->room) {
+        text_change_omit_segment(out->change);
     }
     return OK;
 }
@@ -145,7 +147,8 @@ static enum err walk_add(const struct index_round *r, const struct index_job *wa
                                   .account = {account},
                                   .rank = walk->rank,
                                   .asked = walk->asked,
-                                  .from = walk->check ? 1 : 0};
+                                  .verify = walk->verify,
+                                  .from = walk->erase ? 1 : 0};
     return job_queue_add(r->job_queue, &job, clock_mono_ms(r->host->clock));
 }
 
@@ -254,15 +257,14 @@ static enum err change_write(struct kv *index, const struct index_job *job, cons
     return OK;
 }
 
-enum err index_job_write(struct kv *index, struct index_job *io_job, struct index_write *w)
+enum err index_job_write(struct kv *index, const struct index_job *job, struct index_write *w)
 {
     bool done = false;
     enum err e = OK;
     if (w->what == INDEX_WRITE_CHANGE) {
-        e = change_write(index, io_job, w->change);
+        e = change_write(index, job, w->change);
     } else if (w->what == INDEX_WRITE_DROP_ACCOUNT) {
         e = text_index_drop_account(index, &w->owner, &done);
-        io_job->drop = io_job->drop && !done;
     } else if (w->what == INDEX_WRITE_DROP_REPLICA) {
         e = text_index_drop_replica(index, w->owner.prefix, &done);
     }

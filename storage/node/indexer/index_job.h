@@ -29,4 +29,4 @@ struct index_write {
 MUST_CHECK enum err index_job_step(const struct index_round *r, struct index_job *io_job, struct index_write *out,
                                    bool *out_more);
 /* Carries the write out and frees its change. ERR_FULL; other errors of the index. */
-MUST_CHECK enum err index_job_write(struct kv *index, struct index_job *io_job, struct index_write *w);
+MUST_CHECK enum err index_job_write(struct kv *index, const struct index_job *job, struct index_write *w);

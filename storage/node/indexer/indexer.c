@@ -13,6 +13,8 @@
 #define TICK_MS 1000
 #define URGENT_STEP_MS 250
 
+_Static_assert(TEXT_DELETES_MAX <= KV_CACHE_DELETES_MAX, "a transaction's cost must not grow with the file");
+
 METRIC_GAUGE(metric_growing, "pillarbox_index_on", "1 while the node keeps its full-text index up");
 METRIC_GAUGE(metric_file, "pillarbox_index_file_bytes", "Size of the file of the full-text index");
 METRIC_GAUGE(metric_jobs, "pillarbox_index_jobs", "Accounts and shards that the indexer has still to look at");
@@ -26,6 +28,8 @@ METRIC_COUNTER(metric_excluded, "pillarbox_index_excluded_total",
 struct indexer {
     struct index_host host;
     struct job_queue job_queue;
+    struct job_queue next_sweep; /* The accounts that have lost mail, and the jobs that have failed. */
+    bool sweep_all;              /* Atomic. next_sweep is incomplete, so the next sweep walks all shards. */
     struct index_file file;
     struct job job;
 
@@ -61,7 +65,18 @@ static void outcome_set(struct indexer *x, enum err outcome)
 /* A job that finds no memory is made up for by the daily sweep. */
 static void job_add(struct indexer *x, const struct index_job *job)
 {
-    (void)!job_queue_add(&x->job_queue, job, indexer_mono_ms(x));
+    if (job_queue_add(&x->job_queue, job, indexer_mono_ms(x)) != OK) {
+        __atomic_store_n(&x->sweep_all, true, __ATOMIC_RELAXED);
+    }
+}
+
+/* The next sweep checks the account from this email on. For account 0, it checks the shard from this account on. */
+static void sweep_add(struct indexer *x, struct shard_id shard, struct account_id account, uint64_t from)
+{
+    const struct index_job job = {.shard = shard, .account = account, .rank = JOB_CHANGED, .erase = true, .from = from};
+    if (job_queue_add(&x->next_sweep, &job, indexer_mono_ms(x)) != OK) {
+        __atomic_store_n(&x->sweep_all, true, __ATOMIC_RELAXED);
+    }
 }
 
 /* A walk of each shard, and the job for replicas that have left. */
@@ -74,23 +89,44 @@ static enum err walks_add(struct indexer *x, struct index_job walk)
     return OK;
 }
 
+static void backlog_walks_add(struct indexer *x, struct index_job walk)
+{
+    walk.rank = JOB_BACKLOG;
+    if (walks_add(x, walk) != OK) {
+        __atomic_store_n(&x->sweep_all, true, __ATOMIC_RELAXED);
+    }
+}
+
 /* --- the file, and room for it --- */
 
+static bool segment_fits(const struct indexer *x, const struct index_facts *facts)
+{
+    struct kv_stat file = {.file_bytes = 0};
+    if (x->file.kv != NULL) {
+        kv_stat(x->file.kv, &file);
+    }
+    const uint64_t needed = u64_minus(INDEXER_SEGMENT_BYTES, file.file_bytes - file.used_bytes);
+    return u64_minus(facts->disk_free_bytes, x->host.reserve_bytes) >= needed;
+}
+
+/* The index's share of the disk (index_share.h) is not subtracted: mail is refused before that share is deleted. */
 static void room_check(struct indexer *x, const struct index_facts *facts, uint64_t now)
 {
-    uint64_t spare = u64_minus(facts->disk_free_bytes, x->host.reserve_bytes);
+    const uint64_t disk_bytes = u64_min(facts->disk_free_bytes, INT64_MAX); /* It is UINT64_MAX if it is unknown. */
+    const uint64_t spare = u64_minus(disk_bytes + facts->store_free_bytes, x->host.reserve_bytes);
     if (spare < INDEXER_MARGIN_BYTES / 2) {
         x->lost_bytes = u64_max(x->lost_bytes, index_file_bytes(&x->file));
         index_file_delete(&x->file, "mail needs the room on the disk");
     }
-    bool enough = spare >= INDEXER_MARGIN_BYTES + 2 * x->lost_bytes && !facts->above_watermark;
+    bool enough =
+        spare >= INDEXER_MARGIN_BYTES + 2 * x->lost_bytes && !facts->above_watermark && segment_fits(x, facts);
     if (x->room && !enough) {
         x->room_ms = now + INDEXER_NO_ROOM_MS;
     }
     bool room = enough && now >= x->room_ms;
     if (room && !x->room) {
         x->lost_bytes = 0;
-        (void)!walks_add(x, (struct index_job){.rank = JOB_BACKLOG});
+        backlog_walks_add(x, (struct index_job){.erase = false});
     }
     x->room = room;
 }
@@ -101,7 +137,7 @@ static void indexer_file_open(struct indexer *x, uint64_t now)
     x->open_ms = now + INDEXER_RETRY_MS;
     enum err e = index_file_open(&x->file, &x->job.stopping, &why);
     if (e == OK) {
-        (void)!walks_add(x, (struct index_job){.rank = JOB_BACKLOG});
+        backlog_walks_add(x, (struct index_job){.erase = false});
     } else if (e != ERR_SHUTDOWN && !x->failed) {
         log_warn("index.failed", "the full-text index cannot be made; searches read the mail",
                  LOG_SLICE("reason", buf_slice(&why)), LOG_ERR(e));
@@ -165,10 +201,14 @@ static void replicas_check(struct indexer *x)
 static void sweep_check(struct indexer *x)
 {
     uint64_t wall_ms = clock_wall_ms(x->host.clock);
-    if (wall_ms - x->file.swept_ms >= INDEXER_SWEEP_MS) { /* also after the clock was set back */
-        x->file.swept_ms = wall_ms;
-        x->sweeping = true;
-        (void)!walks_add(x, (struct index_job){.rank = JOB_BACKLOG, .check = true});
+    if (wall_ms - x->file.swept_ms < INDEXER_SWEEP_MS) { /* A sweep is also due after the clock was set back. */
+        return;
+    }
+    x->file.swept_ms = wall_ms;
+    x->sweeping = true;
+    const bool moved = job_queue_move(&x->next_sweep, &x->job_queue, indexer_mono_ms(x)) == OK;
+    if (__atomic_exchange_n(&x->sweep_all, false, __ATOMIC_RELAXED) || !moved) {
+        backlog_walks_add(x, (struct index_job){.erase = true});
     }
 }
 
@@ -190,6 +230,7 @@ static void job_end(struct indexer *x, struct index_job *job, enum err e, bool m
     if (e != OK && !broken) {
         log_warn("index.skipped", "mail could not be indexed; searches read it", LOG_U64("shard", job->shard.v),
                  LOG_U64("account", job->account.v), LOG_ERR(e));
+        sweep_add(x, job->shard, job->account, 1);
         if (job->asked) {
             outcome_set(x, ERR_NONEMPTY);
         }
@@ -344,7 +385,9 @@ enum err indexer_new(const struct index_host *host, struct indexer **out)
     x->host = *host;
     x->state = host->enabled ? PB__INDEX_STATE__INDEX_OPENING : PB__INDEX_STATE__INDEX_OFF;
     x->outcome = ERR_STALE;
+    x->sweep_all = true; /* The deletions before this start are not known. */
     job_queue_init(&x->job_queue);
+    job_queue_init(&x->next_sweep);
     index_file_init(&x->file, &x->host);
     pthread_mutex_init(&x->lock, NULL);
     metric_register(&metric_growing);
@@ -373,20 +416,29 @@ void indexer_free(struct indexer *x)
     }
     index_file_fini(&x->file);
     job_queue_fini(&x->job_queue);
+    job_queue_fini(&x->next_sweep);
     pthread_mutex_destroy(&x->lock);
     mem_sparse_free(x);
 }
 
 /* --- other threads --- */
 
-static bool is_account(const struct indexer *x, struct shard_id shard, struct account_id account)
+static bool is_shard(const struct indexer *x, struct shard_id shard)
 {
-    return x->host.enabled && shard.v != 0 && shard.v < index_host_shards(&x->host) && account.v != 0;
+    return x->host.enabled && shard.v != 0 && shard.v < index_host_shards(&x->host);
 }
 
-void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account)
+static bool is_account(const struct indexer *x, struct shard_id shard, struct account_id account)
 {
-    if (is_account(x, shard, account)) {
+    return is_shard(x, shard) && account.v != 0;
+}
+
+void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account,
+                             uint64_t deleted_email)
+{
+    if (deleted_email != 0 && is_shard(x, shard)) {
+        sweep_add(x, shard, account, deleted_email);
+    } else if (is_account(x, shard, account)) {
         job_add(x, &(struct index_job){.shard = shard, .account = account, .rank = JOB_CHANGED});
     }
 }
@@ -404,7 +456,11 @@ void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id
     metric_add(&metric_uncovered, (int64_t)use->uncovered);
     metric_add(&metric_excluded, (int64_t)use->excluded);
     if (is_account(x, shard, account) && (use->unsound || use->uncovered >= TEXT_BATCH_EMAILS_MIN)) {
-        job_add(x, &(struct index_job){.shard = shard, .account = account, .rank = JOB_SEARCHED, .from = use->unsound});
+        job_add(x, &(struct index_job){.shard = shard,
+                                       .account = account,
+                                       .rank = JOB_SEARCHED,
+                                       .verify = use->unsound,
+                                       .from = use->unsound});
         indexer_wake(x, false);
     }
 }
@@ -412,7 +468,7 @@ void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id
 enum err indexer_build(struct indexer *x, struct shard_id shard, struct account_id account)
 {
     struct index_job job = {
-        .shard = shard, .account = account, .rank = JOB_ASKED, .asked = true, .check = true, .from = 1};
+        .shard = shard, .account = account, .rank = JOB_ASKED, .asked = true, .erase = true, .verify = true, .from = 1};
     if (!job_queue_asked(&x->job_queue)) { /* otherwise another operator still waits for the outcome */
         outcome_set(x, OK);
     }

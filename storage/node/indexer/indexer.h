@@ -7,11 +7,14 @@
 #include "storage/text/indexing/text_index.h"
 #include "storage/text/text_query.h"
 
-/* The index does not grow when less than this is free above the volume's watermark, and is deleted at half of it. */
+/* The index does not grow when less than this is free above the volume's watermark, and is deleted at half of it. The
+ * free pages in the store's file count as free. */
 #define INDEXER_MARGIN_BYTES ((uint64_t)64 << 20)
+/* The index also needs this much for a segment: on the disk above the watermark, or in its own free pages. */
+#define INDEXER_SEGMENT_BYTES ((uint64_t)8 << 20)
 #define INDEXER_RETRY_MS 10000               /* between two attempts to open the file */
 #define INDEXER_NO_ROOM_MS (10 * 60 * 1000)  /* it does not try to grow for so long after it has lacked room */
-#define INDEXER_SWEEP_MS (24u * 3600 * 1000) /* between checks of all accounts, which erase deleted mail */
+#define INDEXER_SWEEP_MS (24u * 3600 * 1000) /* between sweeps, which erase deleted mail */
 
 struct indexer;
 
@@ -26,8 +29,10 @@ uint64_t indexer_turn(struct indexer *x);
 
 /* --- any thread; none of them blocks --- */
 
-/* A log entry about the account is being applied. */
-void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account);
+/* A log entry about the account is being applied. deleted_email is the number of an email that it deletes, or 0. With
+ * account 0, it says that any account of the shard may lose mail. */
+void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account,
+                             uint64_t deleted_email);
 /* Lends the index to a read, until indexer_use_end. That records what a search of the account has found. */
 void indexer_use_begin(struct indexer *x, struct text_use *out);
 void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id account, const struct text_use *use);

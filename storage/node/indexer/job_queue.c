@@ -68,8 +68,8 @@ static void entry_merge(struct job_queue *a, struct entry *x, const struct index
     }
     a->asked += job->asked && !to->asked;
     to->asked = to->asked || job->asked;
-    to->check = to->check || job->check;
-    to->drop = to->drop || job->drop;
+    to->erase = to->erase || job->erase;
+    to->verify = to->verify || job->verify;
     if (to->from == 0 || (job->from != 0 && job->from < to->from)) {
         to->from = job->from;
     }
@@ -116,6 +116,13 @@ static struct entry *first_due(const struct job_queue *a, enum job_rank rank, ui
     return rank != JOB_CHANGED || x->due_ms <= now_ms ? x : NULL;
 }
 
+static void entry_free(struct job_queue *a, struct entry *x)
+{
+    list_remove(&x->in_ready);
+    hmap_remove(&a->jobs, &x->node);
+    mem_free(x);
+}
+
 static void entry_take(struct job_queue *a, struct entry *x, uint64_t now_ms, struct index_job *out)
 {
     *out = x->job;
@@ -126,9 +133,7 @@ static void entry_take(struct job_queue *a, struct entry *x, uint64_t now_ms, st
         entry_rank(a, x, JOB_CHANGED, now_ms);
         return;
     }
-    list_remove(&x->in_ready);
-    hmap_remove(&a->jobs, &x->node);
-    mem_free(x);
+    entry_free(a, x);
 }
 
 static bool take_either(struct job_queue *a, enum job_rank first, enum job_rank second, uint64_t now_ms,
@@ -160,6 +165,32 @@ bool job_queue_take_background(struct job_queue *a, uint64_t now_ms, struct inde
         a->backlog_is_next = out->rank == JOB_CHANGED;
     }
     return found;
+}
+
+static enum err first_move(struct job_queue *a, struct job_queue *to, uint64_t now_ms)
+{
+    struct entry *x = LIST_ENTRY(a->ranks[JOB_CHANGED].next, struct entry, in_ready);
+    struct index_job job = x->job;
+    job.rank = JOB_BACKLOG;
+    TRY(job_queue_add(to, &job, now_ms));
+    if (now_ms + JOB_QUEUE_COMMIT_MS < x->committed_ms + JOB_QUEUE_RECENT_MS) {
+        entry_rank(a, x, JOB_CHANGED, now_ms);
+    } else {
+        entry_free(a, x);
+    }
+    return OK;
+}
+
+/* The lock is released after each job, because the writer waits for it. */
+enum err job_queue_move(struct job_queue *a, struct job_queue *to, uint64_t now_ms)
+{
+    for (size_t left = job_queue_count(a); left > 0; left--) {
+        pthread_mutex_lock(&a->lock);
+        enum err e = first_move(a, to, now_ms);
+        pthread_mutex_unlock(&a->lock);
+        TRY(e);
+    }
+    return OK;
 }
 
 void job_queue_done(struct job_queue *a)

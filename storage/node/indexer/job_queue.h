@@ -12,6 +12,9 @@
 #define JOB_QUEUE_SETTLE_MS 10000
 /* A change is told before it is committed. If its account is taken sooner than this, it is looked at once more. */
 #define JOB_QUEUE_COMMIT_MS 5000
+/* The same for job_queue_move. It allows for a stalled writer, since nothing else would find a deletion that it missed.
+ */
+#define JOB_QUEUE_RECENT_MS 120000
 
 /* The most urgent first. Jobs of one rank are served round robin. */
 enum job_rank {
@@ -26,9 +29,9 @@ struct index_job {
     struct shard_id shard;     /* 0: drop what the index has of replicas that have left */
     struct account_id account; /* 0: walk the shard, and make a job for each of its accounts */
     enum job_rank rank;
-    bool asked; /* an operator waits for it, and wants the last few emails indexed too */
-    bool check; /* of a walk: the accounts' segments are to be checked */
-    bool drop;  /* of an account: its index is to go, whatever the account says */
+    bool asked;  /* an operator waits for it, and wants the last few emails indexed too */
+    bool erase;  /* of a walk: the accounts' segments are to be checked for deleted mail */
+    bool verify; /* A segment that is checked is also read in full, to find damage. */
     /* Of a walk: the next account. Of an account: the email from which its segments are still to be checked; 0: none
      * are. */
     uint64_t from;
@@ -57,6 +60,9 @@ MUST_CHECK enum err job_queue_add(struct job_queue *a, const struct index_job *j
  * on it sees the volume as it was at now_ms or later. */
 bool job_queue_take_urgent(struct job_queue *a, uint64_t now_ms, struct index_job *out);
 bool job_queue_take_background(struct job_queue *a, uint64_t now_ms, struct index_job *out);
+/* Moves the jobs of `a`, which must all have the rank JOB_CHANGED, into the backlog of `to`. A job whose change was
+ * reported within JOB_QUEUE_RECENT_MS also stays in `a`. ERR_NOMEM: the remaining jobs stay in `a`. */
+MUST_CHECK enum err job_queue_move(struct job_queue *a, struct job_queue *to, uint64_t now_ms);
 /* Ends the work on the job that was taken. What is left of it has been added again before. */
 void job_queue_done(struct job_queue *a);
 /* Whether work is left that an operator has asked for. */

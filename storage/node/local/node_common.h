@@ -41,6 +41,7 @@ struct node_common {
     uint64_t audit_bytes;
     struct activity *activity; /* of the last hour */
     uint64_t reserve_bytes;
+    bool text_index;     /* The node keeps a full-text index. */
     uint8_t level_known; /* the highest level of the cluster that this node may be asked to understand */
     bool self_started;   /* node_config.h */
 };

@@ -10,7 +10,7 @@
 #include "storage/node/cluster/maps.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/indexer/indexer.h"
-#include "storage/node/local/node_dir.h"
+#include "storage/node/local/index_share.h"
 #include "storage/node/local/stop_mark.h"
 #include "storage/node/requests/damage.h"
 #include "storage/node/requests/log_pins.h"
@@ -40,7 +40,7 @@ static void facts_node(void *ctx, struct node_facts *out)
 static uint64_t facts_free_bytes(void *ctx, const struct kv_stat *stat)
 {
     const struct facts *f = ctx;
-    return store_free_bytes(stat, node_dir_free_bytes(f->node->data_dir));
+    return store_free_bytes(stat, index_share_disk_left(f->node));
 }
 
 static bool facts_is_stopping(void *ctx)

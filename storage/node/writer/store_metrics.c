@@ -3,6 +3,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/metrics_process.h"
 #include "proto/base/minmax.h"
+#include "storage/node/local/index_share.h"
 #include "storage/node/local/node_dir.h"
 
 #define CHECK_MS 5000
@@ -51,12 +52,11 @@ static void space_check(const struct node_common *n)
 {
     struct kv_stat st;
     kv_stat(n->kv, &st);
-    uint64_t disk_bytes = node_dir_free_bytes(n->data_dir);
-    metric_set(&metric_free, (int64_t)store_free_bytes(&st, disk_bytes));
+    metric_set(&metric_free, (int64_t)store_free_bytes(&st, index_share_disk_left(n)));
     metric_set(&metric_map, (int64_t)st.map_bytes);
     metric_set(&metric_file, (int64_t)st.file_bytes);
     metric_set(&metric_used, (int64_t)st.used_bytes);
-    metric_set(&metric_disk, (int64_t)disk_bytes);
+    metric_set(&metric_disk, (int64_t)node_dir_free_bytes(n->data_dir));
 }
 
 void store_metrics_update(const struct node_common *n, uint64_t now_ms, struct store_metrics *m)

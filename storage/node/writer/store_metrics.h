@@ -15,5 +15,5 @@ struct store_metrics {
 void store_metrics_update(const struct node_common *n, uint64_t now_ms, struct store_metrics *m);
 /* Counts the CPU time that the thread has used since the last call as one turn. */
 void store_metrics_count_turn(struct store_metrics *m);
-/* What a store can still take, the reserve included, if its file system has disk_bytes free. Any thread. */
+/* What a store can still take, the reserve included, if it may take disk_bytes more of its disk. Any thread. */
 uint64_t store_free_bytes(const struct kv_stat *st, uint64_t disk_bytes);

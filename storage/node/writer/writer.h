@@ -19,8 +19,9 @@ struct writer_events {
     void (*leads)(void *ctx, struct shard_id shard);
     /* The turn that ends has changed a shard's queue. */
     void (*queue_changed)(void *ctx, struct shard_id shard, const struct queue_event *events, size_t n);
-    /* An entry about the account is being applied, on a leader or a follower. This comes within a turn. */
-    void (*touched)(void *ctx, struct shard_id shard, struct account_id account);
+    /* An entry about the account is being applied, on a leader or a follower. This comes within a turn. See
+     * storage_fsm_config for deleted_email. */
+    void (*touched)(void *ctx, struct shard_id shard, struct account_id account, uint64_t deleted_email);
 };
 
 /* A life in four steps, because others reach it before its thread runs and after that has ended. writer_new opens the

@@ -14,6 +14,8 @@
 #define TEXT_ACCOUNT_EMAILS_MIN 500
 /* New emails are worth a segment from this number on. */
 #define TEXT_BATCH_EMAILS_MIN 64
+/* No transaction deletes more rows of the index. The store's cost of freeing more pages at once grows with its size. */
+#define TEXT_DELETES_MAX 200
 
 struct text_status {
     uint64_t indexed; /* emails in segments, including those that have been deleted since */
@@ -52,6 +54,9 @@ MUST_CHECK enum err text_index_step(struct kv *index, const struct store *shard,
  * any is gone: until then the words of deleted mail stay in the index. *out is NULL when the segment stays as it is. */
 MUST_CHECK enum err text_index_check(struct kv *index, const struct store *shard, struct account_id a, bool erase,
                                      uint64_t *io_from, struct text_change **out);
+/* Like text_index_check with `erase`, but reads the segment's words only if one of its emails is gone. */
+MUST_CHECK enum err text_index_erase(struct kv *index, const struct store *shard, struct account_id a,
+                                     uint64_t *io_from, struct text_change **out);
 
 struct text_change_info {
     uint32_t emails_read; /* that were indexed from their text */
@@ -60,7 +65,10 @@ struct text_change_info {
 };
 
 struct text_change_info text_change_info(const struct text_change *c);
-/* One write transaction. After a failure the index is as before. */
+/* Removes the new segment from the change, so that the change only deletes. */
+void text_change_omit_segment(struct text_change *c);
+/* One write transaction, after whose failure the index is as before. A change that deletes more than TEXT_DELETES_MAX
+ * rows takes several. Between them, and after a failure, the old segments may be missing or count as damaged. */
 MUST_CHECK enum err text_index_commit(struct kv *index, const struct text_change *c);
 void text_change_free(struct text_change *c); /* NULL is allowed */
 
@@ -74,6 +82,6 @@ struct text_owner {
 /* The first account after `after` of which the index has rows, by prefix and then account. Begin with zeros.
  * ERR_NOTFOUND at the end. */
 MUST_CHECK enum err text_index_next(struct kv *index, const struct text_owner *after, struct text_owner *out);
-/* Each deletes up to 4,096 rows in one transaction. out_done: none is left. */
+/* Each deletes up to 4,000 rows. out_done: none is left. */
 MUST_CHECK enum err text_index_drop_account(struct kv *index, const struct text_owner *owner, bool *out_done);
 MUST_CHECK enum err text_index_drop_replica(struct kv *index, const uint8_t prefix[STORE_PREFIX_BYTES], bool *out_done);

@@ -2,7 +2,7 @@
 #include "proto/base/kv_scope.h"
 #include "storage/text/indexing/text_index.h"
 
-#define DROP_ROWS_MAX 4096
+#define DROP_TRANSACTIONS_MAX 20
 #define OWNER_BYTES (STORE_PREFIX_BYTES + sizeof(uint64_t))
 
 static void owner_key(struct key *k, const struct text_owner *owner)
@@ -33,15 +33,25 @@ enum err text_index_next(struct kv *index, const struct text_owner *after, struc
 }
 
 /* Heads lie before the content, so they go first: no search meets a segment that is half gone. */
-static enum err drop_rows(struct kv *index, const struct key *prefix, bool *out_done)
+static enum err drop_some_rows(struct kv *index, const struct key *prefix, bool *out_done)
 {
     SCOPED_TXN(t);
-    uint32_t budget = DROP_ROWS_MAX;
+    uint32_t budget = TEXT_DELETES_MAX;
     bool done = false;
     TRY(kv_begin(index, true, &t));
     TRY(store_del_range(&(struct store){.t = t}, prefix, &budget, &done));
-    if (budget < DROP_ROWS_MAX) {
+    if (budget < TEXT_DELETES_MAX) {
         TRY(kv_commit(kv_txn_take(&t)));
+    }
+    *out_done = done;
+    return OK;
+}
+
+static enum err drop_rows(struct kv *index, const struct key *prefix, bool *out_done)
+{
+    bool done = false;
+    for (int i = 0; i < DROP_TRANSACTIONS_MAX && !done; i++) {
+        TRY(drop_some_rows(index, prefix, &done));
     }
     *out_done = done;
     return OK;

@@ -216,42 +216,91 @@ enum err text_index_step(struct kv *index, const struct store *shard, struct acc
 
 /* --- checking --- */
 
-/* Reads all of the segment, and counts its emails that are gone. */
-static enum err verify(const struct work *w, const struct text_head *h, size_t *out_gone)
+static enum err usable_open(const struct work *w, const struct text_head *h, struct text_segment *s)
 {
-    SCOPED(text_segment_close) struct text_segment s = {.row_number = 0};
-    SCOPED(text_numbers_fini) struct text_numbers live = {.n = 0};
-    SCOPED_BUF(blob, TEXT_SEGMENT_BYTES_MAX);
     if (!head_usable(w, h)) {
         return ERR_HERE(ERR_CORRUPT);
     }
-    TRY(text_segment_open(&s, &w->rows, h, w->shard));
+    return text_segment_open(s, &w->rows, h, w->shard);
+}
+
+/* Reads all of the segment. */
+static enum err verify(const struct work *w, const struct text_head *h)
+{
+    SCOPED(text_segment_close) struct text_segment s = {.row_number = 0};
+    SCOPED_BUF(blob, TEXT_SEGMENT_BYTES_MAX);
+    TRY(usable_open(w, h, &s));
     for (uint32_t i = 0, n = text_blobs_of(h, TEXT_ZONE_BODY).end; i < n; i++) {
         TRY(text_segment_blob(&s, i, &blob));
     }
-    TRY(text_segment_live(&s, w->shard, &live));
-    *out_gone = h->emails - live.n;
     return OK;
+}
+
+static enum err count_gone(const struct work *w, const struct text_head *h, size_t *out)
+{
+    SCOPED(text_segment_close) struct text_segment s = {.row_number = 0};
+    SCOPED(text_numbers_fini) struct text_numbers live = {.n = 0};
+    TRY(usable_open(w, h, &s));
+    TRY(text_segment_live(&s, w->shard, &live));
+    *out = h->emails - live.n;
+    return OK;
+}
+
+/* Rewrites the segment if more than gone_max of its emails are gone. */
+static enum err rewrite_if_gone(struct work *w, const struct text_head *h, size_t gone_max)
+{
+    size_t gone = 0;
+    TRY(drop_if_unsound(w, h, count_gone(w, h, &gone)));
+    if (gone <= gone_max) {
+        return OK;
+    }
+    return rewrite(w, h, 1);
+}
+
+/* Returns the first segment that ends at or after the email, or NULL. */
+static const struct text_head *head_from(const struct work *w, uint64_t email)
+{
+    for (size_t i = 0; i < w->heads.n; i++) {
+        if (w->heads.at[i].last >= email) {
+            return &w->heads.at[i];
+        }
+    }
+    return NULL;
+}
+
+/* Returns the email after the segment, or 0 if no segment follows. */
+static uint64_t from_after(const struct work *w, const struct text_head *h)
+{
+    return h == NULL || h == &w->heads.at[w->heads.n - 1] ? 0 : (uint64_t)h->last + 1;
 }
 
 enum err text_index_check(struct kv *index, const struct store *shard, struct account_id a, bool erase,
                           uint64_t *io_from, struct text_change **out)
 {
     SCOPED(work_close) struct work w = {.txn = NULL};
-    size_t i = 0;
-    size_t gone = 0;
     TRY(work_open(&w, index, shard, a));
-    while (i < w.heads.n && w.heads.at[i].last < *io_from) {
-        i++;
+    const struct text_head *h = head_from(&w, *io_from);
+    if (h != NULL) {
+        TRY(drop_if_unsound(&w, h, verify(&w, h)));
     }
-    if (i < w.heads.n) {
-        const struct text_head *h = &w.heads.at[i];
-        TRY(drop_if_unsound(&w, h, verify(&w, h, &gone)));
-        if (gone > (erase ? 0 : h->emails / 2)) {
-            TRY(rewrite(&w, h, 1));
-        }
+    if (h != NULL && !work_found(&w)) {
+        TRY(rewrite_if_gone(&w, h, erase ? 0 : h->emails / 2));
     }
-    *io_from = i + 1 < w.heads.n ? (uint64_t)w.heads.at[i].last + 1 : 0;
+    *io_from = from_after(&w, h);
+    *out = work_take(&w);
+    return OK;
+}
+
+enum err text_index_erase(struct kv *index, const struct store *shard, struct account_id a, uint64_t *io_from,
+                          struct text_change **out)
+{
+    SCOPED(work_close) struct work w = {.txn = NULL};
+    TRY(work_open(&w, index, shard, a));
+    const struct text_head *h = head_from(&w, *io_from);
+    if (h != NULL) {
+        TRY(rewrite_if_gone(&w, h, 0));
+    }
+    *io_from = from_after(&w, h);
     *out = work_take(&w);
     return OK;
 }
@@ -280,18 +329,37 @@ struct text_change_info text_change_info(const struct text_change *c)
     return c->info;
 }
 
-enum err text_index_commit(struct kv *index, const struct text_change *c)
+void text_change_omit_segment(struct text_change *c)
+{
+    buf_reset(&c->content);
+    c->info.bytes = 0;
+}
+
+/* One transaction. It deletes old segments from number *io_dropped on, and adds the new one if none is left. */
+static enum err commit_part(struct kv *index, const struct text_change *c, size_t *io_dropped)
 {
     SCOPED_TXN(t);
+    uint32_t budget = TEXT_DELETES_MAX;
+    bool done = true;
     TRY(kv_begin(index, true, &t));
     struct text_rows rows = text_rows_of(t, c->owner.prefix, c->owner.account);
-    for (size_t i = 0; i < c->drop.n; i++) {
-        TRY(text_segment_del(&rows, c->drop.at[i]));
+    while (done && *io_dropped < c->drop.n) {
+        TRY(text_segment_del(&rows, c->drop.at[*io_dropped], &budget, &done));
+        *io_dropped += done;
     }
-    if (c->content.len > 0) {
+    if (done && c->content.len > 0) {
         TRY(text_segment_put(&rows, c->head, buf_slice(&c->content)));
     }
     return kv_commit(kv_txn_take(&t));
+}
+
+enum err text_index_commit(struct kv *index, const struct text_change *c)
+{
+    size_t dropped = 0;
+    do {
+        TRY(commit_part(index, c, &dropped));
+    } while (dropped < c->drop.n);
+    return OK;
 }
 
 void text_change_free(struct text_change *c)

@@ -9,7 +9,7 @@
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
 #include "storage/node/cluster/node_rpc.h"
-#include "storage/node/local/node_dir.h"
+#include "storage/node/local/index_share.h"
 #include "storage/node/writer/store_metrics.h"
 
 #define ARENA_BYTES ((size_t)16 << 20)
@@ -90,7 +90,7 @@ static void store_describe(const struct node_common *n, Pb__ReadLoadReport *out)
     volume_stats(n->volume, &stats);
     out->node = n->self.v;
     out->used_bytes = stat.used_bytes;
-    out->free_bytes = store_free_bytes(&stat, node_dir_free_bytes(n->data_dir));
+    out->free_bytes = store_free_bytes(&stat, index_share_disk_left(n));
     out->log_bytes = u64_min(stats.log_bytes, stat.used_bytes);
     out->reserve_bytes = n->reserve_bytes;
 }

@@ -306,6 +306,92 @@ TEST_F(TextIndex, accounts_and_replicas_are_listed_and_dropped)
     EXPECT_EQ(Rows{}, rows());
 }
 
+/* An account whose only segment has several times TEXT_DELETES_MAX rows. `watched` is a view of the index. */
+class TextLargeSegment : public TextIndex
+{
+  protected:
+    struct Watched {
+        struct kv base;
+        struct kv_ops ops;
+        TextLargeSegment *test;
+    };
+
+    void SetUp() override
+    {
+        TextIndex::SetUp();
+        for (int i = 0; i < 100; i++) {
+            std::string body = word(i);
+            for (int words = 0; words < 2000; words++) {
+                body += (words % 8 == 0 ? "\r\n" : " ") + random_text(rnd, "abcdefghijklmnopqrstuvwxyz", 8);
+            }
+            ASSERT_EQ(OK, s.append(kAccount, "INBOX", simple_mail(i, body + "\r\n")).status);
+        }
+        catch_up(s);
+        ASSERT_GT(rows().size(), 2u * TEXT_DELETES_MAX);
+        watched = {{&watched.ops}, {}, this};
+        watched.ops.begin = [](struct kv *kv, bool write, struct kv_txn **out) {
+            TextLargeSegment *test = reinterpret_cast<Watched *>(kv)->test;
+            test->counts.push_back(test->rows().size());
+            return test->counts.size() == test->fails ? ERR_FULL : kv_begin(test->index, write, out);
+        };
+    }
+
+    enum err erase_first()
+    {
+        uint64_t from = 1;
+        struct text_change *c = nullptr;
+        s.expunge(kAccount, inbox, uids({1}));
+        EXPECT_EQ(OK, text_index_erase(index, Snapshot(s).get(), {kAccount}, &from, &c));
+        enum err e = text_index_commit(&watched.base, c);
+        text_change_free(c);
+        return e;
+    }
+
+    void expect_small_transactions()
+    {
+        ASSERT_GE(counts.size(), 3u);
+        for (size_t i = 1; i < counts.size(); i++) {
+            EXPECT_LE(counts[i - 1] - counts[i], size_t{TEXT_DELETES_MAX});
+        }
+        EXPECT_LE(counts.back(), size_t{TEXT_DELETES_MAX});
+    }
+
+    Watched watched = {};
+    std::vector<size_t> counts; /* of the index's rows, before each transaction */
+    size_t fails = 0;           /* the number of the transaction that fails */
+};
+
+TEST_F(TextLargeSegment, it_is_rewritten_in_small_transactions)
+{
+    ASSERT_EQ(OK, erase_first());
+    expect_small_transactions();
+    EXPECT_EQ(99u, status().indexed);
+    EXPECT_EQ(0, check(s));
+}
+
+TEST_F(TextLargeSegment, it_is_dropped_in_small_transactions)
+{
+    struct text_owner owner = {};
+    bool gone = false;
+    ASSERT_EQ(OK, text_index_next(index, &owner, &owner));
+    ASSERT_EQ(OK, text_index_drop_account(&watched.base, &owner, &gone));
+    expect_small_transactions();
+    EXPECT_TRUE(gone);
+    EXPECT_EQ(Rows{}, rows());
+}
+
+TEST_F(TextLargeSegment, a_rewrite_that_is_cut_short_changes_no_answer_and_leaves_no_rows_behind)
+{
+    uint64_t from = 1;
+    struct text_change *c = nullptr;
+    fails = 2;
+    ASSERT_EQ(ERR_FULL, erase_first());
+    EXPECT_EQ(Uids{51}, found(text(OP(BODY), word(50))));
+    ASSERT_EQ(OK, text_index_erase(index, Snapshot(s).get(), {kAccount}, &from, &c));
+    EXPECT_TRUE(finish(c));
+    EXPECT_EQ(Rows{}, rows());
+}
+
 /* --- mail that is too much --- */
 
 TEST_F(TextIndex, huge_and_hostile_mail_is_left_out_and_still_found)

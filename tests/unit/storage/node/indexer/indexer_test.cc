@@ -10,6 +10,7 @@ extern "C" {
 extern "C" {
 #include "proto/base/scope.h"
 #include "proto/cluster/level.h"
+#include "proto/schema/restore.pb-c.h"
 #include "storage/node/indexer/index_file.h"
 #include "storage/node/indexer/index_job.h"
 #include "storage/node/indexer/job_queue.h"
@@ -48,6 +49,7 @@ class Indexer : public testing::Test
     void SetUp() override
     {
         s.level = LEVEL_TEXT_INDEX;
+        report_deletions();
         ASSERT_EQ(OK, s.create_account(kBig));
         ASSERT_EQ(OK, s.create_account(kSmall));
         mail(kBig, kEmails);
@@ -87,6 +89,37 @@ class Indexer : public testing::Test
         indexer_free(x);
     }
 
+    /* Gives the shard a state machine that reports deleted emails to the indexer, as a node's does. */
+    void report_deletions()
+    {
+        struct storage_fsm_config cfg = {};
+        cfg.shard = s.shard;
+        memcpy(cfg.prefix, s.prefix, sizeof(cfg.prefix));
+        cfg.dedupe_ms = 900000;
+        cfg.touched_ctx = this;
+        cfg.touched = [](void *ctx, struct shard_id shard, struct account_id account, uint64_t email) {
+            const auto *self = static_cast<Indexer *>(ctx);
+            if (email != 0 && self->reports) {
+                indexer_account_changed(self->x, shard, account, email);
+            }
+        };
+        storage_fsm_free(s.fsm);
+        ASSERT_EQ(OK, storage_fsm_new(&cfg, &s.fsm));
+        storage_fsm_bind(s.fsm, &s.bound);
+    }
+
+    void expunge(uint32_t uid, uint64_t account = kBig)
+    {
+        ASSERT_EQ(OK, s.expunge(account, s.mailbox_id(account, "INBOX"), uids({uid})).status);
+    }
+
+    /* Builds the index, and lets the first sweep pass, which checks all accounts. */
+    void first_day()
+    {
+        after(0);
+        after(INDEXER_SWEEP_MS);
+    }
+
     void restart()
     {
         indexer_free(x);
@@ -96,7 +129,7 @@ class Indexer : public testing::Test
     void changed(uint64_t account)
     {
         if (x != nullptr) {
-            indexer_account_changed(x, s.shard, {account});
+            indexer_account_changed(x, s.shard, {account}, 0);
         }
     }
 
@@ -180,6 +213,7 @@ class Indexer : public testing::Test
     struct index_host host = {};
     struct indexer *x = nullptr;
     int made = 0;
+    bool reports = true;
 };
 
 TEST_F(Indexer, existing_mail_is_indexed_and_then_an_idle_node_reads_nothing)
@@ -350,7 +384,7 @@ TEST_F(Indexer, a_replica_that_has_left_loses_its_index)
 TEST_F(Indexer, expunged_mail_is_erased_after_a_day_however_often_the_node_starts)
 {
     after(0);
-    ASSERT_EQ(OK, s.expunge(kBig, s.mailbox_id(kBig, "INBOX"), uids({7})).status);
+    expunge(7);
     after(INDEXER_SWEEP_MS - 1);
     restart();
     after(0);
@@ -358,13 +392,133 @@ TEST_F(Indexer, expunged_mail_is_erased_after_a_day_however_often_the_node_start
     clock.ms++;
     indexer_turn(x); /* the sweep begins, and is cut short */
     restart();
-    ASSERT_EQ(OK, s.expunge(kBig, s.mailbox_id(kBig, "INBOX"), uids({8})).status);
+    expunge(8);
     after(0);
     EXPECT_EQ(kEmails - 2, indexed());
     restart();
-    ASSERT_EQ(OK, s.expunge(kBig, s.mailbox_id(kBig, "INBOX"), uids({9})).status);
+    expunge(9);
     after(0);
     EXPECT_EQ(kEmails - 2, indexed()) << "a start alone is no reason for a sweep";
+}
+
+TEST_F(Indexer, a_sweep_visits_only_the_accounts_that_have_lost_mail)
+{
+    mail(kSmall, kEmails);
+    first_day();
+    volume.snapshots = 0;
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(0u, volume.snapshots);
+    expunge(7);
+    reports = false;
+    expunge(7, kSmall); /* A visit would find this. */
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(kEmails - 1, indexed());
+    EXPECT_EQ(kEmails + 3, indexed(kSmall));
+    volume.snapshots = 0;
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(0u, volume.snapshots);
+}
+
+TEST_F(Indexer, a_sweep_skips_the_segments_before_the_first_lost_email)
+{
+    first_day();
+    mail(kBig, TEXT_BATCH_EMAILS_MIN);
+    after(JOB_QUEUE_SETTLE_MS);
+    expunge(kEmails + 1);
+    reports = false;
+    expunge(7);
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(kEmails + TEXT_BATCH_EMAILS_MIN - 1, indexed());
+}
+
+TEST_F(Indexer, the_mail_of_a_deleted_folder_is_erased_after_a_day)
+{
+    ASSERT_EQ(OK, s.create(kBig, "Old").status);
+    ASSERT_EQ(OK, s.append(kBig, "Old", simple_mail(1, "secret\r\n")).status);
+    first_day();
+    ASSERT_EQ(kEmails + 1, indexed());
+    ASSERT_EQ(OK, s.remove(kBig, "Old").status);
+    after(INDEXER_SWEEP_MS);
+    s.purge_all();
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(kEmails, indexed());
+}
+
+TEST_F(Indexer, a_deletion_that_is_committed_after_the_sweep_is_erased_by_the_next_one)
+{
+    first_day();
+    clock.ms += INDEXER_SWEEP_MS;
+    indexer_account_changed(x, s.shard, {kBig}, 7);
+    after(0);
+    reports = false;
+    expunge(7);
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(kEmails - 1, indexed());
+}
+
+TEST_F(Indexer, a_sweep_checks_a_whole_shard_after_a_step_of_a_restore)
+{
+    first_day();
+    reports = false;
+    expunge(7);
+    reports = true;
+    Pb__OpRestore op = PB__OP_RESTORE__INIT;
+    s.apply(METHOD_RESTORE, &op.base, 0);
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(kEmails - 1, indexed());
+}
+
+TEST_F(Indexer, a_sweep_repeats_a_job_that_has_failed)
+{
+    first_day();
+    expunge(7);
+    const auto begin = volume.ops.begin;
+    volume.ops.begin = [](struct kv *, bool, struct kv_txn **) { return ERR_NOMEM; };
+    after(INDEXER_SWEEP_MS);
+    volume.ops.begin = begin;
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(kEmails - 1, indexed());
+}
+
+TEST_F(Indexer, a_deletion_that_finds_no_memory_is_erased_all_the_same)
+{
+    first_day();
+    mem_fail_nth(1);
+    indexer_account_changed(x, s.shard, {kBig}, 7);
+    mem_fail_nth(0);
+    reports = false;
+    expunge(7);
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(kEmails - 1, indexed());
+}
+
+TEST_F(Indexer, it_is_kept_on_a_full_disk_while_the_store_has_free_pages)
+{
+    after(0);
+    facts.disk_free_bytes = 0;
+    facts.store_free_bytes = UINT64_C(1) << 40;
+    mail(kBig, 100);
+    after(JOB_QUEUE_SETTLE_MS);
+    EXPECT_EQ(PB__INDEX_STATE__INDEX_NO_ROOM, info().state);
+    EXPECT_EQ(kEmails, indexed());
+    facts.disk_free_bytes = kReserve + INDEXER_SEGMENT_BYTES;
+    after(INDEXER_NO_ROOM_MS);
+    EXPECT_EQ(kEmails + 100, indexed());
+}
+
+TEST_F(Indexer, on_a_full_disk_it_grows_into_its_own_free_pages)
+{
+    struct text_use use;
+    after(0);
+    indexer_use_begin(x, &use);
+    put(use.index, "filler", std::string(2 * INDEXER_SEGMENT_BYTES, 'x'));
+    put(use.index, "filler", "");
+    indexer_use_end(x, s.shard, {kBig}, &use);
+    facts.disk_free_bytes = 0;
+    facts.store_free_bytes = UINT64_C(1) << 40;
+    mail(kBig, 100);
+    after(JOB_QUEUE_SETTLE_MS);
+    EXPECT_EQ(kEmails + 100, indexed());
 }
 
 TEST_F(Indexer, it_stops_before_the_watermark_and_gives_its_room_to_mail)
@@ -389,11 +543,16 @@ TEST_F(Indexer, it_stops_before_the_watermark_and_gives_its_room_to_mail)
     EXPECT_EQ(PB__INDEX_STATE__INDEX_NO_ROOM, info().state);
 }
 
-TEST_F(Indexer, without_room_expunged_mail_takes_the_accounts_index_with_it)
+TEST_F(Indexer, without_room_expunged_mail_takes_its_segment_with_it)
 {
     after(0);
-    ASSERT_EQ(OK, s.expunge(kBig, s.mailbox_id(kBig, "INBOX"), uids({7})).status);
+    mail(kBig, TEXT_BATCH_EMAILS_MIN);
+    after(JOB_QUEUE_SETTLE_MS);
+    expunge(7);
     facts.above_watermark = true;
+    after(INDEXER_SWEEP_MS);
+    EXPECT_EQ(uint64_t{TEXT_BATCH_EMAILS_MIN}, indexed());
+    expunge(kEmails + 1);
     after(INDEXER_SWEEP_MS);
     EXPECT_FALSE(has_accounts());
 }
