@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/arena.h"
+#include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "storage/kv/overlay.h"
 
@@ -35,6 +36,17 @@ static enum err place_read(const struct dry_run *d, struct slice key, bool *out_
     return e == ERR_NOTFOUND ? OK : e;
 }
 
+/* After a delete, LMDB's cursor moves to the next row, which may be in the next leaf. */
+static enum err next_row_read(const struct dry_run *d, struct slice key)
+{
+    SCOPED_CURSOR(c);
+    struct slice value;
+    TRY(kv_cursor_open(d->overlay.base, &c));
+    TRY(kv_cursor_seek(c, key, &key, &value));
+    const enum err e = kv_cursor_next(c, &key, &value);
+    return e == ERR_NOTFOUND ? OK : e;
+}
+
 static enum err change_insert(struct dry_run *d, size_t at)
 {
     if (d->overlay.n == d->capacity) {
@@ -62,6 +74,9 @@ static enum err change_add(struct dry_run *d, struct slice key, size_t value_n, 
     }
     if (out_value == NULL && !exists) {
         return ERR_NOTFOUND;
+    }
+    if (out_value == NULL && !changed) {
+        TRY(next_row_read(d, key));
     }
     uint8_t *bytes = arena_alloc(&d->bytes, key.n + value_n);
     TRY_ALLOC(bytes);

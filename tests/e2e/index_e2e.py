@@ -2,6 +2,7 @@
 """The full-text index under the real program: whatever happens to it, searches find the same and the node goes on."""
 # Covers: storage/text/** storage/node/indexer storage/search
 
+import contextlib
 import json
 import os
 import random
@@ -12,6 +13,7 @@ import struct
 import subprocess
 
 import case
+import cold_store
 import pillarbox
 from polling import eventually
 from search_mail import ENOUGH, MOST, append, make_message, search, verify
@@ -308,13 +310,37 @@ class FullDisk(SmallDisk, Index):
         self.build()
         filler = os.path.join(self.server.data, "filler")
         with open(filler, "wb") as f:
-            os.posix_fallocate(f.fileno(), 0, shutil.disk_usage(self.server.data).free - (24 << 20))
+            os.posix_fallocate(f.fileno(), 0, shutil.disk_usage(self.server.data).free - (8 << 20))  # The free pages of the store count too.
         eventually(lambda: not os.path.exists(self.file()), "the index to give its room")
         self.deliver("alice", make_message(ENOUGH))
         self.verify()
         refused = self.server.ctl("index", "build", "--wait", check=False)
         self.assertEqual((refused.returncode, "no room" in refused.stderr, self.status()["state"]), (1, True, "no_room"))
         os.unlink(filler)
+        self.build()
+        self.assert_narrows()
+
+
+class Share(SmallDisk, Index):
+    disk_bytes = 900 << 20
+    # The reserve must exceed the blocks that the store allocates in advance, as the default does.
+    settings = {"storage.reserve": "32 MiB", "storage.log_retention": "1 s", **case.NO_WARNINGS}
+
+    def test_the_index_returns_after_the_store_has_filled_the_disk_and_was_emptied(self):
+        client = self.wire_imap("alice")
+        append(client, range(1, ENOUGH + 1))
+        client.must("CREATE large")
+        for n in range(self.disk_bytes >> 20):
+            message = cold_store.make_message(n, 1 << 20)
+            if client.ask(b"APPEND large {%d+}\r\n%s" % (len(message), message))[0] != "OK":
+                break
+        self.assertGreater(n << 20, 0.8 * self.disk_bytes)
+        eventually(lambda: self.metric("pillarbox_store_full") == 1, "the store to be full")
+        self.assertLess(self.metric("pillarbox_store_free_bytes"), 32 << 20)
+        with contextlib.suppress(FileNotFoundError):  # The node deletes the index if it is larger than its share.
+            os.unlink(self.file())
+        client.must("DELETE large")
+        eventually(lambda: self.metric("pillarbox_store_free_bytes") > self.disk_bytes / 2, "the mail to be deleted")
         self.build()
         self.assert_narrows()
 

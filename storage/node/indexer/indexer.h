@@ -10,7 +10,7 @@
 /* The index does not grow when less than this is free above the volume's watermark, and is deleted at half of it. The
  * free pages in the store's file count as free. */
 #define INDEXER_MARGIN_BYTES ((uint64_t)64 << 20)
-/* The index also needs this much for a segment: on the disk above the watermark, or in its own free pages. */
+/* The index also needs this much for a segment: on the disk, or in its own free pages. */
 #define INDEXER_SEGMENT_BYTES ((uint64_t)8 << 20)
 #define INDEXER_RETRY_MS 10000               /* between two attempts to open the file */
 #define INDEXER_NO_ROOM_MS (10 * 60 * 1000)  /* it does not try to grow for so long after it has lacked room */

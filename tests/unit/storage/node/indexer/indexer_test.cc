@@ -506,6 +506,16 @@ TEST_F(Indexer, it_is_kept_on_a_full_disk_while_the_store_has_free_pages)
     EXPECT_EQ(kEmails + 100, indexed());
 }
 
+TEST_F(Indexer, most_of_a_large_reserve_may_be_free_pages_of_the_store)
+{
+    host.reserve_bytes = UINT64_C(100) << 30;
+    facts.disk_free_bytes = UINT64_C(1) << 30;
+    facts.store_free_bytes = host.reserve_bytes;
+    restart();
+    after(0);
+    EXPECT_EQ(kEmails, indexed());
+}
+
 TEST_F(Indexer, on_a_full_disk_it_grows_into_its_own_free_pages)
 {
     struct text_use use;
