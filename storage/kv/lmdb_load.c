@@ -41,13 +41,6 @@ struct range_budget {
 
 /* --- waves of requests --- */
 
-static int page_number_order(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a;
-    const uint64_t y = *(const uint64_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 static void wave_request(const struct loader *l)
 {
     const uint64_t run_max = u64_max(REQUEST_BYTES / l->map->page_bytes, 1);
