@@ -49,6 +49,7 @@ pb_cluster(nodes_ready_all 1200 LONG RUN nodes_ready.py)
 pb_cluster(nodes_copy 600 RUN nodes_copy.py a_copy_goes_on)
 pb_cluster(nodes_copy_all 1200 LONG RUN nodes_copy.py)
 pb_cluster(nodes_free_list 900 LONG NET 1)
+pb_cluster(high_pages 900 LONG NET 1)
 pb_cluster(slow_disk 1200 LONG)
 # Three or five storage nodes and two frontends.
 pb_cluster(nodes_faults 900 NET 1)

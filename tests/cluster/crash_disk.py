@@ -18,6 +18,8 @@ from polling import eventually
 CLONE_NEWNS = 0x20000
 MS_REC_PRIVATE = 0x4000 | 0x40000
 WAIT_S = 20
+EXT4 = ("mkfs.ext4", "-q", "-m", "0")
+XFS = ("mkfs.xfs", "-q")
 
 
 def skip(why):
@@ -44,15 +46,15 @@ def run(*argv):
 
 
 class LoopDisk:
-    """ext4 in a file: can be filled."""
+    """A file system in a file: can be filled."""
 
-    def __init__(self, folder, megabytes):
+    def __init__(self, folder, megabytes, mkfs=EXT4):
         self.image = os.path.join(folder, "disk.img")
         self.path = os.path.join(folder, "disk")
         os.mkdir(self.path)
         with open(self.image, "wb") as f:
             f.truncate(megabytes << 20)
-        run("mkfs.ext4", "-q", "-m", "0", self.image)
+        run(*mkfs, self.image)
 
     def mount(self):
         run("mount", "-o", "loop", self.image, self.path)
@@ -68,8 +70,8 @@ class LoopDisk:
 class NbdDisk(LoopDisk):
     """The same behind nbdkit. While the file `failing` exists, every write to the disk fails with EIO."""
 
-    def __init__(self, folder, megabytes):
-        super().__init__(folder, megabytes)
+    def __init__(self, folder, megabytes, mkfs=EXT4):
+        super().__init__(folder, megabytes, mkfs)
         self.fuse = os.path.join(folder, "fuse")
         self.socket = os.path.join(folder, "nbd.sock")
         self.failing = os.path.join(folder, "failing")

@@ -33,6 +33,15 @@ def first_starts(rig, disk, times):
     print(f"{times} cuts of a first start", flush=True)
 
 
+def cut_under_load(rig, disk, load):
+    time.sleep(rig.rng.uniform(0.4, 2.0))
+    load.wait_acknowledged(ROUND_CHANGES + 1)
+    disk.cut()
+    rig.server.kill9()
+    disk.unmount()
+    disk.mount()
+
+
 def main(rounds):
     need("nbdkit", "nbdfuse", "mkfs.ext4", "mount")
     with tempfile.TemporaryDirectory(prefix="pb-disk-") as folder:
@@ -40,18 +49,10 @@ def main(rounds):
         disk.mount()
         rig = Rig({"data_dir": os.path.join(disk.path, "data")})
 
-        def fault(load):
-            time.sleep(rig.rng.uniform(0.4, 2.0))
-            load.wait_acknowledged(ROUND_CHANGES + 1)
-            disk.cut()
-            rig.server.kill9()
-            disk.unmount()
-            disk.mount()
-
         def cuts(_rig):
             first_starts(rig, disk, 1 + rounds // 2)
             for _ in range(rounds):
-                rig.round("power cut", fault)
+                rig.round("power cut", lambda load: cut_under_load(rig, disk, load))
             rig.enough(ROUND_CHANGES)
 
         try:

@@ -79,8 +79,11 @@ class Test:
             for uid, message in enumerate(MESSAGES, 1):
                 assert message in b"".join(c.must(f"UID FETCH {uid} (BODY.PEEK[])"))
 
-    def prepare(self):
+    def start(self):
         self.cluster.run(*self.cluster.first)
+
+    def prepare(self):
+        self.start()
         self.ports = self.cluster.frontends()[0].ports
         self.cluster.ctl("user", "add", USER, stdin="password\n")
         with self.imap() as c:
@@ -142,10 +145,13 @@ class Test:
             c.must("EXAMINE INBOX")
             assert MESSAGES[0] in b"".join(c.must("UID FETCH 1 (BODY.PEEK[])"))
 
+    def stories(self):
+        return [self.prepare, self.the_leader_meets_damage, self.the_scrub_finds_damage_on_a_follower,
+                self.an_operator_chooses_a_replica, self.a_node_starts_on_an_older_copy]
+
     def run(self):
         try:
-            for story in (self.prepare, self.the_leader_meets_damage, self.the_scrub_finds_damage_on_a_follower,
-                          self.an_operator_chooses_a_replica, self.a_node_starts_on_an_older_copy):
+            for story in self.stories():
                 begun = time.monotonic()
                 story()
                 print(f"{story.__name__}: {time.monotonic() - begun:.1f} s", flush=True)

@@ -51,10 +51,7 @@ class Slopes(ColdStore):
         figures = {"KiB read at a start": self.read_bytes() >> 10}
         self.work(first)
         figures["KiB of unreclaimable memory"] = self.unreclaimable_bytes() >> 10
-        metrics = self.metrics()
-        for unit, ms in ("seconds", 1000), ("microseconds", 0.001):
-            if (turn := metrics.get(f"pillarbox_storage_longest_turn_cpu_{unit}")) is not None:
-                figures["ms of the longest turn"] = ms * turn
+        figures["ms of the longest turn"] = self.metrics()["pillarbox_storage_longest_turn_cpu_microseconds"] / 1000
         self.stop()
         self.server.start()
         self.deliver(self.accounts[0], make_message(0))  # The next start has this much to replay, and no more.

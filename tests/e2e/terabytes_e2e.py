@@ -16,10 +16,12 @@ import unittest
 import case
 import pillarbox
 import sparse_store
+from memory_group import MemoryGroup
 
 MIB = 1 << 20
 PAGES_PER_TABLE = 512
 PAGE_TABLES_BUDGET = 256 * MIB
+MEMORY_LIMIT = 1024 * MIB
 IS_LARGE = os.environ.get("PB_LARGE") == "1"
 SPAN_GIB = 1024 if IS_LARGE else 200
 ATTACHMENT_BYTES = 100_000
@@ -92,6 +94,13 @@ class SparseCase(case.ServerCase):
 class PageTables(SparseCase):
     settings = {"storage.map_size": "15 TiB"}
 
+    def limit_memory(self):
+        group = MemoryGroup()
+        self.addCleanup(group.remove)
+        self.addCleanup(self.server.kill9)
+        group.limit(MEMORY_LIMIT)
+        self.server.wrapper = group.wrapper()
+
     def peak_during(self, work):
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             future = pool.submit(work)
@@ -100,7 +109,7 @@ class PageTables(SparseCase):
         return peak
 
     def peak_of_check(self):
-        with subprocess.Popen([self.server.program, "ctl", "--data", self.server.data, "check"], stdout=subprocess.DEVNULL) as check:
+        with subprocess.Popen([*self.server.wrapper, self.server.program, "ctl", "--data", self.server.data, "check"], stdout=subprocess.DEVNULL) as check:
             def has_ended():
                 try:
                     return check.wait(0.005) is not None
@@ -115,6 +124,8 @@ class PageTables(SparseCase):
         count = tables * sparse_store.PAGE_BYTES // ATTACHMENT_BYTES
         rows = sparse_store.scattered_rows(FIRST_FREE_PAGE, tables, 1, PAGES_PER_TABLE)
         sparse_store.stretch(self.server.data, FIRST_FREE_PAGE + tables * PAGES_PER_TABLE, rows)
+        if IS_LARGE:  # Only then would unbounded page tables exceed the limit.
+            self.limit_memory()
         self.server.restart()
         peaks = {"delivery": self.peak_during(lambda: self.fill(range(count)))}
         for name, work in (("scrub", lambda: self.server.ctl("scrub", "start", "--wait")),

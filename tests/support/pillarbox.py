@@ -24,6 +24,7 @@ import urllib.error
 import urllib.request
 
 import kept_logs
+import sparse_store
 import ports
 from certificates import Authority
 from polling import eventually
@@ -114,11 +115,10 @@ def io_uring_refused():
 def flip_bit(data: str, needle: bytes) -> None:
     """Turns a bit of the needle's last byte wherever the store of a stopped node has it. Unused pages hold copies too."""
     with open(os.path.join(data, "volume.mdb"), "r+b") as f:
-        ends = [m.end() for m in re.finditer(re.escape(needle), f.read())]
+        ends = [start + m.end() for start, content in sparse_store.extents(f.fileno()) for m in re.finditer(re.escape(needle), content)]
         assert ends, f"the store has no {needle!r}"
         for end in ends:
-            f.seek(end - 1)
-            f.write(bytes([needle[-1] ^ 1]))
+            os.pwrite(f.fileno(), bytes([needle[-1] ^ 1]), end - 1)
 
 
 class Process:

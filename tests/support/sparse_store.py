@@ -3,6 +3,7 @@
 storage/kv/lmdb_page.h describes LMDB's layout, and storage/kv/checkpoint.c that of the checkpoint file."""
 
 import array
+import errno
 import os
 import struct
 
@@ -45,6 +46,25 @@ def branch_bytes(data_dir):
     """Returns the size of the tree's inner pages."""
     with open(os.path.join(data_dir, "volume.mdb"), "rb") as file:
         return number_at(newest_meta(file.fileno()), META_BRANCH_PAGES_AT) * PAGE_BYTES
+
+
+def last_page(data_dir):
+    with open(os.path.join(data_dir, "volume.mdb"), "rb") as file:
+        return number_at(newest_meta(file.fileno()), META_LAST_PAGE_AT)
+
+
+def extents(fd):
+    """Yields the offset and the content of each part of a file that is not a hole."""
+    end = 0
+    while True:
+        try:
+            start = os.lseek(fd, end, os.SEEK_DATA)
+        except OSError as e:
+            if e.errno != errno.ENXIO:
+                raise
+            return
+        end = os.lseek(fd, start, os.SEEK_HOLE)
+        yield start, os.pread(fd, end - start, start)
 
 
 def scattered_rows(first, runs, run_pages, stride_pages, row_pages=256):
