@@ -22,10 +22,13 @@ class Row(NamedTuple):
 
 
 ROWS = {
-    "high_pages": Row(1, ["tests/e2e/terabytes_e2e.py", "HighPages"]),
+    "high_pages": Row(2, ["tests/cluster/high_pages.py"]),
     "page_tables": Row(8, ["tests/e2e/terabytes_e2e.py", "PageTables"]),
     "free_list": Row(5, ["tests/cluster/nodes_free_list.py"]),
     "ageing": Row(15, ["tests/e2e/terabytes_e2e.py", "Ageing"]),
+    "slopes": Row(45, ["tests/e2e/store_size_e2e.py", "Slopes"]),
+    "memory_ratio": Row(45, ["tests/e2e/store_size_e2e.py", "MemoryRatio"]),
+    "slow_disk": Row(14, ["tests/cluster/slow_disk.py"]),
 }
 
 
