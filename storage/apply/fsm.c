@@ -316,11 +316,18 @@ static enum err fsm_apply_entry(struct storage_fsm *f, struct op_context *ox, en
     return buf_append_slice(result, buf_slice(&f->value));
 }
 
-static void fsm_notify(void *ctx, struct account_id account, uint64_t deleted_email)
+static void fsm_notify(const struct storage_fsm *f, struct account_id account, uint64_t deleted_email)
 {
-    const struct storage_fsm *f = ctx;
     if (f->cfg.touched != NULL) {
         f->cfg.touched(f->cfg.touched_ctx, f->cfg.shard, account, deleted_email);
+    }
+}
+
+/* Account 0 holds the shard's own queued mail, and the listener would take it for all accounts. */
+static void on_email_deleted(void *ctx, struct account_id account, uint64_t email)
+{
+    if (account.v != 0) {
+        fsm_notify(ctx, account, email);
     }
 }
 
@@ -350,7 +357,7 @@ static enum err fsm_apply(void *ctx, struct kv_txn *txn, struct repl_position po
     ox.body_bytes = body_bytes;
     ox.events = &f->events;
     ox.trace_end = f->trace_end;
-    const struct email_watch watch = {.deleted = fsm_notify, .ctx = f};
+    const struct email_watch watch = {.deleted = on_email_deleted, .ctx = f};
     email_watch_set(&watch);
     enum err e = fsm_apply_entry(f, &ox, decoded, op_bytes, result);
     email_watch_set(NULL);

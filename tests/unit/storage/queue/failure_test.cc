@@ -368,6 +368,30 @@ TEST_F(GivingUp, the_last_member_of_an_alias_fails_as_any_recipient)
     EXPECT_EQ("ready failed 5.1.1 all@here", clear()) << "Alice was named by herself, and is no member";
 }
 
+TEST_F(GivingUp, a_deleted_notice_of_account_0_is_not_reported_as_a_loss_in_all_accounts)
+{
+    std::vector<uint64_t> losers;
+    struct storage_fsm_config cfg = {};
+    cfg.shard = one.shard;
+    memcpy(cfg.prefix, one.prefix, sizeof(cfg.prefix));
+    cfg.dedupe_ms = 900000;
+    cfg.touched_ctx = &losers;
+    cfg.touched = [](void *ctx, struct shard_id, struct account_id account, uint64_t deleted_email) {
+        if (deleted_email != 0) {
+            static_cast<std::vector<uint64_t> *>(ctx)->push_back(account.v);
+        }
+    };
+    storage_fsm_free(one.fsm);
+    ASSERT_EQ(OK, storage_fsm_new(&cfg, &one.fsm));
+    storage_fsm_bind(one.fsm, &one.bound);
+
+    deliver({kNobody, "n@here", 2}, kProven);
+    end_handoff();
+    ASSERT_EQ("ready failed 5.1.1 n@here", clear());
+    ASSERT_EQ(OK, one.expunge(kStuffed, one.mailbox_id(kStuffed, "INBOX"), uids({1})).status);
+    EXPECT_EQ(std::vector<uint64_t>{kStuffed}, losers);
+}
+
 TEST_F(GivingUp, no_member_is_passed_over_below_its_level)
 {
     one.level = two.level = LEVEL_REMOVED_TARGETS - 1;
