@@ -48,6 +48,13 @@ static uint32_t page_bytes(MDB_env *env)
 
 /* --- making one --- */
 
+/* A killed mdb_copy or mdb_stat leaves its slot in the table of readers, which would keep all later pages from being
+ * reused. After a failure, the next call tries again. */
+static void dead_readers_clear(struct lmdb_kv *kv)
+{
+    (void)mdb_reader_check(kv->env, NULL);
+}
+
 /* Takes the state after the last commit, held by a read transaction. False: there is no slot or memory for one. */
 static bool checkpoint_capture(struct lmdb_kv *kv)
 {
@@ -95,6 +102,7 @@ static void checkpoint_make(struct lmdb_kv *kv)
     }
     lmdb_delay(2 * kv->flush_delay_ms);
     fault_pass(FAULT_CHECKPOINT_AFTER);
+    dead_readers_clear(kv);
     mdb_txn_abort(c->pin);
     c->pin = c->pin_next;
     c->pin_next = NULL;
@@ -188,9 +196,11 @@ void lmdb_checkpoint_tick(struct lmdb_kv *kv)
     }
 }
 
+/* On a full disk the WAL's current file may be too small for a single record. The WAL then returns to the other. */
 void lmdb_checkpoint_soon(struct lmdb_kv *kv)
 {
-    if (wal_bytes(kv->wal) > 0 && is_free(&kv->checkpointer, false)) {
+    dead_readers_clear(kv);
+    if ((wal_bytes(kv->wal) > 0 || wal_other_file_is_larger(kv->wal)) && is_free(&kv->checkpointer, false)) {
         checkpoint_begin(kv);
     }
 }

@@ -326,6 +326,11 @@ uint64_t wal_bytes(const struct wal *w)
     return w->at;
 }
 
+bool wal_other_file_is_larger(const struct wal *w)
+{
+    return w->filled[1 - w->now] > w->filled[w->now];
+}
+
 void wal_switch(struct wal *w)
 {
     w->now = 1 - w->now;

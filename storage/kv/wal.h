@@ -73,6 +73,7 @@ MUST_CHECK enum err wal_void(struct wal *w);
 uint64_t wal_seq(const struct wal *w);
 /* Bytes written to the current file. */
 uint64_t wal_bytes(const struct wal *w);
+bool wal_other_file_is_larger(const struct wal *w);
 /* The next record goes to the start of the other file. Only when everything in that file is in a checkpoint. */
 void wal_switch(struct wal *w);
 

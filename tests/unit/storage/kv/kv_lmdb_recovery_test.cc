@@ -463,6 +463,28 @@ TEST_F(Recovery, ACheckpointWhoseFlushFailedIsWrittenAgainBeforeAnythingFollowsI
     kv_close(next);
 }
 
+TEST_F(Recovery, AKilledForeignReaderDoesNotStopTheReuseOfPages)
+{
+    open(OFTEN);
+    put(kv, "a", "1");
+    const pid_t reader = fork();
+    if (reader == 0) {
+        MDB_env *env;
+        MDB_txn *txn;
+        const bool reads = mdb_env_create(&env) == 0 &&
+                           mdb_env_open(env, dir.file().c_str(), MDB_NOSUBDIR | MDB_RDONLY, 0600) == 0 &&
+                           mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn) == 0;
+        _exit(reads ? 0 : 1);
+    }
+    int status = -1;
+    ASSERT_EQ(waitpid(reader, &status, 0), reader);
+    ASSERT_EQ(status, 0);
+    for (int i = 0; i < 1000; i++) {
+        put(kv, "a", std::string(3000, 'x'));
+    }
+    EXPECT_LT(std::filesystem::file_size(dir.file()), 1u << 20);
+}
+
 /* mdb_stat or mdb_copy at work while the store's process dies and comes back. */
 TEST_F(Recovery, BesideAForeignReaderACrashedStoreSaysWhoItIsAndIsNotCalledDamaged)
 {

@@ -165,6 +165,30 @@ TEST_F(Bounded, AQuotaThatIsUsedUpRefusesWhatGrowsUntilThereIsRoom)
     }
 }
 
+TEST_F(Bounded, DeletesGoOnWhenTheDiskFillsBeforeTheSecondLogFileWasUsed)
+{
+    ASSERT_EQ(open_lmdb(dir.file(), &kv, MAP_BYTES, 8 << 20), OK);
+    const std::string value(100, 'x');
+    for (int i = 0; i < 200; i++) {
+        ASSERT_EQ(change("k" + std::to_string(i), &value), OK);
+    }
+    ASSERT_EQ(std::filesystem::file_size(dir.file() + "-wal1"), 0u);
+    const uint64_t first_log_bytes = std::filesystem::file_size(dir.file() + "-wal0");
+    disk::fault = [=](const disk::Event &e, size_t *io_n) {
+        const bool is_new_block = e.file == "-wal1" || (e.file == "-wal0" && e.offset + *io_n > first_log_bytes);
+        return e.kind == disk::Kind::WRITE && is_new_block ? ENOSPC : 0;
+    };
+    for (int i = 0; i < 200; i++) {
+        enum err e = ERR_FULL;
+        for (int tries = 0; e == ERR_FULL && tries < 3; tries++) {
+            e = change("k" + std::to_string(i), nullptr);
+        }
+        ASSERT_EQ(e, OK) << i;
+        rows["k" + std::to_string(i)] = err_name(ERR_NOTFOUND);
+    }
+    expect_rows_after_a_crash();
+}
+
 /* ulimit -f, LimitFSIZE=. */
 TEST_F(Bounded, AFileAtItsLimitIsAFullStore)
 {
