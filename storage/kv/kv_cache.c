@@ -669,7 +669,7 @@ enum err kv_cache_open(const struct kv_cache_config *cfg, struct kv **out, struc
         return ERR_NOMEM;
     }
     c->base.ops = &cache_ops;
-    c->map.bytes = cfg->map_bytes;
+    c->map.bytes = lmdb_mappable_bytes(2 * cfg->map_bytes) / 2; /* The heap needs address space too. */
     enum err e = env_start(c, cfg->path, why);
     if (e != OK) {
         cache_close(&c->base);

@@ -1,11 +1,13 @@
 #include "storage/kv/lmdb_page.h"
 
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "proto/base/kv.h"
 
 #define PAGE_BYTES_MIN 512
 #define PAGE_BYTES_MAX 65536
+#define MAPPABLE_BYTES_MIN ((uint64_t)1 << 30)
 
 int lmdb_key_compare(const struct lmdb_tree *tree, struct slice a, struct slice b)
 {
@@ -83,6 +85,18 @@ bool lmdb_page_is_sound(const uint8_t *page, uint32_t page_bytes)
 }
 
 /* --- the map --- */
+
+uint64_t lmdb_mappable_bytes(uint64_t wanted)
+{
+    for (; wanted > MAPPABLE_BYTES_MIN; wanted /= 2) {
+        void *p = mmap(NULL, wanted, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+        if (p != MAP_FAILED) {
+            (void)munmap(p, wanted);
+            break;
+        }
+    }
+    return wanted;
+}
 
 bool lmdb_map_find(MDB_env *env, struct lmdb_map *out)
 {

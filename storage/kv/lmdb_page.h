@@ -287,6 +287,9 @@ bool lmdb_txn_is_known(MDB_txn *txn);
 /* The pages that the transaction has taken from the free list or from the end of the file. */
 uint64_t lmdb_txn_pages_taken(const struct lmdb_write_txn *txn);
 
+/* Halves `wanted` until a map of that size fits into the address space, or down to 1 GiB. `ulimit -v` limits that
+ * space, and some Arm kernels have only 512 GiB. */
+uint64_t lmdb_mappable_bytes(uint64_t wanted);
 /* False: the library is not LMDB 0.9. */
 bool lmdb_map_find(MDB_env *env, struct lmdb_map *out);
 static inline const uint8_t *lmdb_map_page(const struct lmdb_map *map, uint64_t number)

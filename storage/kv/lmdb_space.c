@@ -3,7 +3,6 @@
  * user's quota. Blocks behind the end of a file change neither its length nor its content. */
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -54,24 +53,11 @@ static uint64_t file_bytes_max(int fd, uint64_t wanted)
     return wanted;
 }
 
-/* Address space is limited too: by `ulimit -v`, and to 512 GiB on some Arm kernels. */
-static uint64_t mappable_bytes(int fd, uint64_t wanted)
-{
-    for (; wanted > MAP_STEP_BYTES; wanted /= 2) {
-        void *p = mmap(NULL, wanted, PROT_NONE, MAP_SHARED, fd, 0);
-        if (p != MAP_FAILED) {
-            (void)munmap(p, wanted);
-            break;
-        }
-    }
-    return wanted;
-}
-
 uint64_t lmdb_map_bytes(int fd, uint64_t wanted)
 {
     if (wanted == 0) {
         const uint64_t steps = MAP_DISKS * u64_min(disk_bytes(fd), MAP_BYTES_MAX) / MAP_STEP_BYTES;
-        wanted = mappable_bytes(fd, u64_min(u64_max(steps * MAP_STEP_BYTES, MAP_BYTES_MIN), MAP_BYTES_MAX));
+        wanted = lmdb_mappable_bytes(u64_min(u64_max(steps * MAP_STEP_BYTES, MAP_BYTES_MIN), MAP_BYTES_MAX));
     }
     return file_bytes_max(fd, wanted);
 }

@@ -12,7 +12,8 @@
 
 #define TICK_MS 1000
 #define URGENT_STEP_MS 250
-/* This much of the volume's reserve must be free on the disk, for the WAL. The rest may be free pages of the store. */
+/* Half of the volume's reserve, but at most this much, must be free on the disk, for the WAL. The rest may be free
+ * pages of the store, whose file grows into the reserve when mail is deleted on a full disk. */
 #define DISK_RESERVE_BYTES_MAX ((uint64_t)256 << 20)
 
 _Static_assert(TEXT_DELETES_MAX <= KV_CACHE_DELETES_MAX, "a transaction's cost must not grow with the file");
@@ -108,7 +109,7 @@ static bool segment_fits(const struct indexer *x, const struct index_facts *fact
         kv_stat(x->file.kv, &file);
     }
     const uint64_t needed = u64_minus(INDEXER_SEGMENT_BYTES, file.file_bytes - file.used_bytes);
-    return u64_minus(facts->disk_free_bytes, u64_min(x->host.reserve_bytes, DISK_RESERVE_BYTES_MAX)) >= needed;
+    return u64_minus(facts->disk_free_bytes, u64_min(x->host.reserve_bytes / 2, DISK_RESERVE_BYTES_MAX)) >= needed;
 }
 
 /* The index's share of the disk (index_share.h) is not subtracted: mail is refused before that share is deleted. */

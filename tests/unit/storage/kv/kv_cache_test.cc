@@ -95,6 +95,13 @@ class KvCache : public testing::Test
     struct kv *kv = nullptr;
 };
 
+TEST_F(KvCache, a_map_that_exceeds_the_address_space_is_made_smaller)
+{
+    fill_anew();
+    ASSERT_EQ(OK, open(uint64_t{1} << 60));
+    EXPECT_EQ(ERR_NOTFOUND, read_all());
+}
+
 TEST_F(KvCache, it_is_one_private_file_that_outlasts_the_process)
 {
     struct stat st;

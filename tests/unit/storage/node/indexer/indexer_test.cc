@@ -501,7 +501,7 @@ TEST_F(Indexer, it_is_kept_on_a_full_disk_while_the_store_has_free_pages)
     after(JOB_QUEUE_SETTLE_MS);
     EXPECT_EQ(PB__INDEX_STATE__INDEX_NO_ROOM, info().state);
     EXPECT_EQ(kEmails, indexed());
-    facts.disk_free_bytes = kReserve + INDEXER_SEGMENT_BYTES;
+    facts.disk_free_bytes = kReserve / 2 + INDEXER_SEGMENT_BYTES; /* Deletes have used the other half. */
     after(INDEXER_NO_ROOM_MS);
     EXPECT_EQ(kEmails + 100, indexed());
 }
