@@ -38,6 +38,7 @@ struct walk {
     struct slice range; /* The walk covers the keys that begin with these bytes. */
     struct replica_walk replica;
     struct body_walk body;
+    uint64_t chunks; /* Number of full chunks so far. */
 };
 
 static void problem(struct walk *w, const char *what, struct slice key)
@@ -371,15 +372,16 @@ static enum err check_any_row(struct walk *w, struct slice key, struct slice row
 }
 
 /* Shards that receive mail at the same time share the file's pages, so only the chunks of one body are adjacent. The
- * request is repeated for each body, because the store ends it early at a row that is already in memory. */
-static void chunks_fetch(const struct walk *w, struct kv_cursor *c, struct slice key)
+ * store ends a request early at a row that is already in memory, so each body has a request of its own, and another one
+ * begins where FETCH_ROWS end. */
+static void chunks_fetch(struct walk *w, struct kv_cursor *c, struct slice key)
 {
     if (key.n != KEY_BODY_BYTES + 4 || key.p[4] != 'B' ||
         (w->replica.skipped && get_be32(key.p) == w->replica.number)) {
         return;
     }
     const uint32_t chunk = get_be32(key.p + KEY_BODY_BYTES);
-    if (chunk < BODY_SHORT_FIRST && chunk % FETCH_ROWS == 0) {
+    if (chunk < BODY_SHORT_FIRST && (w->chunks++ % FETCH_ROWS == 0 || chunk == 0)) {
         kv_cursor_prefetch(c, FETCH_ROWS);
     }
 }

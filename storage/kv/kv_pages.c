@@ -21,7 +21,7 @@ struct walk {
     uint32_t page_bytes;
     uint64_t file_pages;
     uint64_t last_page;
-    uint8_t *seen;         /* one bit for each page of the file */
+    uint8_t *seen;         /* One bit for each page of the file. NULL if only a prefix is checked. */
     uint8_t *levels;       /* room for a page of each level of a tree, and for one of a value */
     struct lmdb_tree *now; /* counts of the tree that is being walked */
     /* The walk goes in the order of the keys, so each key is greater than the last one. Only after a branch's key the
@@ -67,7 +67,7 @@ static bool pages_take(struct walk *w, uint64_t first, uint64_t n, uint64_t refe
         finding(w, referrer, "refers to a page outside the file");
         return false;
     }
-    for (uint64_t i = first; i < first + n; i++) {
+    for (uint64_t i = first; w->seen != NULL && i < first + n; i++) {
         uint8_t bit = (uint8_t)(1U << (i & 7));
         if ((w->seen[i >> 3] & bit) != 0) {
             finding(w, i, "is used twice");
@@ -352,10 +352,11 @@ static enum err walk_all(struct walk *w, const struct lmdb_meta *newest, uint64_
 {
     w->last_page = newest->last_page;
     w->totals->pages = META_PAGES;
-    w->seen = mem_zalloc((size_t)(w->file_pages / 8 + 1));
     w->levels = mem_calloc(DEPTH_MAX + 1, w->page_bytes);
-    if (w->seen == NULL || w->levels == NULL) {
-        return ERR_NOMEM;
+    TRY_ALLOC(w->levels);
+    if (w->cfg->prefix.n == 0) {
+        w->seen = mem_zalloc((size_t)(w->file_pages / 8 + 1));
+        TRY_ALLOC(w->seen);
     }
     tree_check(w, &newest->rows, meta_page);
     if (w->cfg->prefix.n == 0) {

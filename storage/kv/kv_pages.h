@@ -14,8 +14,8 @@ struct kv_pages_config {
     void (*finding)(void *ctx, uint64_t page, const char *what);
     void *ctx;
     const bool *stop; /* may be NULL. Another thread sets it, atomically, to end the walk with ERR_SHUTDOWN */
-    /* If it is not empty, only the subtrees that can hold keys with this prefix are checked. The free list and the
-     * counters of the meta page are left out then. */
+    /* If it is not empty, only the subtrees that can hold keys with this prefix are checked. The free list, the
+     * counters of the meta page and the search for pages that are used twice are left out then. */
     struct slice prefix;
     /* Runs after each leaf, with the bytes of the pages seen so far and of the whole file. May be NULL. */
     void (*progress)(void *ctx, uint64_t bytes, uint64_t file_bytes);

@@ -94,6 +94,9 @@ class Sound(Case):
         self.assertEqual(running.result().returncode, 1)
         self.assertIn("is incomplete: it was stopped", running.result().stderr)
 
+    def test_an_unknown_node_is_named(self) -> None:
+        self.assertIn("node 2 has no replica of shard 1", self.check("1", "2").stderr)
+
     def test_a_node_stops_during_a_check(self) -> None:
         with concurrent.futures.ThreadPoolExecutor() as pool:
             running = self.begin_slow_check(pool, "64KiB")

@@ -158,12 +158,11 @@ static enum err status_read(struct verb *v, const struct verb_node *node, Pb__Re
 static void slow_scrub_warn(struct verb *v, const Pb__ReadScrubResult *r)
 {
     char rate[VERB_SIZE_TEXT_BYTES];
-    char needed[VERB_SIZE_TEXT_BYTES];
     if (r != NULL && r->needed_rate != 0) {
         verb_warn(v,
                   "node %" PRIu64 " cannot read its store within storage.scrub_interval at %s per second; set "
-                  "storage.scrub_rate to %s, or lengthen the interval",
-                  r->node, verb_size_text(r->rate, rate), verb_size_text(r->needed_rate, needed));
+                  "storage.scrub_rate to %" PRIu64 " MiB, or lengthen the interval",
+                  r->node, verb_size_text(r->rate, rate), (r->needed_rate >> 20) + 1);
     }
 }
 

@@ -37,13 +37,28 @@ static enum err checker_choose(struct verb *v, uint32_t shard, uint64_t *out)
     return OK;
 }
 
+/* Returns false if the shard's leader cannot tell. */
+static bool node_lacks_replica(struct verb *v, uint64_t node, uint32_t shard)
+{
+    const Pb__ReadShardResult *group;
+    if (verb_shard(v, shard, &group) != OK) {
+        return false;
+    }
+    for (size_t i = 0; i < group->n_servers; i++) {
+        if (group->servers[i]->node == node) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static enum err check_order(struct verb *v, uint64_t node, const Pb__ReadScrub *req, Pb__ReadScrubResult **out)
 {
     const bool stops = req->action == PB__READ_SCRUB__ACTION__CHECK_STOP;
     const char *what = arena_printf(&v->arena, "shard=%u check=%s", req->shard, stops ? "stopped" : "started");
     const enum err e = verb_scrub_order(v, node, req, what, out);
-    if (e == ERR_NOTFOUND) {
-        return verb_fail(v, e, "node", "node %" PRIu64 " has no replica of shard %u", node, req->shard);
+    if (e == ERR_NOTFOUND || (e != OK && node_lacks_replica(v, node, req->shard))) {
+        return verb_fail(v, ERR_NOTFOUND, "node", "node %" PRIu64 " has no replica of shard %u", node, req->shard);
     }
     if (e == ERR_LOCKED) {
         return verb_fail(v, e, NULL, "node %" PRIu64 " is checking another shard; wait, or name another node", node);
