@@ -101,8 +101,9 @@ uint64_t process_thread_cpu_us(void)
 static enum err page_tables_render(struct buf *out)
 {
     uint64_t bytes;
-    if (process_page_tables_bytes(&bytes) != OK) {
-        return OK;
+    const enum err e = process_page_tables_bytes(&bytes);
+    if (e != OK) {
+        return e == ERR_NOMEM ? e : OK;
     }
     TRY(series_begin(&page_tables, out));
     return buf_printf(out, " %" PRIu64 "\n", bytes);
