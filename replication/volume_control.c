@@ -100,6 +100,8 @@ void volume_prefetched(struct volume *v, struct repl_prefetch *job)
         volume_activate(v, g);
         volume_cleanup(v, g);
         volume_catch_up_prefetched(g);
-        v->grid_ms = copy_in_may_pull(g) ? 0 : v->grid_ms;
+        if (copy_in_may_pull(g)) {
+            v->grid_ms = 0;
+        }
     }
 }

@@ -121,7 +121,10 @@ static enum err delete_garbage(struct volume *v, struct kv_txn *t, struct turn *
             return e;
         }
         garbage_load(v, replica, left);
-        e = left->rows == 0 ? OK : delete_rows(c, replica, left, &turn->changed);
+        if (left->rows == 0) {
+            return OK;
+        }
+        e = delete_rows(c, replica, left, &turn->changed);
         if (e != ERR_NOTFOUND) {
             return e; /* also OK: the budget ended before the rows did */
         }

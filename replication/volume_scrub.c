@@ -104,7 +104,9 @@ static enum err named_bodies_list(const struct walk *w, size_t bytes_max, struct
     TRY(kv_cursor_seek(c, slice_make(w->s->at, w->s->at_n), &key, &row));
     for (size_t bytes = 0;
          bytes <= bytes_max + PAGE_BYTES && key.n >= KEY_HEAD_BYTES && get_be32(key.p) == w->s->replica;) {
-        row.n = u64_minus(row.n, checked_has_trailer(t, key) ? ROW_TRAILER_BYTES : 0);
+        if (checked_has_trailer(t, key)) {
+            row.n = u64_minus(row.n, ROW_TRAILER_BYTES);
+        }
         bytes += key.n + row.n + ROW_COST_BYTES;
         if (key.p[4] == 'S' && w->s->state_body(key, row, &part)) {
             TRY(body_parts_add(out, part));

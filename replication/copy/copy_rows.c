@@ -86,7 +86,10 @@ void copy_out_wrote(struct group *g, struct slice key)
 static size_t batch_bytes(const struct copy_out *c)
 {
     const uint64_t paced = c->scheduler->rate.bytes_per_s / BATCHES_PER_S_MIN;
-    return paced == 0 ? BATCH_BYTES : u64_min(paced, BATCH_BYTES);
+    if (paced == 0) {
+        return BATCH_BYTES;
+    }
+    return u64_min(paced, BATCH_BYTES);
 }
 
 static bool is_full(const struct copy_out *c)
@@ -290,7 +293,10 @@ static copy_load_fn *next_load(const struct copy_out *c)
     if (c->n_dirty >= PATCH_KEYS || c->at.walked) {
         return copy_load_changes;
     }
-    return c->at.compares && c->ranges.len > 0 ? copy_load_compared : copy_load_walk;
+    if (c->at.compares && c->ranges.len > 0) {
+        return copy_load_compared;
+    }
+    return copy_load_walk;
 }
 
 static enum err load_list_put(const struct copy_out *c, struct buf *out)
@@ -338,7 +344,9 @@ bool copy_rows_in_memory(struct copy_out *c)
         c->loaded = c->loading;
     }
     if (c->gate.job == NULL && (load != c->load || c->loaded <= c->next + (is_walk ? LOAD_AGAIN_BATCHES : 0))) {
-        c->loaded = load == c->load ? c->loaded : 0;
+        if (load != c->load) {
+            c->loaded = 0;
+        }
         c->load = load;
         if (!load_start(c, is_walk ? LOAD_BATCHES : 1)) {
             return true;

@@ -46,7 +46,10 @@ void dir_split_to(const struct dir_split *s, Pb__Split *out)
 
 uint32_t dir_splits_max(uint32_t level)
 {
-    return level >= LEVEL_MANY_SPLITS ? DIR_SPLITS_MAX : DIR_SPLITS_OLD_MAX;
+    if (level >= LEVEL_MANY_SPLITS) {
+        return DIR_SPLITS_MAX;
+    }
+    return DIR_SPLITS_OLD_MAX;
 }
 
 bool dir_growth_may_split(const struct dir_growth *g, uint32_t level)

@@ -117,7 +117,10 @@ static unsigned node_search(const struct loader *l, const uint8_t *page, unsigne
 static uint64_t place_child(const struct loader *l, const struct branch_place *p, unsigned level)
 {
     const uint8_t *node = tree_node(l, p->pages[level], p->nodes[level]);
-    return node == NULL ? NO_PAGE : node_child(node);
+    if (node == NULL) {
+        return NO_PAGE;
+    }
+    return node_child(node);
 }
 
 static bool place_seek(const struct loader *l, struct slice key, unsigned level, struct branch_place *out)

@@ -108,7 +108,7 @@ def switch_tracepoint():
 class Waits(contextlib.AbstractContextManager):
     """Counts the uninterruptible sleeps of the threads with one name, and of the threads that they start. Those are their waits for the disk.
 
-    A wait for a page that was requested before is no major fault. Only the other threads, which also wait for flushes, are judged by faults."""
+    A wait for a page that was requested before is no major fault. Only the other threads, which also wait for flushes, are measured by their faults."""
 
     def __init__(self, pid, readers):
         threads = {path: read(f"{path}/comm").strip() for path in glob.glob(f"/proc/{pid}/task/*")}

@@ -17,7 +17,7 @@ from polling import eventually
 
 class Case(case.ServerCase):
     users = ("alice", "bob")
-    settings = {"storage.shards": "1"}
+    settings = {"storage.shards": "1", "storage.checkpoint_interval": "1 s"}  # The last checkpoint holds a snapshot too.
 
     def check(self, *argv: str) -> subprocess.CompletedProcess:
         return self.server.ctl("shard", "check", *argv, check=False)

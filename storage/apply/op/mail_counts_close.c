@@ -57,7 +57,10 @@ static enum err mail_counts_close_commit(struct op_context *ox, const void *requ
 
 static uint8_t mail_counts_close_level(struct slice request)
 {
-    return op_highest_field(request) == NEXT_MS_FIELD ? LEVEL_LONG_ROUNDS : LEVEL_USAGE_RECORDS;
+    if (op_highest_field(request) == NEXT_MS_FIELD) {
+        return LEVEL_LONG_ROUNDS;
+    }
+    return LEVEL_USAGE_RECORDS;
 }
 
 STORAGE_OP(mail_counts_close) = {

@@ -17,7 +17,10 @@ static uint64_t allocated_bytes(const char *dir, const char *name)
     char path[PATH_MAX];
     struct stat st;
     snprintf(path, sizeof(path), "%s/%s", dir, name);
-    return stat(path, &st) == 0 ? (uint64_t)st.st_blocks * 512 : 0;
+    if (stat(path, &st) != 0) {
+        return 0;
+    }
+    return (uint64_t)st.st_blocks * 512;
 }
 
 uint64_t index_share_disk_left(const struct node_common *n)
