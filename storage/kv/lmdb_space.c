@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -53,10 +54,18 @@ static uint64_t file_bytes_max(int fd, uint64_t wanted)
     return wanted;
 }
 
+/* A file can be larger than its file system if it has holes or is compressed. */
+static uint64_t disk_or_file_bytes(int fd)
+{
+    struct stat st = {.st_size = 0};
+    (void)fstat(fd, &st);
+    return u64_max(disk_bytes(fd), (uint64_t)st.st_size);
+}
+
 uint64_t lmdb_map_bytes(int fd, uint64_t wanted)
 {
     if (wanted == 0) {
-        const uint64_t steps = MAP_DISKS * u64_min(disk_bytes(fd), MAP_BYTES_MAX) / MAP_STEP_BYTES;
+        const uint64_t steps = MAP_DISKS * u64_min(disk_or_file_bytes(fd), MAP_BYTES_MAX) / MAP_STEP_BYTES;
         wanted = lmdb_mappable_bytes(u64_min(u64_max(steps * MAP_STEP_BYTES, MAP_BYTES_MIN), MAP_BYTES_MAX));
     }
     return file_bytes_max(fd, wanted);
