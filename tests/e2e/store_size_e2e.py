@@ -30,7 +30,7 @@ class Slopes(ColdStore):
         for name in self.accounts:
             with self.wire_imap(name) as client:
                 append(client, range(had + 1, messages + 1))
-        self.server.ctl("index", "build", "--wait")
+        self.build_index()
 
     def work(self, first: int) -> None:
         """Changes and searches the mail of each account, from UID `first` on."""

@@ -5,6 +5,7 @@ import glob
 import os
 import random
 import re
+import subprocess
 
 import case
 import pillarbox
@@ -14,6 +15,7 @@ from wire import Imap
 LARGE = os.environ.get("PB_LARGE") == "1"
 MESSAGE_BYTES = 32 << 10  # in the store
 PIPELINE = 20
+INDEX_BUILD_S = 3600
 WORDS = [bytes(random.Random(n).choices(b"abcdefghiklmnoprstuvw", k=4 + n % 7)) for n in range(50000)]
 
 
@@ -54,7 +56,12 @@ class ColdStore(case.ServerCase):
         self.new_user(name)
         with self.wire_imap(name) as client:
             append(client, range(1, messages + 1))
-        self.server.ctl("index", "build", self.address(name), "--wait")
+        self.build_index(self.address(name))
+
+    def build_index(self, *address: str) -> None:
+        """Gigabytes take longer than Server.ctl would wait."""
+        command = [self.server.program, "ctl", "--data", self.server.data, "index", "build", *address, "--wait"]
+        subprocess.run(command, stdout=subprocess.DEVNULL, check=True, timeout=INDEX_BUILD_S)
 
     def metrics(self) -> dict[str, float]:
         return {name: float(value) for name, value in re.findall(r"(?m)^(\w+) (\S+)$", self.server.get("/metrics")[1])}
