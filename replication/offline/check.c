@@ -11,7 +11,9 @@
 /* What is known of the replica whose rows the walk is in. Rows come in key order: B, C, L, M, P, Q, S, T. */
 struct replica_walk {
     uint32_t number;
-    bool skipped; /* by the caller's wish, or it is to be deleted: a copy that was broken off, or what one replaced */
+    /* The check ignores this replica, either because the caller excludes it or because it is waiting for deletion.
+     * An interrupted copy and a replica that a copy has replaced both wait for deletion. */
+    bool skipped;
     struct repl_meta meta;
     bool has_meta;
     uint64_t entries_next; /* index that the next log row must have */
