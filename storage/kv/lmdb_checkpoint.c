@@ -354,7 +354,8 @@ static enum err log_replay(struct lmdb_kv *kv, const char *path, struct buf *why
     if (e != OK) {
         return complain(why, e, path, "its write-ahead log cannot be carried out");
     }
-    if (r.records == 0) {
+    /* Voided records need a checkpoint too. The next commit overwrites them, which would leave a gap in the log. */
+    if (wal_seq(kv->wal) == kv->checkpointer.last.seq) {
         return OK;
     }
     if (!checkpoint_capture(kv)) {

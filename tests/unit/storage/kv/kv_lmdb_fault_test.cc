@@ -101,7 +101,10 @@ class Fallible : public testing::Test
         QuickDir other;
         struct kv *again = nullptr;
         copy_volume(dir.file(), other.file());
-        EXPECT_EQ(open_lmdb(other.file(), &again), OK);
+        std::string why;
+        if (open_lmdb(other.file(), &again, 0, 0, &why) != OK) {
+            return why;
+        }
         std::string v = value(again);
         kv_close(again);
         return v;
@@ -138,6 +141,27 @@ TEST_F(Fallible, NoSpaceForTheLogIsAFullDiskAndNothingChanged)
 TEST_F(Fallible, NoSpaceForThePagesIsAFullDiskAndNothingChangedNorDoesTheLogBringItBack)
 {
     expect_full(always(is_page, ENOSPC));
+}
+
+/* After the first crash, the log has only a record and the record that voids it. */
+TEST_F(Fallible, AStoreOpensAfterAFullDiskAndTwoCrashes)
+{
+    QuickDir crashed;
+    kv_close(kv);
+    ASSERT_EQ(open_lmdb(dir.file(), &kv, 0, 1 << 30), OK);
+    const auto crash_before_the_checkpoint = [&](const Event &e, size_t *) {
+        if (is_slot(e)) {
+            copy_volume(dir.file(), crashed.file());
+        }
+        return is_page(e) ? ENOSPC : 0;
+    };
+    ASSERT_EQ(commit_with(crash_before_the_checkpoint), ERR_FULL);
+    kv_close(kv);
+    copy_volume(crashed.file(), dir.file());
+    ASSERT_EQ(open_lmdb(dir.file(), &kv, 0, 1 << 30), OK);
+    EXPECT_EQ(value(), "1");
+    put(kv, "a", "3");
+    EXPECT_EQ(value_after_a_crash(), "3");
 }
 
 TEST_F(Fallible, AnInputOutputErrorStopsTheProcess)
