@@ -32,6 +32,7 @@ struct cache {
     struct lmdb_map map;
     struct page_tables page_tables;
     uint8_t metas[META_PAGES][META_BYTES]; /* as the last commit left them */
+    uint64_t used_bytes;                   /* Atomic. The size of the pages that the last commit uses. */
     struct stat written;                   /* the file after this store's last write */
     const char *broken;                    /* atomic */
     /* A fault has left LMDB in the middle of a write transaction, which cannot be ended: its list of cursors points
@@ -148,6 +149,18 @@ static int cursor_get_make(struct call *x)
     return cache_verify_read(x->read, &x->cache->map, x->cursor) == OK ? rc : MDB_CORRUPTED;
 }
 
+static void metas_keep(struct cache *c)
+{
+    struct lmdb_meta meta;
+    uint64_t used_bytes = UINT64_MAX;
+    memcpy(c->metas[0], lmdb_map_page(&c->map, 0), META_BYTES);
+    memcpy(c->metas[1], lmdb_map_page(&c->map, 1), META_BYTES);
+    if (lmdb_meta_decode(c->metas[meta_txn(c->metas[1]) > meta_txn(c->metas[0])], &meta)) {
+        used_bytes = cache_used_pages(&meta) * meta.page_bytes;
+    }
+    __atomic_store_n(&c->used_bytes, used_bytes, __ATOMIC_RELAXED);
+}
+
 static int call_make(struct call *x)
 {
     struct cache *c = x->cache;
@@ -177,8 +190,7 @@ static int call_make(struct call *x)
         memcpy((uint8_t *)x->copy + x->key.mv_size, x->value.mv_data, x->value.mv_size);
         break;
     case METAS_KEEP:
-        memcpy(c->metas[0], lmdb_map_page(&c->map, 0), META_BYTES);
-        memcpy(c->metas[1], lmdb_map_page(&c->map, 1), META_BYTES);
+        metas_keep(c);
         break;
     case METAS_VERIFY:
         return code_of(memcmp(c->metas[0], lmdb_map_page(&c->map, 0), META_BYTES) == 0 &&
@@ -533,17 +545,13 @@ static enum err cache_cursor_del(struct kv_cursor *base)
 
 /* --- the file --- */
 
-/* The writer's thread only. */
 static void cache_stat(struct kv *kv, struct kv_stat *out)
 {
     const struct cache *c = cache_of(kv);
     struct stat st;
     uint64_t bytes = fstat(c->map.fd, &st) == 0 ? (uint64_t)st.st_size : 0;
-    struct lmdb_meta meta;
-    *out = (struct kv_stat){.map_bytes = c->map.bytes, .used_bytes = bytes, .file_bytes = bytes};
-    if (lmdb_meta_decode(c->metas[meta_txn(c->metas[1]) > meta_txn(c->metas[0])], &meta)) {
-        out->used_bytes = u64_min(bytes, cache_used_pages(&meta) * meta.page_bytes);
-    }
+    const uint64_t used_bytes = u64_min(bytes, __atomic_load_n(&c->used_bytes, __ATOMIC_RELAXED));
+    *out = (struct kv_stat){.map_bytes = c->map.bytes, .used_bytes = used_bytes, .file_bytes = bytes};
 }
 
 /* A stuck store stays until the process ends, and gives back only its room on the disk. */

@@ -7,8 +7,10 @@ extern "C" {
 #include <signal.h>
 #include <sys/stat.h>
 
+#include <atomic>
 #include <functional>
 #include <random>
+#include <thread>
 
 extern "C" {
 #include "storage/kv/map_guard.h"
@@ -218,6 +220,29 @@ TEST_F(KvCache, a_full_map_refuses_the_transaction_and_breaks_nothing)
     EXPECT_EQ(ERR_FULL, kv_commit(t));
     put(kv, "a", "1");
     EXPECT_EQ(nullptr, kv_cache_broken(kv));
+}
+
+/* `ctl index status` asks on a reader's thread. ThreadSanitizer reports a race here. */
+TEST_F(KvCache, another_thread_can_read_its_size_during_commits)
+{
+    struct kv_stat before;
+    struct kv_stat last;
+    std::atomic<bool> done = false;
+    ASSERT_EQ(OK, open());
+    kv_stat(kv, &before);
+    std::thread reader([&] {
+        while (!done) {
+            kv_stat(kv, &last);
+        }
+        kv_stat(kv, &last);
+    });
+    for (int i = 0; i < 100; i++) {
+        put(kv, "key" + std::to_string(i), std::string(4000, 'v'));
+    }
+    done = true;
+    reader.join();
+    EXPECT_GE(last.used_bytes, before.used_bytes + 100 * PAGE);
+    EXPECT_LE(last.used_bytes, last.file_bytes);
 }
 
 TEST_F(KvCache, verifying_can_be_stopped)
