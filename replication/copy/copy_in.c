@@ -296,7 +296,7 @@ enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, ui
     if (c == NULL) {
         return COPY_IN_GOES_ON;
     }
-    if (c->held > 0) {
+    if (c->held > 0 || c->pull_gate.job != NULL) {
         c->progress_ms = now_ms; /* The copy waits for this node's own disk. */
     }
     bool stands_still = now_ms > c->progress_ms + MOVE_ON_MS;

@@ -293,6 +293,19 @@ TEST_F(LargeCopy, AReceiverThatHasRestartedComparesAndCountsItsRowsAfterDryRuns)
     EXPECT_EQ(count_steps(), 3);
 }
 
+TEST_F(LargeCopy, AComparisonThatWaitsForItsDryRunIsNotGivenUp)
+{
+    run(2000);
+    stop(3);
+    open(3);
+    prefetch_at(3);
+    run(5000);
+    const size_t waiting = jobs.size();
+    run(22000);
+    EXPECT_EQ(jobs.size(), waiting) << "a new copy would have submitted another dry run";
+    run_until_copied();
+}
+
 TEST_F(LargeCopy, TheOldReplicaIsDeletedAtTheRateOfCopies)
 {
     run_until_copied();
