@@ -26,7 +26,7 @@ class ColdScrub : public Repair
     {
         Repair::SetUp();
         kv_close(nodes[1]->kv);
-        ASSERT_EQ(open_lmdb(dir.file(), &disks[1], 256 << 20, 1 << 30), OK);
+        ASSERT_EQ(open_lmdb(dir.file(), &disks[1], 256 << 20, checkpoint_bytes), OK);
         ASSERT_EQ(kv_checked_open(disks[1], &nodes[1]->kv), OK);
         begin();
     }
@@ -59,6 +59,7 @@ class ColdScrub : public Repair
         struct slice start;
         return state_body(key, row, &body) ? repl_body_start(t, prefix, body.index, 0, scratch, &start) : OK;
     }
+    uint64_t checkpoint_bytes = 1 << 30;
     /* Beside the program, since /tmp may be in memory. */
     TempDir dir{std::filesystem::read_symlink("/proc/self/exe").parent_path()};
 };
@@ -90,6 +91,49 @@ TEST_F(ColdScrub, TheBodiesThatRowsNameAreReadTogether)
     EXPECT_GE(pages, BODIES);
     EXPECT_LE(pages, BODIES * 5 / 4);
     EXPECT_LE(after.ru_nvcsw - before.ru_nvcsw, BODIES / 10);
+}
+
+/* Filler rows of one page each. Deleting every second one leaves free pages that are not adjacent. */
+class ColdCheck : public ColdScrub
+{
+  protected:
+    ColdCheck()
+    {
+        checkpoint_bytes = 64 << 10; /* Freed pages are reused only after a checkpoint. */
+    }
+    void change_fillers(size_t first, size_t step, bool is_delete)
+    {
+        struct kv_txn *t;
+        ASSERT_EQ(kv_begin(disks[1], true, &t), OK);
+        for (size_t i = first; i < FILLERS; i += step) {
+            const std::string key = "filler" + std::to_string(i);
+            ASSERT_EQ(is_delete ? kv_del(t, str(key)) : kv_put(t, str(key), str(std::string(4000, 'f'))), OK);
+        }
+        ASSERT_EQ(kv_commit(t), OK);
+        kv_publish(disks[1]);
+    }
+    static constexpr size_t FILLERS = 4000;
+};
+
+/* A request for the end of one body reaches into the next body, whose own request then ends early. */
+TEST_F(ColdCheck, LargeBodiesInScatteredPagesAreReadTogether)
+{
+    constexpr size_t BODIES = 20;
+    constexpr size_t CHUNKS = 60;
+    change_fillers(0, 1, false);
+    change_fillers(0, 2, true);
+    for (size_t i = 0; i < BODIES; i++) {
+        store("mail", pattern(CHUNKS * REPL_BODY_CHUNK_DATA, 0));
+    }
+    change_fillers(1, 2, true);
+    struct rusage before;
+    struct rusage after;
+    evict();
+    ASSERT_EQ(getrusage(RUSAGE_THREAD, &before), 0);
+    expect_clean(1);
+    ASSERT_EQ(getrusage(RUSAGE_THREAD, &after), 0);
+    EXPECT_GE(after.ru_inblock - before.ru_inblock, static_cast<long>(BODIES * CHUNKS * 8));
+    EXPECT_LE(after.ru_majflt - before.ru_majflt, static_cast<long>(BODIES * CHUNKS / 10));
 }
 
 } // namespace

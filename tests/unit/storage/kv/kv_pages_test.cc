@@ -12,6 +12,7 @@ extern "C" {
 
 extern "C" {
 #include "proto/base/bytes.h"
+#include "proto/base/mem.h"
 }
 
 #include "kv_fixture.h"
@@ -53,13 +54,14 @@ struct Verified {
     std::string text;
 };
 
-Verified verify(const std::string &path)
+Verified verify(const std::string &path, const std::string &prefix = "")
 {
     Verified v = {};
     struct buf why;
     buf_init(&why, 1000);
     struct kv_pages_config cfg = {};
     cfg.ctx = &v.text;
+    cfg.prefix = str(prefix);
     cfg.finding = [](void *ctx, uint64_t page, const char *what) {
         *static_cast<std::string *>(ctx) += "page " + std::to_string(page) + " " + what + "\n";
     };
@@ -158,6 +160,19 @@ class KvPages : public testing::Test
 };
 
 std::string KvPages::whole;
+
+/* The first allocation holds one path through the tree. The second is the bitmap, which has 30 MB for each TB. */
+TEST_F(KvPages, ACheckOfOnePrefixAllocatesNoBitmapOfTheFile)
+{
+    mem_fail_nth(2);
+    EXPECT_EQ(verify(dir.file()).e, ERR_NOMEM);
+    mem_fail_nth(2);
+    const Verified v = verify(dir.file(), "key-001");
+    mem_fail_nth(0);
+    EXPECT_EQ(v.e, OK);
+    EXPECT_EQ(v.totals.findings, 0u) << v.text;
+    EXPECT_GT(v.totals.rows, 0u);
+}
 
 TEST(KvPagesWhole, AFileInOrderHasNoFindingsAfterAnyCommit)
 {
