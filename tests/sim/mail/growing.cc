@@ -90,11 +90,12 @@ void Post::ask_for_growth()
     struct dir_split half;
     const bool halved =
         s.open && shard_size_get(&s.store, &size) == OK && splitter_halve(&s.store, {from}, &size, &half) == OK;
-    if (has_long_time() && !halved) {
-        return; /* such runs add few shards, and need splits */
+    const bool only_splits = post.only_splits || has_long_time(); /* Long runs add few shards, and need splits. */
+    if (only_splits && !halved) {
+        return;
     }
     asked_shards_++;
-    if ((!has_long_time() && chance(30)) || !halved) {
+    if ((!only_splits && chance(30)) || !halved) {
         Pb__OpShardAdd add = PB__OP_SHARD_ADD__INIT;
         add.shards = first_shards - 1;
         add.more = 1;
@@ -163,6 +164,10 @@ void Post::drive_split(cluster::Node *n, const struct dir_split &split)
                  [this](const Answer &a) { happened["moves begun by splits"] += a.status == OK; });
     }
     if (step.state == SPLITTER_OVER) {
+        struct shard_remaining remaining;
+        ASSERT_EQ(shard_size_remaining(&s.store, split.first, split.last, split.stays, &remaining), OK);
+        EXPECT_EQ(remaining.movable, 0u);
+        happened["accounts left behind by splits"] += remaining.n_left_behind;
         Pb__OpSplitSet op = PB__OP_SPLIT_SET__INIT;
         Pb__Split ended;
         dir_split_to(&split, &ended);

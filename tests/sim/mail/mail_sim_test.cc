@@ -92,6 +92,32 @@ TEST(MailSim, DamagedDisksLoseNoMail)
     EXPECT_GT(found, 0u);
 }
 
+/* Every fence times out while the faults last. A small account is left behind after twelve timeouts. */
+TEST(MailSim, ASplitEndsWithoutTheAccountsThatCannotMove)
+{
+    const uint64_t seeds = post::env("PB_SIM_FENCE_SEEDS", SEEDS / 6);
+    for (uint64_t seed = 1; seed <= seeds && !HasFailure(); seed++) {
+        SCOPED_TRACE("seed " + std::to_string(seed));
+        post::PostOptions o;
+        post::growth(&o);
+        o.nodes = o.voters = 3;
+        o.crash_per_min = 1;
+        o.transfer_per_min = 4; /* A new leader retries without the split's growing pause. */
+        o.move_per_min = 0;
+        o.ms = 600000;
+        o.added_max = 1;
+        o.only_splits = true;
+        o.remove_percent = o.folder_percent = 0; /* An account that loses mail may get new attempts. */
+        o.devices = 1;
+        o.pause_ms = 10000;
+        o.look_ms = 100;
+        o.fence_loss_percent = 100;
+        post::Post w(seed, o);
+        w.run();
+        EXPECT_GT(w.happened["accounts left behind by splits"], 0u) << w.happened["moves begun by splits"] << " moves";
+    }
+}
+
 /* PB_SIM_FOLLOWER_SEEDS=n runs up to that seed. Accounts move in every second one. */
 TEST(MailSim, AClientThatResyncsEndsEqualToTheServer)
 {

@@ -49,6 +49,7 @@ struct PostOptions : cluster::Options {
     int check_percent = 10;      /* of the starts: the whole store is verified */
     int move_per_min = 0;        /* moves of accounts to another shard, if there are three or more shards */
     int grow_per_min = 0;        /* shards added or split, up to added_max; not with table_per_min */
+    bool only_splits = false;    /* No shard is added empty. */
     int fence_loss_percent = 0;  /* more loss, of the rows of moves: it keeps fences up for 10 s */
     bool handoffs = false;       /* entries make them even when no account moves */
     bool cross_copies = false;   /* leaders search for them */
