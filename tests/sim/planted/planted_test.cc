@@ -92,6 +92,13 @@ void simulate(uint64_t seed, const DiskFaults &faults)
     cluster::Toy(seed, o).run();
 }
 
+/* By the clock, a slow seed on a busy machine would pass for a find. */
+void limit_cpu_time(unsigned seconds)
+{
+    const itimerval once = {{0, 0}, {seconds, 0}};
+    EXPECT_EQ(setitimer(ITIMER_PROF, &once, nullptr), 0);
+}
+
 struct RestoreFaults {
     bool in_bucket = false;
     bool fails_over = false;
@@ -99,6 +106,7 @@ struct RestoreFaults {
 
 void simulate(uint64_t seed, const RestoreFaults &faults)
 {
+    limit_cpu_time(6 * SECONDS_MAX);
     restoring::Happened happened;
     faults.fails_over ? restoring::failover_run(seed, &happened) : restoring::run(seed, &happened, faults.in_bucket);
 }
@@ -112,13 +120,6 @@ void simulate(uint64_t seed, const LongTimeFaults &)
     sending::Options o = long_time::swarm(seed);
     o.wrong_clock_percent = 0;
     long_time::Combined(seed, o).run_with_restore();
-}
-
-/* By the clock, a slow seed on a busy machine would pass for a find. */
-void limit_cpu_time(unsigned seconds)
-{
-    const itimerval once = {{0, 0}, {seconds, 0}};
-    EXPECT_EQ(setitimer(ITIMER_PROF, &once, nullptr), 0);
 }
 
 struct ArchiveFaults {
