@@ -468,6 +468,8 @@ void World::check_empty()
             noted =
                 noted || key == "SQ" || key.compare(0, 2, "St") == 0; /* the queue's totals and traces of warnings */
             noted = noted || key == "Sj";                             /* the last end of a handoff */
+            noted =
+                noted || (s == 0 && key.compare(0, 4, "SdUo") == 0); /* Former owners expire with the usage records. */
             EXPECT_FALSE(body) << "a body of shard " << s << " stays";
             EXPECT_TRUE(key[0] != 'S' || shard_account || directory || noted)
                 << "a row of shard " << s << " stays, table " << key[1] << (key.size() > 10 ? key[10] : ' ');
