@@ -389,6 +389,23 @@ static bool is_dispensable(const struct checked_finding *f)
            (key_under(row.key, 0, 'H') || key_under(row.key, f->replica, 'M'));
 }
 
+/* The usage row holds the digest, which is the only evidence of a lost write. A running group still has the digest in
+ * memory. A stopped group that computed it again from its rows would vouch for them, and with one copy of itself it
+ * could outvote a sound replica. So a stopped group is rebuilt instead, unless it has no other voter. */
+static bool has_lost_digest(const struct repair *r, const struct checked_finding *f)
+{
+    const struct repl_key usage = key_beside_meta(f->replica, 'b');
+    struct kv_txn *t;
+    bool is_sole = true;
+    if (r->g == NULL || r->g->state != GROUP_FAILED || !slice_eq(checked_finding_row(f).key, repl_key_slice(&usage)) ||
+        volume_reader(r->v, &t) != OK) {
+        return false;
+    }
+    const enum err e = group_read_is_sole(r->g, t, &is_sole);
+    volume_end_reader(r->v);
+    return e == OK && !is_sole;
+}
+
 static enum err write_meta(struct repair *r)
 {
     SCOPED_TXN(t);
@@ -460,7 +477,7 @@ static enum err repair_here(struct repair *r, const struct checked_finding *f)
     if (garbage) {
         abandon_copy(r->v, f->replica);
     }
-    if (garbage || is_dispensable(f)) {
+    if (garbage || (is_dispensable(f) && !has_lost_digest(r, f))) {
         TRY(kv_checked_remove(store, f));
         return repaired(r, "removal");
     }

@@ -48,7 +48,7 @@ static void make_joiner(struct group *g)
 }
 
 /* *out_sole: the last configuration has this node as its only voter. */
-static enum err check_configurations(const struct group_config *cfg, const struct log_index *x, bool *out_sole)
+static enum err check_configurations(struct node_id node, const struct log_index *x, bool *out_sole)
 {
     struct raft_server_info servers[RAFT_SERVERS_MAX];
     struct slice last = x->snapshot_configuration;
@@ -60,8 +60,15 @@ static enum err check_configurations(const struct group_config *cfg, const struc
     if (last.n > 0) {
         TRY(raft_configuration_get(last, servers, &n));
     }
-    *out_sole = raft_configuration_is_sole(servers, n, cfg->node);
+    *out_sole = raft_configuration_is_sole(servers, n, node);
     return OK;
+}
+
+enum err group_read_is_sole(const struct group *g, struct kv_txn *t, bool *out)
+{
+    SCOPED(log_index_fini) struct log_index x = {.n_ranges = 0};
+    TRY(log_index_load(t, g->replica, &g->meta, &x));
+    return check_configurations(g->node, &x, out);
 }
 
 static enum err check_last_entry(const struct group_config *cfg, struct kv_txn *t, const struct repl_meta *m,
@@ -80,7 +87,7 @@ static enum err check_log(const struct group_config *cfg, struct kv_txn *t, cons
     struct log_entry first;
     SCOPED_BUF(scratch, REPL_ENTRY_BYTES_MAX);
     TRY(explain(why, cfg, log_index_load(t, cfg->replica, m, &x), "term ranges or configurations"));
-    TRY(explain(why, cfg, check_configurations(cfg, &x, out_sole), "configuration"));
+    TRY(explain(why, cfg, check_configurations(cfg->node, &x, out_sole), "configuration"));
     if (m->log_first > m->log_last) {
         return OK;
     }

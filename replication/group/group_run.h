@@ -284,6 +284,8 @@ static inline bool group_is_alone(const struct group *g)
 {
     return g->view.alone != 0; /* changed on the volume's thread only */
 }
+/* Reads from the log whether this node is the only voter. The group may be stopped. ERR_CORRUPT. */
+MUST_CHECK enum err group_read_is_sole(const struct group *g, struct kv_txn *t, bool *out);
 /* Nothing of raft's waits to become durable. */
 static inline bool group_is_durable(const struct group *g)
 {

@@ -462,6 +462,21 @@ TEST_F(Repair, ARebuiltReplicaKeepsItsVoteThoughItsMetaRowWasDestroyed)
     EXPECT_TRUE(grants(2, 1, term + 1, 1000, term));
 }
 
+/* Without its digest, node 2 cannot tell that it has lost a write. */
+TEST_F(Repair, AReplicaThatStartsWithADestroyedDigestIsRebuilt)
+{
+    begin();
+    const uint64_t row = store("a row");
+    stop(2);
+    stop(3);
+    to_disk(2, row_key(row), "");
+    to_disk(2, "Mb", on_disk(2, "Mb").replace(0, 16, pattern(16, 99)));
+    reopen(2);
+    ASSERT_TRUE(is_rebuilt(2));
+    EXPECT_EQ(read_row(2, row), "a row");
+    reopen(3);
+}
+
 class Rebuild : public Repair, public testing::WithParamInterface<char>
 {
 };
@@ -902,6 +917,17 @@ TEST_F(Alone, ALostRowIsTakenFromABackupOnlyInTheSameVersion)
     offer(1, {{row_key(row), "a row of some bytes"}});
     ASSERT_TRUE(heals(1));
     EXPECT_EQ(read_row(1, row), "a row of some bytes");
+}
+
+TEST_F(Alone, ADestroyedDigestIsComputedAgain)
+{
+    begin();
+    const uint64_t row = store("a row");
+    stop(1);
+    to_disk(1, "Mb", on_disk(1, "Mb").replace(0, 16, pattern(16, 99)));
+    reopen(1);
+    ASSERT_TRUE(until([&] { return leads(1); }));
+    EXPECT_EQ(read_row(1, row), "a row");
 }
 
 TEST_F(Alone, ABackupLeavesOutADamagedChunkAndSaysSo)
