@@ -516,3 +516,12 @@ enum err purge_shard(struct op_context *ox)
     shard->dirty = shard->dirty || dedupe_expiry_due(&shard->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT);
     return dedupe_expire(&ox->store, shard->id, &shard->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX);
 }
+
+enum err purge_cancel_arrival(struct op_context *ox, struct op_account *a)
+{
+    const struct purge_queued q = {.entry_ms = ox->head.entry_ms};
+    a->row.state = ACCOUNT_CANCELLED; /* `inbox` already names the source shard. */
+    a->dirty = true;
+    TRY(arrival_del(&ox->store, a->id));
+    return purge_queue_put(&ox->store, a->id, 0, &q);
+}

@@ -28,3 +28,5 @@ MUST_CHECK enum err purge_cancelled(struct op_context *ox, struct op_account *a)
 /* Purges what belongs to the shard: reservations, copies and pending deliveries that nobody finishes, and dedupe
  * records of account 0. */
 MUST_CHECK enum err purge_shard(struct op_context *ox);
+/* Gives up the incomplete copy of an arriving account, and queues its rows for deletion. */
+MUST_CHECK enum err purge_cancel_arrival(struct op_context *ox, struct op_account *a);

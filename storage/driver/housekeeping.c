@@ -148,6 +148,12 @@ static enum err account_due(const struct due *d, struct account_id a, const stru
             return e;
         }
     }
+    if (row->state == ACCOUNT_ARRIVING && d->level >= LEVEL_LEFT_BEHIND) {
+        struct arrival_row arrival;
+        TRY(store_required(arrival_get(&d->store, a, &arrival)));
+        *out = d->wall_ms >= arrival.started_ms + ARRIVAL_MS_MAX;
+        return OK;
+    }
     if (row->state == ACCOUNT_LIVE || row->state == ACCOUNT_SHARD) {
         TRY(dup_records_first_end(&d->store, a, &first_ms));
     }

@@ -49,6 +49,9 @@ struct arrival_row {
 };
 
 #define ARRIVAL_HEAD_BYTES 72
+/* An OpArriveBegin that arrives after the cancellation of its move starts a copy that no source ends. So an incomplete
+ * copy is cancelled at this age, from LEVEL_LEFT_BEHIND on. A source whose move still runs starts again. */
+#define ARRIVAL_MS_MAX (14ull * 24 * 3600 * 1000)
 
 /* ERR_NOTFOUND, ERR_CORRUPT. */
 MUST_CHECK enum err move_get(const struct store *s, struct account_id a, struct move_row *out);

@@ -3,6 +3,7 @@
  * ERR_EXISTS: the account lives here. ERR_LOCKED: rows of an earlier stay or copy have to be purged first. */
 #include "storage/apply/account/purge_queue.h"
 #include "storage/apply/context/op.h"
+#include "storage/apply/purge_steps.h"
 #include "storage/mailbox/moving.h"
 
 enum arrival_step {
@@ -108,15 +109,6 @@ static enum err begin_arrival(struct op_context *ox, const Pb__OpArriveBegin *re
     return arrival_put(&ox->store, p->account->id, &p->row);
 }
 
-static enum err give_up(struct op_context *ox, struct arrive_begin_plan *p)
-{
-    struct purge_queued q = {.entry_ms = ox->head.entry_ms};
-    p->account->row.state = ACCOUNT_CANCELLED; /* `inbox` is its source already */
-    p->account->dirty = true;
-    TRY(arrival_del(&ox->store, p->account->id));
-    return purge_queue_put(&ox->store, p->account->id, 0, &q);
-}
-
 static enum err arrive_begin_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpArriveBegin *req = request;
@@ -124,7 +116,7 @@ static enum err arrive_begin_commit(struct op_context *ox, const void *request, 
     Pb__OpArriveBeginResult answer = PB__OP_ARRIVE_BEGIN_RESULT__INIT;
     if (p->step == GIVES_UP) {
         ox->changed = true;
-        TRY(give_up(ox, p));
+        TRY(purge_cancel_arrival(ox, p->account));
         answer.last_email = UINT64_MAX; /* nothing begins until the old copy is gone */
         return pb_pack(&answer.base, result);
     }

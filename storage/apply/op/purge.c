@@ -8,6 +8,7 @@
 #include "storage/apply/context/dedupe.h"
 #include "storage/apply/copy/cross_receipt.h"
 #include "storage/mailbox/dup_records.h"
+#include "storage/mailbox/moving.h"
 
 /* rows_max: of each kind. */
 static enum err purge_expired(struct op_context *ox, struct op_account *a, uint32_t rows_max)
@@ -62,6 +63,20 @@ static enum err purge_kept_account(struct op_context *ox, struct op_account *a)
     return purge_account(ox, a);
 }
 
+static enum err purge_old_arrival(struct op_context *ox, struct op_account *a)
+{
+    struct arrival_row arrival;
+    if (ox->head.level < LEVEL_LEFT_BEHIND) {
+        return OK;
+    }
+    TRY(store_required(arrival_get(&ox->store, a->id, &arrival)));
+    if (ox->head.entry_ms < arrival.started_ms + ARRIVAL_MS_MAX) {
+        return OK;
+    }
+    ox->changed = true;
+    return purge_cancel_arrival(ox, a);
+}
+
 static enum err purge_step(struct op_context *ox, const Pb__OpPurge *req)
 {
     struct op_account *a;
@@ -84,8 +99,9 @@ static enum err purge_step(struct op_context *ox, const Pb__OpPurge *req)
         return purge_account(ox, a);
     case ACCOUNT_CANCELLED:
         return purge_cancelled(ox, a);
-    case ACCOUNT_FENCED: /* what is being copied must not change */
     case ACCOUNT_ARRIVING:
+        return purge_old_arrival(ox, a);
+    case ACCOUNT_FENCED: /* what is being copied must not change */
     case ACCOUNT_ARRIVED:
         return OK;
     default:
