@@ -26,6 +26,7 @@ from wire import Closed, Imap
 VICTIMS = ("ctl", "leader", "frontend")
 ACCOUNTS = 4  # for each victim, in a domain that has its name
 MESSAGES = 30  # that an account has at first
+LONG_LINES = 15_000  # of a long message, which is larger than all mail that arrives during the test
 RATE = "600KiB"  # so that an import takes some seconds
 PAUSE_S = 0.5  # of each client, between its rounds
 SENDER = "sender@example.test"
@@ -59,7 +60,7 @@ class Moving(QueueRig):
         self.frontends = self.cluster.status()["frontends"]
         for user in (user for victim in VICTIMS for user in users_of(victim)):
             self.old.add_user(user, "pw")
-            self.fill(user, "Old", [15_000 if number == 20 else 300 for number in range(MESSAGES)])
+            self.fill(user, "Old", [LONG_LINES if number == 20 else 300 for number in range(MESSAGES)])
         self.cluster.ctl("source", "add", "old", *self.old.source_options())
         self.cluster.ctl("account", "import", self.old.passwd(), "--create-domains", "--source", "old")
 
@@ -116,6 +117,10 @@ class Moving(QueueRig):
     def copied(self, user: str) -> int:
         return self.ask("user", "show", user)["used_messages"]
 
+    def is_partly_imported(self, user: str) -> bool:
+        """Compares bytes, because on a busy machine the new mail in INBOX can outnumber the old mail."""
+        return 0 < self.ask("user", "show", user)["used_bytes"] < len(message("old", LONG_LINES))
+
     def interrupt(self, victim: str, words: list[str], user: str, in_its_midst: Callable[[], bool]) -> None:
         """Kills the victim while the command works on the user. The command is stopped for each look, so it cannot end between look and kill."""
         node = self.cluster.leader_of(user) % self.cluster.nodes + 1
@@ -149,9 +154,9 @@ class Moving(QueueRig):
     def moves_in(self, victim: str) -> None:
         domain, users = f"{victim}.test", users_of(victim)
         with self.mail_coming(users):
-            self.interrupt(victim, ["mail", "import", domain, "--rate", RATE], users[0], lambda: 0 < self.copied(users[0]) < MESSAGES)
+            self.interrupt(victim, ["mail", "import", domain, "--rate", RATE], users[0], lambda: self.is_partly_imported(users[0]))
             self.cluster.ctl("mail", "import", domain)
-            self.fill(users[0], "Newer", [15_000] * MESSAGES)
+            self.fill(users[0], "Newer", [LONG_LINES] * MESSAGES)
             # A frontend dies while the switch may be waiting for its sessions, and the others during the last import.
             least = self.copied(users[0]) + (victim != "frontend")
             self.interrupt(victim, ["account", "switch", domain], users[0],
