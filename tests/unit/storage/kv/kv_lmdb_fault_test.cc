@@ -70,7 +70,9 @@ class Fallible : public testing::Test
     {
         disk::fault = nullptr;
         disk::full = false;
-        kv_close(kv);
+        if (kv != nullptr) {
+            kv_close(kv);
+        }
     }
     enum err commit_with(const Fault &f, size_t bytes = 300000) /* by default the log's file grows */
     {
@@ -267,8 +269,13 @@ TEST_F(Unreplayed, AShortWriteIsNoOtherCase)
 TEST_F(Unreplayed, AnInputOutputErrorLetsNobodyInAndLosesNothing)
 {
     auto refused = [](int status) { return !WIFEXITED(status) || WEXITSTATUS(status) == 1; };
+    QuickDir crashed;
+    copy_volume(dir.file(), crashed.file());
+    /* The child starts a store's thread. ThreadSanitizer allows that only if the parent had no other thread. */
+    kv_close(kv);
+    kv = nullptr;
     for (const Is &is : {Is(is_page), Is(is_meta), Is(is_slot), Is(is_sync)}) {
-        copy_volume(dir.file(), died.file());
+        copy_volume(crashed.file(), died.file());
         EXPECT_EXIT(
             {
                 enum err e = open_with(always(is, EIO));
