@@ -86,6 +86,7 @@ static const char *type_name(enum metric_type type)
     case METRIC_TYPE_COUNTER:
         return "counter";
     case METRIC_TYPE_GAUGE:
+    case METRIC_TYPE_DURATION:
         return "gauge";
     case METRIC_TYPE_HISTOGRAM:
         return "histogram";
@@ -111,6 +112,9 @@ static enum err render_value(const struct metric *m, struct buf *out)
     int64_t value = __atomic_load_n(&m->value, __ATOMIC_RELAXED);
     TRY(buf_append_str(out, m->name));
     TRY(render_labels(m, out));
+    if (m->type == METRIC_TYPE_DURATION) {
+        return buf_printf(out, " %" PRId64 ".%06" PRId64 "\n", value / 1000000, value % 1000000);
+    }
     return buf_printf(out, " %" PRId64 "\n", value);
 }
 

@@ -12,7 +12,8 @@
 
 #include "proto/base/buf.h"
 
-enum metric_type { METRIC_TYPE_COUNTER, METRIC_TYPE_GAUGE, METRIC_TYPE_HISTOGRAM };
+/* METRIC_TYPE_DURATION is a gauge that is set in microseconds and exported in seconds. It must not be negative. */
+enum metric_type { METRIC_TYPE_COUNTER, METRIC_TYPE_GAUGE, METRIC_TYPE_DURATION, METRIC_TYPE_HISTOGRAM };
 
 #define METRIC_BUCKETS 20 /* powers of two of microseconds, from 32 us */
 
@@ -51,6 +52,7 @@ struct metric_span {
     METRIC_LIST(var)
 #define METRIC_COUNTER(var, name, help) METRIC_DEFINE_(var, METRIC_TYPE_COUNTER, name, help, NULL)
 #define METRIC_GAUGE(var, name, help) METRIC_DEFINE_(var, METRIC_TYPE_GAUGE, name, help, NULL)
+#define METRIC_DURATION(var, name, help) METRIC_DEFINE_(var, METRIC_TYPE_DURATION, name, help, NULL)
 #define METRIC_HISTOGRAM(var, name, help) METRIC_DEFINE_(var, METRIC_TYPE_HISTOGRAM, name, help, NULL)
 #define METRIC_HISTOGRAM_L(var, name, help, labels) METRIC_DEFINE_(var, METRIC_TYPE_HISTOGRAM, name, help, labels)
 #define METRIC_COUNTER_L(var, name, help, labels) METRIC_DEFINE_(var, METRIC_TYPE_COUNTER, name, help, labels)

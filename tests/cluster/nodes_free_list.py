@@ -35,7 +35,7 @@ class Fragmented(Cluster):
         self.free_gb, self.run_pages = free_gb, run_pages
 
     def metric(self, node, name):
-        return int(re.search(rf"^{name} (\d+)", metrics(self.host(node), self.base + 81), re.M)[1])
+        return float(re.search(rf"^{name} (\S+)", metrics(self.host(node), self.base + 81), re.M)[1])
 
     def fill(self):
         self.ctl("balance", "stop")
@@ -89,7 +89,7 @@ class Fragmented(Cluster):
         self.await_freed(lambda: self.ctl("shard", "move", str(self.shard), str(self.source), str(self.target)))
 
     def evaluate(self):
-        turns_ms = [self.metric(node, "pillarbox_storage_longest_turn_cpu_microseconds") // 1000 for node in (self.source, self.target)]
+        turns_ms = [int(self.metric(node, "pillarbox_storage_longest_turn_cpu_seconds") * 1000) for node in (self.source, self.target)]
         elections = self.count_elections() - self.elections
         print(f"{self.free_gb} GB free in runs of {self.run_pages} pages: longest turns {turns_ms} ms of CPU, {elections} elections")
         assert max(turns_ms) < TURN_CPU_MS_MAX, turns_ms

@@ -68,6 +68,7 @@ class Operating(case.ServerCase):
                 _, _, name, words = line.split(" ", 3)
                 self.assertNotIn(name, families, "a family stands in one piece")
                 self.assertTrue(words.strip(), line)
+                self.assertNotRegex(name, r"_(nano|micro|milli)seconds|_minutes|_hours|_days", "durations are exported in seconds")
                 families[name], open_family = None, name
             elif line.startswith("# TYPE "):
                 _, _, name, kind = line.split(" ")

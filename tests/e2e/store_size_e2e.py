@@ -51,7 +51,7 @@ class Slopes(ColdStore):
         figures = {"KiB read at a start": self.read_bytes() >> 10}
         self.work(first)
         figures["KiB of unreclaimable memory"] = self.unreclaimable_bytes() >> 10
-        figures["ms of the longest turn"] = self.metrics()["pillarbox_storage_longest_turn_cpu_microseconds"] / 1000
+        figures["ms of the longest turn"] = self.metrics()["pillarbox_storage_longest_turn_cpu_seconds"] * 1000
         self.stop()
         self.server.start()
         self.deliver(self.accounts[0], make_message(0))  # The next start has this much to replay, and no more.

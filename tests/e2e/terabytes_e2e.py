@@ -35,7 +35,7 @@ def attachment(number):
 
 
 def metric(server, name):
-    return int(re.search(rf"^{name} (\d+)", server.get("/metrics")[1], re.M)[1])
+    return float(re.search(rf"^{name} (\S+)", server.get("/metrics")[1], re.M)[1])
 
 
 def peak_page_tables(pid, is_done):
@@ -219,7 +219,7 @@ class Ageing(SparseCase):
             user = self.random.choice(list(self.sizes))
             replaced += self.expunge_some(user)
             self.top_up(client, user)
-        longest_turn_ms = metric(self.server, "pillarbox_storage_longest_turn_cpu_microseconds") / 1000
+        longest_turn_ms = metric(self.server, "pillarbox_storage_longest_turn_cpu_seconds") * 1000
         self.shut_down()
         ratio = os.path.getsize(self.server.data + "/volume.mdb") / peak_use
         print(f"after replacing {replaced // MIB} MiB: the file has {ratio:.3f} times the peak use of {peak_use // MIB} MiB; longest turn {longest_turn_ms:.0f} ms")

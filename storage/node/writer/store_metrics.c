@@ -25,8 +25,8 @@ METRIC_GAUGE(metric_log, "pillarbox_store_log_bytes",
              "Approximate space used by the shards' logs, deleted mail included");
 METRIC_GAUGE(metric_log_cut, "pillarbox_store_logs_cut", "1: room is short, logs end before storage.log_retention");
 METRIC_GAUGE(metric_shards, "pillarbox_shards", "Shards of the cluster, the directory included");
-METRIC_GAUGE(metric_longest_turn, "pillarbox_storage_longest_turn_cpu_microseconds",
-             "The most CPU time that one turn of the writer has taken since the start");
+METRIC_DURATION(metric_longest_turn, "pillarbox_storage_longest_turn_cpu_seconds",
+                "The most CPU time that one turn of the writer has taken since the start");
 
 static void turn_count(const struct node_common *n, const struct volume_stats *v)
 {

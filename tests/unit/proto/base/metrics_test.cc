@@ -38,6 +38,7 @@ size_t times(const std::string &text, const std::string &what)
 METRIC_COUNTER(never_used, "test_never_used_total", "Never.");
 METRIC_COUNTER(plain, "test_plain_total", "Plain.");
 METRIC_GAUGE(level, "test_level", "Level.");
+METRIC_DURATION(longest, "test_longest_seconds", "Longest.");
 METRIC_COUNTER_L(of_imap, "test_sessions_total", "Sessions.", "proto=\"imap\"");
 METRIC_COUNTER_L(of_pop3, "test_sessions_total", "Sessions.", "proto=\"pop3\"");
 METRIC_GAUGE_L(other_label, "test_other", "Other.", "a=\"b\"");
@@ -46,6 +47,12 @@ METRIC_HISTOGRAM_L(latency_l, "test_labelled_seconds", "Latency.", "cmd=\"FETCH\
 METRIC_COUNTER(shared, "test_shared_total", "Shared.");
 
 } // namespace
+
+TEST(Metrics, a_duration_is_exported_as_a_gauge_in_seconds)
+{
+    metric_set(&longest, 2003004);
+    EXPECT_EQ(times(render(), "# TYPE test_longest_seconds gauge\ntest_longest_seconds 2.003004\n"), 1u);
+}
 
 TEST(Metrics, OnlyWhatIsRegisteredIsExportedZerosToo)
 {
