@@ -389,16 +389,25 @@ static bool is_dispensable(const struct checked_finding *f)
            (key_under(row.key, 0, 'H') || key_under(row.key, f->replica, 'M'));
 }
 
-/* The usage row holds the digest, which is the only evidence of a lost write. A running group still has the digest in
- * memory. A stopped group that computed it again from its rows would vouch for them, and with one copy of itself it
- * could outvote a sound replica. So a stopped group is rebuilt instead, unless it has no other voter. */
-static bool has_lost_digest(const struct repair *r, const struct checked_finding *f)
+/* The usage row holds the digest, which is the only evidence of a lost write. A group that computed the digest again
+ * from its rows would vouch for them, and with one copy of itself it could outvote a sound replica. */
+static bool is_usage_row(const struct repair *r, const struct checked_finding *f)
 {
     const struct repl_key usage = key_beside_meta(f->replica, 'b');
+    return r->g != NULL && slice_eq(checked_finding_row(f).key, repl_key_slice(&usage));
+}
+
+static bool has_digest_in_memory(const struct repair *r, const struct checked_finding *f)
+{
+    return is_usage_row(r, f) && r->g->state == GROUP_RUNNING && r->g->counted;
+}
+
+/* A stopped group whose usage row is damaged must be rebuilt, unless it has no other voter. */
+static bool has_lost_digest(const struct repair *r, const struct checked_finding *f)
+{
     struct kv_txn *t;
     bool is_sole = true;
-    if (r->g == NULL || r->g->state != GROUP_FAILED || !slice_eq(checked_finding_row(f).key, repl_key_slice(&usage)) ||
-        volume_reader(r->v, &t) != OK) {
+    if (!is_usage_row(r, f) || r->g->state != GROUP_FAILED || volume_reader(r->v, &t) != OK) {
         return false;
     }
     const enum err e = group_read_is_sole(r->g, t, &is_sole);
@@ -476,6 +485,11 @@ static enum err repair_here(struct repair *r, const struct checked_finding *f)
     }
     if (garbage) {
         abandon_copy(r->v, f->replica);
+    }
+    if (has_digest_in_memory(r, f)) {
+        uint8_t row[USAGE_ROW_BYTES_MAX];
+        TRY(kv_checked_replace(store, f, usage_encode(&r->g->meta, &r->g->stats.usage, row)));
+        return repaired(r, "memory");
     }
     if (garbage || (is_dispensable(f) && !has_lost_digest(r, f))) {
         TRY(kv_checked_remove(store, f));

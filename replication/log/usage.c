@@ -248,19 +248,25 @@ static struct repl_key usage_key(uint32_t replica)
     return key_beside_meta(replica, 'b');
 }
 
-enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, const struct usage *u)
+struct slice usage_encode(const struct repl_meta *m, const struct usage *u, uint8_t row[USAGE_ROW_BYTES_MAX])
 {
+    _Static_assert(FIELDS_BYTES + 8 == USAGE_ROW_BYTES_MAX, "the fields, the digest and the crc");
     const uint64_t fields[ROW_FIELDS] = {m->applied,          m->log_last,       (uint64_t)u->state,
                                          (uint64_t)u->bodies, (uint64_t)u->dead, (uint64_t)u->log};
-    struct repl_key k = usage_key(replica);
-    uint8_t row[FIELDS_BYTES + 8];
     const size_t n = FIELDS_BYTES + (u->has_digest ? 4 : 0);
     for (size_t i = 0; i < ROW_FIELDS; i++) {
         put_le64(row + 8 * i, fields[i]);
     }
     put_le32(row + FIELDS_BYTES, u->digest);
     put_le32(row + n, crc32c(0, row, n));
-    return kv_put(t, repl_key_slice(&k), slice_make(row, n + 4));
+    return slice_make(row, n + 4);
+}
+
+enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, const struct usage *u)
+{
+    struct repl_key k = usage_key(replica);
+    uint8_t row[USAGE_ROW_BYTES_MAX];
+    return kv_put(t, repl_key_slice(&k), usage_encode(m, u, row));
 }
 
 enum err usage_drop(struct kv_txn *t, uint32_t replica)

@@ -35,6 +35,9 @@ MUST_CHECK enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t repl
 MUST_CHECK enum err usage_count_load(struct kv_txn *t, uint32_t replica, struct key_rest from, struct slice end,
                                      size_t rows);
 
+#define USAGE_ROW_BYTES_MAX 56
+/* Encodes the usage at the log position `m` into `row`, and returns the part of `row` that it fills. */
+struct slice usage_encode(const struct repl_meta *m, const struct usage *u, uint8_t row[USAGE_ROW_BYTES_MAX]);
 MUST_CHECK enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, const struct usage *u);
 /* Deletes that row. A running replica that sees this write counts its rows again. */
 MUST_CHECK enum err usage_drop(struct kv_txn *t, uint32_t replica);

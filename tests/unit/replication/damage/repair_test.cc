@@ -477,6 +477,20 @@ TEST_F(Repair, AReplicaThatStartsWithADestroyedDigestIsRebuilt)
     reopen(3);
 }
 
+/* An idle shard commits nothing that would write the row again before a crash. */
+TEST_F(Repair, ARunningReplicaRestoresItsDestroyedDigestAtOnce)
+{
+    begin();
+    store("a row");
+    run(1000);
+    const std::string usage = on_disk(2, "Mb");
+    to_disk(2, "Mb", std::string(usage).replace(0, 16, pattern(16, 99)));
+    EXPECT_EQ(scrub(2).damaged, 1u);
+    ASSERT_TRUE(heals(2));
+    EXPECT_EQ(on_disk(2, "Mb"), usage);
+    EXPECT_EQ(health(2).rebuilt, 0u);
+}
+
 class Rebuild : public Repair, public testing::WithParamInterface<char>
 {
 };
