@@ -45,7 +45,7 @@ static enum err shard_write(struct client_records_sync *s, const struct batch *b
     if (op.n_keys == 0) {
         return OK;
     }
-    return abuse_calls_send(s->backend, shard, METHOD_GUARD_REMEMBER, &op.base, &arena, NULL);
+    return abuse_calls_send(s->backend, shard, rpc_guard_remember(&op), &arena);
 }
 
 /* After a failure the whole batch is written again, which does no harm. */
@@ -72,12 +72,11 @@ static enum err page_read(struct client_records_sync *s, enum client_record_kind
                           bool *out_more)
 {
     Pb__ReadGuardRecall req = PB__READ_GUARD_RECALL__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadGuardRecallResult *page = NULL;
     SCOPED_ARENA(arena, ARENA_BYTES);
     req.kind = kind;
     req.after_ms = s->read_ms[kind][shard.v];
-    TRY(abuse_calls_send(s->backend, shard, METHOD_GUARD_RECALL, &req.base, &arena, &reply));
-    const Pb__ReadGuardRecallResult *page = (const Pb__ReadGuardRecallResult *)(const void *)reply;
+    TRY(abuse_calls_send(s->backend, shard, rpc_guard_recall(&req, &page), &arena));
     if (page->n_at_ms != page->n_keys || page->n_withdrawn != page->n_keys) {
         return ERR_HERE(ERR_CORRUPT);
     }

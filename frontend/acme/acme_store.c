@@ -6,14 +6,11 @@
 #define CHANGE_TRIES 20
 #define SETTING_ARENA_BYTES (1024 * 1024)
 
-static enum err store_call(struct backend *b, enum method method, const ProtobufCMessage *request, struct arena *arena,
-                           void **out_reply)
+static enum err store_call(struct backend *b, struct method_call call, struct arena *arena)
 {
-    const struct backend_request call = {.method = method, .message = request, .timeout_ms = CALL_MS};
+    const struct backend_request request = {.call = call, .timeout_ms = CALL_MS};
     SCOPED_REPLY(reply);
-    TRY(backend_call(b, &call, arena, &reply));
-    *out_reply = reply.message;
-    return OK;
+    return backend_call(b, &request, arena, &reply);
 }
 
 /* Each kind has the number of its field. */
@@ -39,12 +36,11 @@ static enum err setting_make(Pb__SettingKind kind, const char *name, struct aren
 enum err acme_store_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
                         Pb__Setting **out)
 {
-    void *reply;
+    const Pb__ReadSettingsResult *found = NULL;
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
     req.kind = kind;
     req.name = (char *)(uintptr_t)name;
-    TRY(store_call(b, METHOD_SETTINGS, &req.base, arena, &reply));
-    const Pb__ReadSettingsResult *found = reply;
+    TRY(store_call(b, rpc_settings(&req, &found), arena));
     if (found->n_settings == 0) {
         return setting_make(kind, name, arena, out);
     }
@@ -54,11 +50,10 @@ enum err acme_store_get(struct backend *b, Pb__SettingKind kind, const char *nam
 
 static enum err store_write(struct backend *b, Pb__OpSettingSet *op, Pb__Setting *setting)
 {
-    void *reply;
     SCOPED_ARENA(arena, SETTING_ARENA_BYTES);
     op->setting = setting;
     op->compare = true;
-    return store_call(b, METHOD_SETTING_SET, &op->base, &arena, &reply);
+    return store_call(b, rpc_setting_set(op), &arena);
 }
 
 enum err acme_store_put(struct backend *b, Pb__Setting *setting)
@@ -90,23 +85,17 @@ enum err acme_store_change(struct backend *b, Pb__SettingKind kind, const char *
 enum err acme_store_changes(struct backend *b, Pb__SettingKind kind, Pb__SettingChanges *which, struct arena *arena,
                             const Pb__ReadSettingsResult **out)
 {
-    void *reply;
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
     req.kind = kind;
     req.changes = which;
-    TRY(store_call(b, METHOD_SETTINGS, &req.base, arena, &reply));
-    *out = reply;
-    return OK;
+    return store_call(b, rpc_settings(&req, out), arena);
 }
 
 enum err acme_store_domains(struct backend *b, const char *after, struct arena *arena,
                             const Pb__ReadDirectoryListResult **out)
 {
-    void *reply;
     Pb__ReadDirectoryList req = PB__READ_DIRECTORY_LIST__INIT;
     req.what = PB__READ_DIRECTORY_LIST__WHAT__DOMAINS;
     req.after = (char *)(uintptr_t)after;
-    TRY(store_call(b, METHOD_DIRECTORY_LIST, &req.base, arena, &reply));
-    *out = reply;
-    return OK;
+    return store_call(b, rpc_directory_list(&req, out), arena);
 }

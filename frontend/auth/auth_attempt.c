@@ -144,12 +144,12 @@ enum err attempt_find(struct auth_attempt *t)
 enum err attempt_read(struct auth_attempt *t, uint64_t have_version)
 {
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
+    const Pb__ReadAccountResult *r = NULL;
     SCOPED_REPLY(reply);
     req.account = t->account.id.v;
     req.have_version = have_version;
-    TRY(backend_account_call(t->auth->cfg.backend, &t->account, METHOD_ACCOUNT, &req.base, slice_str(""), &t->arena,
+    TRY(backend_account_call(t->auth->cfg.backend, &t->account, rpc_account(&req, &r), slice_str(""), &t->arena,
                              &reply));
-    const Pb__ReadAccountResult *r = (const Pb__ReadAccountResult *)(const void *)reply.message;
     if (t->mode != RESOLVE_FRESH && !mail_address_same(&t->arena, slice_str(r->name), t->address)) {
         return ERR_STALE;
     }

@@ -80,7 +80,7 @@ static void notes_send(struct auth_last_login *l, const struct login_note *notes
     op.accounts = accounts;
     op.n_accounts = n;
     metric_inc(&metric_writes);
-    const enum err e = backend_query(l->backend, notes[0].shard, METHOD_LAST_LOGIN_SET, &op.base, &arena, NULL);
+    const enum err e = backend_query(l->backend, notes[0].shard, rpc_last_login_set(&op), &arena);
     for (size_t i = 0; i < n && e != OK && e != ERR_UNSUPPORTED && e != ERR_FULL; i++) {
         if (notes[i].tries < TRIES_MAX) {
             note_put(l, (struct login_note){notes[i].account, notes[i].shard, notes[i].tries + 1});

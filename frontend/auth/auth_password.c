@@ -13,8 +13,8 @@ enum err auth_password_store(struct auth_attempt *t)
     op.account = t->account.id.v;
     op.credentials = &made;
     op.if_version = t->login.version;
-    TRY(backend_account_call(t->auth->cfg.backend, &t->account, METHOD_CREDENTIALS_SET, &op.base, slice_str(""),
-                             &t->arena, &reply));
+    TRY(backend_account_call(t->auth->cfg.backend, &t->account, rpc_credentials_set(&op), slice_str(""), &t->arena,
+                             &reply));
     t->login.version++; /* the credentials were still the same, and each change adds one */
     return OK;
 }

@@ -92,8 +92,8 @@ static enum err batch_send(struct auth_resend *t, const struct verified_place *l
             req.n_told++;
         }
     }
-    ProtobufCMessage *reply;
-    enum err e = backend_query(t->backend, list[0].shard, METHOD_LOGIN, &req.base, &t->arena, &reply);
+    const Pb__ReadLoginResult *reply = NULL;
+    enum err e = backend_query(t->backend, list[0].shard, rpc_login(&req, &reply), &t->arena);
     if (e == ERR_UNSUPPORTED) {
         return OK; /* an older program, which does not remember logins */
     }

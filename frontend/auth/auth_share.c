@@ -76,10 +76,10 @@ enum err auth_share_lookup(struct backend *b, struct account_ref *account, const
     uint64_t now = clock_mono_ms(clock_system());
     Pb__Login login = auth_share_login(v, now);
     Pb__ReadLogin req = PB__READ_LOGIN__INIT;
+    const Pb__ReadLoginResult *r = NULL;
     SCOPED_REPLY(reply);
     req.login = &login;
-    TRY(backend_account_call(b, account, METHOD_LOGIN, &req.base, slice_make(NULL, 0), arena, &reply));
-    const Pb__ReadLoginResult *r = (const Pb__ReadLoginResult *)(const void *)reply.message;
+    TRY(backend_account_call(b, account, rpc_login(&req, &r), slice_make(NULL, 0), arena, &reply));
     account->names = namespace_of(r->folder_namespace);
     account->local = !r->remote;
     account->last_login_due = last_login_is_due(r->last_login_s, (int64_t)(backend_wall_ms(b) / 1000));
@@ -97,8 +97,7 @@ bool auth_share_publish(struct backend *b, const struct account_ref *account, co
     req.login = &login;
     struct backend_request call = {.shard = account->shard,
                                    .account = account->id,
-                                   .method = METHOD_LOGIN,
-                                   .message = &req.base,
+                                   .call = rpc_login(&req, NULL),
                                    .timeout_ms = PUBLISH_TIMEOUT_MS};
     return backend_call(b, &call, arena, &reply) == OK;
 }

@@ -14,6 +14,7 @@ struct attempt {
     struct nodes *nodes;     /* the map that gave the route; NULL: the node is a gateway, and is not watched */
     bool may_be_slow;        /* a late answer does not make the node a suspect */
     const bool *cancel;      /* NULL: nobody does */
+    void *out_reply;         /* of the method_call, for backend_node_wait */
 
     struct fiber *fiber; /* NULL: a thread waits */
     bool done;

@@ -19,7 +19,7 @@
 #include "proto/base/id.h"
 #include "proto/mail/namespace.h"
 #include "proto/rpc/client.h"
-#include "proto/rpc/method.h"
+#include "proto/rpc/method_call.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "proto/schema/rights.pb-c.h"
@@ -87,8 +87,7 @@ struct backend_request {
     struct shard_id shard;
     struct account_id account;
     const struct account_ref *actor; /* as in an account_ref */
-    enum method method;
-    const ProtobufCMessage *message; /* the method's request; NULL = empty */
+    struct method_call call;         /* from rpc_NAME */
     struct slice attach;
     uint32_t timeout_ms;           /* 0 = the default */
     const struct u128 *request_id; /* NULL = fresh */
@@ -103,33 +102,31 @@ struct backend_request {
     void *caller;       /* for the hooks of gateway.h; NULL: the backend's own */
 };
 
+/* What a call returns besides its typed reply. */
 struct backend_reply {
-    ProtobufCMessage *message; /* the method's reply type, lives in the arena given to backend_call; NULL when the
-                                  method has none or on error */
-    struct slice attach;       /* points into `raw` */
-    struct shard_id shard;     /* that answered: the request's, or where its account has moved */
+    struct slice attach;   /* points into `raw` */
+    struct shard_id shard; /* that answered: the request's, or where its account has moved */
     struct rpc_reply raw;
 };
 
-/* Returns the method's status. On anything but OK the reply holds nothing (DELIVER is the exception: see op.proto). The
- * reply must be released by backend_reply_fini in every case; message dies with the arena. */
+/* Returns the method's status, and stores the reply, allocated in the arena, in the variable of req->call. On an error
+ * that variable stays unchanged, except for DELIVER (see op.proto). Always release `out` with backend_reply_fini. */
 MUST_CHECK enum err backend_call(struct backend *b, const struct backend_request *req, struct arena *arena,
                                  struct backend_reply *out);
 void backend_reply_fini(struct backend_reply *r);
 
 /* Shorthand for calls on an account. If the account has moved, the reference names the new shard afterwards. */
-MUST_CHECK enum err backend_account_call(struct backend *b, struct account_ref *a, enum method m,
-                                         const ProtobufCMessage *message, struct slice attach, struct arena *arena,
-                                         struct backend_reply *out);
+MUST_CHECK enum err backend_account_call(struct backend *b, struct account_ref *a, struct method_call call,
+                                         struct slice attach, struct arena *arena, struct backend_reply *out);
 
 /* A guest as storage is told of it. The domain points into the reference. */
 MUST_CHECK enum err backend_actor(struct backend *b, const struct account_ref *guest, struct arena *arena,
                                   Pb__Actor *out);
 
-/* Shorthand for a background job that asks again in its next round anyway: `once`, for two seconds at most. The reply
- * lies in the arena; out may be NULL. */
-MUST_CHECK enum err backend_query(struct backend *b, struct shard_id shard, enum method method,
-                                  const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
+/* Calls with `once` and a timeout of two seconds, for a background job that retries in its next round anyway. The reply
+ * is allocated in the arena. */
+MUST_CHECK enum err backend_query(struct backend *b, struct shard_id shard, struct method_call call,
+                                  struct arena *arena);
 /* Waits as a call does: on its fiber, or else on its thread. */
 void backend_pause(uint64_t ms);
 

@@ -49,7 +49,7 @@ ProtobufCAllocator backend_allocator(struct arena *arena);
 MUST_CHECK enum err backend_request_pack(const ProtobufCMessage *message, struct arena *arena, struct slice *out);
 /* Moves the call's reply to `out`. Returns `status`, or ERR_CORRUPT for an answer that cannot be read. */
 MUST_CHECK enum err backend_reply_take(const struct rpc_call *call, enum err status, struct arena *arena,
-                                       struct backend_reply *out);
+                                       void *out_reply, struct backend_reply *out);
 
 /* Opened before the nodes, which tell it what they hear (user: the registry); started after them, stopped before. */
 extern const struct nodes_ops watch_ops;

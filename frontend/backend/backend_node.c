@@ -18,13 +18,14 @@ size_t backend_node_ids(const struct backend *b, uint64_t out[NODES_MAX])
 enum err backend_node_send(struct backend *b, const struct backend_node_request *req, struct arena *arena,
                            struct attempt *out)
 {
-    *out = (struct attempt){.nodes = nodes_of(b), .may_be_slow = true, .cancel = req->cancel};
+    *out = (struct attempt){
+        .nodes = nodes_of(b), .may_be_slow = true, .cancel = req->cancel, .out_reply = req->call.out_reply};
     out->call.timeout_ms = req->timeout_ms;
-    out->call.head = (struct rpc_head){.method = (uint16_t)req->method,
+    out->call.head = (struct rpc_head){.method = (uint16_t)req->call.method,
                                        .issue_ms = backend_wall_ms(b),
                                        .budget_ms = req->timeout_ms,
                                        .hint = req->hint};
-    TRY(backend_request_pack(req->message, arena, &out->call.meta));
+    TRY(backend_request_pack(req->call.request, arena, &out->call.meta));
     TRY(nodes_take_node(out->nodes, req->node, &out->route));
     return attempt_send(out);
 }
@@ -33,7 +34,7 @@ enum err backend_node_wait(struct attempt *a, struct arena *arena, struct backen
 {
     memset(out, 0, sizeof(*out));
     enum err e = attempt_wait(a);
-    return backend_reply_take(&a->call, e, arena, out);
+    return backend_reply_take(&a->call, e, arena, a->out_reply, out);
 }
 
 enum err backend_node_call(struct backend *b, const struct backend_node_request *req, struct arena *arena,

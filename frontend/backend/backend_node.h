@@ -14,8 +14,7 @@ size_t backend_node_ids(const struct backend *b, uint64_t out[NODES_MAX]);
 
 struct backend_node_request {
     uint64_t node;
-    enum method method;
-    const ProtobufCMessage *message;
+    struct method_call call;
     uint32_t timeout_ms;
     uint64_t hint; /* of the request's head */
     const bool
@@ -26,8 +25,8 @@ struct backend_node_request {
 MUST_CHECK enum err backend_node_call(struct backend *b, const struct backend_node_request *req, struct arena *arena,
                                       struct backend_reply *out);
 
-/* The same in two steps, so that a thread can call many nodes at once. After OK, backend_node_wait must follow; the
- * arena may go before. */
+/* backend_node_call in two steps, so that a thread can call many nodes at once. After OK, backend_node_wait must
+ * follow. The arena may be freed before that, but the variable for the reply must stay valid. */
 MUST_CHECK enum err backend_node_send(struct backend *b, const struct backend_node_request *req, struct arena *arena,
                                       struct attempt *out);
 MUST_CHECK enum err backend_node_wait(struct attempt *a, struct arena *arena, struct backend_reply *out);

@@ -219,11 +219,11 @@ static enum err gateway_map(struct backend *b, void *caller, struct arena *arena
 {
     Pb__MapSince nothing = PB__MAP_SINCE__INIT;
     Pb__ReadMap message = PB__READ_MAP__INIT;
-    const struct backend_request req = {.method = METHOD_MAP, .message = &message.base, .caller = caller};
+    const Pb__ReadMapResult *map = NULL;
+    const struct backend_request req = {.call = rpc_map(&message, &map), .caller = caller};
     SCOPED_REPLY(reply);
     message.since = &nothing; /* an older node sends the whole map */
     TRY(backend_call_as(b, &req, NULL, arena, &reply));
-    const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply.message;
     const uint32_t level = u32_max(map->cluster == NULL ? 0 : map->cluster->level, LEVEL_FIRST);
     if (level > backend_level(b)) {
         __atomic_store_n(&b->gateway.level, (uint8_t)u32_min(level, UINT8_MAX), __ATOMIC_RELAXED);
@@ -286,7 +286,7 @@ enum err backend_require(struct backend *b, enum feature feature, void *caller)
 static enum feature feature_of_request(const struct backend_request *req)
 {
     const enum feature of_actor = req->actor == NULL ? FEATURE_NONE : FEATURE_SHARES;
-    return (enum feature)u32_max(u32_max(req->needs, of_actor), feature_of_method(req->method));
+    return (enum feature)u32_max(u32_max(req->needs, of_actor), feature_of_method(req->call.method));
 }
 
 /* --- the call --- */
@@ -299,7 +299,7 @@ static enum err meta_append(const struct call *c, struct buf *out)
     if (c->actor != NULL) {
         TRY(actor_pack(c->actor, out));
     }
-    TRY(backend_request_pack(c->req->message, &scratch, &message));
+    TRY(backend_request_pack(c->req->call.request, &scratch, &message));
     return buf_append_slice(out, message);
 }
 
@@ -308,7 +308,7 @@ static enum err call_nodes(struct call *c, struct arena *arena)
     SCOPED_BUF(meta, RPC_FRAME_BYTES_MAX);
     TRY(backend_require(c->backend, feature_of_request(c->req), NULL));
     if (c->actor == NULL) {
-        TRY(backend_request_pack(c->req->message, arena, &c->attempt.call.meta));
+        TRY(backend_request_pack(c->req->call.request, arena, &c->attempt.call.meta));
     } else {
         TRY(meta_append(c, &meta));
         c->attempt.call.meta = buf_slice(&meta);
@@ -333,7 +333,7 @@ static enum err call_gateway(struct call *c)
     c->attempt.call.head.forward = true;
     for (unsigned tries = 1;; tries++) {
         e = call_run(c);
-        if (e != ERR_UNSUPPORTED || feature == FEATURE_NONE || !method_info(c->req->method)->write ||
+        if (e != ERR_UNSUPPORTED || feature == FEATURE_NONE || !method_info(c->req->call.method)->write ||
             tries == RISE_TRIES) {
             return e;
         }
@@ -352,7 +352,7 @@ enum err backend_call_as(struct backend *b, const struct backend_request *req, c
                      .attempt = {.route = {.shard = req->shard}, .nodes = b->nodes, .call.attach = req->attach},
                      .timeout_ms = req->timeout_ms == 0 ? b->cfg.timeout_ms : req->timeout_ms};
     c.attempt.call.head =
-        (struct rpc_head){.method = (uint16_t)req->method,
+        (struct rpc_head){.method = (uint16_t)req->call.method,
                           .shard = req->shard,
                           .account = req->account,
                           .request_id = req->request_id != NULL ? *req->request_id : rng_u128(rng_system()),
@@ -360,11 +360,11 @@ enum err backend_call_as(struct backend *b, const struct backend_request *req, c
     memset(out, 0, sizeof(*out));
     metric_add(&metric_calls, !req->once);
     enum err e = has_gateway(b) ? call_gateway(&c) : call_nodes(&c, arena);
-    e = backend_reply_take(&c.attempt.call, e, arena, out);
+    e = backend_reply_take(&c.attempt.call, e, arena, req->call.out_reply, out);
     if (b->gateway.hooks != NULL) {
         b->gateway.hooks->after(caller_of(&c), req, out, e, c.out_of_time);
     } else if (!req->once) {
-        if (method_info(req->method)->write) {
+        if (method_info(req->call.method)->write) {
             fault_pass(FAULT_ANSWER_BEFORE);
         }
         metric_observe_us(&metric_latency, clock_perf_us() - began_us);
@@ -372,15 +372,9 @@ enum err backend_call_as(struct backend *b, const struct backend_request *req, c
     return e;
 }
 
-enum err backend_query(struct backend *b, struct shard_id shard, enum method method, const ProtobufCMessage *request,
-                       struct arena *arena, ProtobufCMessage **out)
+enum err backend_query(struct backend *b, struct shard_id shard, struct method_call call, struct arena *arena)
 {
-    const struct backend_request req = {
-        .shard = shard, .method = method, .message = request, .timeout_ms = ONCE_TIMEOUT_MS, .once = true};
+    const struct backend_request req = {.shard = shard, .call = call, .timeout_ms = ONCE_TIMEOUT_MS, .once = true};
     SCOPED_REPLY(reply);
-    TRY(backend_call_as(b, &req, NULL, arena, &reply));
-    if (out != NULL) {
-        *out = reply.message;
-    }
-    return OK;
+    return backend_call_as(b, &req, NULL, arena, &reply);
 }

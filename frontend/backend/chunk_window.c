@@ -29,7 +29,7 @@ void chunk_window_init(struct chunk_window *w, struct backend *b)
 
 static const Pb__OpStageChunk *chunk_op_of(const struct backend_request *req)
 {
-    return (const Pb__OpStageChunk *)(const void *)req->message;
+    return (const Pb__OpStageChunk *)(const void *)req->call.request;
 }
 
 static enum err chunk_call(const struct chunk_window *w, const struct backend_request *req)
@@ -51,7 +51,7 @@ static enum err chunk_call_in_turn(struct chunk_window *w, struct backend_reques
     TRY(packing_undo(req.attach, &octets));
     w->refuses_packed = true;
     plain.raw_bytes = 0;
-    req.message = &plain.base;
+    req.call = rpc_stage_chunk(&plain);
     req.attach = buf_slice(&octets);
     return chunk_call(w, &req);
 }
@@ -104,7 +104,7 @@ static enum err window_chunk_start(struct chunk_window *w, const struct backend_
     TRY_ALLOC(c);
     *c = (struct window_chunk){.window = w, .req = *req, .op = *chunk_op_of(req)};
     memcpy(c->bytes, req->attach.p, req->attach.n);
-    c->req.message = &c->op.base;
+    c->req.call = rpc_stage_chunk(&c->op);
     c->req.attach.p = c->bytes;
     if (fiber_spawn(fiber_loop(), window_chunk_run, c) != OK) {
         mem_free(c);

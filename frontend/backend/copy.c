@@ -16,16 +16,11 @@ static ProtobufCBinaryData id_bytes(const struct u128 *id)
     return (ProtobufCBinaryData){.len = id == NULL ? 0 : sizeof(id->b), .data = (uint8_t *)(uintptr_t)id};
 }
 
-/* The reply lies in the arena; out may be NULL. */
-static enum err account_call(struct backend *b, struct account_ref *a, enum method method,
-                             const ProtobufCMessage *request, struct arena *arena, const void **out)
+/* The reply is allocated in the arena. */
+static enum err account_call(struct backend *b, struct account_ref *a, struct method_call call, struct arena *arena)
 {
     SCOPED_REPLY(reply);
-    TRY(backend_account_call(b, a, method, request, slice_make(NULL, 0), arena, &reply));
-    if (out != NULL) {
-        *out = reply.message;
-    }
-    return OK;
+    return backend_account_call(b, a, call, slice_make(NULL, 0), arena, &reply);
 }
 
 /* For what concerns only a copy that this frontend has begun, and must work after a revocation too. */
@@ -38,7 +33,8 @@ static struct account_ref without_actor(const struct account_ref *a)
 
 /* --- within an account --- */
 
-static enum err copy_within(struct backend *b, const struct copy_request *req, struct arena *arena, const void **out)
+static enum err copy_within(struct backend *b, const struct copy_request *req, struct arena *arena,
+                            const Pb__OpCopyResult **out)
 {
     Pb__OpCopy op = PB__OP_COPY__INIT;
     op.account = req->from->id.v;
@@ -47,17 +43,18 @@ static enum err copy_within(struct backend *b, const struct copy_request *req, s
     op.to = (char *)(uintptr_t)req->folder;
     op.copy_id = id_bytes(req->copy_id);
     op.last = req->last;
-    return account_call(b, req->from, METHOD_COPY, &op.base, arena, out);
+    return account_call(b, req->from, rpc_copy(&op, out), arena);
 }
 
-static enum err move_within(struct backend *b, const struct copy_request *req, struct arena *arena, const void **out)
+static enum err move_within(struct backend *b, const struct copy_request *req, struct arena *arena,
+                            const Pb__OpCopyResult **out)
 {
     Pb__OpMove op = PB__OP_MOVE__INIT;
     op.account = req->from->id.v;
     op.mailbox = req->mailbox.v;
     op.uids = req->uids;
     op.to = (char *)(uintptr_t)req->folder;
-    return account_call(b, req->from, METHOD_MOVE, &op.base, arena, out);
+    return account_call(b, req->from, rpc_move(&op, out), arena);
 }
 
 /* --- between accounts --- */
@@ -80,7 +77,7 @@ static enum err cross_open(const struct cross *c)
     op.continues = c->req->continues;
     op.last = c->req->last;
     op.uidnext = c->req->uidnext;
-    return account_call(c->backend, c->req->to, METHOD_CROSS_COPY_OPEN, &op.base, c->arena, NULL);
+    return account_call(c->backend, c->req->to, rpc_cross_copy_open(&op), c->arena);
 }
 
 static enum err cross_start(const struct cross *c)
@@ -93,19 +90,16 @@ static enum err cross_start(const struct cross *c)
     op.move = c->req->move;
     op.to_account = c->req->to->id.v;
     op.to_shard = c->req->to->shard.v;
-    return account_call(c->backend, c->req->from, METHOD_CROSS_COPY_START, &op.base, c->arena, NULL);
+    return account_call(c->backend, c->req->from, rpc_cross_copy_start(&op), c->arena);
 }
 
 static enum err cross_read(const struct cross *c, struct account_ref *a, struct arena *arena,
                            const Pb__ReadCrossCopyResult **out)
 {
     Pb__ReadCrossCopy read = PB__READ_CROSS_COPY__INIT;
-    const void *reply;
     read.account = a->id.v;
     read.id = id_bytes(&c->id);
-    TRY(account_call(c->backend, a, METHOD_CROSS_COPY, &read.base, arena, &reply));
-    *out = reply;
-    return OK;
+    return account_call(c->backend, a, rpc_cross_copy(&read, out), arena);
 }
 
 /* The decision, which lies in the caller's arena. The questions that found none leave nothing there. */
@@ -173,16 +167,16 @@ static enum err cross_cancel(struct cross *c, enum err why)
     op.id = id_bytes(&c->id);
     op.how = PB__OP_CROSS_COPY_END__HOW__CANCEL;
     op.refusal = why;
+    const Pb__OpCrossCopyEndResult *result = NULL;
     const struct backend_request call = {.shard = target.shard,
                                          .account = target.id,
-                                         .method = METHOD_CROSS_COPY_END,
-                                         .message = &op.base,
+                                         .call = rpc_cross_copy_end(&op, &result),
                                          .timeout_ms = 2 * TARGET_CHECK_MS};
     SCOPED_REPLY(answer);
     if (backend_call(c->backend, &call, c->arena, &answer) != OK || c->req->move) {
         return why;
     }
-    c->decision = (const Pb__OpCrossCopyEndResult *)(const void *)answer.message;
+    c->decision = result;
     if (c->decision->copied == NULL) {
         return why;
     }
@@ -195,7 +189,8 @@ static enum err cross_start_and_wait(struct cross *c)
     return cross_wait(c);
 }
 
-static enum err copy_between(struct backend *b, const struct copy_request *req, struct arena *arena, const void **out)
+static enum err copy_between(struct backend *b, const struct copy_request *req, struct arena *arena,
+                             const Pb__OpCopyResult **out)
 {
     struct cross c = {.backend = b, .req = req, .id = rng_u128(rng_system()), .arena = arena};
     TRY(cross_open(&c));
@@ -215,16 +210,13 @@ static enum err copy_between(struct backend *b, const struct copy_request *req, 
 
 enum err copy_call(struct backend *b, const struct copy_request *req, struct arena *arena, const Pb__OpCopyResult **out)
 {
-    const void *reply;
     if (req->from->id.v != req->to->id.v) {
-        TRY(copy_between(b, req, arena, &reply));
-    } else if (req->move) {
-        TRY(move_within(b, req, arena, &reply));
-    } else {
-        TRY(copy_within(b, req, arena, &reply));
+        return copy_between(b, req, arena, out);
     }
-    *out = reply;
-    return OK;
+    if (req->move) {
+        return move_within(b, req, arena, out);
+    }
+    return copy_within(b, req, arena, out);
 }
 
 enum err copy_undo_call(struct backend *b, const struct copy_request *req, struct arena *arena,
@@ -232,7 +224,6 @@ enum err copy_undo_call(struct backend *b, const struct copy_request *req, struc
 {
     struct account_ref target = without_actor(req->to);
     Pb__OpCopy op = PB__OP_COPY__INIT;
-    const void *reply;
     op.account = target.id.v;
     op.copy_id = id_bytes(req->copy_id);
     op.undo = true;
@@ -240,7 +231,5 @@ enum err copy_undo_call(struct backend *b, const struct copy_request *req, struc
         op.mailbox = req->mailbox.v;
         op.uids = req->uids;
     }
-    TRY(account_call(b, &target, METHOD_COPY, &op.base, arena, &reply));
-    *out = reply;
-    return OK;
+    return account_call(b, &target, rpc_copy(&op, out), arena);
 }

@@ -42,7 +42,7 @@ static bool replica_read(struct backend *b, const struct backend_request *req, s
                          struct backend_reply *out, uint64_t *io_as_of_ms)
 {
     uint64_t asked_ms;
-    struct backend_node_request call = {.method = req->method, .message = req->message, .timeout_ms = REPLICA_CALL_MS};
+    struct backend_node_request call = {.call = req->call, .timeout_ms = REPLICA_CALL_MS};
     call.hint = read_index_take(&b->directory, *io_as_of_ms, &asked_ms);
     call.node = call.hint == 0 ? 0 : nodes_directory_follower(b->nodes);
     if (call.node == 0) {

@@ -95,11 +95,11 @@ static enum err want_mapped_name(struct folder_search *s, const Pb__ReadMailboxe
 static enum err check_page(struct folder_search *s, uint32_t *io_from)
 {
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
+    const Pb__ReadMailboxesResult *r = NULL;
     const struct backend_request call = {.shard = s->account->shard,
                                          .account = s->account->id,
                                          .actor = s->account->actor,
-                                         .method = METHOD_MAILBOXES,
-                                         .message = &req.base};
+                                         .call = rpc_mailboxes(&req, &r)};
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, PAGE_BYTES_MAX);
     SCOPED_BUF(mapped, MAPPED_BYTES_MAX);
@@ -110,7 +110,6 @@ static enum err check_page(struct folder_search *s, uint32_t *io_from)
         req.name = (char *)(uintptr_t)s->only;
     }
     TRY(backend_call(s->backend, &call, &arena, &reply));
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
     if (s->client_name != NULL && s->only == NULL) {
         TRY(want_mapped_name(s, r, &arena, &mapped));
     }
@@ -224,13 +223,13 @@ enum err folders_find_id(struct backend *b, const struct account_ref *a, struct 
 
 static enum err search_step(const struct folder_search *s, Pb__ReadSearch *req, bool *out_found)
 {
+    const Pb__ReadSearchResult *r = NULL;
     const struct backend_request call = {
-        .shard = s->account->shard, .account = s->account->id, .method = METHOD_SEARCH, .message = &req->base};
+        .shard = s->account->shard, .account = s->account->id, .call = rpc_search(req, &r)};
     SCOPED_UIDSET(uids);
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, PAGE_BYTES_MAX);
     TRY(backend_call(s->backend, &call, &arena, &reply));
-    const Pb__ReadSearchResult *r = (const Pb__ReadSearchResult *)reply.message;
     TRY(uidset_decode(&uids, slice_make(r->uids.data, r->uids.len), r->uids.len));
     *out_found = uidset_count(&uids) > 0;
     req->from_uid = r->next_uid;

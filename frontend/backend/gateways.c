@@ -64,14 +64,16 @@ static enum err gateway_probe(struct gateways *g, struct rpc_client *client)
                             .timeout_ms = PROBE_MS};
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
+    const Pb__ReadMapResult *map;
     if (!rpc_client_connected(client)) {
         return ERR_UNAVAILABLE;
     }
     message.since = &nothing;
     TRY(backend_request_pack(&message.base, &arena, &call.meta));
     TRY(rpc_client_call(client, &call));
-    TRY(backend_reply_take(&call, ERR_RECEIVED(call.reply.head.status), &arena, &reply));
-    return map_take(g, (const Pb__ReadMapResult *)(const void *)reply.message);
+    TRY(backend_reply_take(&call, ERR_RECEIVED(call.reply.head.status), &arena, rpc_map(&message, &map).out_reply,
+                           &reply));
+    return map_take(g, map);
 }
 
 /* Returns the pause before the next round. If no node knows a leader, it chooses the first that answers. */

@@ -24,13 +24,13 @@ struct stored_lease {
 static enum err lease_read(const struct lease *l, struct stored_lease *out)
 {
     Pb__ReadSettings read = PB__READ_SETTINGS__INIT;
-    const struct backend_request call = {.method = METHOD_SETTINGS, .message = &read.base, .timeout_ms = CALL_MS};
+    const Pb__ReadSettingsResult *found = NULL;
+    const struct backend_request call = {.call = rpc_settings(&read, &found), .timeout_ms = CALL_MS};
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     read.kind = l->kind;
     read.name = "*";
     TRY(backend_call(l->backend, &call, &arena, &reply));
-    const Pb__ReadSettingsResult *found = (const Pb__ReadSettingsResult *)reply.message;
     if (found->n_settings == 0) {
         *out = (struct stored_lease){.version = 0};
         return OK;
@@ -48,7 +48,7 @@ static enum err lease_write(const struct lease *l, uint64_t over_version, uint64
     Pb__Lease value = PB__LEASE__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
-    const struct backend_request call = {.method = METHOD_SETTING_SET, .message = &op.base, .timeout_ms = CALL_MS};
+    const struct backend_request call = {.call = rpc_setting_set(&op), .timeout_ms = CALL_MS};
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     value.holder = l->id;

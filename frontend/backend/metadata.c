@@ -11,6 +11,7 @@ enum err metadata_get(struct backend *b, struct account_ref *a, struct slice mai
                       struct arena *arena, struct slice *out_value)
 {
     Pb__ReadMetadata req = PB__READ_METADATA__INIT;
+    const Pb__ReadMetadataResult *r = NULL;
     SCOPED_REPLY(reply);
     bool possible = mailbox.n <= MAILBOX_BYTES_MAX && slice_find(mailbox, 0) == mailbox.n;
     if (!backend_has(b, FEATURE_METADATA) || !possible || !metadata_name_is_valid(entry)) {
@@ -24,8 +25,7 @@ enum err metadata_get(struct backend *b, struct account_ref *a, struct slice mai
     if (name == NULL || req.mailbox == NULL) {
         return ERR_LIMIT;
     }
-    TRY(backend_account_call(b, a, METHOD_METADATA, &req.base, slice_make(NULL, 0), arena, &reply));
-    const Pb__ReadMetadataResult *r = (const Pb__ReadMetadataResult *)(const void *)reply.message;
+    TRY(backend_account_call(b, a, rpc_metadata(&req, &r), slice_make(NULL, 0), arena, &reply));
     if (r->n_entries == 0) {
         return ERR_NOTFOUND;
     }

@@ -36,7 +36,7 @@ enum err backend_request_pack(const ProtobufCMessage *message, struct arena *are
     return OK;
 }
 
-enum err backend_reply_take(const struct rpc_call *call, enum err status, struct arena *arena,
+enum err backend_reply_take(const struct rpc_call *call, enum err status, struct arena *arena, void *out_reply,
                             struct backend_reply *out)
 {
     const struct method_info *info = method_info(call->head.method);
@@ -48,8 +48,10 @@ enum err backend_reply_take(const struct rpc_call *call, enum err status, struct
     if (info->reply == NULL || (status != OK && meta.n == 0)) {
         return status;
     }
-    out->message = protobuf_c_message_unpack(info->reply, &alloc, meta.n, meta.p);
-    if (out->message == NULL && status == OK) {
+    const ProtobufCMessage *reply = protobuf_c_message_unpack(info->reply, &alloc, meta.n, meta.p);
+    if (reply != NULL) {
+        method_reply_store(out_reply, reply);
+    } else if (status == OK) {
         return ERR_HERE(ERR_CORRUPT);
     }
     return status;

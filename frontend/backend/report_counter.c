@@ -103,9 +103,8 @@ static enum err store_batch(const struct report_counter_config *cfg, struct sum 
         TRY_ALLOC(counts[i]);
         cfg->set_number(counts[i], sums[i]->number);
     }
-    struct backend_request request = {.method = cfg->method, .timeout_ms = STORE_TIMEOUT_MS};
-    request.message = cfg->make_request(counts, n, &arena);
-    TRY_ALLOC(request.message);
+    const struct backend_request request = {.call = cfg->make_call(counts, n, &arena), .timeout_ms = STORE_TIMEOUT_MS};
+    TRY_ALLOC(request.call.request);
     return backend_call(cfg->backend, &request, &arena, &reply);
 }
 

@@ -17,11 +17,11 @@ struct report_counter_config {
     size_t bytes_max;       /* of the sums in memory */
     struct metric *dropped; /* events that did not reach the directory */
 
-    enum method method;
+    enum method method; /* that of make_call; nothing is stored until the cluster has it */
     const ProtobufCMessageDescriptor *count_type;
     void (*set_number)(ProtobufCMessage *count, uint64_t number);
-    /* The method's request, in the arena; NULL without memory. */
-    const ProtobufCMessage *(*make_request)(ProtobufCMessage **counts, size_t n, struct arena *arena);
+    /* Returns the call that stores the counts. Its request is allocated in the arena, or is NULL if memory runs out. */
+    struct method_call (*make_call)(ProtobufCMessage **counts, size_t n, struct arena *arena);
 };
 
 MUST_CHECK enum err report_counter_open(const struct report_counter_config *cfg, struct report_counter **out);

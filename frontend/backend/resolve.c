@@ -24,13 +24,13 @@ struct question {
 static enum err address_is_known(struct backend *b, char *address, struct arena *arena, bool *out)
 {
     Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
+    const Pb__ReadResolveResult *r = NULL;
     SCOPED_REPLY(reply);
     req.address = address;
     if (address == NULL) {
         return ERR_LIMIT;
     }
-    TRY(backend_call(b, &(struct backend_request){.method = METHOD_RESOLVE, .message = &req.base}, arena, &reply));
-    const Pb__ReadResolveResult *r = (const void *)reply.message;
+    TRY(backend_call(b, &(struct backend_request){.call = rpc_resolve(&req, &r)}, arena, &reply));
     *out = r->n_targets > 0 || r->list;
     return OK;
 }
@@ -75,7 +75,8 @@ static enum err resolve_query(struct backend *b, const struct question *q, enum 
     if (req.address == NULL) {
         return ERR_LIMIT;
     }
-    struct backend_request call = {.method = METHOD_RESOLVE, .message = &req.base};
+    const Pb__ReadResolveResult *r = NULL;
+    struct backend_request call = {.call = rpc_resolve(&req, &r)};
     SCOPED_REPLY(reply);
     uint64_t as_of_ms = clock_mono_ms(clock_system());
     /* This is read first, since they may be stored just after the answer is given. */
@@ -85,7 +86,6 @@ static enum err resolve_query(struct backend *b, const struct question *q, enum 
     } else {
         TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
     }
-    const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply.message;
     if (unstored != NULL && r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER && !q->login_name) {
         TRY(refusal_check(b, unstored, q->text, r, arena));
     }

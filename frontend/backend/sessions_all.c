@@ -37,7 +37,7 @@ static enum err page_send(struct session_registry *r, struct shard_id shard, con
 {
     SCOPED_ARENA(arena, SESSIONS_ARENA_BYTES);
     Pb__ReadSessions req = PB__READ_SESSIONS__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadSessionsResult *answer = NULL;
     Pb__SessionRow *rows = arena_alloc(&arena, (p->n + 1) * sizeof(*rows));
     req.sessions = arena_alloc(&arena, (p->n + 1) * sizeof(*req.sessions));
     if (rows == NULL || req.sessions == NULL) {
@@ -54,8 +54,7 @@ static enum err page_send(struct session_registry *r, struct shard_id shard, con
     req.page = p->number;
     req.last = p->last;
     sessions_count_update();
-    TRY(backend_query(r->backend, shard, METHOD_SESSIONS, &req.base, &arena, &reply));
-    const Pb__ReadSessionsResult *answer = (const Pb__ReadSessionsResult *)(const void *)reply;
+    TRY(backend_query(r->backend, shard, rpc_sessions(&req, &answer), &arena));
     if (answer->versions.len != p->n * 8) {
         return ERR_HERE(ERR_CORRUPT);
     }

@@ -23,6 +23,7 @@ struct update {
     bool due;
     enum err status;
     struct attempt attempt;
+    const Pb__ReadSessionChangesResult *answer; /* valid within update_receive */
 };
 
 struct request {
@@ -106,8 +107,7 @@ static enum err update_send(struct session_registry *r, struct update *update)
     }
     sessions_count_update();
     const struct backend_node_request call = {.node = update->shards[0]->leader,
-                                              .method = METHOD_SESSION_CHANGES,
-                                              .message = &q.message.base,
+                                              .call = rpc_session_changes(&q.message, &update->answer),
                                               .timeout_ms = CALL_MS};
     return backend_node_send(r->backend, &call, &arena, &update->attempt);
 }
@@ -119,7 +119,7 @@ static enum err update_receive(struct session_registry *r, struct update *update
     SCOPED_ARENA(arena, SESSIONS_ARENA_BYTES);
     SCOPED_REPLY(reply);
     TRY(backend_node_wait(&update->attempt, &arena, &reply));
-    const Pb__ReadSessionChangesResult *answer = (const Pb__ReadSessionChangesResult *)(const void *)reply.message;
+    const Pb__ReadSessionChangesResult *answer = update->answer;
     for (size_t i = 0; i < answer->n_doubtful; i++) {
         struct shard_sessions *shard = sessions_of(r, answer->doubtful[i]);
         if (shard != NULL) {

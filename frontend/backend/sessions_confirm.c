@@ -10,8 +10,8 @@ enum err backend_session_confirm(struct backend *b, const struct account_ref *a)
     const struct login_session session = {
         .version = a->version, .app_password = a->grant.app_password, .by_master = a->grant.master != 0};
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
-    const struct backend_request call = {
-        .shard = a->shard, .account = a->id, .method = METHOD_ACCOUNT, .message = &req.base};
+    const Pb__ReadAccountResult *result = NULL;
+    const struct backend_request call = {.shard = a->shard, .account = a->id, .call = rpc_account(&req, &result)};
     SCOPED_ARENA(arena, ANSWER_ARENA_BYTES);
     SCOPED_REPLY(reply);
     if (a->version == 0) {
@@ -20,7 +20,7 @@ enum err backend_session_confirm(struct backend *b, const struct account_ref *a)
     req.account = a->id.v;
     req.have_version = a->version;
     TRY(backend_call(b, &call, &arena, &reply));
-    const Pb__Credentials *changed = ((const Pb__ReadAccountResult *)(const void *)reply.message)->credentials;
+    const Pb__Credentials *changed = result->credentials;
     if (changed != NULL && !login_session_goes_on(session, changed)) {
         return ERR_AUTH;
     }

@@ -24,11 +24,10 @@ static enum err master_ask(struct backend *b, const struct session *s, bool *out
 {
     SCOPED_ARENA(arena, SETTING_ARENA_BYTES);
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadSettingsResult *r = NULL;
     req.kind = PB__SETTING_KIND__SETTING_MASTER;
     req.name = (char *)(uintptr_t)s->master_name;
-    TRY(backend_query(b, (struct shard_id){0}, METHOD_SETTINGS, &req.base, &arena, &reply));
-    const Pb__ReadSettingsResult *r = (const Pb__ReadSettingsResult *)(const void *)reply;
+    TRY(backend_query(b, (struct shard_id){0}, rpc_settings(&req, &r), &arena));
     *out_removed = r->n_settings == 0 || r->settings[0]->master->id != s->master;
     return OK;
 }

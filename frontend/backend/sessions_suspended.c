@@ -32,14 +32,14 @@ static bool outlasts_suspension(const struct session *s, const Pb__ReadSuspended
 static enum err suspension_ask(struct suspension_batch *b)
 {
     SCOPED_ARENA(arena, ANSWER_ARENA_BYTES);
+    const Pb__ReadSuspendedResult *r = NULL;
     SCOPED_REPLY(reply);
     Pb__ReadSuspended req = PB__READ_SUSPENDED__INIT;
-    const struct backend_request call = {.method = METHOD_SUSPENDED, .message = &req.base, .timeout_ms = ASK_MS};
+    const struct backend_request call = {.call = rpc_suspended(&req, &r), .timeout_ms = ASK_MS};
     req.domains = b->domains;
     req.n_domains = b->n;
     const uint64_t asked_ms = clock_mono_ms(clock_system());
     TRY(backend_call(b->backend, &call, &arena, &reply));
-    const Pb__ReadSuspendedResult *r = (const Pb__ReadSuspendedResult *)(const void *)reply.message;
     const uint64_t answered_ms = clock_mono_ms(clock_system());
     for (size_t i = 0; i < b->n && i < r->n_suspended; i++) {
         if (r->suspended[i] || outlasts_suspension(b->sessions[i], r, i, asked_ms)) {

@@ -44,7 +44,8 @@ static enum err settings_query(struct backend *b, const Pb__ReadSettings *req, b
                                const Pb__Setting **out)
 {
     uint8_t scratch[KEY_BYTES_MAX];
-    struct backend_request call = {.method = METHOD_SETTINGS, .message = &req->base};
+    const Pb__ReadSettingsResult *result = NULL;
+    struct backend_request call = {.call = rpc_settings(req, &result)};
     SCOPED_REPLY(reply);
     uint64_t as_of_ms = clock_mono_ms(clock_system());
     if (briefly) {
@@ -56,7 +57,7 @@ static enum err settings_query(struct backend *b, const Pb__ReadSettings *req, b
     }
     reply_cache_put(b->settings, cache_key(req->kind, req->name, scratch), reply.raw.meta,
                     (uint32_t)u64_minus(as_of_ms + SETTINGS_KEEP_MS, clock_mono_ms(clock_system())));
-    *out = only_setting((const Pb__ReadSettingsResult *)(const void *)reply.message);
+    *out = only_setting(result);
     return OK;
 }
 
@@ -112,7 +113,7 @@ enum err settings_get_or_last(struct backend *b, Pb__SettingKind kind, const cha
 static struct slice brand_query(struct backend *b, char *name, struct slice key, struct arena *arena)
 {
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
-    struct backend_request call = {.method = METHOD_SETTINGS, .message = &req.base, .timeout_ms = BRAND_CALL_MS};
+    struct backend_request call = {.call = rpc_settings(&req, NULL), .timeout_ms = BRAND_CALL_MS};
     struct slice packed = slice_str("");
     SCOPED_REPLY(reply);
     req.kind = PB__SETTING_KIND__SETTING_BRAND;
@@ -148,7 +149,7 @@ const Pb__Brand *settings_brand(struct backend *b, const char *name, struct aren
 enum err settings_set(struct backend *b, const Pb__OpSettingSet *op)
 {
     uint8_t scratch[KEY_BYTES_MAX];
-    struct backend_request call = {.method = METHOD_SETTING_SET, .message = &op->base};
+    struct backend_request call = {.call = rpc_setting_set(op)};
     SCOPED_ARENA(arena, WRITE_ARENA_BYTES);
     SCOPED_REPLY(reply);
     enum err e = backend_call_as(b, &call, NULL, &arena, &reply);

@@ -67,7 +67,7 @@ static enum err user_has_folder(struct backend *b, struct account_ref *user, str
     if (req.name == NULL) {
         return ERR_LIMIT;
     }
-    enum err e = backend_account_call(b, user, METHOD_MAILBOXES, &req.base, slice_make(NULL, 0), &arena, &reply);
+    enum err e = backend_account_call(b, user, rpc_mailboxes(&req, NULL), slice_make(NULL, 0), &arena, &reply);
     *out = e == OK;
     if (e == ERR_NOTFOUND || e == ERR_LIMIT || e == ERR_INVAL) { /* with its prefix a share's name may be too deep */
         return OK;

@@ -13,9 +13,7 @@ static enum err rights_read(struct backend *b, struct account_ref *owner, Pb__Re
 {
     SCOPED_REPLY(reply);
     req->account = owner->id.v;
-    TRY(backend_account_call(b, owner, METHOD_RIGHTS, &req->base, slice_make(NULL, 0), arena, &reply));
-    *out = (const Pb__ReadRightsResult *)(const void *)reply.message;
-    return OK;
+    return backend_account_call(b, owner, rpc_rights(req, out), slice_make(NULL, 0), arena, &reply);
 }
 
 /* Today's addresses of the grantees, in their order. NULL for one whose rights do not count. */
@@ -97,6 +95,7 @@ static enum err rights_write(struct changing *c)
 {
     Pb__OpRightsSet op = PB__OP_RIGHTS_SET__INIT;
     SCOPED_ARENA(arena, SCRATCH_BYTES);
+    const Pb__OpRightsSetResult *result = NULL;
     SCOPED_REPLY(reply);
     op.account = c->owner->id.v;
     op.mailbox = (char *)(uintptr_t)c->change->folder;
@@ -107,8 +106,8 @@ static enum err rights_write(struct changing *c)
     op.generation = c->generation;
     /* A session outlasts its user's rename by seconds, and its `anyone` must not come to mean another domain. */
     op.address = c->grantee.user != NULL ? c->user.name : c->owner->name;
-    TRY(backend_account_call(c->backend, c->owner, METHOD_RIGHTS_SET, &op.base, slice_make(NULL, 0), &arena, &reply));
-    const uint64_t generation = ((const Pb__OpRightsSetResult *)(const void *)reply.message)->generation;
+    TRY(backend_account_call(c->backend, c->owner, rpc_rights_set(&op, &result), slice_make(NULL, 0), &arena, &reply));
+    const uint64_t generation = result->generation;
     if (generation != 0 && (c->grantee.user == NULL || c->user.shard.v != 0)) {
         (void)!shares_pointer_drop(c->backend, &c->grantee, c->owner, generation); /* or else shares_prune does */
     }

@@ -51,7 +51,8 @@ static enum err locate(struct backend *b, struct locating *l, struct arena *aren
 {
     Pb__ReadLocate req = l->req;
     Pb__AccountPointer user = PB__ACCOUNT_POINTER__INIT;
-    const struct backend_request call = {.method = METHOD_LOCATE, .message = &req.base};
+    const Pb__ReadLocateResult *found = NULL;
+    const struct backend_request call = {.call = rpc_locate(&req, &found)};
     struct slice key;
     SCOPED_REPLY(reply);
     SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
@@ -71,7 +72,6 @@ static enum err locate(struct backend *b, struct locating *l, struct arena *aren
     } else {
         TRY(backend_call(b, &call, arena, &reply));
     }
-    const Pb__ReadLocateResult *found = (const Pb__ReadLocateResult *)(const void *)reply.message;
     if (found->n_accounts != l->req.n_accounts) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -154,12 +154,12 @@ enum err shares_pointers_read(struct backend *b, const struct account_ref *guest
                               struct pointer_list *out)
 {
     Pb__ReadSharePointers req = PB__READ_SHARE_POINTERS__INIT;
+    const Pb__ReadSharePointersResult *r = NULL;
     const struct backend_request call = {
-        .shard = guest->shard, .account = guest->id, .method = METHOD_SHARE_POINTERS, .message = &req.base};
+        .shard = guest->shard, .account = guest->id, .call = rpc_share_pointers(&req, &r)};
     SCOPED_REPLY(reply);
     req.account = guest->id.v;
     TRY(backend_call(b, &call, arena, &reply));
-    const Pb__ReadSharePointersResult *r = (const Pb__ReadSharePointersResult *)(const void *)reply.message;
     *out = (struct pointer_list){r->owners, r->n_owners};
     return OK;
 }

@@ -23,15 +23,12 @@ enum err shares_grantees_read(struct backend *b, const struct account_ref *owner
                               const Pb__ReadRightsResult **out)
 {
     Pb__ReadRights req = PB__READ_RIGHTS__INIT;
-    const struct backend_request call = {
-        .shard = owner->shard, .account = owner->id, .method = METHOD_RIGHTS, .message = &req.base};
+    const struct backend_request call = {.shard = owner->shard, .account = owner->id, .call = rpc_rights(&req, out)};
     SCOPED_REPLY(reply);
     req.account = owner->id.v;
     req.scope = PB__READ_RIGHTS__SCOPE__GRANTEES;
     req.grantee = grantee;
-    TRY(backend_call(b, &call, arena, &reply));
-    *out = (const Pb__ReadRightsResult *)(const void *)reply.message;
-    return OK;
+    return backend_call(b, &call, arena, &reply);
 }
 
 /* --- one pointer --- */
@@ -40,7 +37,8 @@ static enum err pointer_call(struct backend *b, const struct share_grantee *g, c
                              uint64_t generation, Pb__OpSharePointerSet *op)
 {
     Pb__AccountPointer pointer = PB__ACCOUNT_POINTER__INIT;
-    struct backend_request call = {.method = METHOD_SHARE_POINTER_SET, .message = &op->base};
+    const Pb__OpSharePointerSetResult *result = NULL;
+    struct backend_request call = {.call = rpc_share_pointer_set(op, &result)};
     SCOPED_ARENA(arena, SCRATCH_BYTES);
     SCOPED_REPLY(reply);
     pointer.account = owner->id.v;
@@ -56,7 +54,7 @@ static enum err pointer_call(struct backend *b, const struct share_grantee *g, c
     }
     enum err e = backend_call(b, &call, &arena, &reply);
     op->owner = NULL;
-    if (e == OK && ((const Pb__OpSharePointerSetResult *)(const void *)reply.message)->first) {
+    if (e == OK && result->first) {
         backend_pause(SETTINGS_KEEP_MS);
     }
     return e;
@@ -77,15 +75,16 @@ static enum err generation_raise(struct backend *b, const struct account_ref *ow
                                  struct arena *arena, uint64_t *out)
 {
     Pb__OpRightsSet op = PB__OP_RIGHTS_SET__INIT;
+    const Pb__OpRightsSetResult *result = NULL;
     const struct backend_request call = {
-        .shard = owner->shard, .account = owner->id, .method = METHOD_RIGHTS_SET, .message = &op.base};
+        .shard = owner->shard, .account = owner->id, .call = rpc_rights_set(&op, &result)};
     SCOPED_REPLY(reply);
     op.account = owner->id.v;
     op.mailbox = (char *)(uintptr_t) "INBOX";
     op.grantee = grantee;
     op.mode = PB__OP_RIGHTS_SET__MODE__REMOVE;
     TRY(backend_call(b, &call, arena, &reply));
-    *out = ((const Pb__OpRightsSetResult *)(const void *)reply.message)->generation;
+    *out = result->generation;
     return OK;
 }
 

@@ -137,14 +137,12 @@ static void piece_count(const struct upload *u, size_t record_bytes)
 
 /* --- staging at one commit shard --- */
 
-static struct backend_request commit_shard_request(const struct commit_shard *h, enum method m,
-                                                   const ProtobufCMessage *message)
+static struct backend_request commit_shard_request(const struct commit_shard *h, struct method_call call)
 {
     return (struct backend_request){.shard = h->at.shard,
                                     .account = h->at.account,
                                     .actor = h->at.actor,
-                                    .method = m,
-                                    .message = message,
+                                    .call = call,
                                     .pinned = h->staged_index != 0 || h->at.pinned};
 }
 
@@ -160,7 +158,8 @@ static enum err limit_is_full(enum err e)
 static enum err stage_begin(const struct upload *u, struct commit_shard *h)
 {
     Pb__OpStageBegin op = PB__OP_STAGE_BEGIN__INIT;
-    struct backend_request req = commit_shard_request(h, METHOD_STAGE_BEGIN, &op.base);
+    const Pb__OpStageBeginResult *begun;
+    struct backend_request req = commit_shard_request(h, rpc_stage_begin(&op, &begun));
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     op.account = h->at.account.v;
@@ -173,7 +172,7 @@ static enum err stage_begin(const struct upload *u, struct commit_shard *h)
     }
     TRY(limit_is_full(backend_call(u->backend, &req, &arena, &reply)));
     h->at.shard = reply.shard; /* where the account lives by now */
-    h->staged_index = ((const Pb__OpStageBeginResult *)(const void *)reply.message)->staged_index;
+    h->staged_index = begun->staged_index;
     return OK;
 }
 
@@ -192,7 +191,7 @@ static enum err stage_chunk(const struct upload *u, struct commit_shard *h)
         TRY(stage_begin(u, h));
     }
     Pb__OpStageChunk op = PB__OP_STAGE_CHUNK__INIT;
-    struct backend_request req = commit_shard_request(h, METHOD_STAGE_CHUNK, &op.base);
+    struct backend_request req = commit_shard_request(h, rpc_stage_chunk(&op));
     op.account = h->at.account.v;
     op.staged_index = h->staged_index;
     op.offset = (uint32_t)u->sent;
@@ -206,7 +205,7 @@ static enum err stage_chunk(const struct upload *u, struct commit_shard *h)
 static enum err abort_call(struct backend *b, const struct commit_shard *h)
 {
     Pb__OpStageAbort op = PB__OP_STAGE_ABORT__INIT;
-    struct backend_request req = commit_shard_request(h, METHOD_STAGE_ABORT, &op.base);
+    struct backend_request req = commit_shard_request(h, rpc_stage_abort(&op));
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     op.account = h->at.account.v;
@@ -359,7 +358,7 @@ static void request_fill(struct upload *u, const struct commit_shard *h, const s
 static enum err request_call(struct upload *u, const struct commit_shard *h, const struct upload_request *req,
                              const struct u128 *id, struct arena *arena, struct backend_reply *out)
 {
-    struct backend_request call = commit_shard_request(h, req->method, req->message);
+    struct backend_request call = commit_shard_request(h, req->call);
     call.pinned = call.pinned || h->at.stays;
     call.attach = piece_of(u);
     call.request_id = id;

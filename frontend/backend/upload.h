@@ -39,18 +39,17 @@ MUST_CHECK enum err upload_status(const struct upload *u, uint32_t commit_shard)
 
 /* A request that takes a mail. upload_commit fills in the message's fields that are named here. */
 struct upload_request {
-    enum method method;
-    const ProtobufCMessage *message;
+    struct method_call call;
     Pb__BodySource **body;
     ProtobufCBinaryData *record;
     ProtobufCBinaryData *threading;
     uint32_t *packed;
     const struct u128 *id; /* of the request; NULL: a fresh one */
 };
-/* op: an OpDeliver, OpSend or OpAppend. */
-#define UPLOAD_REQUEST(method, op)                                                                                     \
+/* name is deliver, send or append, and op is that method's request. out_reply is as for rpc_NAME. */
+#define UPLOAD_REQUEST(name, op, out_reply)                                                                            \
     {                                                                                                                  \
-        (method), &(op).base, &(op).body, &(op).record, &(op).threading, &(op).packed, NULL                            \
+        rpc_##name(&(op), out_reply), &(op).body, &(op).record, &(op).threading, &(op).packed, NULL                    \
     }
 
 /* After upload_finish: sends the request with the mail to a commit shard. Returns as backend_call does. */

@@ -27,11 +27,10 @@ struct check {
 static bool check_send(struct watch_registry *r, struct check *c, struct arena *arena)
 {
     Pb__ReadWatch req = PB__READ_WATCH__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadWatchResult *res = NULL;
     req.accounts = c->accounts;
     req.n_accounts = c->n;
-    bool good = backend_query(r->backend, c->shard, METHOD_WATCH, &req.base, arena, &reply) == OK;
-    const Pb__ReadWatchResult *res = (const Pb__ReadWatchResult *)(const void *)reply;
+    bool good = backend_query(r->backend, c->shard, rpc_watch(&req, &res), arena) == OK;
     good = good && res->modseqs.len == c->n * 8;
     for (size_t i = 0; good && i < c->n; i++) {
         struct account_id a = {c->accounts[i]};

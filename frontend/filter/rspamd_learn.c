@@ -71,6 +71,7 @@ static void reading_fini(struct rspamd_learn_reading *r)
 static enum err piece_fetch(struct rspamd_learn_reading *r, uint32_t offset)
 {
     Pb__ReadBody body = PB__READ_BODY__INIT;
+    const Pb__ReadBodyResult *result;
     body.account = r->account.id.v;
     body.mailbox = r->learn_job.mailbox.v;
     body.uid = r->learn_job.uid;
@@ -83,13 +84,12 @@ static enum err piece_fetch(struct rspamd_learn_reading *r, uint32_t offset)
     }
     const struct backend_request request = {.shard = r->account.shard,
                                             .account = r->account.id,
-                                            .method = METHOD_BODY,
-                                            .message = &body.base,
+                                            .call = rpc_body(&body, &result),
                                             .timeout_ms = STORAGE_MS};
     SCOPED_ARENA(arena, 4096);
     backend_reply_fini(&r->piece);
     TRY(backend_call(r->backend, &request, &arena, &r->piece));
-    r->bytes = ((const Pb__ReadBodyResult *)r->piece.message)->size;
+    r->bytes = result->size;
     return OK;
 }
 

@@ -11,10 +11,9 @@ uint32_t abuse_calls_shards(const struct backend *b)
     return backend_has(b, FEATURE_ABUSE) ? abuse_shards(backend_first_shards(b)) : 0;
 }
 
-enum err abuse_calls_send(struct backend *b, struct shard_id shard, enum method method, const ProtobufCMessage *request,
-                          struct arena *arena, ProtobufCMessage **out)
+enum err abuse_calls_send(struct backend *b, struct shard_id shard, struct method_call call, struct arena *arena)
 {
-    enum err e = backend_query(b, shard, method, request, arena, out);
+    enum err e = backend_query(b, shard, call, arena);
     metric_add(&metric_failed, e != OK);
     return e;
 }

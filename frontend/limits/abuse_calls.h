@@ -8,7 +8,6 @@
 
 /* For abuse_shard_of. 0: no node has answered yet, or some node runs an older program. */
 uint32_t abuse_calls_shards(const struct backend *b);
-/* One try, of two seconds at most; a failure is counted. The reply lies in the arena; out is NULL for a method without
- * one. */
-MUST_CHECK enum err abuse_calls_send(struct backend *b, struct shard_id shard, enum method method,
-                                     const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
+/* Tries once, for two seconds at most, and counts a failure. The reply is allocated in the arena. */
+MUST_CHECK enum err abuse_calls_send(struct backend *b, struct shard_id shard, struct method_call call,
+                                     struct arena *arena);

@@ -42,14 +42,13 @@ static void request_fill(struct counters_share *s, struct shard_id shard, uint32
 static enum err shard_send(struct counters_share *s, struct shard_id shard, uint32_t shards)
 {
     Pb__ReadGuardCount req = PB__READ_GUARD_COUNT__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadGuardCountResult *answer = NULL;
     SCOPED_ARENA(arena, ARENA_BYTES);
     request_fill(s, shard, shards, &req);
     if (req.n_keys == 0) {
         return OK;
     }
-    TRY(abuse_calls_send(s->backend, shard, METHOD_GUARD_COUNT, &req.base, &arena, &reply));
-    const Pb__ReadGuardCountResult *answer = (const Pb__ReadGuardCountResult *)(const void *)reply;
+    TRY(abuse_calls_send(s->backend, shard, rpc_guard_count(&req, &answer), &arena));
     uint64_t now_ms = clock_mono_ms(clock_system());
     for (size_t i = 0; i < size_min(req.n_keys, answer->n_others); i++) {
         counters_heard(s->counters, req.keys[i], answer->others[i], now_ms);

@@ -46,10 +46,11 @@ enum err forward_owner_find_address(struct backend *b, struct submit_owner owner
     struct account_ref account = {.id = {owner.account}, .shard = {owner.shard}};
     Pb__ReadAccount read = PB__READ_ACCOUNT__INIT;
     SCOPED_ARENA(scratch, OWNER_ARENA_BYTES);
+    const Pb__ReadAccountResult *result = NULL;
     SCOPED_REPLY(reply);
     read.account = owner.account;
-    TRY(backend_account_call(b, &account, METHOD_ACCOUNT, &read.base, slice_str(""), &scratch, &reply));
-    const char *address = arena_strdup(arena, ((const Pb__ReadAccountResult *)reply.message)->name);
+    TRY(backend_account_call(b, &account, rpc_account(&read, &result), slice_str(""), &scratch, &reply));
+    const char *address = arena_strdup(arena, result->name);
     TRY_ALLOC(address);
     *out = address;
     return OK;

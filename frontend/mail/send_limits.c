@@ -89,10 +89,11 @@ static enum err user_policy_load(struct backend *b, const struct send_limits_con
 static enum err read_hold(struct backend *b, struct account_ref user, struct arena *arena, const char **out)
 {
     Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
+    const Pb__ReadSendCountsResult *result = NULL;
     SCOPED_REPLY(reply);
     req.account = user.id.v;
-    TRY(backend_account_call(b, &user, METHOD_SEND_COUNTS, &req.base, slice_str(""), arena, &reply));
-    *out = arena_strdup(arena, ((const Pb__ReadSendCountsResult *)reply.message)->held);
+    TRY(backend_account_call(b, &user, rpc_send_counts(&req, &result), slice_str(""), arena, &reply));
+    *out = arena_strdup(arena, result->held);
     TRY_ALLOC(*out);
     return OK;
 }
@@ -121,10 +122,10 @@ static enum err totals_take(struct backend *b, struct send_ticket *t, struct are
     if (held) {
         return OK;
     }
-    struct backend_request req = {.method = METHOD_SEND_COUNT, .message = &count->base};
+    const Pb__OpSendCountResult *result = NULL;
+    struct backend_request req = {.call = rpc_send_count(count, &result)};
     SCOPED_REPLY(reply);
     TRY(backend_call(b, &req, arena, &reply));
-    const Pb__OpSendCountResult *result = (const Pb__OpSendCountResult *)reply.message;
     t->exceeded = result->exceeded;
     count->counted_ms = result->counted_ms;
     t->counted = result->exceeded[0] == '\0';
@@ -133,7 +134,7 @@ static enum err totals_take(struct backend *b, struct send_ticket *t, struct are
 
 static enum err totals_correct(struct backend *b, const Pb__OpSendCount *count)
 {
-    struct backend_request req = {.method = METHOD_SEND_COUNT, .message = &count->base, .timeout_ms = CORRECTION_MS};
+    struct backend_request req = {.call = rpc_send_count(count, NULL), .timeout_ms = CORRECTION_MS};
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     return backend_call(b, &req, &arena, &reply);

@@ -570,25 +570,30 @@ static enum err commit_prepare(const struct submit *s, Pb__OpSend *op, struct se
 }
 
 enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t commit_shard,
-                       struct backend_reply *out)
+                       const Pb__OpSendResult **out)
 {
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, *op);
+    const Pb__OpSendResult *result = NULL;
+    const struct upload_request req = UPLOAD_REQUEST(send, *op, &result);
     struct send_ticket *ticket = NULL;
+    SCOPED_REPLY(reply);
     TRY(commit_prepare(s, op, &ticket));
-    enum err e = upload_commit(upload, commit_shard, &req, s->arena, out);
-    send_limits_end(s->cfg->backend, ticket, e, (const Pb__OpSendResult *)out->message);
-    return e;
+    enum err e = upload_commit(upload, commit_shard, &req, s->arena, &reply);
+    send_limits_end(s->cfg->backend, ticket, e, result);
+    TRY(e);
+    *out = result;
+    return OK;
 }
 
 enum err submit_commit_spooled(struct submit *s, Pb__OpSend *op, const struct upload_commit_shard *at,
                                const struct spooled_message *mail)
 {
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, *op);
+    const Pb__OpSendResult *result = NULL;
+    const struct upload_request req = UPLOAD_REQUEST(send, *op, &result);
     struct send_ticket *ticket = NULL;
     SCOPED_REPLY(reply);
     TRY(commit_prepare(s, op, &ticket));
     enum err e = upload_spooled(s->cfg->backend, at, mail, &req, s->arena, &reply);
-    send_limits_end(s->cfg->backend, ticket, e, (const Pb__OpSendResult *)reply.message);
+    send_limits_end(s->cfg->backend, ticket, e, result);
     return e;
 }
 

@@ -96,7 +96,7 @@ void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver
 
 /* Commits s->mails in one SEND with what `op` has already, within the limits of the user who is charged. */
 MUST_CHECK enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t commit_shard,
-                                  struct backend_reply *out);
+                                  const Pb__OpSendResult **out);
 /* The same for a message that has not been uploaded yet. */
 MUST_CHECK enum err submit_commit_spooled(struct submit *s, Pb__OpSend *op, const struct upload_commit_shard *at,
                                           const struct spooled_message *mail);

@@ -69,7 +69,7 @@ static enum err commit_text(const struct submit *s, const struct submit_text *t,
 {
     Pb__OpSend op = PB__OP_SEND__INIT;
     Pb__TraceAuthor author = PB__TRACE_AUTHOR__INIT;
-    struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
+    struct upload_request req = UPLOAD_REQUEST(send, op, NULL);
     req.id = t->request_id;
     op.id = (char *)(uintptr_t)t->id;
     op.reverse_path = (char *)(uintptr_t)t->reverse_path;

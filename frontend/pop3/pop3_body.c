@@ -122,11 +122,9 @@ static enum err send_end(struct sender *t)
     return conn_write_slice(t->s->conn, buf_slice(&t->out));
 }
 
-static enum err use_reply(struct sender *t, const struct backend_reply *reply)
+static enum err use_reply(struct sender *t, const Pb__ReadBodyResult *r, const struct backend_reply *reply)
 {
-    const Pb__ReadBodyResult *r = (const Pb__ReadBodyResult *)reply->message;
-    bool more = r != NULL && t->offset < r->size;
-    if (r == NULL || (more && reply->attach.n == 0)) {
+    if (t->offset < r->size && reply->attach.n == 0) {
         return ERR_HERE(ERR_CORRUPT);
     }
     t->size = r->size;
@@ -160,6 +158,7 @@ static enum err send_next(struct sender *t, uint32_t bytes)
     struct pop3_session *s = t->s;
     SCOPED_REPLY(reply);
     Pb__ReadBody req = PB__READ_BODY__INIT;
+    const Pb__ReadBodyResult *result;
     req.account = s->account.id.v;
     req.mailbox = s->drop.mailbox;
     req.uid = t->uid;
@@ -174,9 +173,9 @@ static enum err send_next(struct sender *t, uint32_t bytes)
     req.end = needed_end(t);
     req.until_hole = is_top(t);
     SCOPED_ARENA(arena, CALL_BYTES_MAX);
-    TRY(backend_account_call(s->cfg->backend, &s->account, METHOD_BODY, &req.base, slice_make(NULL, 0), &arena,
+    TRY(backend_account_call(s->cfg->backend, &s->account, rpc_body(&req, &result), slice_make(NULL, 0), &arena,
                              &reply));
-    return use_reply(t, &reply);
+    return use_reply(t, result, &reply);
 }
 
 static enum err send_all(struct sender *t, uint32_t bytes)

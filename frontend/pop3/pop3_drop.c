@@ -56,6 +56,7 @@ static enum err drop_reserve(struct pop3_drop *d, uint32_t n)
 static enum err select_inbox(struct pop3_drop *d, struct backend *b, struct account_ref *a, uint32_t messages_max,
                              uint32_t *out_uidnext)
 {
+    const Pb__ReadSelectResult *r = NULL;
     SCOPED_REPLY(reply);
     Pb__ReadSelect req = PB__READ_SELECT__INIT;
     req.account = a->id.v;
@@ -63,8 +64,7 @@ static enum err select_inbox(struct pop3_drop *d, struct backend *b, struct acco
     req.pages = true;
     req.from_uid = UINT32_MAX; /* no UIDs: they come with the sizes */
     SCOPED_ARENA(arena, CALL_BYTES_MAX);
-    TRY(backend_account_call(b, a, METHOD_SELECT, &req.base, slice_make(NULL, 0), &arena, &reply));
-    const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
+    TRY(backend_account_call(b, a, rpc_select(&req, &r), slice_make(NULL, 0), &arena, &reply));
     if (r == NULL || r->info == NULL) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -131,6 +131,7 @@ static enum err take_page(struct pop3_drop *d, const Pb__ReadFetchResult *r)
 static enum err fetch_page(struct pop3_drop *d, struct backend *b, struct account_ref *a, struct slice uids,
                            uint32_t *io_from)
 {
+    const Pb__ReadFetchResult *r = NULL;
     SCOPED_REPLY(reply);
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
     req.account = a->id.v;
@@ -141,8 +142,7 @@ static enum err fetch_page(struct pop3_drop *d, struct backend *b, struct accoun
     req.columns = PAGE_COLUMNS;
     req.max_bytes = PAGE_BYTES_MAX;
     SCOPED_ARENA(arena, CALL_BYTES_MAX);
-    TRY(backend_account_call(b, a, METHOD_FETCH, &req.base, slice_make(NULL, 0), &arena, &reply));
-    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
+    TRY(backend_account_call(b, a, rpc_fetch(&req, &r), slice_make(NULL, 0), &arena, &reply));
     TRY(take_page(d, r));
     if (r->next_uid != 0 && r->next_uid <= *io_from) {
         return ERR_HERE(ERR_CORRUPT); /* it would never end */
@@ -224,7 +224,7 @@ static enum err expunge_call(const struct pop3_drop *d, struct backend *b, struc
     req.uids.len = encoded.len;
     req.pop3_term = lock->term;
     req.pop3_shard = lock->shard.v;
-    return backend_account_call(b, a, METHOD_EXPUNGE, &req.base, slice_make(NULL, 0), &arena, &reply);
+    return backend_account_call(b, a, rpc_expunge(&req, NULL), slice_make(NULL, 0), &arena, &reply);
 }
 
 /* Up to OP_UIDS_MAX marked messages from *io_index on. */
@@ -309,7 +309,7 @@ static enum err set_some_seen(const struct pop3_drop *d, struct backend *b, stru
     req.uids = (ProtobufCBinaryData){.len = encoded.len, .data = (uint8_t *)buf_slice(&encoded).p};
     req.mode = PB__OP_STORE__MODE__ADD;
     req.flags = FLAG_SEEN;
-    return backend_account_call(b, a, METHOD_STORE, &req.base, slice_make(NULL, 0), &arena, &reply);
+    return backend_account_call(b, a, rpc_store(&req, NULL), slice_make(NULL, 0), &arena, &reply);
 }
 
 enum err pop3_drop_set_seen(const struct pop3_drop *d, struct backend *b, struct account_ref *a)

@@ -11,14 +11,14 @@
 
 static enum err lock_call(struct backend *b, struct account_ref *a, struct slice token, struct pop3_lock *out)
 {
+    const Pb__ReadPop3LockResult *r = NULL;
     SCOPED_REPLY(reply);
     Pb__ReadPop3Lock req = PB__READ_POP3_LOCK__INIT;
     req.account = a->id.v;
     req.token.data = (uint8_t *)token.p;
     req.token.len = token.n;
     SCOPED_ARENA(arena, CALL_BYTES_MAX);
-    TRY(backend_account_call(b, a, METHOD_POP3_LOCK, &req.base, slice_make(NULL, 0), &arena, &reply));
-    const Pb__ReadPop3LockResult *r = (const Pb__ReadPop3LockResult *)reply.message;
+    TRY(backend_account_call(b, a, rpc_pop3_lock(&req, &r), slice_make(NULL, 0), &arena, &reply));
     if (r == NULL || r->token.len != sizeof(out->token.b)) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -80,11 +80,8 @@ void pop3_lock_release(struct pop3_lock *l, struct backend *b, struct account_re
     req.token.data = l->token.b;
     req.token.len = sizeof(l->token.b);
     req.unlock = true;
-    const struct backend_request call = {.shard = a->shard,
-                                         .account = a->id,
-                                         .method = METHOD_POP3_LOCK,
-                                         .message = &req.base,
-                                         .timeout_ms = RELEASE_MS_MAX};
+    const struct backend_request call = {
+        .shard = a->shard, .account = a->id, .call = rpc_pop3_lock(&req, NULL), .timeout_ms = RELEASE_MS_MAX};
     l->held = false;
     SCOPED_ARENA(arena, CALL_BYTES_MAX);
     (void)!backend_call(b, &call, &arena, &reply);

@@ -85,16 +85,16 @@ static enum err page_call(struct pop3_session *s, const struct uidset *uids, str
     SCOPED_BUF(encoded, CALL_BYTES_MAX);
     TRY(uidset_encode(uids, &encoded));
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
+    const Pb__ReadFetchResult *r;
     req.account = s->account.id.v;
     req.mailbox = s->drop.mailbox;
     req.uids.data = (uint8_t *)buf_slice(&encoded).p;
     req.uids.len = encoded.len;
     req.from_uid = 1;
     req.columns = FETCH_COL_SIZE | FETCH_COL_CONTENT;
-    TRY(backend_account_call(s->cfg->backend, &s->account, METHOD_FETCH, &req.base, slice_make(NULL, 0), &p->arena,
+    TRY(backend_account_call(s->cfg->backend, &s->account, rpc_fetch(&req, &r), slice_make(NULL, 0), &p->arena,
                              &p->reply));
-    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)p->reply.message;
-    if (r == NULL || !fetch_columns_complete(r, req.columns)) {
+    if (!fetch_columns_complete(r, req.columns)) {
         return ERR_HERE(ERR_CORRUPT);
     }
     p->answer = r;

@@ -82,14 +82,14 @@ static enum err lease_ask(struct backend *b, struct proxy_lease *lease)
     Pb__ProxyLease *rows[] = {&lease->row};
     Pb__ReadProxyLeases req = PB__READ_PROXY_LEASES__INIT;
     SCOPED_ARENA(arena, ARENA_BYTES);
+    const Pb__ReadProxyLeasesResult *r = NULL;
     SCOPED_REPLY(reply);
     req.wanted = rows;
     req.n_wanted = 1;
     const struct backend_request call = {
-        .shard = lease->shard, .method = METHOD_PROXY_LEASES, .message = &req.base, .timeout_ms = TAKE_MS};
+        .shard = lease->shard, .call = rpc_proxy_leases(&req, &r), .timeout_ms = TAKE_MS};
     lease->until_ms = clock_mono_ms(clock_system()) + PROXY_LEASE_MS;
     TRY(backend_call(b, &call, &arena, &reply));
-    const Pb__ReadProxyLeasesResult *r = (const Pb__ReadProxyLeasesResult *)(const void *)reply.message;
     if (r->n_verdicts != 1 || r->verdicts[0] == PB__READ_PROXY_LEASES_RESULT__VERDICT__UNKNOWN) {
         return ERR_UNAVAILABLE;
     }
@@ -158,10 +158,9 @@ static void lease_page_add(struct lease_shard *shard, struct lease_page *page, s
 
 static enum err lease_page_send(struct lease_shard *shard, const struct lease_page *page, struct arena *arena)
 {
-    ProtobufCMessage *reply;
+    const Pb__ReadProxyLeasesResult *r = NULL;
     uint64_t until_ms = clock_mono_ms(clock_system()) + PROXY_LEASE_MS;
-    TRY(backend_query(shard->all->backend, shard->id, METHOD_PROXY_LEASES, &page->request.base, arena, &reply));
-    const Pb__ReadProxyLeasesResult *r = (const Pb__ReadProxyLeasesResult *)(const void *)reply;
+    TRY(backend_query(shard->all->backend, shard->id, rpc_proxy_leases(&page->request, &r), arena));
     if (r->n_verdicts != page->request.n_wanted || r->n_shards != r->n_verdicts) {
         return ERR_HERE(ERR_CORRUPT);
     }

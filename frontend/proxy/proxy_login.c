@@ -26,13 +26,11 @@ static enum err account_state_read(struct proxy_attempt *t, struct arena *arena,
     req.have_version = t->account.version;
     arena_reset(arena);
     enum err e =
-        backend_account_call(t->proxies->backend, &t->account, METHOD_ACCOUNT, &req.base, slice_str(""), arena, &reply);
+        backend_account_call(t->proxies->backend, &t->account, rpc_account(&req, out), slice_str(""), arena, &reply);
     if (e == ERR_NOTFOUND) {
         return ERR_STALE;
     }
-    TRY(e);
-    *out = (const Pb__ReadAccountResult *)(const void *)reply.message;
-    return OK;
+    return e;
 }
 
 static enum err freeze_pause(struct proxy_attempt *t)

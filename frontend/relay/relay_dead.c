@@ -67,11 +67,12 @@ static void receipt_read(struct relay_dead_delivery *d, const Pb__QueueReceipt *
 static enum err deliveries_report(struct relay *r, uint64_t holder, struct relay_dead_delivery *d, size_t n)
 {
     SCOPED_ARENA(arena, CALL_ARENA_BYTES);
+    const Pb__OpQueueReportResult *answer = NULL;
     SCOPED_REPLY(reply);
     Pb__QueueResult *pointers[CALL_RESULTS_MAX];
     Pb__OpQueueReport op = PB__OP_QUEUE_REPORT__INIT;
     struct backend_request request = {
-        .shard = {d->what.shard}, .method = METHOD_QUEUE_REPORT, .message = &op.base, .timeout_ms = CALL_MS};
+        .shard = {d->what.shard}, .call = rpc_queue_report(&op, &answer), .timeout_ms = CALL_MS};
     struct result *results = arena_alloc(&arena, n * sizeof(*results));
     TRY_ALLOC(results);
     for (size_t i = 0; i < n; i++) {
@@ -82,7 +83,6 @@ static enum err deliveries_report(struct relay *r, uint64_t holder, struct relay
     op.results = pointers;
     op.n_results = n;
     TRY(backend_call(r->config.backend, &request, &arena, &reply));
-    const Pb__OpQueueReportResult *answer = (const Pb__OpQueueReportResult *)reply.message;
     if (answer->n_receipts != n) {
         return ERR_HERE(ERR_CORRUPT);
     }

@@ -183,10 +183,11 @@ static enum err take_once(struct relay_poller *p, bool leaving)
 {
     struct relay *r = p->relay;
     SCOPED_ARENA(arena, CALL_ARENA_BYTES);
+    const Pb__ReadQueueTakeResult *result = NULL;
     SCOPED_REPLY(reply);
     Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
     struct backend_node_request request = {
-        .node = p->node, .method = METHOD_QUEUE_TAKE, .message = &take.base, .timeout_ms = LEAVE_MS};
+        .node = p->node, .call = rpc_queue_take(&take, &result), .timeout_ms = LEAVE_MS};
     Pb__QueueRelayHost host = PB__QUEUE_RELAY_HOST__INIT;
     host.name = r->config.host.name;
     host.pod_uid = r->config.host.pod_uid;
@@ -222,7 +223,7 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     TRY(e);
     p->orphans = NULL;
     arena_reset(&p->orphans_arena);
-    return accept_batch(p, (const Pb__ReadQueueTakeResult *)reply.message, take.relay, asked_ms);
+    return accept_batch(p, result, take.relay, asked_ms);
 }
 
 static void set_answers(struct relay_poller *p, bool answers)

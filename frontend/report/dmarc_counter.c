@@ -19,12 +19,12 @@ static void set_messages(ProtobufCMessage *count, uint64_t number)
     ((Pb__DmarcCount *)count)->row->messages = number;
 }
 
-static const ProtobufCMessage *make_request(ProtobufCMessage **counts, size_t n, struct arena *arena)
+static struct method_call make_call(ProtobufCMessage **counts, size_t n, struct arena *arena)
 {
     Pb__OpDmarcCount op = PB__OP_DMARC_COUNT__INIT;
     op.counts = (Pb__DmarcCount **)counts;
     op.n_counts = n;
-    return arena_dup(arena, &op, sizeof(op));
+    return rpc_dmarc_count(arena_dup(arena, &op, sizeof(op)));
 }
 
 enum err dmarc_counter_open(struct backend *b, const char *sender, uint64_t every_ms, struct dmarc_counter **out)
@@ -36,7 +36,7 @@ enum err dmarc_counter_open(struct backend *b, const char *sender, uint64_t ever
                                               .method = METHOD_DMARC_COUNT,
                                               .count_type = &pb__dmarc_count__descriptor,
                                               .set_number = set_messages,
-                                              .make_request = make_request};
+                                              .make_call = make_call};
     struct report_counter *sums;
     TRY(report_counter_open(&cfg, &sums));
     struct dmarc_counter *t = mem_alloc(sizeof(*t));

@@ -7,13 +7,10 @@
 static enum err read_page(const struct report_source *from, const Pb__Report *of, ProtobufCBinaryData after,
                           struct arena *arena, const Pb__ReadDmarcCountsResult **out)
 {
-    ProtobufCMessage *reply;
     Pb__ReadDmarcCounts read = PB__READ_DMARC_COUNTS__INIT;
     read.of = (Pb__Report *)of;
     read.after = after;
-    TRY(from->call(from->user, METHOD_DMARC_COUNTS, &read.base, arena, &reply));
-    *out = (const Pb__ReadDmarcCountsResult *)reply;
-    return OK;
+    return from->call(from->user, rpc_dmarc_counts(&read, out), arena);
 }
 
 /* Moves `after` on; it is empty behind the last page. */
@@ -72,9 +69,8 @@ static enum err read_counts(const struct report_source *from, struct arena *aren
     read.day = r->head->day;
     read.domain = r->head->domain;
     do {
-        ProtobufCMessage *reply;
-        TRY(from->call(from->user, METHOD_TLS_COUNTS, &read.base, arena, &reply));
-        const Pb__ReadTlsCountsResult *page = (const Pb__ReadTlsCountsResult *)reply;
+        const Pb__ReadTlsCountsResult *page = NULL;
+        TRY(from->call(from->user, rpc_tls_counts(&read, &page), arena));
         TRY(buf_append(&counts, page->counts, page->n_counts * sizeof(void *)));
         read.after = page->next;
     } while (read.after.len > 0);

@@ -2,12 +2,11 @@
 #pragma once
 
 #include "frontend/report/report.h"
-#include "proto/rpc/method.h"
+#include "proto/rpc/method_call.h"
 
 struct report_source {
     /* Calls the directory. The reply lies in the arena. */
-    enum err (*call)(void *user, enum method method, const ProtobufCMessage *request, struct arena *arena,
-                     ProtobufCMessage **out_reply);
+    enum err (*call)(void *user, struct method_call call, struct arena *arena);
     void *user;
 };
 

@@ -48,14 +48,11 @@ void report_send_metrics_register(void)
     }
 }
 
-static enum err call_directory(void *backend, enum method method, const ProtobufCMessage *request, struct arena *arena,
-                               ProtobufCMessage **out_reply)
+static enum err call_directory(void *backend, struct method_call call, struct arena *arena)
 {
-    const struct backend_request call = {.method = method, .message = request, .timeout_ms = CALL_MS};
+    const struct backend_request request = {.call = call, .timeout_ms = CALL_MS};
     SCOPED_REPLY(reply);
-    TRY(backend_call(backend, &call, arena, &reply));
-    *out_reply = reply.message;
-    return OK;
+    return backend_call(backend, &request, arena, &reply);
 }
 
 struct report_source report_source_of(struct backend *b)
@@ -125,7 +122,6 @@ static enum err queue_mail(struct attempt *a)
 /* The report is removed only after its mail is stored, so a crash in between repeats the mail's request. */
 static enum err attempt_run(struct attempt *a)
 {
-    ProtobufCMessage *reply;
     Pb__OpReportDone done = PB__OP_REPORT_DONE__INIT;
     done.report = (Pb__Report *)a->which;
     enum err e = queue_mail(a);
@@ -133,7 +129,7 @@ static enum err attempt_run(struct attempt *a)
         return e;
     }
     a->sent = e == OK;
-    e = call_directory(a->queue->backend, METHOD_REPORT_DONE, &done.base, a->arena, &reply);
+    e = call_directory(a->queue->backend, rpc_report_done(&done), a->arena);
     if (e != OK) {
         a->why = "it cannot be removed from the directory";
     }

@@ -59,11 +59,11 @@ static enum err table_read(struct backend *backend, struct arena *arena, struct 
 {
     Pb__ReadSettings read = PB__READ_SETTINGS__INIT;
     read.kind = PB__SETTING_KIND__SETTING_ROUTE;
-    const struct backend_request request = {.method = METHOD_SETTINGS, .message = &read.base};
+    const Pb__ReadSettingsResult *page = NULL;
+    const struct backend_request request = {.call = rpc_settings(&read, &page)};
     for (bool more = true; more;) {
         SCOPED_REPLY(reply);
         TRY(backend_call(backend, &request, arena, &reply));
-        const Pb__ReadSettingsResult *page = (const Pb__ReadSettingsResult *)reply.message;
         for (size_t i = 0; i < page->n_settings; i++) {
             TRY(table_add(table, page->settings[i], arena));
             read.after = page->settings[i]->name;

@@ -93,12 +93,12 @@ static void set_sessions(ProtobufCMessage *count, uint64_t number)
     ((Pb__TlsCount *)count)->sessions = number;
 }
 
-static const ProtobufCMessage *make_request(ProtobufCMessage **counts, size_t n, struct arena *arena)
+static struct method_call make_call(ProtobufCMessage **counts, size_t n, struct arena *arena)
 {
     Pb__OpTlsCount op = PB__OP_TLS_COUNT__INIT;
     op.counts = (Pb__TlsCount **)counts;
     op.n_counts = n;
-    return arena_dup(arena, &op, sizeof(op));
+    return rpc_tls_count(arena_dup(arena, &op, sizeof(op)));
 }
 
 enum err tls_counter_open(struct backend *backend, struct report_counter **out)
@@ -110,7 +110,7 @@ enum err tls_counter_open(struct backend *backend, struct report_counter **out)
                                               .method = METHOD_TLS_COUNT,
                                               .count_type = &pb__tls_count__descriptor,
                                               .set_number = set_sessions,
-                                              .make_request = make_request};
+                                              .make_call = make_call};
     for (size_t i = 0; i < sizeof(policies) / sizeof(policies[0]); i++) {
         metric_register(&policies[i].successes);
         metric_register(&policies[i].failures);

@@ -35,7 +35,7 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
     Pb__Handoff *handoffs[] = {&handoff};
     Pb__QueueMail *mails[1];
     Pb__OpSend op = PB__OP_SEND__INIT;
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
+    const struct upload_request req = UPLOAD_REQUEST(send, op, NULL);
     SCOPED_REPLY(reply);
     row.account = d->account.id.v;
     row.address = (char *)(uintptr_t)d->address;

@@ -22,14 +22,14 @@ struct u128 script_dup_records_key(struct slice text)
 enum err script_dup_records_read(struct backend *b, struct account_ref *a, struct slice text, uint32_t *out_count)
 {
     SCOPED_ARENA(arena, ARENA_BYTES);
+    const Pb__ReadMarksResult *r = NULL;
     SCOPED_REPLY(reply);
     struct u128 key = script_dup_records_key(text);
     Pb__ReadMarks req = PB__READ_MARKS__INIT;
     req.account = a->id.v;
     req.keys = &(ProtobufCBinaryData){.len = sizeof(key.b), .data = key.b};
     req.n_keys = 1;
-    TRY(backend_account_call(b, a, METHOD_MARKS, &req.base, slice_str(""), &arena, &reply));
-    const Pb__ReadMarksResult *r = (const Pb__ReadMarksResult *)reply.message;
+    TRY(backend_account_call(b, a, rpc_marks(&req, &r), slice_str(""), &arena, &reply));
     if (r->n_counts != 1) {
         return ERR_HERE(ERR_PROTOCOL);
     }

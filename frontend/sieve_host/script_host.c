@@ -145,7 +145,7 @@ enum err script_host_create_shared(struct script_host *h, const char *name, bool
     op.account = (*out_account)->id.v;
     op.needed_rights = h->share_right;
     op.name = (char *)(uintptr_t)within;
-    e = backend_account_call(h->backend, *out_account, METHOD_MAILBOX_CREATE, &op.base, slice_make(NULL, 0), h->arena,
+    e = backend_account_call(h->backend, *out_account, rpc_mailbox_create(&op, NULL), slice_make(NULL, 0), h->arena,
                              &reply);
     if (e == ERR_PERM || e == ERR_LIMIT || e == ERR_INVAL) {
         return ERR_NOTFOUND;

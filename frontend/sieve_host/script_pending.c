@@ -41,7 +41,8 @@ static enum err commit_pending(const struct script_pending *pending_ids, struct 
                                const struct spooled_message *content, struct arena *arena)
 {
     const struct script_plan *p = pending_ids->plan;
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+    const Pb__OpDeliverResult *result;
+    const struct upload_request req = UPLOAD_REQUEST(deliver, op, &result);
     Pb__Handoff handoff = PB__HANDOFF__INIT;
     SCOPED_REPLY(reply);
     if (pending_are_used_up(pending_ids)) {
@@ -55,15 +56,14 @@ static enum err commit_pending(const struct script_pending *pending_ids, struct 
     op.n_handoffs = 1;
     op.pending = true;
     TRY(upload_spooled(p->host->backend, &p->recipient->commit_shard, content, &req, arena, &reply));
-    pending_ids->out->pending_ids[pending_ids->out->n_pending_ids++] =
-        ((const Pb__OpDeliverResult *)reply.message)->pending_id;
+    pending_ids->out->pending_ids[pending_ids->out->n_pending_ids++] = result->pending_id;
     return OK;
 }
 
 static enum err commit_at_once(const struct script_plan *p, Pb__OpDeliver op, const struct spooled_message *content,
                                struct arena *arena)
 {
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+    const struct upload_request req = UPLOAD_REQUEST(deliver, op, NULL);
     SCOPED_REPLY(reply);
     return upload_spooled(p->host->backend, &p->recipient->commit_shard, content, &req, arena, &reply);
 }

@@ -54,12 +54,13 @@ enum err script_store_list(struct backend *b, struct account_ref *a, struct aren
     static const Pb__ReadScriptListResult none = PB__READ_SCRIPT_LIST_RESULT__INIT;
     const Pb__ReadScriptListResult *result = &none;
     Pb__ReadScriptList req = PB__READ_SCRIPT_LIST__INIT;
+    const Pb__ReadScriptListResult *answer = NULL;
     SCOPED_REPLY(reply);
     req.account = a->id.v;
-    enum err e = backend_account_call(b, a, METHOD_SCRIPT_LIST, &req.base, slice_str(""), arena, &reply);
+    enum err e = backend_account_call(b, a, rpc_script_list(&req, &answer), slice_str(""), arena, &reply);
     if (e != ERR_UNSUPPORTED) { /* an older node has no scripts */
         TRY(e);
-        result = (const Pb__ReadScriptListResult *)(const void *)reply.message;
+        result = answer;
     }
     struct script_info *list = arena_calloc(arena, result->n_scripts + 1, sizeof(*list));
     TRY_ALLOC(list);
@@ -86,10 +87,9 @@ void script_reading_fini(struct script_reading *r)
 }
 
 /* ERR_STALE: the script was replaced since the piece before. */
-static enum err reading_extend(struct script_reading *r, const Pb__ReadScript *req, const struct backend_reply *reply,
-                               bool *out_whole)
+static enum err reading_extend(struct script_reading *r, const Pb__ReadScript *req, const Pb__ScriptInfo *info,
+                               struct slice piece, bool *out_whole)
 {
-    const Pb__ScriptInfo *info = ((const Pb__ReadScriptResult *)(const void *)reply->message)->script;
     if (info == NULL) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -98,8 +98,8 @@ static enum err reading_extend(struct script_reading *r, const Pb__ReadScript *r
     }
     r->version = info->version;
     snprintf(r->name, sizeof(r->name), "%s", info->name);
-    *out_whole = reply->attach.n < SCRIPT_PIECE_BYTES;
-    return buf_append_slice(&r->bytes, reply->attach);
+    *out_whole = piece.n < SCRIPT_PIECE_BYTES;
+    return buf_append_slice(&r->bytes, piece);
 }
 
 static enum err reading_fill(struct backend *b, struct account_ref *a, Pb__ReadScript *req, struct script_reading *r)
@@ -110,12 +110,13 @@ static enum err reading_fill(struct backend *b, struct account_ref *a, Pb__ReadS
             TRY(script_slot_expect(2 * SCRIPT_PIECE_BYTES));
         }
         SCOPED_ARENA(arena, SCRIPT_CALL_ARENA_BYTES);
+        const Pb__ReadScriptResult *result = NULL;
         SCOPED_REPLY(reply);
         req->offset = (uint32_t)r->bytes.len;
-        TRY(backend_account_call(b, a, METHOD_SCRIPT, &req->base, slice_str(""), &arena, &reply));
-        TRY(reading_extend(r, req, &reply, &whole));
+        TRY(backend_account_call(b, a, rpc_script(req, &result), slice_str(""), &arena, &reply));
+        TRY(reading_extend(r, req, result->script, reply.attach, &whole));
         if (a->version == 0) { /* a session keeps the namespace of its login */
-            a->names = namespace_of(((const Pb__ReadScriptResult *)(const void *)reply.message)->folder_namespace);
+            a->names = namespace_of(result->folder_namespace);
         }
     }
     return OK;
@@ -186,11 +187,12 @@ static enum err pieces_put(struct backend *b, struct account_ref *a, Pb__OpScrip
     do {
         struct slice piece = slice_sub(content, op.offset, (size_t)op.offset + SCRIPT_PIECE_BYTES);
         SCOPED_ARENA(arena, SCRIPT_CALL_ARENA_BYTES);
+        const Pb__OpScriptPutResult *result = NULL;
         SCOPED_REPLY(reply);
         op.piece = (ProtobufCBinaryData){.len = piece.n, .data = (uint8_t *)(uintptr_t)piece.p};
         TRY(backend_session_confirm(b, a));
-        TRY(backend_account_call(b, a, METHOD_SCRIPT_PUT, &op.base, slice_str(""), &arena, &reply));
-        op.version = ((const Pb__OpScriptPutResult *)(const void *)reply.message)->version;
+        TRY(backend_account_call(b, a, rpc_script_put(&op, &result), slice_str(""), &arena, &reply));
+        op.version = result->version;
         op.offset += (uint32_t)piece.n;
     } while (op.offset < content.n);
     return OK;
@@ -238,12 +240,12 @@ enum err script_store_put_if(struct backend *b, struct account_ref *a, const cha
     return content_put(b, a, name, text, program, &compare);
 }
 
-static enum err scripts_change(struct backend *b, struct account_ref *a, enum method m, const ProtobufCMessage *op)
+static enum err scripts_change(struct backend *b, struct account_ref *a, struct method_call call)
 {
     SCOPED_ARENA(arena, SCRIPT_CALL_ARENA_BYTES);
     SCOPED_REPLY(reply);
     TRY(backend_session_confirm(b, a));
-    return backend_account_call(b, a, m, op, slice_str(""), &arena, &reply);
+    return backend_account_call(b, a, call, slice_str(""), &arena, &reply);
 }
 
 static enum err script_must_exist(struct backend *b, struct account_ref *a, const char *name)
@@ -272,7 +274,7 @@ enum err script_store_activate_soon(struct backend *b, struct account_ref *a, co
         TRY(script_must_exist(b, a, name)); /* a wrong name must not flag a user without scripts */
         TRY(script_store_flag(b, a));
     }
-    return scripts_change(b, a, METHOD_SCRIPT_ACTIVATE, &op.base);
+    return scripts_change(b, a, rpc_script_activate(&op));
 }
 
 enum err script_store_activate(struct backend *b, struct account_ref *a, const char *name)
@@ -290,7 +292,7 @@ enum err script_store_rename(struct backend *b, struct account_ref *a, const cha
     op.account = a->id.v;
     TRY(script_name_take(from, &op.from));
     TRY(script_name_take(to, &op.to));
-    return scripts_change(b, a, METHOD_SCRIPT_RENAME, &op.base);
+    return scripts_change(b, a, rpc_script_rename(&op));
 }
 
 enum err script_store_delete(struct backend *b, struct account_ref *a, const char *name)
@@ -298,5 +300,5 @@ enum err script_store_delete(struct backend *b, struct account_ref *a, const cha
     Pb__OpScriptDelete op = PB__OP_SCRIPT_DELETE__INIT;
     op.account = a->id.v;
     TRY(script_name_take(name, &op.name));
-    return scripts_change(b, a, METHOD_SCRIPT_DELETE, &op.base);
+    return scripts_change(b, a, rpc_script_delete(&op));
 }

@@ -17,13 +17,13 @@
 static enum err user_flag_read(struct backend *b, const struct account_ref *a, Pb__HasScripts *out)
 {
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
-    struct backend_request call = {.method = METHOD_SETTINGS, .message = &req.base};
+    const Pb__ReadSettingsResult *r = NULL;
+    struct backend_request call = {.call = rpc_settings(&req, &r)};
     SCOPED_ARENA(arena, SCRIPT_CALL_ARENA_BYTES);
     SCOPED_REPLY(reply);
     req.kind = PB__SETTING_KIND__SETTING_HAS_SCRIPTS;
     req.name = (char *)(uintptr_t)a->name;
     TRY(backend_call(b, &call, &arena, &reply));
-    const Pb__ReadSettingsResult *r = (const Pb__ReadSettingsResult *)(const void *)reply.message;
     if (r->n_settings == 0 || r->settings[0]->has_scripts == NULL) {
         return ERR_NOTFOUND;
     }

@@ -21,4 +21,4 @@
     SCOPED(uidset_fini) struct uidset s;                                                                               \
     uidset_init(&s)
 /* A reply of frontend/backend/backend.h. */
-#define SCOPED_REPLY(r) SCOPED(backend_reply_fini) struct backend_reply r = {.message = NULL}
+#define SCOPED_REPLY(r) SCOPED(backend_reply_fini) struct backend_reply r = {.shard = {0}}

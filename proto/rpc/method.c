@@ -40,7 +40,7 @@
 
 /* The last column of METHOD_WRITE_LIST. */
 #define NONE NULL
-#define RESULT(name) &pb__op_##name##_result__descriptor
+#define RESULT(name, message) &pb__op_##name##_result__descriptor
 #define METHOD_ROW_WRITE(NAME, name, number, req, rep)                                                                 \
     [number] = {METHOD_##NAME, #name, 1, &pb__op_##name##__descriptor, rep},
 /* A read's messages are always named after the method. */

@@ -1,23 +1,25 @@
-/* The RPC methods: X(NAME, name, number, request message, reply message). A write's reply is RESULT(name), which is
- * OpNameResult, or NONE. Numbers are on the wire and, for writes, in the log. Never renumber. Storage implements each
- * method in a file of its own: storage/apply/op/<name>.c for writes, storage/method/read/<name>.c for reads. */
+/* The RPC methods: X(NAME, name, number, request message, reply message). A write's reply is NONE, or RESULT(name,
+ * message) with the name that protobuf-c derives from the message. Numbers are on the wire and, for writes, in the log.
+ * Never renumber. Storage implements each method in a file of its own: storage/apply/op/<name>.c for writes,
+ * storage/method/read/<name>.c for reads. Callers use the typed functions that method_call.h generates from it. */
 #pragma once
 
 #include "proto/base/err.h"
 
 #define METHOD_WRITE_LIST(X)                                                                                           \
     X(DOMAIN_SET, domain_set, 1, OpDomainSet, NONE)                                                                    \
-    X(DIR_ACCOUNT_ADD, dir_account_add, 2, OpDirAccountAdd, RESULT(dir_account_add))                                   \
+    X(DIR_ACCOUNT_ADD, dir_account_add, 2, OpDirAccountAdd, RESULT(dir_account_add, OpDirAccountAddResult))            \
     X(DIR_ACCOUNT_REMOVE, dir_account_remove, 3, OpDirAccountRemove, NONE)                                             \
     X(ALIAS_SET, alias_set, 4, OpAliasSet, NONE)                                                                       \
-    X(DIR_ACCOUNT_ADD_MANY, dir_account_add_many, 5, OpDirAccountAddMany, RESULT(dir_account_add_many))                \
-    X(NODE_SET, node_set, 6, OpNodeSet, RESULT(node_set))                                                              \
-    X(NODE_CLAIM, node_claim, 7, OpNodeClaim, RESULT(node_claim))                                                      \
+    X(DIR_ACCOUNT_ADD_MANY, dir_account_add_many, 5, OpDirAccountAddMany,                                              \
+      RESULT(dir_account_add_many, OpDirAccountAddManyResult))                                                         \
+    X(NODE_SET, node_set, 6, OpNodeSet, RESULT(node_set, OpNodeSetResult))                                             \
+    X(NODE_CLAIM, node_claim, 7, OpNodeClaim, RESULT(node_claim, OpNodeClaimResult))                                   \
     X(CLUSTER_SET, cluster_set, 8, OpClusterSet, NONE)                                                                 \
     X(SHARD_SET, shard_set, 9, OpShardSet, NONE)                                                                       \
     X(DIR_ACCOUNT_MOVE, dir_account_move, 10, OpDirAccountMove, NONE)                                                  \
     X(SETTING_SET, setting_set, 11, OpSettingSet, NONE)                                                                \
-    X(SEND_COUNT, send_count, 12, OpSendCount, RESULT(send_count))                                                     \
+    X(SEND_COUNT, send_count, 12, OpSendCount, RESULT(send_count, OpSendCountResult))                                  \
     X(TLS_COUNT, tls_count, 13, OpTlsCount, NONE)                                                                      \
     X(DIR_ACCOUNT_RENAME, dir_account_rename, 14, OpDirAccountRename, NONE)                                            \
     X(DIR_ACCOUNT_RESTORE, dir_account_restore, 15, OpDirAccountRestore, NONE)                                         \
@@ -30,54 +32,54 @@
     X(ACCOUNT_RENAME, account_rename, 22, OpAccountRename, NONE)                                                       \
     X(ACCOUNT_RESTORE, account_restore, 23, OpAccountRestore, NONE)                                                    \
     X(INDEX_SET, index_set, 24, OpIndexSet, NONE)                                                                      \
-    X(SCRIPT_PUT, script_put, 25, OpScriptPut, RESULT(script_put))                                                     \
+    X(SCRIPT_PUT, script_put, 25, OpScriptPut, RESULT(script_put, OpScriptPutResult))                                  \
     X(SCRIPT_ACTIVATE, script_activate, 26, OpScriptActivate, NONE)                                                    \
     X(SCRIPT_RENAME, script_rename, 27, OpScriptRename, NONE)                                                          \
     X(SCRIPT_DELETE, script_delete, 28, OpScriptDelete, NONE)                                                          \
     X(QUOTA_WARN, quota_warn, 29, OpQuotaWarn, NONE)                                                                   \
     X(PLACEMENT_SET, placement_set, 30, OpPlacementSet, NONE)                                                          \
-    X(MAILBOX_CREATE, mailbox_create, 32, OpMailboxCreate, RESULT(mailbox_create))                                     \
+    X(MAILBOX_CREATE, mailbox_create, 32, OpMailboxCreate, RESULT(mailbox_create, OpMailboxCreateResult))              \
     X(MAILBOX_DELETE, mailbox_delete, 33, OpMailboxDelete, NONE)                                                       \
     X(MAILBOX_RENAME, mailbox_rename, 34, OpMailboxRename, NONE)                                                       \
     X(MAILBOX_SUBSCRIBE, mailbox_subscribe, 35, OpMailboxSubscribe, NONE)                                              \
-    X(RECENT_CLAIM, recent_claim, 36, OpRecentClaim, RESULT(recent_claim))                                             \
+    X(RECENT_CLAIM, recent_claim, 36, OpRecentClaim, RESULT(recent_claim, OpRecentClaimResult))                        \
     X(METADATA_SET, metadata_set, 37, OpMetadataSet, NONE)                                                             \
-    X(RIGHTS_SET, rights_set, 38, OpRightsSet, RESULT(rights_set))                                                     \
-    X(SHARE_POINTER_SET, share_pointer_set, 39, OpSharePointerSet, RESULT(share_pointer_set))                          \
-    X(REMOTE_SET, remote_set, 40, OpRemoteSet, RESULT(remote_set))                                                     \
-    X(IMPORT_FOLDER, import_folder, 41, OpImportFolder, RESULT(import_folder))                                         \
-    X(IMPORT_MESSAGE, import_message, 42, OpImportMessage, RESULT(import_message))                                     \
-    X(IMPORT_CHANGE, import_change, 43, OpImportChange, RESULT(import_change))                                         \
+    X(RIGHTS_SET, rights_set, 38, OpRightsSet, RESULT(rights_set, OpRightsSetResult))                                  \
+    X(SHARE_POINTER_SET, share_pointer_set, 39, OpSharePointerSet, RESULT(share_pointer_set, OpSharePointerSetResult)) \
+    X(REMOTE_SET, remote_set, 40, OpRemoteSet, RESULT(remote_set, OpRemoteSetResult))                                  \
+    X(IMPORT_FOLDER, import_folder, 41, OpImportFolder, RESULT(import_folder, OpImportFolderResult))                   \
+    X(IMPORT_MESSAGE, import_message, 42, OpImportMessage, RESULT(import_message, OpImportMessageResult))              \
+    X(IMPORT_CHANGE, import_change, 43, OpImportChange, RESULT(import_change, OpImportChangeResult))                   \
     X(NAMESPACE_SET, namespace_set, 44, OpNamespaceSet, NONE)                                                          \
     X(APP_PASSWORD_SET, app_password_set, 45, OpAppPasswordSet, NONE)                                                  \
     X(IMPORT_FILES, import_files, 46, OpImportFiles, NONE)                                                             \
-    X(DELIVER, deliver, 48, OpDeliver, RESULT(deliver))                                                                \
-    X(APPEND, append, 49, OpAppend, RESULT(append))                                                                    \
-    X(STORE, store, 50, OpStore, RESULT(store))                                                                        \
-    X(EXPUNGE, expunge, 51, OpExpunge, RESULT(expunge))                                                                \
-    X(COPY, copy, 52, OpCopy, RESULT(copy))                                                                            \
-    X(MOVE, move, 53, OpMove, RESULT(copy))                                                                            \
+    X(DELIVER, deliver, 48, OpDeliver, RESULT(deliver, OpDeliverResult))                                               \
+    X(APPEND, append, 49, OpAppend, RESULT(append, OpAppendResult))                                                    \
+    X(STORE, store, 50, OpStore, RESULT(store, OpStoreResult))                                                         \
+    X(EXPUNGE, expunge, 51, OpExpunge, RESULT(expunge, OpExpungeResult))                                               \
+    X(COPY, copy, 52, OpCopy, RESULT(copy, OpCopyResult))                                                              \
+    X(MOVE, move, 53, OpMove, RESULT(copy, OpCopyResult))                                                              \
     X(HANDOFF_DONE, handoff_done, 54, OpHandoffDone, NONE)                                                             \
     X(HANDOFF_RELEASE, handoff_release, 55, OpHandoffRelease, NONE)                                                    \
     X(TENANT_SET, tenant_set, 56, OpTenantSet, NONE)                                                                   \
     X(QUOTA_RESERVE, quota_reserve, 57, OpQuotaReserve, NONE)                                                          \
-    X(SCOPE_REVOKE, scope_revoke, 58, OpScopeRevoke, RESULT(scope_revoke))                                             \
+    X(SCOPE_REVOKE, scope_revoke, 58, OpScopeRevoke, RESULT(scope_revoke, OpScopeRevokeResult))                        \
     X(DOMAIN_RENAME_SET, domain_rename_set, 59, OpDomainRenameSet, NONE)                                               \
-    X(DOMAIN_PROVE, domain_prove, 61, OpDomainProve, RESULT(domain_prove))                                             \
-    X(STAGE_BEGIN, stage_begin, 64, OpStageBegin, RESULT(stage_begin))                                                 \
+    X(DOMAIN_PROVE, domain_prove, 61, OpDomainProve, RESULT(domain_prove, OpDomainProveResult))                        \
+    X(STAGE_BEGIN, stage_begin, 64, OpStageBegin, RESULT(stage_begin, OpStageBeginResult))                             \
     X(STAGE_CHUNK, stage_chunk, 65, OpStageChunk, NONE)                                                                \
     X(STAGE_ABORT, stage_abort, 66, OpStageAbort, NONE)                                                                \
     X(PURGE, purge, 67, OpPurge, NONE)                                                                                 \
     X(SUMMARIZE, summarize, 68, OpSummarize, NONE)                                                                     \
     X(ACCOUNT_FORWARD, account_forward, 69, OpAccountForward, NONE)                                                    \
-    X(ALIAS_STAGE, alias_stage, 71, OpAliasStage, RESULT(alias_stage))                                                 \
+    X(ALIAS_STAGE, alias_stage, 71, OpAliasStage, RESULT(alias_stage, OpAliasStageResult))                             \
     X(REFERRERS_INDEX, referrers_index, 70, OpReferrersIndex, NONE)                                                    \
     X(CROSS_COPY_OPEN, cross_copy_open, 72, OpCrossCopyOpen, NONE)                                                     \
-    X(CROSS_COPY_ADD, cross_copy_add, 73, OpCrossCopyAdd, RESULT(cross_copy_end))                                      \
-    X(CROSS_COPY_END, cross_copy_end, 74, OpCrossCopyEnd, RESULT(cross_copy_end))                                      \
+    X(CROSS_COPY_ADD, cross_copy_add, 73, OpCrossCopyAdd, RESULT(cross_copy_end, OpCrossCopyEndResult))                \
+    X(CROSS_COPY_END, cross_copy_end, 74, OpCrossCopyEnd, RESULT(cross_copy_end, OpCrossCopyEndResult))                \
     X(CROSS_COPY_START, cross_copy_start, 75, OpCrossCopyStart, NONE)                                                  \
-    X(CROSS_COPY_FINISH, cross_copy_finish, 76, OpCrossCopyFinish, RESULT(cross_copy_end))                             \
-    X(UNDELETE, undelete, 80, OpUndelete, RESULT(undelete))                                                            \
+    X(CROSS_COPY_FINISH, cross_copy_finish, 76, OpCrossCopyFinish, RESULT(cross_copy_end, OpCrossCopyEndResult))       \
+    X(UNDELETE, undelete, 80, OpUndelete, RESULT(undelete, OpUndeleteResult))                                          \
     X(KEPT_DROP, kept_drop, 81, OpKeptDrop, NONE)                                                                      \
     X(LAST_LOGIN_SET, last_login_set, 82, OpLastLoginSet, NONE)                                                        \
     X(APP_PASSWORDS_ONLY, app_passwords_only, 83, OpAppPasswordsOnly, NONE)                                            \
@@ -89,23 +91,23 @@
     X(TOKEN_SET, token_set, 92, OpTokenSet, NONE)                                                                      \
     X(MOVE_START, move_start, 96, OpMoveStart, NONE)                                                                   \
     X(MOVE_STEP, move_step, 97, OpMoveStep, NONE)                                                                      \
-    X(ARRIVE_BEGIN, arrive_begin, 98, OpArriveBegin, RESULT(arrive_begin))                                             \
+    X(ARRIVE_BEGIN, arrive_begin, 98, OpArriveBegin, RESULT(arrive_begin, OpArriveBeginResult))                        \
     X(ARRIVE_EMAIL, arrive_email, 99, OpArriveEmail, NONE)                                                             \
-    X(ARRIVE_KEEP, arrive_keep, 100, OpArriveKeep, RESULT(arrive_keep))                                                \
+    X(ARRIVE_KEEP, arrive_keep, 100, OpArriveKeep, RESULT(arrive_keep, OpArriveKeepResult))                            \
     X(ARRIVE_ROWS, arrive_rows, 101, OpArriveRows, NONE)                                                               \
     X(ARRIVE_END, arrive_end, 102, OpArriveEnd, NONE)                                                                  \
-    X(SHARD_ADD, shard_add, 104, OpShardAdd, RESULT(shard_add))                                                        \
+    X(SHARD_ADD, shard_add, 104, OpShardAdd, RESULT(shard_add, OpShardAddResult))                                      \
     X(SHARD_FOUND, shard_found, 105, OpShardFound, NONE)                                                               \
-    X(SPLIT_START, split_start, 106, OpSplitStart, RESULT(split_start))                                                \
+    X(SPLIT_START, split_start, 106, OpSplitStart, RESULT(split_start, OpSplitStartResult))                            \
     X(SPLIT_SET, split_set, 107, OpSplitSet, NONE)                                                                     \
     X(WEBHOOK_SET, webhook_set, 108, OpWebhookSet, NONE)                                                               \
     X(WEBHOOK_ADD, webhook_add, 109, OpWebhookAdd, NONE)                                                               \
     X(WEBHOOK_REPORT, webhook_report, 110, OpWebhookReport, NONE)                                                      \
-    X(WEBHOOK_SEND, webhook_send, 111, OpWebhookSend, RESULT(webhook_send))                                            \
-    X(SEND, send, 112, OpSend, RESULT(send))                                                                           \
-    X(QUEUE_BEGIN, queue_begin, 113, OpQueueBegin, RESULT(queue_begin))                                                \
-    X(QUEUE_REPORT, queue_report, 114, OpQueueReport, RESULT(queue_report))                                            \
-    X(QUEUE_CHANGE, queue_change, 115, OpQueueChange, RESULT(queue_change))                                            \
+    X(WEBHOOK_SEND, webhook_send, 111, OpWebhookSend, RESULT(webhook_send, OpWebhookSendResult))                       \
+    X(SEND, send, 112, OpSend, RESULT(send, OpSendResult))                                                             \
+    X(QUEUE_BEGIN, queue_begin, 113, OpQueueBegin, RESULT(queue_begin, OpQueueBeginResult))                            \
+    X(QUEUE_REPORT, queue_report, 114, OpQueueReport, RESULT(queue_report, OpQueueReportResult))                       \
+    X(QUEUE_CHANGE, queue_change, 115, OpQueueChange, RESULT(queue_change, OpQueueChangeResult))                       \
     X(QUEUE_SWITCH, queue_switch, 116, OpQueueSwitch, NONE)                                                            \
     X(TRACE_DROP, trace_drop, 117, OpTraceDrop, NONE)                                                                  \
     X(MAIL_COUNTS_CLOSE, mail_counts_close, 93, OpMailCountsClose, NONE)                                               \
@@ -118,9 +120,9 @@
     X(AUDIT_ADD, audit_add, 121, OpAuditAdd, NONE)                                                                     \
     X(AUDIT_DROP, audit_drop, 122, OpAuditDrop, NONE)                                                                  \
     X(TRACE_ADD, trace_add, 123, OpTraceAdd, NONE)                                                                     \
-    X(RESTORE, restore, 124, OpRestore, RESULT(restore))                                                               \
-    X(LATE_MAIL, late_mail, 125, OpLateMail, RESULT(late_mail))                                                        \
-    X(UIDS_SKIP, uids_skip, 126, OpUidsSkip, RESULT(uids_skip))
+    X(RESTORE, restore, 124, OpRestore, RESULT(restore, OpRestoreResult))                                              \
+    X(LATE_MAIL, late_mail, 125, OpLateMail, RESULT(late_mail, OpLateMailResult))                                      \
+    X(UIDS_SKIP, uids_skip, 126, OpUidsSkip, RESULT(uids_skip, OpUidsSkipResult))
 
 #define METHOD_READ_LIST(X)                                                                                            \
     X(RESOLVE, resolve, 128, ReadResolve, ReadResolveResult)                                                           \

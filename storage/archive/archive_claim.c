@@ -237,10 +237,9 @@ static enum err urls_check(struct archiver *x)
         TRY(e);
     }
     for (uint32_t shard = 1; shard <= c->shards(c->ctx); shard++) {
-        ProtobufCMessage *m;
+        const Pb__ReadArchiveStatusResult *m = NULL;
         SCOPED_ARENA(arena, ARCHIVE_ARENA_BYTES);
-        if (c->read(c->ctx, (struct shard_id){shard}, METHOD_ARCHIVE_STATUS, &req.base, &arena, &m) == OK &&
-            ((const Pb__ReadArchiveStatusResult *)(void *)m)->messages > 0) {
+        if (c->read(c->ctx, (struct shard_id){shard}, rpc_archive_status(&req, &m), &arena) == OK && m->messages > 0) {
             return EXPLAIN(
                 &x->why, ERR_INVAL,
                 "this cluster has archived mail, but archive.url leads to no pack. "

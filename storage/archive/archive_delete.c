@@ -89,9 +89,9 @@ static enum err use_follow(const struct archive_cluster *c, uint32_t shard, cons
     req.account = pack->account.v;
     req.pack = pb_bytes(slice_make(pack->id.b, sizeof(pack->id)));
     for (size_t i = 0; i < MOVES_FOLLOWED_MAX; i++, shard = out->elsewhere) {
-        ProtobufCMessage *m;
-        TRY(store_required(c->read(c->ctx, (struct shard_id){shard}, METHOD_ARCHIVE_USE, &req.base, &arena, &m)));
-        *out = *(const Pb__ReadArchiveUseResult *)(void *)m;
+        const Pb__ReadArchiveUseResult *m = NULL;
+        TRY(store_required(c->read(c->ctx, (struct shard_id){shard}, rpc_archive_use(&req, &m), &arena)));
+        *out = *m;
         if (out->elsewhere == 0) {
             return OK;
         }

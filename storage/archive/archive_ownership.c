@@ -77,10 +77,10 @@ static enum err origin_read(const struct archiver *x, uint32_t shard, Pb__ReadOr
 {
     const struct archive_cluster *c = &x->host.cluster;
     const Pb__ReadOrigin req = PB__READ_ORIGIN__INIT;
-    ProtobufCMessage *m;
+    const Pb__ReadOriginResult *m = NULL;
     SCOPED_ARENA(arena, ARCHIVE_ARENA_BYTES);
-    TRY(c->read(c->ctx, (struct shard_id){shard}, METHOD_ORIGIN, &req.base, &arena, &m));
-    *out = *(const Pb__ReadOriginResult *)(void *)m;
+    TRY(c->read(c->ctx, (struct shard_id){shard}, rpc_origin(&req, &m), &arena));
+    *out = *m;
     return OK;
 }
 

@@ -10,11 +10,10 @@ enum err archive_setting_read(const struct archive_cluster *c, Pb__SettingKind k
 {
     char name[] = "*";
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
-    ProtobufCMessage *m;
+    const Pb__ReadSettingsResult *result = NULL;
     req.kind = kind;
     req.name = name;
-    TRY(c->read(c->ctx, (struct shard_id){0}, METHOD_SETTINGS, &req.base, arena, &m));
-    const Pb__ReadSettingsResult *result = (const void *)m;
+    TRY(c->read(c->ctx, (struct shard_id){0}, rpc_settings(&req, &result), arena));
     if (result->n_settings > 0) {
         *io = *result->settings[0];
     }

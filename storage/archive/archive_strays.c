@@ -15,11 +15,10 @@ static enum err shard_ids_read(const struct archive_cluster *c, uint32_t shard, 
     SCOPED_BUF(from, sizeof(struct archive_name));
     req.dead = dead;
     do {
-        ProtobufCMessage *m;
+        const Pb__ReadArchivePacksResult *page = NULL;
         SCOPED_ARENA(arena, ARCHIVE_ARENA_BYTES);
         req.from = pb_bytes(buf_slice(&from));
-        TRY(c->read(c->ctx, (struct shard_id){shard}, METHOD_ARCHIVE_PACKS, &req.base, &arena, &m));
-        const Pb__ReadArchivePacksResult *page = (const void *)m;
+        TRY(c->read(c->ctx, (struct shard_id){shard}, rpc_archive_packs(&req, &page), &arena));
         TRY(buf_append_slice(out, pb_slice(page->ids)));
         buf_reset(&from);
         TRY(buf_append_slice(&from, pb_slice(page->next)));

@@ -7,7 +7,7 @@
 #include "proto/base/scope.h"
 #include "proto/cluster/node_origin.h"
 #include "proto/pack/encoder.h"
-#include "proto/rpc/method.h"
+#include "proto/rpc/method_call.h"
 #include "storage/archive/archive_config.h"
 #include "storage/archive/archive_window.h"
 
@@ -26,8 +26,7 @@ struct archive_write {
 struct archive_cluster {
     void *ctx;
     uint32_t (*shards)(void *ctx); /* without the directory */
-    enum err (*read)(void *ctx, struct shard_id shard, enum method method, const ProtobufCMessage *request,
-                     struct arena *arena, ProtobufCMessage **out);
+    enum err (*read)(void *ctx, struct shard_id shard, struct method_call call, struct arena *arena);
 };
 
 /* All its calls get cluster.ctx. */

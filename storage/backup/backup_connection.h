@@ -6,7 +6,7 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
-#include "proto/rpc/method.h"
+#include "proto/rpc/method_call.h"
 
 struct backup_connection;
 
@@ -17,8 +17,8 @@ struct backup_connection {
     void *ctx;
     /* Asks the shard's leader, and asks again for some minutes after a temporary error or ERR_LOCKED. The reply is
      * valid until the next call. attach (may be NULL) is emptied, and gets the reply's attachment. */
-    enum err (*call)(const struct backup_connection *l, struct shard_id shard, enum method method,
-                     const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach);
+    enum err (*call)(const struct backup_connection *l, struct shard_id shard, struct method_call call,
+                     struct buf *attach);
     /* Runs the step for the shards from `first` to `last`, maybe in several threads. It gives the first error and its
      * reason, and no step begins after that. */
     enum err (*each)(const struct backup_connection *l, uint32_t first, uint32_t last, backup_step step, void *user,

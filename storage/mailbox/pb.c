@@ -39,6 +39,16 @@ enum err pb_unpack(const ProtobufCMessageDescriptor *type, struct slice in, stru
     return OK;
 }
 
+enum err pb_unpack_reply(struct method_call call, struct slice in, struct arena *arena)
+{
+    ProtobufCMessage *reply;
+    if (call.out_reply != NULL) {
+        TRY(pb_unpack(method_info(call.method)->reply, in, arena, &reply));
+        method_reply_store(call.out_reply, reply);
+    }
+    return OK;
+}
+
 enum err pb_unpack_stored(const ProtobufCMessageDescriptor *type, struct slice in, struct arena *arena,
                           ProtobufCMessage **out)
 {

@@ -63,21 +63,21 @@ err storage(const backend_request &r, std::string *meta, std::string *attach)
     std::string bytes(16, 't');
     uint8_t number[MESSAGES * 4];
     uint8_t sizes[MESSAGES * 4];
-    if (r.method == METHOD_POP3_LOCK) {
+    if (r.call.method == METHOD_POP3_LOCK) {
         Pb__ReadPop3LockResult out = PB__READ_POP3_LOCK_RESULT__INIT;
         out.token.data = reinterpret_cast<uint8_t *>(&bytes[0]);
         out.token.len = 16;
         out.lease_ms = 60000;
         *meta = pack(out);
-    } else if (r.method == METHOD_SELECT) {
+    } else if (r.call.method == METHOD_SELECT) {
         Pb__ReadSelectResult out = PB__READ_SELECT_RESULT__INIT;
         Pb__MailboxInfo info = PB__MAILBOX_INFO__INIT;
         info.uidnext = MESSAGES + 1;
         info.messages = MESSAGES;
         out.info = &info;
         *meta = pack(out);
-    } else if (r.method == METHOD_FETCH) {
-        const auto *req = reinterpret_cast<const Pb__ReadFetch *>(r.message);
+    } else if (r.call.method == METHOD_FETCH) {
+        const auto *req = reinterpret_cast<const Pb__ReadFetch *>(r.call.request);
         Pb__ReadFetchResult out = PB__READ_FETCH_RESULT__INIT;
         for (uint32_t i = 0; i < MESSAGES; i++) {
             put_le32(number + i * 4, i + 1);
@@ -97,8 +97,8 @@ err storage(const backend_request &r, std::string *meta, std::string *attach)
             }
         }
         *meta = pack(out);
-    } else if (r.method == METHOD_BODY) {
-        const auto *req = reinterpret_cast<const Pb__ReadBody *>(r.message);
+    } else if (r.call.method == METHOD_BODY) {
+        const auto *req = reinterpret_cast<const Pb__ReadBody *>(r.call.request);
         slice part = slice_sub(body_bytes, req->offset, size_t{req->offset} + req->length);
         Pb__ReadBodyResult out = PB__READ_BODY_RESULT__INIT;
         out.size = static_cast<uint32_t>(body_bytes.n);

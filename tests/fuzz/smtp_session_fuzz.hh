@@ -276,18 +276,18 @@ inline void fuzz_check_mail(const Pb__QueueMail &mail)
 /* Takes every message; what a RCPT expands to depends on the address, so that all plans happen. */
 inline err fuzz_storage(const backend_request &r, std::string *meta, std::string *)
 {
-    if (r.method == METHOD_ACCOUNT) {
+    if (r.call.method == METHOD_ACCOUNT) {
         Pb__ReadAccountResult a = PB__READ_ACCOUNT_RESULT__INIT;
         *meta = pack(a);
         return OK;
     }
-    if (r.method == METHOD_SEND) {
-        const auto *send = reinterpret_cast<const Pb__OpSend *>(r.message);
+    if (r.call.method == METHOD_SEND) {
+        const auto *send = reinterpret_cast<const Pb__OpSend *>(r.call.request);
         must(send->n_mails > 0 && send->mails[0]->message->skip < r.attach.n);
         std::for_each(send->mails, send->mails + send->n_mails, [](auto *mail) { fuzz_check_mail(*mail); });
         return OK;
     }
-    const auto *op = reinterpret_cast<const Pb__OpDeliver *>(r.message);
+    const auto *op = reinterpret_cast<const Pb__OpDeliver *>(r.call.request);
     must(op->n_recipients + op->n_handoffs > 0 && op->body->size == r.attach.n);
     return (r.account.v & 1) != 0 ? OK : ERR_UNAVAILABLE;
 }

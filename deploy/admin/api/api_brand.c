@@ -63,8 +63,8 @@ static enum err directory_probe(struct verb *v)
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
     req.kind = PB__SETTING_KIND__SETTING_LIMITS; /* nodes of every release know it */
     req.name = "*";
-    return verb_exchange(v, &(struct verb_exchange){
-                                .method = METHOD_SETTINGS, .message = &req.base, .once = true, .timeout_ms = PROBE_MS});
+    return verb_exchange(
+        v, &(struct verb_exchange){.call = rpc_settings(&req, NULL), .once = true, .timeout_ms = PROBE_MS});
 }
 
 /* A wrong key and a tenant that does not exist look alike. Keyed hashes are compared, so that the time tells nothing of

@@ -73,13 +73,13 @@ static bool moves_go_on(struct backup_client *l, struct shard_id shard, struct s
 {
     const uint64_t now_ms = clock_mono_ms(clock_system());
     const Pb__ReadBalance req = PB__READ_BALANCE__INIT;
-    ProtobufCMessage *reply = NULL;
-    const struct verb_exchange x = {.method = METHOD_BALANCE, .message = &req.base, .out_reply = &reply, .once = true};
+    const Pb__ReadBalanceResult *reply = NULL;
+    const struct verb_exchange x = {.call = rpc_balance(&req, &reply), .once = true};
     if (now_ms < w->asked_ms + MOVES_POLL_MS || now_ms > w->began_ms + MOVES_MS) {
         return false;
     }
     w->asked_ms = now_ms;
-    if (verb_exchange(&l->verb, &x) != OK || !((const Pb__ReadBalanceResult *)(const void *)reply)->busy) {
+    if (verb_exchange(&l->verb, &x) != OK || !reply->busy) {
         return false;
     }
     if (!w->told && now_ms >= w->began_ms + SHORT_TIMEOUT_MS) {
@@ -99,18 +99,14 @@ static void rate_keep(struct backup_client_shared *s, size_t bytes)
     }
 }
 
-static enum err connection_call(const struct backup_connection *connection, struct shard_id shard, enum method method,
-                                const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
+static enum err connection_call(const struct backup_connection *connection, struct shard_id shard,
+                                struct method_call call, struct buf *attach)
 {
     struct backup_client *l = connection->ctx;
+    const enum method method = call.method;
     uint64_t began_ms = clock_mono_ms(clock_system());
     struct space_wait space = {.began_ms = began_ms, .asked_ms = began_ms};
-    const struct verb_exchange x = {.shard = shard,
-                                    .method = method,
-                                    .message = request,
-                                    .out_reply = out_reply,
-                                    .out_attach = attach,
-                                    .once = true};
+    const struct verb_exchange x = {.shard = shard, .call = call, .out_attach = attach, .once = true};
     enum err e;
     copy_keepalive_suspend(l->keepalive);
     if (__atomic_load_n(&l->shared->failed, __ATOMIC_RELAXED) != OK) {
@@ -130,10 +126,11 @@ static enum err connection_call(const struct backup_connection *connection, stru
         rate_keep(l->shared, attach->len);
     }
     TRY(e);
-    if (method != METHOD_BACKUP_ROWS || ((const Pb__ReadBackupRowsResult *)(const void *)*out_reply)->last) {
+    if (method != METHOD_BACKUP_ROWS || ((const Pb__ReadBackupRowsResult *)method_reply_of(call))->last) {
         return OK;
     }
-    return copy_keepalive_resume(&l->keepalive, &l->verb, shard, (const Pb__ReadBackupRows *)(const void *)request);
+    return copy_keepalive_resume(&l->keepalive, &l->verb, shard,
+                                 (const Pb__ReadBackupRows *)(const void *)call.request);
 }
 
 enum err backup_client_map(struct backup_client *l, const Pb__ReadMapResult **out)

@@ -15,9 +15,9 @@
 enum err cluster_origin_read(struct verb *v, Pb__ReadOriginResult *out)
 {
     const Pb__ReadOrigin req = PB__READ_ORIGIN__INIT;
-    ProtobufCMessage *reply = NULL;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ORIGIN, &req.base, &reply));
-    *out = *(const Pb__ReadOriginResult *)(const void *)reply;
+    const Pb__ReadOriginResult *reply = NULL;
+    TRY(verb_directory_call(v, rpc_origin(&req, &reply)));
+    *out = *reply;
     return OK;
 }
 

@@ -20,14 +20,9 @@ struct copy_keepalive {
 /* If it fails, the caller's own request finds out why. */
 static void batch_discard(struct copy_keepalive *k)
 {
-    ProtobufCMessage *reply = NULL;
     SCOPED_BUF(rows, k->verb.arena.limit_bytes);
-    const struct verb_exchange x = {.shard = k->shard,
-                                    .method = METHOD_BACKUP_ROWS,
-                                    .message = &k->next.base,
-                                    .out_reply = &reply,
-                                    .out_attach = &rows,
-                                    .once = true};
+    const struct verb_exchange x = {
+        .shard = k->shard, .call = rpc_backup_rows(&k->next, NULL), .out_attach = &rows, .once = true};
     (void)!verb_exchange(&k->verb, &x);
     arena_reset(&k->verb.arena);
 }

@@ -61,14 +61,15 @@ static void nodes_find(struct log_pin *h)
 static enum err node_call(struct verb *v, struct log_pin *h, uint64_t node)
 {
     Pb__ReadBackupHold message = PB__READ_BACKUP_HOLD__INIT;
+    const Pb__ReadBackupHoldResult *result = NULL;
     const struct backend_request req = {
-        .method = METHOD_BACKUP_HOLD, .message = &message.base, .timeout_ms = CALL_MS, .once = true, .caller = v};
+        .call = rpc_backup_hold(&message, &result), .timeout_ms = CALL_MS, .once = true, .caller = v};
     SCOPED_REPLY(reply);
     message.node = node;
     message.run = h->run;
     message.pin_ms = h->pin_ms;
     TRY(backend_call(v->backend, &req, &v->arena, &reply));
-    if (((const Pb__ReadBackupHoldResult *)(const void *)reply.message)->short_of_space) {
+    if (result->short_of_space) {
         lapse_record(h, LAPSE_SPACE, node);
     }
     return OK;

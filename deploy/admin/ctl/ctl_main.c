@@ -329,7 +329,7 @@ static bool tls_open(const struct config *config, struct verb *verb)
 static bool node_answers(const struct ctl *c, const char *url, struct rpc_tls *tls)
 {
     Pb__ReadMap map = PB__READ_MAP__INIT;
-    const struct verb_exchange x = {.method = METHOD_MAP, .message = &map.base, .timeout_ms = PROBE_MS};
+    const struct verb_exchange x = {.call = rpc_map(&map, NULL), .timeout_ms = PROBE_MS};
     struct verb probe = {.url = url, .tls = tls};
     map.no_tables = true;
     bool answers = verb_open(&probe, &c->caller, "") == OK && verb_exchange(&probe, &x) == OK;

@@ -66,13 +66,12 @@ enum err freeze_renew(struct freeze *h)
 static bool sessions_may_write(struct account_job *j)
 {
     Pb__ReadProxyBusy req = PB__READ_PROXY_BUSY__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadProxyBusyResult *answer = NULL;
     req.accounts = &j->ref.id.v;
     req.n_accounts = 1;
-    if (backend_query(j->verb->backend, j->ref.shard, METHOD_PROXY_BUSY, &req.base, &j->verb->arena, &reply) != OK) {
+    if (backend_query(j->verb->backend, j->ref.shard, rpc_proxy_busy(&req, &answer), &j->verb->arena) != OK) {
         return true;
     }
-    const Pb__ReadProxyBusyResult *answer = (const Pb__ReadProxyBusyResult *)(const void *)reply;
     return answer->n_busy + answer->n_elsewhere > 0;
 }
 

@@ -24,45 +24,40 @@ enum err direct_call_open(const char *url, const struct rpc_tls *tls, bool by_ct
     return e;
 }
 
-static enum err reply_unpack(const struct rpc_call *call, struct arena *arena, ProtobufCMessage **out)
+static enum err reply_unpack(struct method_call call, const struct rpc_reply *reply, struct arena *arena)
 {
-    TRY(ERR_RECEIVED(call->reply.head.status));
-    if (out == NULL) {
-        return OK;
-    }
-    enum err e = pb_unpack(method_info(call->head.method)->reply, call->reply.meta, arena, out);
+    TRY(ERR_RECEIVED(reply->head.status));
+    enum err e = pb_unpack_reply(call, reply->meta, arena);
     if (e == ERR_INVAL) {
         return ERR_HERE(ERR_CORRUPT);
     }
     return e;
 }
 
-enum err direct_call(struct rpc_client *c, enum method method, uint32_t shard, const ProtobufCMessage *request,
-                     struct arena *arena, ProtobufCMessage **out)
+enum err direct_call(struct rpc_client *c, uint32_t shard, struct method_call call, struct arena *arena)
 {
-    const uint32_t ms = method == METHOD_MAP ? MAP_MS : CALL_MS;
+    const uint32_t ms = call.method == METHOD_MAP ? MAP_MS : CALL_MS;
     SCOPED_BUF(meta, DIRECT_MESSAGE_BYTES);
-    TRY(pb_pack(request, &meta));
-    struct rpc_call call = {.head = {.method = (uint16_t)method,
-                                     .forward = method != METHOD_MAP,
+    TRY(pb_pack(call.request, &meta));
+    struct rpc_call sent = {.head = {.method = (uint16_t)call.method,
+                                     .forward = call.method != METHOD_MAP,
                                      .shard = {shard},
                                      .request_id = rng_u128(rng_system()),
                                      .issue_ms = clock_wall_ms(clock_system()),
                                      .budget_ms = ms},
                             .meta = buf_slice(&meta),
                             .timeout_ms = ms};
-    TRY(rpc_client_call(c, &call));
-    enum err e = reply_unpack(&call, arena, out);
-    rpc_reply_fini(&call.reply);
+    TRY(rpc_client_call(c, &sent));
+    enum err e = reply_unpack(call, &sent.reply, arena);
+    rpc_reply_fini(&sent.reply);
     return e;
 }
 
 enum err direct_call_map(struct rpc_client *c, const Pb__ReadMap *request, struct arena *arena,
                          const Pb__ReadMapResult **out)
 {
-    ProtobufCMessage *reply;
-    TRY(direct_call(c, METHOD_MAP, 0, &request->base, arena, &reply));
-    const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
+    const Pb__ReadMapResult *map = NULL;
+    TRY(direct_call(c, 0, rpc_map(request, &map), arena));
     bool whole = map->cluster_id.len == sizeof(struct u128) && map->shards != 0 && map->shards <= SHARDS_MAX;
     if (!whole && !(request->survey && map->waiting != NULL)) {
         return ERR_HERE(ERR_CORRUPT);

@@ -102,8 +102,7 @@ static void attempts_make(struct batch *b, const Pb__ReadWebhookDeliveriesResult
 static enum err batch_report(struct batch *b, uint64_t lease_ms)
 {
     b->report.lease_ms = (uint32_t)lease_ms;
-    return verb_call(b->verb, (struct shard_id){0}, (struct account_id){0}, METHOD_WEBHOOK_REPORT, &b->report.base,
-                     NULL);
+    return verb_directory_call(b->verb, rpc_webhook_report(&b->report));
 }
 
 enum err webhook_batch_run(struct verb *v, const struct webhook_client *c, uint64_t webhook, bool *out_more)

@@ -53,5 +53,5 @@ enum err webhook_health_report(struct verb *v, uint64_t delay_ms)
         return OK;
     }
     op.health = &seen;
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_WEBHOOK_REPORT, &op.base, NULL);
+    return verb_directory_call(v, rpc_webhook_report(&op));
 }

@@ -41,15 +41,15 @@ enum err join_claim(struct rpc_client *c, const struct cluster_addresses *self, 
 {
     struct cluster_addresses own = *self;
     Pb__OpNodeClaim op = PB__OP_NODE_CLAIM__INIT;
-    ProtobufCMessage *reply;
+    const Pb__OpNodeClaimResult *reply = NULL;
     SCOPED_ARENA(arena, DIRECT_MESSAGE_BYTES);
     op.peer = own.peer;
     op.rpc = own.rpc;
     op.events = own.events;
     op.level = LEVEL_NOW;
     op.token = pb_bytes(slice_make(token->b, sizeof(token->b)));
-    TRY(direct_call(c, METHOD_NODE_CLAIM, 0, &op.base, &arena, &reply));
-    const uint64_t node = ((const Pb__OpNodeClaimResult *)(const void *)reply)->node;
+    TRY(direct_call(c, 0, rpc_node_claim(&op, &reply), &arena));
+    const uint64_t node = reply->node;
     if (node == 0) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -63,7 +63,7 @@ enum err join_add(struct rpc_client *c, const struct cluster_addresses *self)
     struct cluster_addresses own = *self;
     Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
     op.peer = own.peer;
-    return direct_call(c, METHOD_NODE_SET, 0, &op.base, NULL, NULL);
+    return direct_call(c, 0, rpc_node_set(&op, NULL), NULL);
 }
 
 enum err join_remove(struct rpc_client *c, struct node_id node)
@@ -71,7 +71,7 @@ enum err join_remove(struct rpc_client *c, struct node_id node)
     Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
     op.node = node.v;
     op.remove = true;
-    return direct_call(c, METHOD_NODE_SET, 0, &op.base, NULL, NULL);
+    return direct_call(c, 0, rpc_node_set(&op, NULL), NULL);
 }
 
 /* --- groups --- */
@@ -80,11 +80,10 @@ enum err join_group_read(struct rpc_client *c, uint32_t shard, struct join_serve
                          size_t *out_n)
 {
     Pb__ReadShard request = PB__READ_SHARD__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadShardResult *group = NULL;
     SCOPED_ARENA(arena, DIRECT_MESSAGE_BYTES);
     request.shard = shard;
-    TRY(direct_call(c, METHOD_SHARD, shard, &request.base, &arena, &reply));
-    const Pb__ReadShardResult *group = (const Pb__ReadShardResult *)(const void *)reply;
+    TRY(direct_call(c, shard, rpc_shard(&request, &group), &arena));
     if (group->n_servers == 0 || group->n_servers > NODE_GROUP_SERVERS_MAX) {
         return ERR_HERE(ERR_CORRUPT);
     }

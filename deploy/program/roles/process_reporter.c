@@ -28,7 +28,7 @@ struct round {
 
 /* All processes choose the same nodes: those with the lowest ids that have a link. The directory's leader
  * gets the report too, because it records the services. */
-static void nodes_send(const struct process_reporter *r, const ProtobufCMessage *report, struct arena *arena,
+static void nodes_send(const struct process_reporter *r, const Pb__ReadProcessReport *report, struct arena *arena,
                        struct round *io)
 {
     uint64_t ids[NODES_MAX];
@@ -41,7 +41,7 @@ static void nodes_send(const struct process_reporter *r, const ProtobufCMessage 
             continue;
         }
         const struct backend_node_request req = {
-            .node = ids[i], .method = METHOD_PROCESS_REPORT, .message = report, .timeout_ms = CALL_MS};
+            .node = ids[i], .call = rpc_process_report(report, NULL), .timeout_ms = CALL_MS};
         if (backend_node_send(r->backend, &req, arena, &io->calls[io->n]) == OK) {
             io->n++;
             io->lacks_leader = io->lacks_leader && ids[i] != leader;
@@ -49,14 +49,14 @@ static void nodes_send(const struct process_reporter *r, const ProtobufCMessage 
     }
 }
 
-static enum err gateways_send(const struct process_reporter *r, const ProtobufCMessage *report, struct round *io)
+static enum err gateways_send(const struct process_reporter *r, const Pb__ReadProcessReport *report, struct round *io)
 {
     const struct rpc_head head = {
         .method = METHOD_PROCESS_REPORT, .issue_ms = backend_wall_ms(r->backend), .budget_ms = CALL_MS};
     struct rpc_client *clients[GATEWAYS_MAX];
     const size_t n = gateways_connected(r->gateways, clients);
     SCOPED_BUF(meta, ARENA_BYTES);
-    TRY(pb_pack(report, &meta));
+    TRY(pb_pack(&report->base, &meta));
     for (size_t i = 0; i < n; i++) {
         io->calls[io->n] = (struct attempt){.call = {.head = head, .meta = buf_slice(&meta), .timeout_ms = CALL_MS},
                                             .route = {.client = clients[i]}};
@@ -90,9 +90,9 @@ static enum err report_send(const struct process_reporter *r, bool ready)
     outages_publish();
     TRY(figures_describe(now_ms, &arena, &self));
     if (r->gateways != NULL) {
-        TRY(gateways_send(r, &report.base, &round));
+        TRY(gateways_send(r, &report, &round));
     } else {
-        nodes_send(r, &report.base, &arena, &round);
+        nodes_send(r, &report, &arena, &round);
     }
     for (size_t i = 0; i < round.n; i++) {
         SCOPED_REPLY(reply);

@@ -20,12 +20,11 @@ static bool stays(const struct config *cfg, const Pb__NodeRow *row, uint32_t pod
 static enum err status_ask(struct verb *v, const Pb__NodeRow *row, Pb__ReadStatusResult *out)
 {
     const Pb__ReadStatus request = PB__READ_STATUS__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadStatusResult *s = NULL;
     struct verb member = {.caller = v->caller, .name = v->name, .url = row->rpc, .tls = v->tls, .audit = v->audit};
     arena_init(&member.arena, v->arena.limit_bytes);
-    enum err e = verb_call(&member, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &request.base, &reply);
+    enum err e = verb_directory_call(&member, rpc_status(&request, &s));
     if (e == OK) {
-        const Pb__ReadStatusResult *s = (const Pb__ReadStatusResult *)(const void *)reply;
         *out = (Pb__ReadStatusResult){.used_bytes = s->used_bytes,
                                       .free_bytes = s->free_bytes,
                                       .reserve_bytes = s->reserve_bytes,

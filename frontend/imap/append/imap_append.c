@@ -143,13 +143,14 @@ static enum err staging_send(struct staging *st)
 {
     struct append *ap = st->ap;
     Pb__OpAppend req = request_of(ap, st->head);
+    const Pb__OpAppendResult *r;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
     req.stage = true;
-    TRY(imap_new_message_send(&st->message, req, &arena, &reply));
+    TRY(imap_new_message_send(&st->message, req, &arena, &r, &reply));
     ap->to.account->shard = ap->at.shard = reply.shard; /* the account may have moved */
     ap->at.pinned = true;
-    *st->staged = ((const Pb__OpAppendResult *)reply.message)->staged_index;
+    *st->staged = r->staged_index;
     return OK;
 }
 
@@ -233,6 +234,7 @@ static enum err store_messages(struct append *ap, struct imap_appended *out)
 {
     struct imap_session *s = ap->s;
     Pb__OpAppend req = request_of(ap, ap->head);
+    const Pb__OpAppendResult *r;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
     staging_wait(ap, 1, 0);
@@ -244,10 +246,9 @@ static enum err store_messages(struct append *ap, struct imap_appended *out)
         req.replace_mailbox = s->view->mailbox.v;
         req.replace_uid = ap->replace_uid;
     }
-    TRY(imap_new_message_send(&ap->message, req, &arena, &reply));
+    TRY(imap_new_message_send(&ap->message, req, &arena, &r, &reply));
     ap->to.account->shard = reply.shard; /* the account may have moved */
     imap_new_message_fini(&ap->message);
-    const Pb__OpAppendResult *r = (const Pb__OpAppendResult *)reply.message;
     uint32_t first = r->uid - (uint32_t)ap->n_staged;
     ap->n_staged = 0;
     *out = (struct imap_appended){.code = uid_code(r, first, ap->cmd->arena), .replaced = ap->replace_uid != 0};

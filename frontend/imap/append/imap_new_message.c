@@ -85,9 +85,9 @@ static enum err finish_encoding(struct imap_new_message *m)
 }
 
 enum err imap_new_message_send(struct imap_new_message *m, Pb__OpAppend req, struct arena *arena,
-                               struct backend_reply *out)
+                               const Pb__OpAppendResult **out_result, struct backend_reply *out)
 {
-    const struct upload_request call = UPLOAD_REQUEST(METHOD_APPEND, req);
+    const struct upload_request call = UPLOAD_REQUEST(append, req, out_result);
     SCOPED_BUF(record, RECORD_BYTES_MAX);
     if (m->binary != NULL) {
         TRY(finish_encoding(m));

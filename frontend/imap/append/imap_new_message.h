@@ -23,6 +23,6 @@ MUST_CHECK enum err imap_new_message_write(struct imap_new_message *m, struct sl
 bool imap_new_message_takes_binary(const struct imap_new_message *m, struct slice bytes);
 /* Ends the message and sends the request with it. Returns as backend_call does. */
 MUST_CHECK enum err imap_new_message_send(struct imap_new_message *m, Pb__OpAppend req, struct arena *arena,
-                                          struct backend_reply *out);
+                                          const Pb__OpAppendResult **out_result, struct backend_reply *out);
 /* Also drops what was uploaded and not sent. It leaves zeros. */
 void imap_new_message_fini(struct imap_new_message *m);

@@ -79,9 +79,9 @@ static enum err create_send(struct imap_session *s, struct imap_command *cmd)
     req.account = at.account->id.v;
     req.name = (char *)(uintptr_t)at.name;
     req.special_use = a->special_use;
+    const Pb__OpMailboxCreateResult *r = NULL;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, at.account, METHOD_MAILBOX_CREATE, &req.base, cmd->arena, &reply));
-    const Pb__OpMailboxCreateResult *r = (const Pb__OpMailboxCreateResult *)reply.message;
+    TRY(imap_call(s, at.account, rpc_mailbox_create(&req, &r), cmd->arena, &reply));
     imap_oldname_announce(s, a->given, a->name);
     char id[IMAP_OBJECTID_TEXT_BYTES];
     imap_objectid_text('F', slice_make(r->mailbox_objectid.data, r->mailbox_objectid.len), id);

@@ -11,7 +11,7 @@ static enum err delete_run(struct imap_session *s, struct imap_command *cmd)
     req.name = (char *)(uintptr_t)at.name;
     s->dirty = true; /* it may be the selected one */
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, at.account, METHOD_MAILBOX_DELETE, &req.base, cmd->arena, &reply));
+    TRY(imap_call(s, at.account, rpc_mailbox_delete(&req), cmd->arena, &reply));
     imap_oldname_announce(s, cmd->args, cmd->args);
     return OK;
 }

@@ -130,6 +130,7 @@ static enum err listing_page(struct listing *l, bool *out_more)
 {
     Pb__ReadMetadata req = PB__READ_METADATA__INIT;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__ReadMetadataResult *r = NULL;
     SCOPED_REPLY(reply);
     req.account = l->at.account->id.v;
     req.mailbox = (char *)(uintptr_t)l->at.name;
@@ -137,8 +138,7 @@ static enum err listing_page(struct listing *l, bool *out_more)
     req.n_names = l->args->n;
     req.depth = l->args->depth;
     req.after = l->after;
-    TRY(imap_call(l->s, l->at.account, METHOD_METADATA, &req.base, &arena, &reply));
-    const Pb__ReadMetadataResult *r = (const Pb__ReadMetadataResult *)reply.message;
+    TRY(imap_call(l->s, l->at.account, rpc_metadata(&req, &r), &arena, &reply));
     for (size_t i = 0; i < r->n_entries; i++) {
         const Pb__MetadataEntry *entry = r->entries[i];
         if (strlen(entry->name) >= sizeof(l->after) || strcmp(entry->name, l->after) <= 0) {

@@ -48,7 +48,7 @@ static enum err rename_run(struct imap_session *s, struct imap_command *cmd)
     /* If INBOX is renamed and selected, the session has to go over to the new one (ARCHITECTURE, 5). */
     s->dirty = true;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, from.account, METHOD_MAILBOX_RENAME, &req.base, cmd->arena, &reply));
+    TRY(imap_call(s, from.account, rpc_mailbox_rename(&req), cmd->arena, &reply));
     imap_oldname_announce(s, a->from, a->to);
     return OK;
 }

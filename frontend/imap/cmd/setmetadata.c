@@ -85,7 +85,7 @@ static enum err setmetadata_send(struct imap_session *s, struct imap_command *cm
     if (changes_entry(a, METADATA_SCRIPT_ENTRY)) {
         TRY(backend_session_confirm(s->cfg->backend, &s->account));
     }
-    enum err e = imap_call(s, at.account, METHOD_METADATA_SET, &req.base, cmd->arena, &reply);
+    enum err e = imap_call(s, at.account, rpc_metadata_set(&req), cmd->arena, &reply);
     if (e == ERR_LIMIT) {
         return imap_no(cmd, "METADATA TOOMANY", "The mailbox or the account has too many entries");
     }

@@ -8,7 +8,7 @@ static enum err unsubscribe_run(struct imap_session *s, struct imap_command *cmd
     req.account = s->account.id.v;
     req.name = (char *)(uintptr_t)imap_without_prefix(s, cmd->args);
     SCOPED_REPLY(reply);
-    return imap_call(s, &s->account, METHOD_MAILBOX_SUBSCRIBE, &req.base, cmd->arena, &reply);
+    return imap_call(s, &s->account, rpc_mailbox_subscribe(&req), cmd->arena, &reply);
 }
 
 IMAP_CMD(unsubscribe) = {

@@ -49,9 +49,9 @@ static enum err body_call(struct imap_fetch_run *run, Pb__ReadBody *req, struct 
         req->email = run->last_read.email;
         req->size = run->last_read.size;
     }
-    const enum err e = imap_call(run->s, imap_view_account(run->s, run->view), METHOD_BODY, &req->base, arena, out);
-    if (e == OK && out->message != NULL) {
-        const Pb__ReadBodyResult *r = (const Pb__ReadBodyResult *)out->message;
+    const Pb__ReadBodyResult *r = NULL;
+    const enum err e = imap_call(run->s, imap_view_account(run->s, run->view), rpc_body(req, &r), arena, out);
+    if (e == OK) {
         run->last_read.mailbox = req->mailbox;
         run->last_read.uid = req->uid;
         run->last_read.email = r->email;
@@ -340,6 +340,7 @@ static enum err format_by_record(struct imap_fetch_run *run, const struct imap_f
 enum err imap_body_read_record(struct imap_fetch_run *run, uint32_t uid, struct arena *arena,
                                struct backend_reply *out_reply, struct imap_row *out)
 {
+    const Pb__ReadFetchResult *r = NULL;
     struct account_ref *account = imap_view_account(run->s, run->view);
     struct imap_page page;
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
@@ -349,8 +350,7 @@ enum err imap_body_read_record(struct imap_fetch_run *run, uint32_t uid, struct 
     req.columns = FETCH_COL_RECORD;
     TRY(uidset_add(&one, uid));
     TRY(imap_put_uids(&one, arena, &req.uids));
-    TRY(imap_call(run->s, account, METHOD_FETCH, &req.base, arena, out_reply));
-    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)out_reply->message;
+    TRY(imap_call(run->s, account, rpc_fetch(&req, &r), arena, out_reply));
     if (r->rows != 1) {
         return ERR_EXPUNGED;
     }

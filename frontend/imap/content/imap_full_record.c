@@ -16,6 +16,7 @@
 static enum err feed_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_parser *p, uint32_t *out_size)
 {
     SCOPED_ARENA(arena, 4096);
+    const Pb__ReadBodyResult *result = NULL;
     SCOPED_REPLY(reply);
     Pb__ReadBody req = PB__READ_BODY__INIT;
     req.account = imap_view_account(run->s, run->view)->id.v;
@@ -23,8 +24,8 @@ static enum err feed_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_
     req.uid = uid;
     req.offset = msg_parser_at(p);
     req.length = CHUNK_BYTES;
-    TRY(imap_call(run->s, imap_view_account(run->s, run->view), METHOD_BODY, &req.base, &arena, &reply));
-    *out_size = ((const Pb__ReadBodyResult *)reply.message)->size;
+    TRY(imap_call(run->s, imap_view_account(run->s, run->view), rpc_body(&req, &result), &arena, &reply));
+    *out_size = result->size;
     if (reply.attach.n == 0 && req.offset < *out_size) {
         return ERR_HERE(ERR_CORRUPT);
     }

@@ -44,6 +44,7 @@ static enum err check_not_expunged(struct imap_session *s, const struct imap_fai
 {
     struct account_ref source = owner_of(c->req.from);
     Pb__ReadVanished req = PB__READ_VANISHED__INIT;
+    const Pb__ReadVanishedResult *r = NULL;
     SCOPED_REPLY(reply);
     SCOPED_UIDSET(gone);
     req.account = source.id.v;
@@ -51,8 +52,7 @@ static enum err check_not_expunged(struct imap_session *s, const struct imap_fai
     req.since = c->source_modseq;
     req.pages = true;
     TRY(put_span(&c->copied->source, arena, &req.known));
-    TRY(imap_call(s, &source, METHOD_VANISHED, &req.base, arena, &reply));
-    const Pb__ReadVanishedResult *r = (const Pb__ReadVanishedResult *)reply.message;
+    TRY(imap_call(s, &source, rpc_vanished(&req, &r), arena, &reply));
     if (r->next_uid != 0) { /* more than a page of them */
         return ERR_STALE;
     }

@@ -18,9 +18,9 @@ static enum err target_find(struct imap_session *s, const struct imap_location *
     req.account = s->account.id.v;
     req.name = (char *)(uintptr_t)to->name;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__ReadMailboxesResult *r = NULL;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, &s->account, METHOD_MAILBOXES, &req.base, &arena, &reply));
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
+    TRY(imap_call(s, &s->account, rpc_mailboxes(&req, &r), &arena, &reply));
     if (r->n_mailboxes != 1 || r->mailboxes[0]->mailbox != mailbox.v) {
         return ERR_STALE; /* it has been renamed since */
     }

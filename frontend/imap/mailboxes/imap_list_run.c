@@ -70,8 +70,7 @@ static enum err page_read(struct pages *p, bool keep)
     if (!keep) {
         arena_reset(&p->arena);
     }
-    TRY(imap_call(s, p->account, METHOD_MAILBOXES, &p->req.base, &p->arena, &reply));
-    p->page = (Pb__ReadMailboxesResult *)reply.message;
+    TRY(imap_call(s, p->account, rpc_mailboxes(&p->req, RPC_MUTABLE(&p->page)), &p->arena, &reply));
     if (p->page->next != 0 && p->page->next <= p->req.from) {
         return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }

@@ -15,9 +15,7 @@ static enum err account_read(struct imap_session *s, struct account_ref *account
     SCOPED_REPLY(reply);
     req.account = account->id.v;
     req.have_version = account->version;
-    TRY(imap_call(s, account, METHOD_ACCOUNT, &req.base, arena, &reply));
-    *out = (const Pb__ReadAccountResult *)reply.message;
-    return OK;
+    return imap_call(s, account, rpc_account(&req, out), arena, &reply);
 }
 
 enum err imap_quota_read(struct imap_session *s, struct arena *arena, const Pb__ReadAccountResult **out)
@@ -62,9 +60,9 @@ static enum err add_page_sizes(struct imap_session *s, struct account_ref *accou
                                struct usage *io)
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__ReadFetchResult *r = NULL;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, account, METHOD_FETCH, &req->base, &arena, &reply));
-    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
+    TRY(imap_call(s, account, rpc_fetch(req, &r), &arena, &reply));
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
         return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }

@@ -249,12 +249,12 @@ static enum err name_add(const struct imap_notify_pass *p, struct shared_names *
 static enum err subscriptions_read(struct imap_session *s, const struct shared_names *list, struct arena *arena)
 {
     Pb__ReadSubscribed req = PB__READ_SUBSCRIBED__INIT;
+    const Pb__ReadSubscribedResult *r = NULL;
     SCOPED_REPLY(reply);
     req.account = s->account.id.v;
     req.names = list->names;
     req.n_names = list->n;
-    TRY(imap_call(s, &s->account, METHOD_SUBSCRIBED, &req.base, arena, &reply));
-    const Pb__ReadSubscribedResult *r = (const Pb__ReadSubscribedResult *)reply.message;
+    TRY(imap_call(s, &s->account, rpc_subscribed(&req, &r), arena, &reply));
     if (r->subscribed.len != list->n) {
         return ERR_HERE(ERR_CORRUPT);
     }

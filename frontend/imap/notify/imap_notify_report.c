@@ -20,10 +20,11 @@ static bool is_temporary(enum err e)
 
 /* --- one source --- */
 
-static enum err page_call(const struct imap_notify_pass *p, struct arena *arena, struct backend_reply *out)
+static enum err page_call(const struct imap_notify_pass *p, struct arena *arena, Pb__ReadFolderChangesResult **out)
 {
     struct imap_notify_source *source = p->source;
     Pb__ReadFolderChanges req = PB__READ_FOLDER_CHANGES__INIT;
+    SCOPED_REPLY(reply);
     req.account = source->account.id.v;
     if (source->position.events_modseq != 0) {
         req.position = &source->position;
@@ -34,12 +35,11 @@ static enum err page_call(const struct imap_notify_pass *p, struct arena *arena,
     const struct backend_request call = {.shard = source->account.shard,
                                          .account = source->account.id,
                                          .actor = source->account.actor,
-                                         .method = METHOD_FOLDER_CHANGES,
-                                         .message = &req.base,
+                                         .call = rpc_folder_changes(&req, RPC_MUTABLE(out)),
                                          .timeout_ms = p->starts ? 0 : CALL_TIMEOUT_MS,
                                          .once = !p->starts};
-    TRY(backend_call(p->s->cfg->backend, &call, arena, out));
-    source->account.shard = out->shard;
+    TRY(backend_call(p->s->cfg->backend, &call, arena, &reply));
+    source->account.shard = reply.shard;
     return OK;
 }
 
@@ -67,14 +67,13 @@ static enum err owner_named(const struct imap_notify_pass *p, const char *addres
 static enum err page_report(const struct imap_notify_pass *p, bool *out_more)
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    SCOPED_REPLY(reply);
+    Pb__ReadFolderChangesResult *r;
     *out_more = false;
-    enum err e = page_call(p, &arena, &reply);
+    enum err e = page_call(p, &arena, &r);
     if (e == ERR_NOTFOUND && imap_is_shared(p->s, &p->source->account)) {
         return owner_lost(p, &arena);
     }
     TRY(e);
-    Pb__ReadFolderChangesResult *r = (Pb__ReadFolderChangesResult *)reply.message;
     if (r->overflow || r->position == NULL) {
         return ERR_STALE;
     }

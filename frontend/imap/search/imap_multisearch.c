@@ -184,9 +184,9 @@ static enum err search_page(struct multisearch *ms, struct account_ref *account,
                             struct buf *after)
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__ReadMailboxesResult *r = NULL;
     SCOPED_REPLY(reply);
-    TRY(imap_call(ms->s, account, METHOD_MAILBOXES, &req->base, &arena, &reply));
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
+    TRY(imap_call(ms->s, account, rpc_mailboxes(req, &r), &arena, &reply));
     if (r->next != 0 && r->next <= req->from) {
         return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }

@@ -36,12 +36,12 @@ static enum err expunge_chunk(struct imap_session *s, const struct uidset *chunk
     req.account = imap_selected_account(s)->id.v;
     req.mailbox = s->view->mailbox.v;
     req.only_deleted = only_deleted;
+    const Pb__OpExpungeResult *r = NULL;
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_UIDSET(gone);
     TRY(imap_put_uids(chunk, &arena, &req.uids));
-    TRY(imap_call(s, imap_selected_account(s), METHOD_EXPUNGE, &req.base, &arena, &reply));
-    const Pb__OpExpungeResult *r = (const Pb__OpExpungeResult *)reply.message;
+    TRY(imap_call(s, imap_selected_account(s), rpc_expunge(&req, &r), &arena, &reply));
     TRY(imap_get_uids(&r->uids, &gone));
     TRY(imap_view_vanish(s->view, &gone));
     return gone.n > 0 ? imap_view_own_add(s->view, r->modseq, NULL) : OK;

@@ -259,10 +259,10 @@ static enum err fetch_page(struct imap_fetch_run *run, const struct imap_fetch *
                            struct page_state *st)
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__ReadFetchResult *r = NULL;
     SCOPED_REPLY(reply);
     req->large = (req->columns & FETCH_COL_CONTENT) != 0 && imap_body_reserve_large(run);
-    TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_FETCH, &req->base, &arena, &reply));
-    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
+    TRY(imap_call(run->s, imap_selected_account(run->s), rpc_fetch(req, &r), &arena, &reply));
     TRY(on_page(run, f, r, reply.attach, req->columns, st));
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
         return ERR_HERE(ERR_CORRUPT); /* it would never end */

@@ -27,11 +27,11 @@ static enum err named_uids(const struct imap_view *v, const struct imap_set *set
 static enum err vanished_page(struct imap_session *s, const struct uidset *named, Pb__ReadVanished *req)
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__ReadVanishedResult *r = NULL;
     SCOPED_REPLY(reply);
     SCOPED_UIDSET(page);
     SCOPED_UIDSET(gone);
-    TRY(imap_call(s, imap_selected_account(s), METHOD_VANISHED, &req->base, &arena, &reply));
-    const Pb__ReadVanishedResult *r = (const Pb__ReadVanishedResult *)reply.message;
+    TRY(imap_call(s, imap_selected_account(s), rpc_vanished(req, &r), &arena, &reply));
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
         return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }

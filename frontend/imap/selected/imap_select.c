@@ -89,10 +89,10 @@ enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb
         req.account = imap_view_account(s, v)->id.v;
         req.mailbox = info->mailbox;
         SCOPED_ARENA(arena, 4096);
+        const Pb__OpRecentClaimResult *r = NULL;
         SCOPED_REPLY(reply);
         /* A full disk or a lost quorum does not keep anybody from reading: then the next session sees them, too. */
-        if (imap_call(s, imap_view_account(s, v), METHOD_RECENT_CLAIM, &req.base, &arena, &reply) == OK) {
-            const Pb__OpRecentClaimResult *r = (const Pb__OpRecentClaimResult *)reply.message;
+        if (imap_call(s, imap_view_account(s, v), rpc_recent_claim(&req, &r), &arena, &reply) == OK) {
             from = r->recent_uid;
             if (r->uidnext != 0) {
                 to = r->uidnext;
@@ -108,13 +108,13 @@ enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb
 enum err imap_selected_info(struct imap_session *s, struct arena *arena, const Pb__MailboxInfo **out)
 {
     Pb__ReadSelect req = PB__READ_SELECT__INIT;
+    const Pb__ReadSelectResult *r = NULL;
     SCOPED_REPLY(reply);
     req.account = imap_selected_account(s)->id.v;
     req.mailbox = s->view->mailbox.v;
     req.pages = true;
     req.from_uid = UINT32_MAX;
-    TRY(imap_call(s, imap_selected_account(s), METHOD_SELECT, &req.base, arena, &reply));
-    const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
+    TRY(imap_call(s, imap_selected_account(s), rpc_select(&req, &r), arena, &reply));
     if (r->info == NULL) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -135,10 +135,10 @@ enum err imap_read_uids(struct imap_session *s, struct account_ref *account, con
         req.pages = true;
         req.from_uid = next_uid;
         SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+        const Pb__ReadSelectResult *r = NULL;
         SCOPED_REPLY(reply);
         SCOPED_UIDSET(page);
-        TRY(imap_call(s, account, METHOD_SELECT, &req.base, &arena, &reply));
-        const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
+        TRY(imap_call(s, account, rpc_select(&req, &r), &arena, &reply));
         TRY(imap_get_uids(&r->uids, &page));
         TRY(uidset_union(io, &page));
         if (io->n > IMAP_UID_RUNS_MAX) {
@@ -242,9 +242,9 @@ static enum err select_call(struct imap_session *s, const char *name, const stru
     req.account = at->account->id.v;
     req.name = (char *)(uintptr_t)at->name;
     req.pages = true;
+    const Pb__ReadSelectResult *r = NULL;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, at->account, METHOD_SELECT, &req.base, &s->arena, &reply));
-    const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
+    TRY(imap_call(s, at->account, rpc_select(&req, &r), &s->arena, &reply));
     if (r->info == NULL) {
         return ERR_HERE(ERR_CORRUPT);
     }

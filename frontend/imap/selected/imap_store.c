@@ -98,12 +98,12 @@ static enum err take_result(struct imap_session *s, const Pb__OpStoreResult *r, 
 enum err imap_store_chunk(struct imap_session *s, Pb__OpStore *req, const struct uidset *chunk, struct imap_stored *st)
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__OpStoreResult *r = NULL;
     SCOPED_REPLY(reply);
     req->account = imap_selected_account(s)->id.v;
     req->mailbox = s->view->mailbox.v;
     TRY(imap_put_uids(chunk, &arena, &req->uids));
-    TRY(imap_call(s, imap_selected_account(s), METHOD_STORE, &req->base, &arena, &reply));
-    const Pb__OpStoreResult *r = (const Pb__OpStoreResult *)reply.message;
+    TRY(imap_call(s, imap_selected_account(s), rpc_store(req, &r), &arena, &reply));
     TRY(take_result(s, r, st));
     imap_sieve_event_stored(s, r);
     return OK;

@@ -291,9 +291,10 @@ static enum err round_trip(struct imap_session *s, bool expunge, bool *out_more)
     req.uidvalidity = s->view->uidvalidity;
     req.pages = true;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__ReadSyncResult *result = NULL;
     SCOPED_REPLY(reply);
     *out_more = false;
-    enum err e = imap_call(s, imap_selected_account(s), METHOD_SYNC, &req.base, &arena, &reply);
+    enum err e = imap_call(s, imap_selected_account(s), rpc_sync(&req, &result), &arena, &reply);
     if (e == ERR_NOTFOUND || e == ERR_STALE || e == ERR_PERM) { /* a guest may have lost the right to read */
         mailbox_deleted(s);
         return OK;
@@ -301,7 +302,7 @@ static enum err round_trip(struct imap_session *s, bool expunge, bool *out_more)
     if (e != OK) {
         return e;
     }
-    return take_answer(s, (const Pb__ReadSyncResult *)reply.message, expunge, out_more);
+    return take_answer(s, result, expunge, out_more);
 }
 
 enum err imap_sync(struct imap_session *s, bool expunge)

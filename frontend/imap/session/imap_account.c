@@ -99,12 +99,12 @@ enum err imap_mailbox_info(struct imap_session *s, const struct imap_location *a
                            Pb__MailboxInfo **out)
 {
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
+    const Pb__ReadMailboxesResult *r = NULL;
     SCOPED_REPLY(reply);
     req.account = at->account->id.v;
     req.name = (char *)(uintptr_t)at->name;
-    TRY(backend_account_call(s->cfg->backend, at->account, METHOD_MAILBOXES, &req.base, slice_make(NULL, 0), arena,
+    TRY(backend_account_call(s->cfg->backend, at->account, rpc_mailboxes(&req, &r), slice_make(NULL, 0), arena,
                              &reply));
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
     if (r->n_mailboxes == 0) {
         return ERR_NOTFOUND;
     }

@@ -1,13 +1,13 @@
 #include "frontend/imap/session/imap_session.h"
 #include "proto/base/scope.h"
 
-enum err imap_call(struct imap_session *s, struct account_ref *account, enum method m, const ProtobufCMessage *message,
-                   struct arena *arena, struct backend_reply *out)
+enum err imap_call(struct imap_session *s, struct account_ref *account, struct method_call call, struct arena *arena,
+                   struct backend_reply *out)
 {
     if (s->out.err == OK && conn_gone(s->conn)) {
         s->out.err = ERR_CLOSED; /* loops that only read or write storage end too */
     }
-    return backend_account_call(s->cfg->backend, account, m, message, slice_make(NULL, 0), arena, out);
+    return backend_account_call(s->cfg->backend, account, call, slice_make(NULL, 0), arena, out);
 }
 
 enum err imap_put_uids(const struct uidset *set, struct arena *arena, ProtobufCBinaryData *out)

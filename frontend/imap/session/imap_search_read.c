@@ -18,11 +18,11 @@ struct mailbox_search {
 /* One step: storage answers within the budget and says where to go on. */
 static enum err search_step(struct mailbox_search *m, Pb__ReadSearch *req, struct uidset *out, uint64_t *io_modseq)
 {
+    const Pb__ReadSearchResult *r = NULL;
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_UIDSET(found);
-    TRY(imap_call(m->s, m->account, METHOD_SEARCH, &req->base, &arena, &reply));
-    const Pb__ReadSearchResult *r = (const Pb__ReadSearchResult *)reply.message;
+    TRY(imap_call(m->s, m->account, rpc_search(req, &r), &arena, &reply));
     TRY(imap_get_uids(&r->uids, &found));
     TRY(uidset_union(out, &found));
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {

@@ -79,10 +79,10 @@ enum err imap_no(struct imap_command *cmd, const char *code, const char *text);
 enum err imap_bad(struct imap_command *cmd, const char *text);
 enum err imap_ok(struct imap_command *cmd, const char *code, const char *text);
 
-/* Calls a method on an account (imap_account.h); the reply's message lies in `arena`. Release with backend_reply_fini
- * in every case. */
-MUST_CHECK enum err imap_call(struct imap_session *s, struct account_ref *account, enum method m,
-                              const ProtobufCMessage *message, struct arena *arena, struct backend_reply *out);
+/* Calls a method on an account (imap_account.h); the reply is allocated in `arena`. Always release `out` with
+ * backend_reply_fini. */
+MUST_CHECK enum err imap_call(struct imap_session *s, struct account_ref *account, struct method_call call,
+                              struct arena *arena, struct backend_reply *out);
 
 /* A UID set as a bytes field, in the arena. */
 MUST_CHECK enum err imap_put_uids(const struct uidset *set, struct arena *arena, ProtobufCBinaryData *out);

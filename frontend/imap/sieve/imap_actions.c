@@ -45,7 +45,7 @@ static enum err flags_store(const struct imap_actions *a, struct account_ref *ac
     if (req.flags == 0 && req.n_keywords == 0) {
         return OK;
     }
-    TRY(imap_call(a->mail->s, account, METHOD_STORE, &req.base, &arena, &reply));
+    TRY(imap_call(a->mail->s, account, rpc_store(&req, NULL), &arena, &reply));
     a->outcome->acted = true;
     return OK;
 }
@@ -81,7 +81,7 @@ static enum err target_create(const struct imap_actions *a, const struct sieve_c
     req.name = arena_strdup(a->host->arena, copy->mailbox);
     TRY_ALLOC(req.name);
     req.special_use = folders_use_of(slice_sub(use, 1, use.n));
-    enum err e = imap_call(a->mail->s, &a->mail->s->account, METHOD_MAILBOX_CREATE, &req.base, a->host->arena, &reply);
+    enum err e = imap_call(a->mail->s, &a->mail->s->account, rpc_mailbox_create(&req, NULL), a->host->arena, &reply);
     if (e == ERR_EXISTS) { /* another session was faster */
         return OK;
     }

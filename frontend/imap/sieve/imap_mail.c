@@ -29,7 +29,7 @@ static enum err mail_read_more(struct imap_mail *m, uint32_t bytes)
     req.length = u32_min(bytes, m->bytes - m->read_bytes);
     req.until_hole = m->spooled.state == SPOOLED_HEADER;
     req.cached_only = m->cached_only;
-    TRY(imap_call(m->s, &m->s->account, METHOD_BODY, &req.base, &arena, &reply));
+    TRY(imap_call(m->s, &m->s->account, rpc_body(&req, NULL), &arena, &reply));
     if (reply.attach.n == 0 || reply.attach.n > req.length) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -129,7 +129,7 @@ enum err imap_mail_append(struct imap_mail *m, const struct imap_location *to, s
                           const struct imap_flags *flags)
 {
     Pb__OpAppend req = PB__OP_APPEND__INIT;
-    const struct upload_request call = UPLOAD_REQUEST(METHOD_APPEND, req);
+    const struct upload_request call = UPLOAD_REQUEST(append, req, NULL);
     SCOPED(rewrite_fini) struct rewrite w = {.parser = NULL};
     SCOPED_BUF(record, RECORD_BYTES_MAX);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);

@@ -161,9 +161,9 @@ static enum err page_filter(const struct imap_sieve *run, Pb__ReadFetch *req, bo
 {
     struct imap_page page;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__ReadFetchResult *r = NULL;
     SCOPED_REPLY(reply);
-    TRY(imap_call(run->s, &run->s->account, METHOD_FETCH, &req->base, &arena, &reply));
-    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
+    TRY(imap_call(run->s, &run->s->account, rpc_fetch(req, &r), &arena, &reply));
     TRY(imap_page_init(&page, r, reply.attach, PAGE_COLUMNS));
     for (uint32_t i = 0; i < r->rows && !run_is_given_up(run); i++) {
         struct imap_row row;

@@ -68,11 +68,12 @@ static enum err reserve_likely(struct sort_work *w, const struct sort_table *old
 static enum err read_keys_page(struct sort_work *w, const struct sort_table *old, const struct uidset *asked,
                                Pb__ReadSortKeys *req, struct sort_batch *batch)
 {
+    const Pb__ReadSortKeysResult *result = NULL;
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    TRY(imap_call(w->s, imap_selected_account(w->s), METHOD_SORT_KEYS, &req->base, &arena, &reply));
+    TRY(imap_call(w->s, imap_selected_account(w->s), rpc_sort_keys(req, &result), &arena, &reply));
     TRY(w->s->out.err);
-    uint32_t next_uid = ((const Pb__ReadSortKeysResult *)reply.message)->next_uid;
+    uint32_t next_uid = result->next_uid;
     if (next_uid != 0 && next_uid <= req->from_uid) {
         return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }

@@ -27,10 +27,10 @@ static enum err list_answer_fetch(const struct list_expansion *x, char *name, st
     buf_reset(out);
     for (size_t size = 1; out->len < size; read.offset = (uint32_t)out->len) {
         SCOPED_ARENA(arena, CALL_ARENA_BYTES);
+        const Pb__ReadListMembersResult *range = NULL;
         SCOPED_REPLY(reply);
-        TRY(backend_call(x->backend, &(struct backend_request){.method = METHOD_LIST_MEMBERS, .message = &read.base},
-                         &arena, &reply));
-        const Pb__ReadListMembersResult *range = (const void *)reply.message;
+        TRY(backend_call(x->backend, &(struct backend_request){.call = rpc_list_members(&read, &range)}, &arena,
+                         &reply));
         if ((read.offset > 0 && range->digest != digest) || (reply.attach.n == 0 && range->size > 0)) {
             return ERR_STALE;
         }
@@ -94,9 +94,9 @@ static enum err list_served_read(struct list_expansion *x, struct buf *out)
     TRY(buf_append(out, &nobody, sizeof(nobody)));
     for (bool more = true; more;) {
         SCOPED_ARENA(arena, CALL_ARENA_BYTES);
+        const Pb__ReadListProgressResult *page = NULL;
         SCOPED_REPLY(reply);
-        TRY(backend_account_call(x->backend, &owner, METHOD_LIST_PROGRESS, &read.base, slice_str(""), &arena, &reply));
-        const Pb__ReadListProgressResult *page = (const void *)reply.message;
+        TRY(backend_account_call(x->backend, &owner, rpc_list_progress(&read, &page), slice_str(""), &arena, &reply));
         for (size_t at = 0; at + 8 <= reply.attach.n; at += 8) {
             const uint64_t member = get_le64(reply.attach.p + at);
             TRY(buf_append(out, &member, sizeof(member)));

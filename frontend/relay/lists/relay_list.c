@@ -18,15 +18,15 @@ static enum err list_find_renamed_submitter(struct list_expansion *x, uint64_t a
 {
     struct account_ref user = {.id = {account}, .shard = {x->work->shard}};
     Pb__ReadAccount read = PB__READ_ACCOUNT__INIT;
+    const Pb__ReadAccountResult *found = NULL;
     SCOPED_REPLY(reply);
     read.account = account;
     const enum err e =
-        backend_account_call(x->backend, &user, METHOD_ACCOUNT, &read.base, slice_str(""), x->arena, &reply);
+        backend_account_call(x->backend, &user, rpc_account(&read, &found), slice_str(""), x->arena, &reply);
     if (e == ERR_NOTFOUND) {
         return OK;
     }
     TRY(e);
-    const Pb__ReadAccountResult *found = (const void *)reply.message;
     (void)snprintf(user.name, sizeof(user.name), "%s", found->name);
     x->submit.charged = user;
     return OK;

@@ -33,10 +33,10 @@ static enum err read_remote(struct source_delivery *d, const char **out_source)
 {
     struct relay_parcel *p = d->parcel;
     Pb__ReadAccount read = PB__READ_ACCOUNT__INIT;
+    const Pb__ReadAccountResult *a = NULL;
     SCOPED_REPLY(reply);
     read.account = d->account.id.v;
-    TRY(backend_account_call(d->backend, &d->account, METHOD_ACCOUNT, &read.base, slice_str(""), d->arena, &reply));
-    const Pb__ReadAccountResult *a = (const Pb__ReadAccountResult *)reply.message;
+    TRY(backend_account_call(d->backend, &d->account, rpc_account(&read, &a), slice_str(""), d->arena, &reply));
     d->frozen = a->remote != NULL && a->remote->frozen;
     d->local = a->remote == NULL || !a->remote->remote;
     *out_source = "";

@@ -94,10 +94,10 @@ static void find_owner(const Pb__QueueWork *notice, struct script_delivery *out)
 static enum err check_reader(struct backend *b, struct account_ref *io_reader, struct arena *arena, bool *out_full)
 {
     Pb__ReadAccount read = PB__READ_ACCOUNT__INIT;
+    const Pb__ReadAccountResult *a = NULL;
     SCOPED_REPLY(reply);
     read.account = io_reader->id.v;
-    TRY(backend_account_call(b, io_reader, METHOD_ACCOUNT, &read.base, slice_str(""), arena, &reply));
-    const Pb__ReadAccountResult *a = (const Pb__ReadAccountResult *)reply.message;
+    TRY(backend_account_call(b, io_reader, rpc_account(&read, &a), slice_str(""), arena, &reply));
     snprintf(io_reader->name, sizeof(io_reader->name), "%s", a->name);
     *out_full = (a->quota_bytes > 0 && a->used_bytes >= a->quota_bytes) ||
                 (a->quota_messages > 0 && a->used_messages >= a->quota_messages);
@@ -120,7 +120,7 @@ static enum err read_piece(struct backend *b, const Pb__QueueWork *notice, uint3
     read.email = notice->ref->email;
     read.offset = offset;
     read.length = RELAY_DSN_RETURN_BYTES_MAX;
-    TRY(backend_account_call(b, &owner, METHOD_QUEUE_BODY, &read.base, slice_str(""), arena, reply));
+    TRY(backend_account_call(b, &owner, rpc_queue_body(&read, NULL), slice_str(""), arena, reply));
     *out = reply->attach;
     return OK;
 }

@@ -139,7 +139,7 @@ static enum err store_message(const struct warning *w, struct slice message, str
         .shard = {w->notice->shard}, .account = {w->notice->ref->account}, .stays = true};
     Pb__Recipient user = PB__RECIPIENT__INIT;
     Pb__OpSend op = PB__OP_SEND__INIT;
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_SEND, op);
+    const struct upload_request req = UPLOAD_REQUEST(send, op, NULL);
     user.account = commit_shard.account.v;
     user.address = w->account->name;
     op.id = w->notice->message->id;
@@ -156,10 +156,11 @@ enum err relay_warning_deliver(const struct relay_config *config, const Pb__Queu
     Pb__ReadAccount read = PB__READ_ACCOUNT__INIT;
     SCOPED_ARENA(arena, ARENA_BYTES_MAX);
     SCOPED_BUF(message, MESSAGE_BYTES_MAX);
+    const Pb__ReadAccountResult *result = NULL;
     SCOPED_REPLY(reply);
     read.account = user.id.v;
-    TRY(backend_account_call(config->backend, &user, METHOD_ACCOUNT, &read.base, slice_str(""), &arena, &reply));
-    struct warning w = {.config = config, .notice = notice, .account = (const Pb__ReadAccountResult *)reply.message};
+    TRY(backend_account_call(config->backend, &user, rpc_account(&read, &result), slice_str(""), &arena, &reply));
+    struct warning w = {.config = config, .notice = notice, .account = result};
     w.brand = settings_brand(config->backend, w.account->name, &arena);
     TRY(write_message(&w, &message));
     return store_message(&w, buf_slice(&message), &arena);

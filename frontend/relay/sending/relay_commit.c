@@ -240,13 +240,12 @@ static enum err gather_results(struct relay_shard *s, struct arena *arena, Pb__O
 static enum err commit_once(struct relay_shard *s, Pb__OpQueueReport *op)
 {
     SCOPED_ARENA(arena, COMMIT_ARENA_BYTES);
+    const Pb__OpQueueReportResult *answer = NULL;
     SCOPED_REPLY(reply);
-    struct backend_request request = {
-        .shard = {s->id}, .method = METHOD_QUEUE_REPORT, .message = &op->base, .timeout_ms = COMMIT_MS};
+    struct backend_request request = {.shard = {s->id}, .call = rpc_queue_report(op, &answer), .timeout_ms = COMMIT_MS};
     uint64_t asked_ms = relay_mono_ms(s->relay);
     TRY(gather_results(s, &arena, op));
     TRY(backend_call(s->relay->config.backend, &request, &arena, &reply));
-    const Pb__OpQueueReportResult *answer = (const Pb__OpQueueReportResult *)reply.message;
     if (answer->n_receipts != op->n_results) {
         return ERR_HERE(ERR_CORRUPT);
     }

@@ -153,11 +153,8 @@ enum err relay_parcel_read_body(const struct relay_parcel *p, uint32_t *io_offse
     read.email = work->ref->email;
     read.offset = work->message->skip + *io_offset;
     read.length = body_step(read.offset, work->size - read.offset, CHUNK_BYTES);
-    struct backend_request request = {.shard = {work->shard},
-                                      .account = {read.account},
-                                      .method = METHOD_QUEUE_BODY,
-                                      .message = &read.base,
-                                      .timeout_ms = CHUNK_MS};
+    struct backend_request request = {
+        .shard = {work->shard}, .account = {read.account}, .call = rpc_queue_body(&read, NULL), .timeout_ms = CHUNK_MS};
     TRY(backend_call(p->relay->config.backend, &request, &arena, &reply));
     if (reply.attach.n == 0 || reply.attach.n > read.length) {
         return ERR_HERE(ERR_CORRUPT);

@@ -70,24 +70,20 @@ static void have_warned(struct smtp_session *s, const Pb__ResolvedTarget *t, str
     SCOPED_REPLY(reply);
     Pb__OpQuotaWarn op = PB__OP_QUOTA_WARN__INIT;
     op.account = t->account;
-    struct backend_request call = {.shard = {t->shard},
-                                   .account = {t->account},
-                                   .method = METHOD_QUOTA_WARN,
-                                   .message = &op.base,
-                                   .timeout_ms = WARN_MS};
+    struct backend_request call = {
+        .shard = {t->shard}, .account = {t->account}, .call = rpc_quota_warn(&op), .timeout_ms = WARN_MS};
     (void)!backend_call(s->cfg->backend, &call, arena, &reply);
 }
 
 static enum err check_account(struct smtp_session *s, const Pb__ResolvedTarget *t, struct arena *arena)
 {
+    const Pb__ReadAccountResult *a = NULL;
     SCOPED_REPLY(reply);
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
     bool redirects;
     req.account = t->account;
-    struct backend_request call = {
-        .shard = {t->shard}, .account = {t->account}, .method = METHOD_ACCOUNT, .message = &req.base};
+    struct backend_request call = {.shard = {t->shard}, .account = {t->account}, .call = rpc_account(&req, &a)};
     TRY(backend_call(s->cfg->backend, &call, arena, &reply));
-    const Pb__ReadAccountResult *a = (const Pb__ReadAccountResult *)reply.message;
     bool full = a != NULL && is_full(s, a);
     remember(t->account, full);
     if (!full) {

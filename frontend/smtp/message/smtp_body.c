@@ -149,12 +149,13 @@ bool smtp_body_upload_failed(const struct smtp_body *b)
 /* Records the result in each of the commit shard's targets. */
 static void call_deliver(struct smtp_body *b, uint32_t commit_shard, Pb__OpDeliver *op, struct arena *arena)
 {
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, *op);
+    const Pb__OpDeliverResult *result = NULL;
+    const struct upload_request req = UPLOAD_REQUEST(deliver, *op, &result);
     Pb__Origin origin;
     SCOPED_REPLY(reply);
     smtp_send_set_origin(b->session, &origin, op);
     enum err err = upload_commit(b->upload, commit_shard, &req, arena, &reply);
-    smtp_envelope_settle(&b->session->envelope, commit_shard, err, (const Pb__OpDeliverResult *)reply.message);
+    smtp_envelope_settle(&b->session->envelope, commit_shard, err, result);
 }
 
 static enum err deliver_commit_shard(struct smtp_body *b, uint32_t commit_shard, const struct submit_content *outgoing,

@@ -259,14 +259,14 @@ enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_
 {
     struct submit m = submit_of_envelope(s, content, arena);
     Pb__OpSend op = PB__OP_SEND__INIT;
-    SCOPED_REPLY(reply);
+    const Pb__OpSendResult *result;
     TRY(add_mails(&m, s, commit_shard));
     take_delivery(delivery, &op);
     if (backend_has(s->cfg->backend, FEATURE_TENANT_HOLD)) {
         op.client = (char *)(uintptr_t)conn_peer_ip(s->conn);
     }
     TRY(smtp_sent_add(s, arena, &op));
-    TRY(submit_commit(&m, &op, upload, commit_shard, &reply));
-    send_settle(&s->envelope, commit_shard, &op, (const Pb__OpSendResult *)reply.message);
+    TRY(submit_commit(&m, &op, upload, commit_shard, &result));
+    send_settle(&s->envelope, commit_shard, &op, result);
     return OK;
 }

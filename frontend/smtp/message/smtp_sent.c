@@ -48,7 +48,7 @@ static enum err deliver_with_bcc(struct smtp_session *s, const struct spooled_me
     const struct upload_commit_shard commit_shard = {.shard = s->account.shard, .account = s->account.id};
     Pb__Recipient *recipients[1];
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+    const struct upload_request req = UPLOAD_REQUEST(deliver, op, NULL);
     SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
     SCOPED_BUF(header, mail->header.len + s->envelope.sent_bcc.n);
     SCOPED_REPLY(reply);

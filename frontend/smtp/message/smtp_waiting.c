@@ -86,7 +86,7 @@ static enum err waiting_notice_deliver(struct smtp_session *s)
     Pb__Recipient user = PB__RECIPIENT__INIT;
     Pb__Recipient *recipients[] = {&user};
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
-    const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+    const struct upload_request req = UPLOAD_REQUEST(deliver, op, NULL);
     SCOPED_ARENA(arena, 2 * NOTICE_BYTES_MAX);
     SCOPED_BUF(addresses, NOTICE_BYTES_MAX);
     SCOPED_BUF(message, NOTICE_BYTES_MAX);

@@ -27,12 +27,12 @@ static void repeats_ignore(ProtobufCMessage *event, uint64_t number)
     (void)number;
 }
 
-static const ProtobufCMessage *trace_add_make(ProtobufCMessage **events, size_t n, struct arena *arena)
+static struct method_call trace_add_make(ProtobufCMessage **events, size_t n, struct arena *arena)
 {
     Pb__OpTraceAdd op = PB__OP_TRACE_ADD__INIT;
     op.events = (Pb__TraceEvent **)events;
     op.n_events = n;
-    return arena_dup(arena, &op, sizeof(op));
+    return rpc_trace_add(arena_dup(arena, &op, sizeof(op)));
 }
 
 enum err smtp_refusals_open(struct backend *b, struct smtp_refusals **out)
@@ -44,7 +44,7 @@ enum err smtp_refusals_open(struct backend *b, struct smtp_refusals **out)
                                               .method = METHOD_TRACE_ADD,
                                               .count_type = &pb__trace_event__descriptor,
                                               .set_number = repeats_ignore,
-                                              .make_request = trace_add_make};
+                                              .make_call = trace_add_make};
     struct smtp_refusals *r = mem_zalloc(sizeof(*r));
     TRY_ALLOC(r);
     enum err e = report_counter_open(&cfg, &r->waiting);

@@ -59,9 +59,9 @@ enum err failover_read(const struct backup_connection *l, struct shard_id shard,
     req.what = read->what;
     req.cluster = pb_bytes(slice_make(&read->cluster, sizeof(read->cluster)));
     do {
-        ProtobufCMessage *reply = NULL;
+        const Pb__ReadFailoverResult *reply = NULL;
         req.from = pb_bytes(buf_slice(&from));
-        enum err e = l->call(l, shard, METHOD_FAILOVER, &req.base, &reply, &items);
+        enum err e = l->call(l, shard, rpc_failover(&req, &reply), &items);
         if (e == OK && items.len % read->item_bytes != 0) {
             e = ERR_HERE(ERR_PROTOCOL);
         }
@@ -69,7 +69,7 @@ enum err failover_read(const struct backup_connection *l, struct shard_id shard,
             return EXPLAIN(why, e, "shard %u: %s", shard.v, err_text(e));
         }
         buf_reset(&from);
-        TRY(buf_append_slice(&from, pb_slice(((const Pb__ReadFailoverResult *)(const void *)reply)->next)));
+        TRY(buf_append_slice(&from, pb_slice(reply->next)));
         if (items.len > 0) {
             TRY(read->take(read->ctx, buf_slice(&items)));
         }

@@ -23,19 +23,18 @@ struct cluster {
 };
 
 /* A connection that takes the steps of settling in the store itself. */
-static enum err store_call(const struct backup_connection *l, struct shard_id shard, enum method method,
-                           const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
+static enum err store_call(const struct backup_connection *l, struct shard_id shard, struct method_call call,
+                           struct buf *attach)
 {
     struct cluster *c = l->ctx;
     struct store s;
-    (void)method;
     (void)attach;
     buf_reset(&c->data);
     TRY(backup_shard_store(&c->shards[shard.v], &s));
-    TRY(restoring_settle(&s, shard, (const Pb__OpRestore *)(const void *)request, backup_restore_wall_ms(&c->cfg),
+    TRY(restoring_settle(&s, shard, (const Pb__OpRestore *)(const void *)call.request, backup_restore_wall_ms(&c->cfg),
                          &c->data));
     c->answer.data = pb_bytes(buf_slice(&c->data));
-    *out_reply = &c->answer.base;
+    method_reply_store(call.out_reply, &c->answer.base);
     return restore_commit(c->shards[shard.v].r);
 }
 

@@ -119,13 +119,13 @@ enum err backup_phases_await(const struct backup_connection *l, struct shard_id 
     Pb__ReadShard req = PB__READ_SHARD__INIT;
     req.shard = shard.v;
     for (unsigned pauses = 1; pauses < CATCH_UP_PAUSES_MAX; pauses++) {
-        ProtobufCMessage *reply = NULL;
+        const Pb__ReadShardResult *reply = NULL;
         bool any_down;
-        enum err e = l->call(l, shard, METHOD_SHARD, &req.base, &reply, NULL);
+        enum err e = l->call(l, shard, rpc_shard(&req, &reply), NULL);
         if (e != OK) {
             return EXPLAIN(why, e, "shard %u: its group: %s", shard.v, err_text(e));
         }
-        const Pb__ReadShardResult *group = (const Pb__ReadShardResult *)(const void *)reply;
+        const Pb__ReadShardResult *group = reply;
         const struct node_id behind = {node_behind(group, x->shards[shard.v].applied, &any_down)};
         if (behind.v == 0 && (group->settled || any_down || pauses > SETTLE_PAUSES_MAX)) {
             return OK;

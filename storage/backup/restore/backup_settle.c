@@ -36,8 +36,8 @@ struct settling {
 enum err backup_step_send(const struct backup_connection *l, struct shard_id shard, const Pb__OpRestore *step,
                           const Pb__OpRestoreResult **out, struct buf *why)
 {
-    ProtobufCMessage *reply = NULL;
-    enum err e = l->call(l, shard, METHOD_RESTORE, &step->base, &reply, NULL);
+    const Pb__OpRestoreResult *reply = NULL;
+    enum err e = l->call(l, shard, rpc_restore(step, &reply), NULL);
     if (e == ERR_FULL) {
         return EXPLAIN(why, e,
                        "shard %u: a node that holds it is full after %llu bytes of it: add nodes or room, and run "
@@ -47,7 +47,7 @@ enum err backup_step_send(const struct backup_connection *l, struct shard_id sha
     if (e != OK) {
         return EXPLAIN(why, e, "shard %u: %s", shard.v, err_text(e));
     }
-    *out = (const Pb__OpRestoreResult *)(const void *)reply;
+    *out = reply;
     return OK;
 }
 

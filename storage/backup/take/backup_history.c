@@ -19,9 +19,9 @@ static enum err leader_entry_read(const struct backup_pull *p, uint64_t index, u
     pull.term_before = term_before;
     buf_reset(out);
     do {
-        ProtobufCMessage *reply = NULL;
+        const Pb__ReadBackupLogResult *reply = NULL;
         pull.offset = (uint32_t)out->len;
-        TRY(p->connection->call(p->connection, p->shard, METHOD_BACKUP_LOG, &pull.base, &reply, &attach));
+        TRY(p->connection->call(p->connection, p->shard, rpc_backup_log(&pull, &reply), &attach));
         TRY(buf_append_slice(out, buf_slice(&attach)));
         rest = buf_slice(out);
         e = saved_entry_get(&rest, out_entry);

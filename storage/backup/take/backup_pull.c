@@ -153,13 +153,12 @@ static enum err full_once(const struct backup_pull *p)
     TRY(backup_output_open(p, NULL, &b.out));
     pull.copy = rng_u64(rng_system()) | 1;
     for (;;) {
-        ProtobufCMessage *reply = NULL;
-        enum err e = p->connection->call(p->connection, p->shard, METHOD_BACKUP_ROWS, &pull.base, &reply, &rows);
+        const Pb__ReadBackupRowsResult *batch = NULL;
+        enum err e = p->connection->call(p->connection, p->shard, rpc_backup_rows(&pull, &batch), &rows);
         if (e == ERR_STALE) {
             return e;
         }
         TRY(backup_pull_explain(p, "copying it", e));
-        const Pb__ReadBackupRowsResult *batch = (const Pb__ReadBackupRowsResult *)(const void *)reply;
         if (batch->sequence != ++pull.arrived) {
             return backup_pull_explain(p, "the node sent another batch", ERR_HERE(ERR_PROTOCOL));
         }
@@ -273,13 +272,13 @@ static enum err entries_take(struct log_pull *l, struct buf *carry)
     return OK;
 }
 
-static enum err log_call(const struct backup_pull *p, const Pb__ReadBackupLog *pull, ProtobufCMessage **out_reply,
-                         struct buf *attach)
+static enum err log_call(const struct backup_pull *p, const Pb__ReadBackupLog *pull,
+                         const Pb__ReadBackupLogResult **out_reply, struct buf *attach)
 {
-    enum err e = p->connection->call(p->connection, p->shard, METHOD_BACKUP_LOG, &pull->base, out_reply, attach);
+    enum err e = p->connection->call(p->connection, p->shard, rpc_backup_log(pull, out_reply), attach);
     for (int i = 0; e == ERR_CORRUPT && i < REPAIR_PAUSES; i++) {
         p->connection->pause(p->connection);
-        e = p->connection->call(p->connection, p->shard, METHOD_BACKUP_LOG, &pull->base, out_reply, attach);
+        e = p->connection->call(p->connection, p->shard, rpc_backup_log(pull, out_reply), attach);
     }
     return e;
 }
@@ -295,10 +294,9 @@ static enum err log_read(struct log_pull *l)
     l->term = l->tip.term;
     pull.index = l->index + 1;
     while (l->index < l->upto) {
-        ProtobufCMessage *reply = NULL;
+        const Pb__ReadBackupLogResult *got;
         pull.term_before = l->term;
-        TRY(log_call(p, &pull, &reply, &attach));
-        const Pb__ReadBackupLogResult *got = (const Pb__ReadBackupLogResult *)(const void *)reply;
+        TRY(log_call(p, &pull, &got, &attach));
         if (l->upto == UINT64_MAX) { /* a busy shard always has more */
             l->upto = got->last;
             l->wall_ms = got->wall_ms;

@@ -208,11 +208,10 @@ static enum err step_passed_on(const struct backup_connection *l, struct shard_i
 {
     struct taking *t = user;
     const Pb__ReadHandoffsEnded question = PB__READ_HANDOFFS_ENDED__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadHandoffsEndedResult *answer = NULL;
     (void)why;
     if (t->run.cfg->level >= LEVEL_HANDOFF_RECEIPTS && backup_handoffs_may_have_passed_on(t->run.unlogged, shard) &&
-        l->call(l, shard, METHOD_HANDOFFS_ENDED, &question.base, &reply, NULL) == OK) {
-        const Pb__ReadHandoffsEndedResult *answer = (const Pb__ReadHandoffsEndedResult *)(const void *)reply;
+        l->call(l, shard, rpc_handoffs_ended(&question, &answer), NULL) == OK) {
         backup_handoffs_last_passed_on(t->run.unlogged, shard, answer->last_passed_on);
     }
     return OK;

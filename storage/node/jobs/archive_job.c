@@ -61,17 +61,16 @@ static enum err leadership_confirm(const struct worker *w, struct shard_id shard
     return store_optional(propose_and_wait(w, &spec, NULL));
 }
 
-static enum err host_read(void *ctx, struct shard_id shard, enum method method, const ProtobufCMessage *request,
-                          struct arena *arena, ProtobufCMessage **out)
+static enum err host_read(void *ctx, struct shard_id shard, struct method_call call, struct arena *arena)
 {
     const struct archive_job *j = ctx;
     if (job_stopping(&j->job)) {
         return ERR_SHUTDOWN;
     }
-    if (method == METHOD_ARCHIVE_USE) { /* a deletion rests on it */
+    if (call.method == METHOD_ARCHIVE_USE) { /* a deletion rests on it */
         TRY(leadership_confirm(&j->worker, shard));
     }
-    return worker_read(&j->worker, shard, method, request, arena, out);
+    return worker_read(&j->worker, shard, call, arena);
 }
 
 /* Returns 0 unless this node leads the shard. A standby site runs no other background job, but checks its archive. */

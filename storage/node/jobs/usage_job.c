@@ -159,14 +159,13 @@ static enum err users_read(const struct usage_job *j, const struct measured_user
 {
     uint64_t accounts[READ_ACCOUNTS];
     Pb__ReadAccounts req = PB__READ_ACCOUNTS__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadAccountsResult *r = NULL;
     SCOPED_ARENA(arena, READ_ARENA_BYTES);
     req.accounts = accounts;
     for (size_t i = 0; i < size_min(n, READ_ACCOUNTS) && users[i].shard == users[0].shard; i++) {
         accounts[req.n_accounts++] = users[i].account;
     }
-    TRY(worker_read(&j->worker, (struct shard_id){users[0].shard}, METHOD_ACCOUNTS, &req.base, &arena, &reply));
-    const Pb__ReadAccountsResult *r = (const Pb__ReadAccountsResult *)(const void *)reply;
+    TRY(worker_read(&j->worker, (struct shard_id){users[0].shard}, rpc_accounts(&req, &r), &arena));
     if (r->n_accounts == 0 || r->n_accounts > req.n_accounts) {
         return ERR_HERE(ERR_CORRUPT);
     }

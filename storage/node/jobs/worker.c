@@ -64,19 +64,18 @@ static enum err read_remote(const struct worker *w, struct shard_id shard, enum 
     return e;
 }
 
-enum err worker_read(const struct worker *w, struct shard_id shard, enum method method, const ProtobufCMessage *request,
-                     struct arena *arena, ProtobufCMessage **out)
+enum err worker_read(const struct worker *w, struct shard_id shard, struct method_call call, struct arena *arena)
 {
     SCOPED_BUF(packed, RPC_FRAME_BYTES_MAX);
     SCOPED_BUF(reply, RPC_FRAME_BYTES_MAX);
     if (shard.v >= node_n_shards(w->node)) {
         return ERR_UNAVAILABLE; /* this node has not heard of it yet */
     }
-    TRY(pb_pack(request, &packed));
+    TRY(pb_pack(call.request, &packed));
     if (worker_term(w, shard) != 0) {
-        TRY(read_here(w, shard, method, buf_slice(&packed), arena, &reply));
+        TRY(read_here(w, shard, call.method, buf_slice(&packed), arena, &reply));
     } else {
-        TRY(read_remote(w, shard, method, buf_slice(&packed), &reply));
+        TRY(read_remote(w, shard, call.method, buf_slice(&packed), &reply));
     }
-    return pb_unpack(method_info(method)->reply, buf_slice(&reply), arena, out);
+    return pb_unpack_reply(call, buf_slice(&reply), arena);
 }

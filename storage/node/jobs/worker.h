@@ -4,6 +4,7 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "proto/base/arena.h"
+#include "proto/rpc/method_call.h"
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/requests/propose.h"
 
@@ -21,5 +22,5 @@ uint64_t worker_term(const struct worker *w, struct shard_id shard);
 MUST_CHECK enum err worker_led_prefix(const struct worker *w, struct shard_id shard, uint8_t out_prefix[5]);
 /* Asks a shard's leader, which may be this node, by a method that needs nothing but a snapshot, or for its group.
  * It blocks for some seconds at most. The answer lies in the arena. */
-MUST_CHECK enum err worker_read(const struct worker *w, struct shard_id shard, enum method method,
-                                const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
+MUST_CHECK enum err worker_read(const struct worker *w, struct shard_id shard, struct method_call call,
+                                struct arena *arena);

@@ -69,12 +69,13 @@ static enum err read_at_leader(const struct check *k, struct rpc_call *call, str
 }
 
 /* Appends the reply's attachment to `attach`. ERR_NOTFOUND, ERR_UNAVAILABLE. */
-static enum err shard_read_attached(const struct check *k, struct rpc_head head, const ProtobufCMessage *request,
-                                    struct buf *attach, ProtobufCMessage **out)
+static enum err shard_read_attached(const struct check *k, struct rpc_head head, struct method_call call,
+                                    struct buf *attach)
 {
     SCOPED_BUF(packed, RPC_FRAME_BYTES_MAX);
     SCOPED_BUF(meta, RPC_FRAME_BYTES_MAX);
-    TRY(pb_pack(request, &packed));
+    head.method = (uint16_t)call.method;
+    TRY(pb_pack(call.request, &packed));
     enum err e = read_at_leader(k, &(struct rpc_call){.head = head, .meta = buf_slice(&packed)}, &meta, attach);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
         return ERR_NOTFOUND;
@@ -82,25 +83,21 @@ static enum err shard_read_attached(const struct check *k, struct rpc_head head,
     if (e != OK) {
         return ERR_UNAVAILABLE;
     }
-    return pb_unpack(method_info(head.method)->reply, buf_slice(&meta), k->arena, out);
+    return pb_unpack_reply(call, buf_slice(&meta), k->arena);
 }
 
-static enum err shard_read(const struct check *k, struct rpc_head head, const ProtobufCMessage *request,
-                           ProtobufCMessage **out)
+static enum err shard_read(const struct check *k, struct rpc_head head, struct method_call call)
 {
     SCOPED_BUF(attach, RPC_FRAME_BYTES_MAX);
-    return shard_read_attached(k, head, request, &attach, out);
+    return shard_read_attached(k, head, call, &attach);
 }
 
 static enum err resolve(const struct check *k, const char *address, const Pb__ReadResolveResult **out)
 {
     Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
-    ProtobufCMessage *m;
     TRY_ALLOC(address);
     req.address = (char *)(uintptr_t)address;
-    TRY(shard_read(k, (struct rpc_head){.method = METHOD_RESOLVE}, &req.base, &m));
-    *out = (const void *)m;
-    return OK;
+    return shard_read(k, (struct rpc_head){.shard = {0}}, rpc_resolve(&req, out));
 }
 
 /* --- forwards --- */
@@ -250,9 +247,9 @@ static void search_text(struct rule_search *s, struct slice text)
     }
 }
 
-static struct rpc_head user_head(const struct rule_search *s, enum method method)
+static struct rpc_head user_head(const struct rule_search *s)
 {
-    return (struct rpc_head){.method = (uint16_t)method, .shard = {s->user->shard}, .account = {s->user->account}};
+    return (struct rpc_head){.shard = {s->user->shard}, .account = {s->user->account}};
 }
 
 /* name: "" for the active script. */
@@ -264,8 +261,7 @@ static enum err search_script(struct rule_search *s, const char *name)
     req.name = (char *)(uintptr_t)name;
     req.text = true;
     for (; !s->found && req.offset == text.len; req.offset += SCRIPT_PIECE_BYTES) {
-        ProtobufCMessage *m;
-        enum err e = shard_read_attached(s->check, user_head(s, METHOD_SCRIPT), &req.base, &text, &m);
+        enum err e = shard_read_attached(s->check, user_head(s), rpc_script(&req, NULL), &text);
         if (e != ERR_NOTFOUND) {
             TRY(e);
         }
@@ -277,10 +273,9 @@ static enum err search_script(struct rule_search *s, const char *name)
 static enum err search_included(struct rule_search *s)
 {
     Pb__ReadScriptList req = PB__READ_SCRIPT_LIST__INIT;
-    ProtobufCMessage *m;
+    const Pb__ReadScriptListResult *list;
     req.account = s->user->account;
-    TRY(shard_read(s->check, user_head(s, METHOD_SCRIPT_LIST), &req.base, &m));
-    const Pb__ReadScriptListResult *list = (const void *)m;
+    TRY(shard_read(s->check, user_head(s), rpc_script_list(&req, &list)));
     for (size_t i = 0; i < list->n_scripts; i++) {
         TRY(search_script(s, list->scripts[i]->name));
     }
@@ -290,14 +285,13 @@ static enum err search_included(struct rule_search *s)
 static enum err search_global(struct rule_search *s, const char *owner)
 {
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
-    ProtobufCMessage *m;
+    const Pb__ReadSettingsResult *found;
     if (s->found) {
         return OK;
     }
     req.kind = PB__SETTING_KIND__SETTING_SIEVE_GLOBAL;
     req.name = (char *)(uintptr_t)owner;
-    TRY(shard_read(s->check, (struct rpc_head){.method = METHOD_SETTINGS}, &req.base, &m));
-    const Pb__ReadSettingsResult *found = (const void *)m;
+    TRY(shard_read(s->check, (struct rpc_head){.shard = {0}}, rpc_settings(&req, &found)));
     const Pb__GlobalScripts *all = found->n_settings > 0 ? found->settings[0]->sieve_global : NULL;
     for (size_t i = 0; all != NULL && i < all->n_scripts; i++) {
         search_text(s, pb_slice(all->scripts[i]->text));

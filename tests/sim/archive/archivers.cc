@@ -40,7 +40,7 @@ struct Archiver {
     enum err pause();
     post::Answer await(const std::function<void(const Site::Reply &)> &send);
     enum err snapshot(shard_id shard, struct store *out);
-    enum err read(uint32_t shard, enum method m, const ProtobufCMessage *req, arena *memory, ProtobufCMessage **out);
+    enum err read(uint32_t shard, method_call call, arena *memory);
     post::CallRef call_of(const archive_write &what);
     enum err write(const archive_write &what, buf *result);
     void count(const post::Call &c);
@@ -63,9 +63,9 @@ Archiver::Archiver(Site *site, cluster::Node *node) : w(site), n(node), starts(n
         connect(&clients[x.buckets.n], &b);
     }
     x.cfg = CONFIG;
-    x.host.cluster = {this, [](void *me) { return of(me)->w->options.shards - 1; },
-                      [](void *me, shard_id shard, enum method m, const ProtobufCMessage *req, arena *memory,
-                         ProtobufCMessage **out) { return of(me)->read(shard.v, m, req, memory, out); }};
+    x.host.cluster = {
+        this, [](void *me) { return of(me)->w->options.shards - 1; },
+        [](void *me, shard_id shard, method_call call, arena *memory) { return of(me)->read(shard.v, call, memory); }};
     x.host.cluster_id.b[0] = w->id_;
     x.host.origin = &w->node_origin_;
     x.has_records = true;
@@ -210,11 +210,10 @@ post::Answer Archiver::await(const std::function<void(const Site::Reply &)> &sen
 }
 
 /* A node that believes it leads asks no other. */
-enum err Archiver::read(uint32_t shard, enum method m, const ProtobufCMessage *req, arena *memory,
-                        ProtobufCMessage **out)
+enum err Archiver::read(uint32_t shard, method_call call, arena *memory)
 {
     TRY(pause());
-    const post::CallRef c = w->own_call(n, shard, m, 0, mail::pack(req));
+    const post::CallRef c = w->own_call(n, shard, call.method, 0, mail::pack(call.request));
     cluster::Node *leader = w->leader_of(shard);
     post::Answer a;
     if (leads(shard)) {
@@ -223,7 +222,7 @@ enum err Archiver::read(uint32_t shard, enum method m, const ProtobufCMessage *r
         a = await([&](const Site::Reply &reply) { w->serve(leader, c, reply); });
     }
     TRY(a.status);
-    return pb_unpack(method_info(m)->reply, packed_mail::view(a.meta), memory, out);
+    return pb_unpack_reply(call, packed_mail::view(a.meta), memory);
 }
 
 post::CallRef Archiver::call_of(const archive_write &what)

@@ -193,8 +193,8 @@ struct backup_taken Connected::back_up(Saved *saved, bool incremental, uint64_t 
     return taken;
 }
 
-enum err Connected::connection_call(const struct backup_connection *l, struct shard_id shard, enum method m,
-                                    const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
+enum err Connected::connection_call(const struct backup_connection *l, struct shard_id shard, method_call call,
+                                    struct buf *attach)
 {
     Ctl *ctl = static_cast<Ctl *>(l->ctx);
     if (ctl->calls_left == 0) {
@@ -202,13 +202,14 @@ enum err Connected::connection_call(const struct backup_connection *l, struct sh
     }
     ctl->calls_left--;
     ctl->world->calling();
-    const post::Answer a = ctl->world->ask(shard.v, m, request);
+    const enum method m = call.method;
+    const post::Answer a = ctl->world->ask(shard.v, m, call.request);
     TRY(a.status);
     ctl->reply.reset(protobuf_c_message_unpack(method_info(m)->reply, nullptr, a.meta.size(),
                                                reinterpret_cast<const uint8_t *>(a.meta.data())),
                      [](ProtobufCMessage *p) { protobuf_c_message_free_unpacked(p, nullptr); });
-    *out_reply = ctl->reply.get();
-    ctl->world->replied(ctl, shard.v, m, *out_reply);
+    method_reply_store(call.out_reply, ctl->reply.get());
+    ctl->world->replied(ctl, shard.v, m, ctl->reply.get());
     if (attach == nullptr) {
         return OK;
     }

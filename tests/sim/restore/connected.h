@@ -47,8 +47,8 @@ class Connected : public virtual post::Post
     uint32_t shards_told_; /* the account shards that the cluster has, as far as ctl can know */
 
   private:
-    static enum err connection_call(const struct backup_connection *l, struct shard_id shard, enum method m,
-                                    const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach);
+    static enum err connection_call(const struct backup_connection *l, struct shard_id shard, method_call call,
+                                    struct buf *attach);
     void serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &reply);
     post::Answer group_of(cluster::Node *n, uint32_t shard);
 };

@@ -14,10 +14,10 @@ static const struct shard_id directory = {0};
 enum err archive_use_keep(struct verb *v, uint64_t *out_ms)
 {
     Pb__ReadArchiveOrder order = PB__READ_ARCHIVE_ORDER__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadArchiveOrderResult *reply = NULL;
     order.id = KEEP_ORDER_ID;
-    TRY(verb_call(v, directory, (struct account_id){0}, METHOD_ARCHIVE_ORDER, &order.base, &reply));
-    *out_ms = ((const Pb__ReadArchiveOrderResult *)(const void *)reply)->keep_ms;
+    TRY(verb_call(v, directory, (struct account_id){0}, rpc_archive_order(&order, &reply)));
+    *out_ms = reply->keep_ms;
     return OK;
 }
 

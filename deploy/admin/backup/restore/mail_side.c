@@ -15,8 +15,7 @@ static bool never_repairs(void *ctx, struct shard_id shard)
     return false;
 }
 
-static enum err saved_run(const struct mail_side *s, enum method method, struct slice packed,
-                          ProtobufCMessage **out_reply, struct buf *attach)
+static enum err saved_run(const struct mail_side *s, struct method_call call, struct slice packed, struct buf *attach)
 {
     static const struct node_info node = {.is_repairing = never_repairs};
     struct read_context rc = {
@@ -25,17 +24,16 @@ static enum err saved_run(const struct mail_side *s, enum method method, struct 
     memcpy(rc.prefix, s->prefix, sizeof(rc.prefix));
     SCOPED_BUF(meta, REPLY_BYTES_MAX);
     SCOPED_BUF(ignored, REPLY_BYTES_MAX);
-    TRY(storage_method_run(&rc, method, packed, &meta, attach == NULL ? &ignored : attach));
-    return pb_unpack(method_info(method)->reply, buf_slice(&meta), s->arena, out_reply);
+    TRY(storage_method_run(&rc, call.method, packed, &meta, attach == NULL ? &ignored : attach));
+    return pb_unpack_reply(call, buf_slice(&meta), s->arena);
 }
 
 /* A bucket's error must not pass for damage of the backup. */
-static enum err saved_call(const struct mail_side *s, enum method method, struct slice packed,
-                           ProtobufCMessage **out_reply, struct buf *attach)
+static enum err saved_call(const struct mail_side *s, struct method_call call, struct slice packed, struct buf *attach)
 {
     enum err e;
     buf_reset(s->archive_why);
-    while ((e = saved_run(s, method, packed, out_reply, attach)) == ERR_COLD) {
+    while ((e = saved_run(s, call, packed, attach)) == ERR_COLD) {
         e = archive_window_fetch(s->archive, s->archive_why);
         if (e != OK && e != ERR_COLD) {
             return ERR_UNAVAILABLE;
@@ -45,8 +43,7 @@ static enum err saved_call(const struct mail_side *s, enum method method, struct
     return e;
 }
 
-enum err mail_side_call(const struct mail_side *s, enum method method, const ProtobufCMessage *message,
-                        struct slice body, ProtobufCMessage **out_reply, struct buf *attach)
+enum err mail_side_call(const struct mail_side *s, struct method_call call, struct slice body, struct buf *attach)
 {
     if (attach != NULL) {
         buf_reset(attach);
@@ -54,18 +51,16 @@ enum err mail_side_call(const struct mail_side *s, enum method method, const Pro
     if (s->saved == NULL) {
         const struct verb_exchange x = {.shard = s->shard,
                                         .account = s->account,
-                                        .method = method,
-                                        .message = message,
+                                        .call = call,
                                         .attach = body,
-                                        .out_reply = out_reply,
                                         .out_attach = attach,
                                         .needs = s->encoder != NULL ? FEATURE_PACKED : FEATURE_NONE};
         arena_reset(&s->verb->arena);
         return verb_exchange(s->verb, &x);
     }
-    size_t n = protobuf_c_message_get_packed_size(message);
+    size_t n = protobuf_c_message_get_packed_size(call.request);
     uint8_t *packed = arena_alloc(s->arena, n + 1);
     TRY_ALLOC(packed);
-    protobuf_c_message_pack(message, packed);
-    return saved_call(s, method, slice_make(packed, n), out_reply, attach);
+    protobuf_c_message_pack(call.request, packed);
+    return saved_call(s, call, slice_make(packed, n), attach);
 }

@@ -22,5 +22,5 @@ struct mail_side {
 
 /* Calls a method of the backup or of the cluster. attach (may be NULL) is emptied first. For the backup it waits for
  * the archive. ERR_COLD: no bucket has the attachment. ERR_UNAVAILABLE: one does not answer. */
-MUST_CHECK enum err mail_side_call(const struct mail_side *s, enum method method, const ProtobufCMessage *message,
-                                   struct slice body, ProtobufCMessage **out_reply, struct buf *attach);
+MUST_CHECK enum err mail_side_call(const struct mail_side *s, struct method_call call, struct slice body,
+                                   struct buf *attach);

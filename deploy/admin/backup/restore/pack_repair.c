@@ -198,16 +198,11 @@ static enum err chains_search(struct pack_repair *r, chain_searcher search, stru
 static enum err lost_emails_list(const struct pack_repair *r, struct arena *arena, struct buf *out)
 {
     Pb__ReadArchivePacks req = PB__READ_ARCHIVE_PACKS__INIT;
-    ProtobufCMessage *reply = NULL;
-    const struct verb_exchange x = {.shard = r->to.shard,
-                                    .method = METHOD_ARCHIVE_PACKS,
-                                    .message = &req.base,
-                                    .out_reply = &reply,
-                                    .arena = arena};
+    const Pb__ReadArchivePacksResult *page = NULL;
+    const struct verb_exchange x = {.shard = r->to.shard, .call = rpc_archive_packs(&req, &page), .arena = arena};
     req.lost_account = r->to.account.v;
     do {
         TRY(verb_exchange(r->verb, &x));
-        const Pb__ReadArchivePacksResult *page = (const void *)reply;
         TRY(buf_append(out, page->lost_emails, page->n_lost_emails * sizeof(void *)));
         req.lost_from = page->lost_next;
     } while (req.lost_from != 0);

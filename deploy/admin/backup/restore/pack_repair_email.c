@@ -43,11 +43,8 @@ static enum err whole_body_send(const struct mail_side *to, uint64_t email, stru
     op.body = &u->source;
     op.blob = u->source.staged_index == 0;
     verb_audit(to->verb, to->user, "", arena_printf(&to->verb->arena, "repaired_email=%" PRIu64, email));
-    const struct verb_exchange x = {.shard = to->shard,
-                                    .account = to->account,
-                                    .method = METHOD_ARCHIVE_EMAIL,
-                                    .message = &op.base,
-                                    .attach = u->piece};
+    const struct verb_exchange x = {
+        .shard = to->shard, .account = to->account, .call = rpc_archive_email(&op), .attach = u->piece};
     return verb_exchange(to->verb, &x);
 }
 

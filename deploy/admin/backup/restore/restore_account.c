@@ -111,10 +111,9 @@ static enum err folder_add(struct account_run *r, struct folders *all, const Pb_
 
 static enum err folders_page(struct account_run *r, Pb__ReadMailboxes *req, struct folders *all)
 {
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadMailboxesResult *page = NULL;
     arena_reset(&r->arena);
-    TRY(mail_side_call(&r->from, METHOD_MAILBOXES, &req->base, slice_str(""), &reply, NULL));
-    const Pb__ReadMailboxesResult *page = (const Pb__ReadMailboxesResult *)(const void *)reply;
+    TRY(mail_side_call(&r->from, rpc_mailboxes(req, &page), slice_str(""), NULL));
     for (size_t i = 0; i < page->n_mailboxes; i++) {
         TRY(folder_add(r, all, page->mailboxes[i]));
     }
@@ -156,7 +155,7 @@ static enum err folder_make(struct account_run *r, const struct folder *f, const
     create.name = (char *)(uintptr_t)name;
     create.no_rights = r->has_shares;
     verb_audit(r->verb, r->to.user, "", arena_printf(&r->names, "mailbox=%s", name));
-    enum err e = mail_side_call(&r->to, METHOD_MAILBOX_CREATE, &create.base, slice_str(""), NULL, NULL);
+    enum err e = mail_side_call(&r->to, rpc_mailbox_create(&create, NULL), slice_str(""), NULL);
     if (e == ERR_EXISTS) {
         e = OK;
     }
@@ -167,7 +166,7 @@ static enum err folder_make(struct account_run *r, const struct folder *f, const
         subscribe.account = r->to.account.v;
         subscribe.name = create.name;
         subscribe.subscribed = true;
-        e = mail_side_call(&r->to, METHOD_MAILBOX_SUBSCRIBE, &subscribe.base, slice_str(""), NULL, NULL);
+        e = mail_side_call(&r->to, rpc_mailbox_subscribe(&subscribe), slice_str(""), NULL);
     }
     return e;
 }

@@ -99,10 +99,7 @@ static enum err fit_nodes_read(struct fit *f)
 static enum err balance_read(const struct fit *f, const Pb__ReadBalance *req, const Pb__ReadBalanceResult **out)
 {
     const struct backup_connection *l = &f->connection->connection;
-    ProtobufCMessage *reply = NULL;
-    TRY(l->call(l, (struct shard_id){0}, METHOD_BALANCE, &req->base, &reply, NULL));
-    *out = (const Pb__ReadBalanceResult *)(const void *)reply;
-    return OK;
+    return l->call(l, (struct shard_id){0}, rpc_balance(req, out), NULL);
 }
 
 /* What a node holds now does not count: it is deleted, or it is a part of the backup. */
@@ -367,7 +364,7 @@ enum err restore_fit_place(struct backup_client *l, const struct restore_sizes *
             TRY(plan_make(&f, shard, &plans[op.n_plans++]));
         }
         if (op.n_plans == PLANS_AN_ENTRY || (op.n_plans > 0 && shard == f.n_shards)) {
-            TRY(l->connection.call(&l->connection, (struct shard_id){0}, METHOD_PLACEMENT_SET, &op.base, NULL, NULL));
+            TRY(l->connection.call(&l->connection, (struct shard_id){0}, rpc_placement_set(&op), NULL));
             op.n_plans = 0;
         }
     }

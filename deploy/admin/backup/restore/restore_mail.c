@@ -89,7 +89,7 @@ static enum err restore_mail_fetch(const struct mail_side *side, uint64_t mailbo
                                    struct buf *attach, const Pb__ReadFetchResult **out)
 {
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadFetchResult *page = NULL;
     SCOPED_BUF(uids, 4096);
     TRY(all_uids(&uids));
     req.account = side->account.v;
@@ -97,8 +97,7 @@ static enum err restore_mail_fetch(const struct mail_side *side, uint64_t mailbo
     req.columns = columns;
     req.from_uid = from_uid;
     req.uids = (ProtobufCBinaryData){.len = uids.len, .data = (uint8_t *)(uintptr_t)buf_slice(&uids).p};
-    TRY(mail_side_call(side, METHOD_FETCH, &req.base, slice_str(""), &reply, attach));
-    const Pb__ReadFetchResult *page = (const Pb__ReadFetchResult *)(const void *)reply;
+    TRY(mail_side_call(side, rpc_fetch(&req, &page), slice_str(""), attach));
     if (!fetch_columns_complete(page, columns)) {
         return ERR_HERE(ERR_PROTOCOL);
     }
@@ -109,12 +108,12 @@ static enum err restore_mail_fetch(const struct mail_side *side, uint64_t mailbo
 static enum err load_have(struct mail_run *r)
 {
     Pb__ReadSelect select = PB__READ_SELECT__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadSelectResult *reply = NULL;
     select.account = r->to->account.v;
     select.name = (char *)(uintptr_t)r->to_name;
     select.pages = true; /* the mailbox's UIDs are not needed */
-    TRY(mail_side_call(r->to, METHOD_SELECT, &select.base, slice_str(""), &reply, NULL));
-    r->to_mailbox = ((const Pb__ReadSelectResult *)(const void *)reply)->info->mailbox;
+    TRY(mail_side_call(r->to, rpc_select(&select, &reply), slice_str(""), NULL));
+    r->to_mailbox = reply->info->mailbox;
     for (uint32_t from_uid = 1; from_uid != 0;) {
         const Pb__ReadFetchResult *page;
         TRY(restore_mail_fetch(r->to, r->to_mailbox, FETCH_COL_INTERNAL | FETCH_COL_SIZE, from_uid, &r->a, &page));
@@ -131,13 +130,13 @@ static enum err body_read(const struct mail_side *side, uint64_t mailbox, uint32
                           struct buf *out)
 {
     Pb__ReadBody req = PB__READ_BODY__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadBodyResult *reply = NULL;
     req.account = side->account.v;
     req.mailbox = mailbox;
     req.uid = uid;
     req.offset = offset;
     req.length = n;
-    TRY(mail_side_call(side, METHOD_BODY, &req.base, slice_str(""), &reply, out));
+    TRY(mail_side_call(side, rpc_body(&req, &reply), slice_str(""), out));
     if (out->len != n) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -266,7 +265,7 @@ static enum err restore_mail_append(struct mail_run *r, const Pb__ReadFetchResul
         verb_audit(v, r->to->user, "", arena_printf(&v->arena, "mail_of=%s mailbox=%s", r->from->user, r->to_name));
     }
     TRY(verb_upload_finish(&upload, &op));
-    return verb_upload_send(&upload, METHOD_APPEND, &op.base, NULL);
+    return verb_upload_send(&upload, rpc_append(&op, NULL));
 }
 
 /* --- the backup's pages --- */

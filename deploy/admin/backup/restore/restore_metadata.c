@@ -9,14 +9,14 @@
 static enum err entry_is_due(const struct mail_side *from, const struct mail_side *to, const char *name, bool *out)
 {
     Pb__ReadScriptList req = PB__READ_SCRIPT_LIST__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadScriptListResult *reply = NULL;
     *out = strcmp(name, METADATA_SCRIPT_ENTRY) != 0;
     if (*out || !verb_name_same(to->verb, from->user, to->user)) {
         return OK;
     }
     req.account = to->account.v;
-    TRY(mail_side_call(to, METHOD_SCRIPT_LIST, &req.base, slice_str(""), &reply, NULL));
-    *out = ((const Pb__ReadScriptListResult *)(const void *)reply)->n_scripts == 0;
+    TRY(mail_side_call(to, rpc_script_list(&req, &reply), slice_str(""), NULL));
+    *out = reply->n_scripts == 0;
     return OK;
 }
 
@@ -27,7 +27,7 @@ static enum err entry_restore(const struct mail_side *from, const struct mail_si
     Pb__OpMetadataSet set = PB__OP_METADATA_SET__INIT;
     Pb__MetadataChange change = PB__METADATA_CHANGE__INIT;
     Pb__MetadataChange *changes[] = {&change};
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadMetadataResult *reply = NULL;
     bool due;
     TRY(entry_is_due(from, to, entry->name, &due));
     if (!due) {
@@ -37,15 +37,15 @@ static enum err entry_restore(const struct mail_side *from, const struct mail_si
     ask.mailbox = set.mailbox = mailbox;
     ask.names = &entry->name;
     ask.n_names = 1;
-    TRY(mail_side_call(to, METHOD_METADATA, &ask.base, slice_str(""), &reply, NULL));
-    if (((const Pb__ReadMetadataResult *)(const void *)reply)->n_entries > 0) {
+    TRY(mail_side_call(to, rpc_metadata(&ask, &reply), slice_str(""), NULL));
+    if (reply->n_entries > 0) {
         return OK;
     }
     change.name = entry->name;
     change.value = entry->value;
     set.changes = changes;
     set.n_changes = 1;
-    return mail_side_call(to, METHOD_METADATA_SET, &set.base, slice_str(""), NULL, NULL);
+    return mail_side_call(to, rpc_metadata_set(&set), slice_str(""), NULL);
 }
 
 enum err restore_metadata(const struct mail_side *from, const char *from_name, const struct mail_side *to,
@@ -62,9 +62,8 @@ enum err restore_metadata(const struct mail_side *from, const char *from_name, c
     req.depth = UINT32_MAX;
     arena_reset(from->arena); /* all pages of a folder fit in it */
     for (bool more = true; more;) {
-        ProtobufCMessage *reply = NULL;
-        TRY(mail_side_call(from, METHOD_METADATA, &req.base, slice_str(""), &reply, NULL));
-        const Pb__ReadMetadataResult *page = (const Pb__ReadMetadataResult *)(const void *)reply;
+        const Pb__ReadMetadataResult *page = NULL;
+        TRY(mail_side_call(from, rpc_metadata(&req, &page), slice_str(""), NULL));
         for (size_t i = 0; i < page->n_entries; i++) {
             TRY(entry_restore(from, to, (char *)(uintptr_t)to_name, page->entries[i]));
             req.after = page->entries[i]->name;

@@ -114,15 +114,14 @@ static bool node_is_restoring(struct running *r, uint64_t node)
     Pb__MapSince nothing = PB__MAP_SINCE__INIT;
     Pb__ReadMap head = PB__READ_MAP__INIT;
     head.since = &nothing;
-    const struct backend_node_request req = {
-        .node = node, .method = METHOD_MAP, .message = &head.base, .timeout_ms = END_CALL_MS};
+    const Pb__ReadMapResult *result = NULL;
+    const struct backend_node_request req = {.node = node, .call = rpc_map(&head, &result), .timeout_ms = END_CALL_MS};
     SCOPED_REPLY(reply);
     arena_reset(&v->arena);
     if (node == 0) {
         return verb_map(v, &map) == OK && verb_is_restoring(map);
     }
-    return backend_node_call(v->backend, &req, &v->arena, &reply) == OK &&
-           verb_is_restoring((const Pb__ReadMapResult *)(const void *)reply.message);
+    return backend_node_call(v->backend, &req, &v->arena, &reply) == OK && verb_is_restoring(result);
 }
 
 void running_end_await(struct running *r)

@@ -18,9 +18,9 @@ static enum err saved_text_read(const struct mail_side *from, const Pb__ScriptIn
     req.name = script->name;
     req.text = true;
     do {
-        ProtobufCMessage *reply;
+        const Pb__ReadScriptResult *reply = NULL;
         req.offset = (uint32_t)out->len;
-        TRY(mail_side_call(from, METHOD_SCRIPT, &req.base, slice_str(""), &reply, &piece));
+        TRY(mail_side_call(from, rpc_script(&req, &reply), slice_str(""), &piece));
         TRY(buf_append_slice(out, buf_slice(&piece)));
     } while (piece.len == SCRIPT_PIECE_BYTES);
     return OK;
@@ -110,11 +110,10 @@ static enum err scripts_restore(const struct mail_side *from, const Pb__ReadScri
 enum err restore_scripts(const struct mail_side *from, const struct mail_side *to)
 {
     Pb__ReadScriptList req = PB__READ_SCRIPT_LIST__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadScriptListResult *saved = NULL;
     SCOPED(verb_sieve_close) struct verb_sieve target = {.backend = NULL};
     req.account = from->account.v;
-    TRY(mail_side_call(from, METHOD_SCRIPT_LIST, &req.base, slice_str(""), &reply, NULL));
-    const Pb__ReadScriptListResult *saved = (const Pb__ReadScriptListResult *)(const void *)reply;
+    TRY(mail_side_call(from, rpc_script_list(&req, &saved), slice_str(""), NULL));
     if (saved->n_scripts == 0) {
         return OK;
     }

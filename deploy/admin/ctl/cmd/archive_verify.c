@@ -40,11 +40,9 @@ static uint32_t cluster_shards(void *ctx)
     return v->shards;
 }
 
-static enum err cluster_read(void *ctx, struct shard_id shard, enum method method, const ProtobufCMessage *request,
-                             struct arena *arena, ProtobufCMessage **out)
+static enum err cluster_read(void *ctx, struct shard_id shard, struct method_call call, struct arena *arena)
 {
-    const struct verb_exchange x = {
-        .shard = shard, .method = method, .message = request, .out_reply = out, .arena = arena};
+    const struct verb_exchange x = {.shard = shard, .call = call, .arena = arena};
     return verb_exchange(ctx, &x);
 }
 
@@ -76,7 +74,7 @@ static enum err stray_adopt(struct verb *v, const struct archive_stray *stray)
     op.pack = pb_bytes(slice_make(stray->name.id.b, sizeof(stray->name.id)));
     op.step = PB__OP_ARCHIVE_DEAD__STEP__ADOPT;
     op.bytes = (uint32_t)u64_min(stray->bytes, UINT32_MAX);
-    const enum err e = verb_call(v, shard, (struct account_id){0}, METHOD_ARCHIVE_DEAD, &op.base, NULL);
+    const enum err e = verb_call(v, shard, (struct account_id){0}, rpc_archive_dead(&op));
     if (e == ERR_EXISTS) {
         return OK;
     }

@@ -142,7 +142,7 @@ static enum err item_send(struct transfer *t, struct late_item *item, bool *out_
     const uint32_t size = item->bytes;
     const uint32_t step = size <= BODY_INLINE_MAX ? size : STAGE_CHUNK_BYTES;
     Pb__OpAppend message = PB__OP_APPEND__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpLateMailResult *reply = NULL;
     SCOPED(verb_upload_fini) struct verb_upload upload = {0};
     SCOPED_BUF(octets, SIZE_MAX / 2);
     TRY(verb_upload_begin(&upload, &to, size));
@@ -158,8 +158,8 @@ static enum err item_send(struct transfer *t, struct late_item *item, bool *out_
     op.packed = message.packed;
     op.threading = message.threading;
     op.line_end_bytes = message.line_end_bytes;
-    TRY(verb_upload_send(&upload, METHOD_LATE_MAIL, &op.base, &reply));
-    *out_existed = ((const Pb__OpLateMailResult *)(const void *)reply)->existed;
+    TRY(verb_upload_send(&upload, rpc_late_mail(&op, &reply)));
+    *out_existed = reply->existed;
     return OK;
 }
 

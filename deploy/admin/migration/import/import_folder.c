@@ -17,14 +17,9 @@
 
 enum err import_folder_send(struct account_job *j, Pb__OpImportFolder op, const Pb__OpImportFolderResult **out)
 {
-    ProtobufCMessage *reply;
     op.account = j->ref.id.v;
     op.freeze_id = j->freeze_id;
-    TRY(job_call(j, METHOD_IMPORT_FOLDER, &op.base, &reply));
-    if (out != NULL) {
-        *out = (const Pb__OpImportFolderResult *)(const void *)reply;
-    }
-    return OK;
+    return job_call(j, rpc_import_folder(&op, out));
 }
 
 bool import_folder_is_current(const struct import *im, const struct reader_folder *folder)
@@ -129,7 +124,7 @@ static enum err changes_flush(struct folder_import *f)
 {
     struct account_job *j = f->job;
     Pb__OpImportChange op = PB__OP_IMPORT_CHANGE__INIT;
-    ProtobufCMessage *reply;
+    const Pb__OpImportChangeResult *done = NULL;
     op.account = j->ref.id.v;
     op.freeze_id = j->freeze_id;
     op.mailbox = f->mailbox;
@@ -139,8 +134,7 @@ static enum err changes_flush(struct folder_import *f)
     if (op.n_changes == 0) {
         return OK;
     }
-    TRY(job_fail(j, job_call(j, METHOD_IMPORT_CHANGE, &op.base, &reply), f->name, "its messages cannot be changed"));
-    const Pb__OpImportChangeResult *done = (const Pb__OpImportChangeResult *)(const void *)reply;
+    TRY(job_fail(j, job_call(j, rpc_import_change(&op, &done)), f->name, "its messages cannot be changed"));
     run_count(&j->run->counts.updated, done->updated);
     run_count(&j->run->counts.removed, done->removed);
     if (done->keywords_left_out > 0) {

@@ -70,16 +70,14 @@ static enum err outgoing_send(struct verb *v, size_t i, void *user)
 {
     const struct message_batch *b = user;
     struct outgoing *o = b->list[i];
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpImportMessageResult *reply = NULL;
     const struct verb_exchange x = {.shard = b->job->ref.shard,
                                     .account = b->job->ref.id,
-                                    .method = METHOD_IMPORT_MESSAGE,
-                                    .message = &o->op.base,
-                                    .attach = o->attach,
-                                    .out_reply = &reply};
+                                    .call = rpc_import_message(&o->op, &reply),
+                                    .attach = o->attach};
     o->err = verb_exchange(v, &x);
     if (o->err == OK) {
-        o->result = *(const Pb__OpImportMessageResult *)(const void *)reply;
+        o->result = *reply;
     }
     return job_error_is_of_item(o->err) ? OK : o->err;
 }

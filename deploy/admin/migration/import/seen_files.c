@@ -241,9 +241,8 @@ enum err seen_files_read(struct account_job *j, struct buf *out)
     req.account = j->ref.id.v;
     req.files = true;
     do {
-        ProtobufCMessage *reply;
-        TRY(job_call(j, METHOD_IMPORT_FOLDERS, &req.base, &reply));
-        const Pb__ReadImportFoldersResult *page = (const Pb__ReadImportFoldersResult *)(const void *)reply;
+        const Pb__ReadImportFoldersResult *page = NULL;
+        TRY(job_call(j, rpc_import_folders(&req, &page)));
         TRY(page_decode(pb_slice(page->files), out));
         req.after = page->next;
     } while (req.after.len > 0 && out->len > 0); /* an older node lists folders instead */
@@ -273,7 +272,7 @@ static enum err entries_send(struct account_job *j, const struct buf *set, Pb__O
         TRY(buf_append(&page, entry, sizeof(entry)));
         if ((i + 1) % IMPORT_FILES_MAX == 0 || i + 1 == n) {
             *field = pb_bytes(buf_slice(&page));
-            TRY(job_call(j, METHOD_IMPORT_FILES, &op->base, NULL));
+            TRY(job_call(j, rpc_import_files(op)));
             buf_reset(&page);
         }
     }

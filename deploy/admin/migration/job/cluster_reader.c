@@ -32,16 +32,15 @@ static struct cluster_reader *cluster_of(struct mail_reader *r)
     return (struct cluster_reader *)(void *)r;
 }
 
-/* The reply lies in the arena; out_attach, if given, is appended to. */
-static enum err cluster_read(struct cluster_reader *r, enum method method, const ProtobufCMessage *request,
-                             struct arena *arena, const void *out_reply, struct buf *out_attach)
+/* The reply is allocated in the arena; out_attach, if given, is appended to. */
+static enum err cluster_read(struct cluster_reader *r, struct method_call call, struct arena *arena,
+                             struct buf *out_attach)
 {
     SCOPED_REPLY(reply);
-    TRY(backend_account_call(r->backend, &r->account, method, request, slice_str(""), arena, &reply));
+    TRY(backend_account_call(r->backend, &r->account, call, slice_str(""), arena, &reply));
     if (out_attach != NULL) {
         TRY(buf_append_slice(out_attach, reply.attach));
     }
-    memcpy((void *)(uintptr_t)out_reply, &reply.message, sizeof(void *));
     return OK;
 }
 
@@ -62,7 +61,7 @@ static enum err cluster_infos_read(struct cluster_reader *r, struct arena *arena
     req.account = r->account.id.v;
     do {
         const Pb__ReadMailboxesResult *page;
-        TRY(cluster_read(r, METHOD_MAILBOXES, &req.base, arena, &page, NULL));
+        TRY(cluster_read(r, rpc_mailboxes(&req, &page), arena, NULL));
         TRY(buf_append(out, page->mailboxes, page->n_mailboxes * sizeof(void *)));
         req.from = page->next;
         req.after = page->last;
@@ -115,7 +114,7 @@ static enum err cluster_namespace_read(struct cluster_reader *r, struct arena *a
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
     const Pb__ReadAccountResult *row = NULL;
     req.account = r->account.id.v;
-    TRY(cluster_read(r, METHOD_ACCOUNT, &req.base, arena, &row, NULL));
+    TRY(cluster_read(r, rpc_account(&req, &row), arena, NULL));
     const struct folder_namespace names = namespace_of(row->folder_namespace);
     io->prefix = namespace_prefix(names);
     io->separator = namespace_separator(names)[0];
@@ -152,7 +151,7 @@ static enum err cluster_rows_visit(struct cluster_reader *r, uint64_t mailbox, c
         SCOPED_BUF(texts, PAGE_BYTES_MAX);
         const Pb__ReadFetchResult *page;
         struct fetch_rows rows;
-        TRY(cluster_read(r, METHOD_FETCH, &req.base, &arena, &page, &texts));
+        TRY(cluster_read(r, rpc_fetch(&req, &page), &arena, &texts));
         TRY(fetch_rows_begin(page, columns, buf_slice(&texts), &rows));
         for (size_t i = 0; i < page->rows; i++) {
             struct fetch_row row;
@@ -235,7 +234,7 @@ static enum err cluster_list_read(struct cluster_reader *r, const struct reader_
     req.account = r->account.id.v;
     req.mailbox = ((const Pb__MailboxInfo *)folder->own)->mailbox;
     req.pages = true;
-    TRY(cluster_read(r, METHOD_SELECT, &req.base, &reply, &selected, NULL));
+    TRY(cluster_read(r, rpc_select(&req, &selected), &reply, NULL));
     const Pb__MailboxInfo *now = selected->info;
     struct cluster_listing l = {
         .list = {.uidvalidity = now->uidvalidity, .uidnext = now->uidnext, .highestmodseq = now->highestmodseq},
@@ -314,7 +313,7 @@ static enum err bodies_large_read(struct cluster_bodies *b, const struct fetch_r
         SCOPED_ARENA(arena, PAGE_BYTES_MAX);
         const Pb__ReadBodyResult *result;
         req.length = u32_min(row->size - req.offset, STAGE_CHUNK_BYTES);
-        TRY(cluster_read(b->reader, METHOD_BODY, &req.base, &arena, &result, out));
+        TRY(cluster_read(b->reader, rpc_body(&req, &result), &arena, out));
         if (out->len != req.offset + req.length) {
             return ERR_HERE(ERR_CORRUPT);
         }

@@ -146,27 +146,17 @@ bool job_error_is_of_item(enum err e)
 
 /* --- the cluster --- */
 
-enum err job_call(struct account_job *j, enum method method, const ProtobufCMessage *request,
-                  ProtobufCMessage **out_reply)
+enum err job_call(struct account_job *j, struct method_call call)
 {
     SCOPED_REPLY(reply);
-    TRY(backend_account_call(j->verb->backend, &j->ref, method, request, slice_str(""), &j->verb->arena, &reply));
-    if (out_reply != NULL) {
-        *out_reply = reply.message;
-    }
-    return OK;
+    return backend_account_call(j->verb->backend, &j->ref, call, slice_str(""), &j->verb->arena, &reply);
 }
 
 enum err job_remote_set(struct account_job *j, Pb__OpRemoteSet op, const Pb__OpRemoteSetResult **out)
 {
-    ProtobufCMessage *reply;
     op.account = j->ref.id.v;
     op.freeze_id = j->freeze_id;
-    TRY(job_call(j, METHOD_REMOTE_SET, &op.base, &reply));
-    if (out != NULL) {
-        *out = (const Pb__OpRemoteSetResult *)(const void *)reply;
-    }
-    return OK;
+    return job_call(j, rpc_remote_set(&op, out));
 }
 
 static int imported_names_compare(const void *a, const void *b)
@@ -181,10 +171,10 @@ enum err job_folders_read(struct account_job *j, bool late, struct job_folders *
     req.account = j->ref.id.v;
     req.late = late;
     do {
+        const Pb__ReadImportFoldersResult *page = NULL;
         SCOPED_REPLY(reply);
-        TRY(backend_account_call(j->verb->backend, &j->ref, METHOD_IMPORT_FOLDERS, &req.base, slice_str(""), &j->arena,
+        TRY(backend_account_call(j->verb->backend, &j->ref, rpc_import_folders(&req, &page), slice_str(""), &j->arena,
                                  &reply));
-        const Pb__ReadImportFoldersResult *page = (const Pb__ReadImportFoldersResult *)(const void *)reply.message;
         TRY(buf_append(&all, page->folders, page->n_folders * sizeof(void *)));
         req.after = page->next;
     } while (req.after.len > 0);

@@ -55,8 +55,7 @@ enum err job_fail_why(struct account_job *j, enum err e, const char *folder, con
 bool job_error_is_of_item(enum err e);
 
 /* A call on the account. The reply lies in the verb's arena. */
-MUST_CHECK enum err job_call(struct account_job *j, enum method method, const ProtobufCMessage *request,
-                             ProtobufCMessage **out_reply);
+MUST_CHECK enum err job_call(struct account_job *j, struct method_call call);
 /* Fills in the account and the freeze's id. out may be NULL. */
 MUST_CHECK enum err job_remote_set(struct account_job *j, Pb__OpRemoteSet op, const Pb__OpRemoteSetResult **out);
 /* ReadImportFolders, all pages, in the job's arena and in the order of their names. */

@@ -15,9 +15,6 @@ enum err verb_account_read(struct verb *v, struct shard_id shard, struct account
                            const Pb__ReadAccountResult **out)
 {
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
-    ProtobufCMessage *reply = NULL;
     req.account = account.v;
-    TRY(verb_call(v, shard, account, METHOD_ACCOUNT, &req.base, &reply));
-    *out = (const Pb__ReadAccountResult *)(const void *)reply;
-    return OK;
+    return verb_call(v, shard, account, rpc_account(&req, out));
 }

@@ -92,7 +92,7 @@ static enum err names_reserve(struct verb *v, size_t batch, void *user)
     char *names[VERB_BATCH_MAX];
     uint64_t quotas[VERB_BATCH_MAX];
     char *ids[VERB_BATCH_MAX];
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpDirAccountAddManyResult *placed = NULL;
     Pb__OpDirAccountAddMany op = PB__OP_DIR_ACCOUNT_ADD_MANY__INIT;
     op.names = names;
     op.n_names = size_min(r->n - at, VERB_BATCH_MAX);
@@ -107,13 +107,11 @@ static enum err names_reserve(struct verb *v, size_t batch, void *user)
         ids[op.n_import_ids] = (char *)(uintptr_t)r->maker->reserve(v, r->first + at + op.n_import_ids, r->maker->user);
     }
     op.replaces_aliases = r->maker->replaces_aliases;
-    enum err e =
-        verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD_MANY, &op.base, &reply);
+    enum err e = verb_directory_call(v, rpc_dir_account_add_many(&op, &placed));
     if (e == ERR_QUOTA) {
         __atomic_store_n(&r->refused, batch, __ATOMIC_RELAXED);
     }
     TRY(e);
-    const Pb__OpDirAccountAddManyResult *placed = (const Pb__OpDirAccountAddManyResult *)(const void *)reply;
     if (placed->n_accounts != op.n_names) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -150,7 +148,7 @@ static enum err accounts_make(struct verb *v, const struct verb_batch_item *item
     }
     op.accounts = list;
     op.n_accounts = n;
-    return verb_call(v, items[0].shard, (struct account_id){0}, METHOD_ACCOUNT_CREATE_MANY, &op.base, NULL);
+    return verb_call(v, items[0].shard, (struct account_id){0}, rpc_account_create_many(&op));
 }
 
 static enum err round_reserve(struct verb *v, struct round *r)
@@ -216,17 +214,16 @@ static enum err accounts_read(struct verb *v, const struct verb_batch_item *item
 {
     const struct verb_batch_reader *reader = user;
     uint64_t ids[VERB_BATCH_MAX];
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadAccountsResult *got = NULL;
     Pb__ReadAccounts req = PB__READ_ACCOUNTS__INIT;
     for (req.accounts = ids; req.n_accounts < n; req.n_accounts++) {
         ids[req.n_accounts] = items[req.n_accounts].account.v;
     }
     req.credentials = reader->credentials;
-    enum err e = verb_call(v, items[0].shard, (struct account_id){0}, METHOD_ACCOUNTS, &req.base, &reply);
+    enum err e = verb_call(v, items[0].shard, (struct account_id){0}, rpc_accounts(&req, &got));
     if (e != OK && e != ERR_UNSUPPORTED) {
         return e;
     }
-    const Pb__ReadAccountsResult *got = (const Pb__ReadAccountsResult *)(const void *)reply;
     for (size_t i = 0; i < n; i++) {
         if (e == OK && i < got->n_accounts && got->accounts[i]->name[0] != '\0') {
             TRY(reader->visit(v, items[i].index, got->accounts[i], reader->user));

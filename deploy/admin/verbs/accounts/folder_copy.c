@@ -93,8 +93,8 @@ static enum err target_make(struct verb *v, const struct account_ref *to, const 
     subscribe.name = create.name = (char *)(uintptr_t)name;
     subscribe.subscribed = true;
     create.no_rights = true;
-    TRY(verb_call(v, to->shard, to->id, METHOD_MAILBOX_SUBSCRIBE, &subscribe.base, NULL));
-    const enum err e = verb_call(v, to->shard, to->id, METHOD_MAILBOX_CREATE, &create.base, NULL);
+    TRY(verb_call(v, to->shard, to->id, rpc_mailbox_subscribe(&subscribe)));
+    const enum err e = verb_call(v, to->shard, to->id, rpc_mailbox_create(&create, NULL));
     if (e == ERR_EXISTS) {
         return OK;
     }
@@ -125,9 +125,8 @@ static enum err digests_read(struct verb *v, const struct account_ref *account, 
     req.seed = r->run->seed;
     do {
         VERB_OWN_ARENA(v);
-        ProtobufCMessage *reply = NULL;
-        TRY(verb_call(v, account->shard, account->id, METHOD_DIGESTS, &req.base, &reply));
-        const Pb__ReadDigestsResult *page = (const Pb__ReadDigestsResult *)(const void *)reply;
+        const Pb__ReadDigestsResult *page = NULL;
+        TRY(verb_call(v, account->shard, account->id, rpc_digests(&req, &page)));
         if (page->n_sizes != page->n_uids || page->n_digests != page->n_uids) {
             return ERR_HERE(ERR_PROTOCOL);
         }

@@ -57,9 +57,8 @@ static enum err page_visit(struct verb *v, const Pb__ReadKeptResult *r, verb_kep
 
 enum err verb_kept_page(struct verb *v, struct verb_kept_walk *w, verb_kept_visit visit, void *user)
 {
-    ProtobufCMessage *reply = NULL;
-    TRY(verb_call(v, w->shard, w->account, METHOD_KEPT, &w->request.base, &reply));
-    const Pb__ReadKeptResult *r = (const Pb__ReadKeptResult *)(const void *)reply;
+    const Pb__ReadKeptResult *r = NULL;
+    TRY(verb_call(v, w->shard, w->account, rpc_kept(&w->request, &r)));
     TRY(page_visit(v, r, visit, user));
     w->more = r->more;
     w->retention_ms = r->retention_ms;

@@ -6,16 +6,9 @@
 static enum err page_read(struct verb *v, struct shard_id shard, const Pb__ReadMailboxes *req, struct arena *arena,
                           const Pb__ReadMailboxesResult **out)
 {
-    ProtobufCMessage *reply = NULL;
-    const struct verb_exchange x = {.shard = shard,
-                                    .account = {req->account},
-                                    .method = METHOD_MAILBOXES,
-                                    .message = &req->base,
-                                    .out_reply = &reply,
-                                    .arena = arena};
-    TRY(verb_exchange(v, &x));
-    *out = (const Pb__ReadMailboxesResult *)(const void *)reply;
-    return OK;
+    const struct verb_exchange x = {
+        .shard = shard, .account = {req->account}, .call = rpc_mailboxes(req, out), .arena = arena};
+    return verb_exchange(v, &x);
 }
 
 static enum err entries_visit(struct verb *v, struct shard_id shard, struct account_id account, const char *name,
@@ -76,7 +69,7 @@ enum err verb_mailbox_ensure(struct verb *v, const struct account_ref *owner, co
     op.account = owner->id.v;
     op.name = (char *)(uintptr_t)name;
     verb_audit(v, owner->name, "", arena_printf(&v->arena, "mailbox=%s", name));
-    enum err e = verb_call(v, owner->shard, owner->id, METHOD_MAILBOX_CREATE, &op.base, NULL);
+    enum err e = verb_call(v, owner->shard, owner->id, rpc_mailbox_create(&op, NULL));
     if (e == ERR_EXISTS) {
         return OK;
     }

@@ -88,7 +88,7 @@ static enum err top_is_free(struct verb *v, const struct lifting *l, const struc
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
     req.account = l->account.v;
     req.name = entry->at_top;
-    enum err e = verb_call(v, l->shard, l->account, METHOD_MAILBOXES, &req.base, NULL);
+    enum err e = verb_call(v, l->shard, l->account, rpc_mailboxes(&req, NULL));
     if (e == ERR_NOTFOUND) {
         return OK;
     }
@@ -104,7 +104,7 @@ static enum err child_lift(struct verb *v, const struct lifting *l, const struct
     op.account = l->account.v;
     op.from = entry->name;
     op.to = entry->at_top;
-    return verb_call(v, l->shard, l->account, METHOD_MAILBOX_RENAME, &op.base, NULL);
+    return verb_call(v, l->shard, l->account, rpc_mailbox_rename(&op));
 }
 
 static enum err subscription_lift(struct verb *v, const struct lifting *l, const struct below_inbox *entry)
@@ -113,10 +113,10 @@ static enum err subscription_lift(struct verb *v, const struct lifting *l, const
     op.account = l->account.v;
     op.name = entry->at_top;
     op.subscribed = true;
-    TRY(verb_call(v, l->shard, l->account, METHOD_MAILBOX_SUBSCRIBE, &op.base, NULL));
+    TRY(verb_call(v, l->shard, l->account, rpc_mailbox_subscribe(&op)));
     op.name = entry->name;
     op.subscribed = false;
-    return verb_call(v, l->shard, l->account, METHOD_MAILBOX_SUBSCRIBE, &op.base, NULL);
+    return verb_call(v, l->shard, l->account, rpc_mailbox_subscribe(&op));
 }
 
 /* A run that is cut short is finished by the next one. */
@@ -159,5 +159,5 @@ enum err verb_namespace_set(struct verb *v, struct shard_id shard, struct accoun
     op.account = account.v;
     op.folder_namespace = namespace_message(names);
     verb_audit(v, address, verb_namespace_words(v, old), verb_namespace_words(v, names));
-    return verb_call(v, shard, account, METHOD_NAMESPACE_SET, &op.base, NULL);
+    return verb_call(v, shard, account, rpc_namespace_set(&op));
 }

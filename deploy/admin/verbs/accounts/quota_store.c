@@ -14,7 +14,7 @@ static enum err reservation_write(struct verb *v, const struct verb_quota_change
     user.bytes = c->after.bytes;
     op.users = (Pb__QuotaReservation *[]){&user};
     op.n_users = 1;
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_QUOTA_RESERVE, &op.base, NULL);
+    return verb_directory_call(v, rpc_quota_reserve(&op));
 }
 
 /* *io_has: the quota that the account has. */
@@ -30,7 +30,7 @@ static enum err account_quota_write(struct verb *v, const struct verb_quota_chan
     op.quota_messages = quota.messages;
     verb_audit(v, c->name, verb_quota_words(v, io_has->bytes, io_has->messages),
                verb_quota_words(v, quota.bytes, quota.messages));
-    TRY(verb_call(v, c->shard, c->account, METHOD_QUOTA_SET, &op.base, NULL));
+    TRY(verb_call(v, c->shard, c->account, rpc_quota_set(&op)));
     *io_has = quota;
     return OK;
 }

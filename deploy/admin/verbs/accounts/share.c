@@ -122,8 +122,8 @@ static const char *share_words(struct verb *v, const struct share_change *change
 static void share_describe(void *user, const struct backend_request *req)
 {
     const struct share_audit *a = user;
-    if (req->method == METHOD_RIGHTS_SET &&
-        ((const Pb__OpRightsSet *)(const void *)req->message)->mailbox == a->change->folder) {
+    if (req->call.method == METHOD_RIGHTS_SET &&
+        ((const Pb__OpRightsSet *)(const void *)req->call.request)->mailbox == a->change->folder) {
         verb_audit(a->verb, a->owner->name, a->before == 0 ? "" : share_words(a->verb, a->change, a->before),
                    share_words(a->verb, a->change, a->change->rights));
     }
@@ -263,9 +263,8 @@ static enum err unshared_read(struct verb *v, const struct account_ref *owner, s
     req.account = owner->id.v;
     req.scope = PB__READ_RIGHTS__SCOPE__ALL;
     for (;;) {
-        ProtobufCMessage *reply = NULL;
-        TRY(verb_call(v, owner->shard, owner->id, METHOD_RIGHTS, &req.base, &reply));
-        const Pb__ReadRightsResult *page = (const Pb__ReadRightsResult *)(const void *)reply;
+        const Pb__ReadRightsResult *page = NULL;
+        TRY(verb_call(v, owner->shard, owner->id, rpc_rights(&req, &page)));
         for (size_t i = 0; i < page->n_folders; i++) {
             unshared_add(v, page->folders[i], u);
         }

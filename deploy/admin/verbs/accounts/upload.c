@@ -7,15 +7,9 @@
 #include "proto/pack/record.h"
 #include "storage/mailbox/pb.h"
 
-enum err verb_upload_send(struct verb_upload *u, enum method method, const ProtobufCMessage *op,
-                          ProtobufCMessage **out_reply)
+enum err verb_upload_send(struct verb_upload *u, struct method_call call)
 {
-    struct verb_exchange x = {.shard = u->to.shard,
-                              .account = u->to.account,
-                              .method = method,
-                              .message = op,
-                              .attach = u->piece,
-                              .out_reply = out_reply};
+    struct verb_exchange x = {.shard = u->to.shard, .account = u->to.account, .call = call, .attach = u->piece};
     if (u->to.encoder != NULL) {
         x.needs = FEATURE_PACKED;
     }
@@ -25,12 +19,12 @@ enum err verb_upload_send(struct verb_upload *u, enum method method, const Proto
 static enum err upload_reserve(struct verb_upload *u)
 {
     Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpStageBeginResult *reply = NULL;
     begin.account = u->to.account.v;
     begin.replaces = u->to.over_quota;
     begin.size = begin.expected = u->source.size;
-    TRY(verb_upload_send(u, METHOD_STAGE_BEGIN, &begin.base, &reply));
-    u->source.staged_index = ((const Pb__OpStageBeginResult *)(const void *)reply)->staged_index;
+    TRY(verb_upload_send(u, rpc_stage_begin(&begin, &reply)));
+    u->source.staged_index = reply->staged_index;
     return OK;
 }
 
@@ -62,7 +56,7 @@ void verb_upload_abort(struct verb_upload *u)
     op.account = u->to.account.v;
     op.staged_index = u->source.staged_index;
     if (op.staged_index != 0) {
-        (void)!verb_call(u->to.verb, u->to.shard, u->to.account, METHOD_STAGE_ABORT, &op.base, NULL);
+        (void)!verb_call(u->to.verb, u->to.shard, u->to.account, rpc_stage_abort(&op));
     }
 }
 
@@ -73,7 +67,7 @@ static enum err upload_chunk_send(struct verb_upload *u, uint32_t octets)
     chunk.staged_index = u->source.staged_index;
     chunk.offset = u->at;
     chunk.raw_bytes = u->to.encoder != NULL ? octets : 0;
-    return verb_upload_send(u, METHOD_STAGE_CHUNK, &chunk.base, NULL);
+    return verb_upload_send(u, rpc_stage_chunk(&chunk));
 }
 
 enum err verb_upload_write(struct verb_upload *u, struct slice octets)

@@ -36,6 +36,5 @@ MUST_CHECK enum err verb_upload_write(struct verb_upload *u, struct slice octets
 void verb_upload_abort(struct verb_upload *u);
 /* Sets the fields that describe the message. They point into the upload. */
 MUST_CHECK enum err verb_upload_finish(struct verb_upload *u, Pb__OpAppend *io_op);
-/* Sends a write that stores the finished message. out_reply as for verb_call. */
-MUST_CHECK enum err verb_upload_send(struct verb_upload *u, enum method method, const ProtobufCMessage *op,
-                                     ProtobufCMessage **out_reply);
+/* Sends a write that stores the finished message. */
+MUST_CHECK enum err verb_upload_send(struct verb_upload *u, struct method_call call);

@@ -46,7 +46,7 @@ static enum err parts_stage(struct verb *v, Pb__OpAliasSet *io)
 {
     while (io->splice->n_parts < DIR_ALIAS_PARTS_MAX) {
         Pb__OpAliasStage op = PB__OP_ALIAS_STAGE__INIT;
-        ProtobufCMessage *reply = NULL;
+        const Pb__OpAliasStageResult *reply = NULL;
         op.targets = io->targets;
         for (size_t bytes = 0; op.n_targets < io->n_targets && bytes < PART_BYTES; op.n_targets++) {
             bytes += strlen(op.targets[op.n_targets]) + 4;
@@ -54,9 +54,8 @@ static enum err parts_stage(struct verb *v, Pb__OpAliasSet *io)
         if (op.n_targets == io->n_targets) {
             return OK;
         }
-        TRY(verb_exchange(
-            v, &(struct verb_exchange){.method = METHOD_ALIAS_STAGE, .message = &op.base, .out_reply = &reply}));
-        io->splice->parts[io->splice->n_parts++] = ((const Pb__OpAliasStageResult *)(const void *)reply)->part;
+        TRY(verb_exchange(v, &(struct verb_exchange){.call = rpc_alias_stage(&op, &reply)}));
+        io->splice->parts[io->splice->n_parts++] = reply->part;
         io->targets += op.n_targets;
         io->n_targets -= op.n_targets;
     }
@@ -69,8 +68,7 @@ static void parts_discard(struct verb *v, const Pb__AliasSplice *splice)
     Pb__OpAliasStage op = PB__OP_ALIAS_STAGE__INIT;
     op.discard = splice->parts;
     op.n_discard = splice->n_parts;
-    if (verb_exchange(v, &(struct verb_exchange){.method = METHOD_ALIAS_STAGE, .message = &op.base, .once = true}) !=
-        OK) {
+    if (verb_exchange(v, &(struct verb_exchange){.call = rpc_alias_stage(&op, NULL), .once = true}) != OK) {
         v->unanswered = false; /* The write whose failure is reported did get an answer. */
     }
 }
@@ -86,7 +84,7 @@ static enum err splice_send(struct verb *v, Pb__OpAliasSet op, const struct verb
     if (old != NULL) {
         verb_audit(v, op.address, difference_text(v, old, made), difference_text(v, made, old));
     }
-    return verb_exchange(v, &(struct verb_exchange){.method = METHOD_ALIAS_SET, .message = &op.base});
+    return verb_exchange(v, &(struct verb_exchange){.call = rpc_alias_set(&op)});
 }
 
 static enum err large_list_store(struct verb *v, Pb__OpAliasSet op, const struct verb_targets *old,
@@ -120,5 +118,5 @@ enum err verb_alias_store(struct verb *v, Pb__OpAliasSet op, const struct verb_t
         op.n_expected = op.compare ? old->n : 0;
         verb_audit(v, op.address, verb_targets_text(v, old), verb_targets_text(v, made));
     }
-    return verb_exchange(v, &(struct verb_exchange){.method = METHOD_ALIAS_SET, .message = &op.base});
+    return verb_exchange(v, &(struct verb_exchange){.call = rpc_alias_set(&op)});
 }

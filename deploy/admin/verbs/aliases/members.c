@@ -29,15 +29,13 @@ static enum err members_batch_read(struct verb *v, const struct verb_targets *ad
 {
     static const Pb__Member remote = PB__MEMBER__INIT;
     Pb__ReadMembers req = PB__READ_MEMBERS__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadMembersResult *r = NULL;
     size_t bytes = 0;
     req.addresses = addresses->list + *io_done;
     while (*io_done + req.n_addresses < addresses->n && req.n_addresses < BATCH_ADDRESSES && bytes < BATCH_BYTES) {
         bytes += strlen(req.addresses[req.n_addresses++]);
     }
-    TRY(verb_exchange(v, &(struct verb_exchange){
-                             .method = METHOD_MEMBERS, .message = &req.base, .out_reply = &reply, .arena = arena}));
-    const Pb__ReadMembersResult *r = (const Pb__ReadMembersResult *)(const void *)reply;
+    TRY(verb_exchange(v, &(struct verb_exchange){.call = rpc_members(&req, &r), .arena = arena}));
     if (r->n_members == 0 || r->n_members > req.n_addresses) {
         return ERR_HERE(ERR_CORRUPT);
     }

@@ -8,15 +8,10 @@ static enum err lost_shard_visit(struct verb *v, struct shard_id shard, verb_los
 {
     Pb__ReadArchiveStatus req = PB__READ_ARCHIVE_STATUS__INIT;
     for (req.lost_from = 1; req.lost_from != 0;) {
-        ProtobufCMessage *reply = NULL;
+        const Pb__ReadArchiveStatusResult *page = NULL;
         SCOPED_ARENA(arena, LOST_PAGE_BYTES_MAX);
-        const struct verb_exchange x = {.shard = shard,
-                                        .method = METHOD_ARCHIVE_STATUS,
-                                        .message = &req.base,
-                                        .out_reply = &reply,
-                                        .arena = &arena};
+        const struct verb_exchange x = {.shard = shard, .call = rpc_archive_status(&req, &page), .arena = &arena};
         TRY(verb_exchange(v, &x));
-        const Pb__ReadArchiveStatusResult *page = (const void *)reply;
         for (size_t i = 0; i < page->n_lost_accounts; i++) {
             TRY(visit(user, shard, page->lost_accounts[i]));
         }

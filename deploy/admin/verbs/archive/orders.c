@@ -32,10 +32,7 @@ static void poll_pause(uint64_t began_ms)
 static enum err order_ask(struct verb *v, uint32_t shard, const Pb__ReadArchiveOrder *order,
                           const Pb__ReadArchiveOrderResult **out)
 {
-    ProtobufCMessage *reply = NULL;
-    TRY(verb_call(v, (struct shard_id){shard}, (struct account_id){0}, METHOD_ARCHIVE_ORDER, &order->base, &reply));
-    *out = (const void *)reply;
-    return OK;
+    return verb_call(v, (struct shard_id){shard}, (struct account_id){0}, rpc_archive_order(order, out));
 }
 
 Pb__ReadArchiveOrder verb_archive_order_of(Pb__ReadArchiveOrder__Kind kind)
@@ -238,11 +235,10 @@ enum err verb_archive_report(struct verb *v, const Pb__ReadArchiveOrderResult *r
 static enum err totals_add(struct verb *v, struct shard_id shard, uint32_t samples, Pb__ReadArchiveStatusResult *sum)
 {
     Pb__ReadArchiveStatus req = PB__READ_ARCHIVE_STATUS__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadArchiveStatusResult *r = NULL;
     VERB_OWN_ARENA(v);
     req.samples = samples;
-    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_ARCHIVE_STATUS, &req.base, &reply));
-    const Pb__ReadArchiveStatusResult *r = (const void *)reply;
+    TRY(verb_call(v, shard, (struct account_id){0}, rpc_archive_status(&req, &r)));
     sum->configured = sum->configured || r->configured;
     sum->packs += r->packs;
     sum->open += r->open;
@@ -272,17 +268,13 @@ enum err verb_archive_require(struct verb *v)
 static const Pb__ReadArchiveStatusResult *archive_status_try(struct verb *v, struct shard_id shard)
 {
     const Pb__ReadArchiveStatus req = PB__READ_ARCHIVE_STATUS__INIT;
-    ProtobufCMessage *reply = NULL;
-    const struct verb_exchange x = {.shard = shard,
-                                    .method = METHOD_ARCHIVE_STATUS,
-                                    .message = &req.base,
-                                    .out_reply = &reply,
-                                    .once = true,
-                                    .timeout_ms = SINGLE_TRY_MS};
+    const Pb__ReadArchiveStatusResult *reply = NULL;
+    const struct verb_exchange x = {
+        .shard = shard, .call = rpc_archive_status(&req, &reply), .once = true, .timeout_ms = SINGLE_TRY_MS};
     if (verb_exchange(v, &x) != OK) {
         return NULL;
     }
-    return (const void *)reply;
+    return reply;
 }
 
 bool verb_archive_is_on(struct verb *v)

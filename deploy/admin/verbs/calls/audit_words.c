@@ -19,7 +19,7 @@ static bool carries_words(const struct verb_audit *a, enum method method)
 
 enum err verb_audit_pack(struct verb_audit *a, const struct backend_request *req, struct buf *out)
 {
-    const enum method method = req->method;
+    const enum method method = req->call.method;
     Pb__Audited front = PB__AUDITED__INIT;
     if (a->describe != NULL && !a->asking) {
         a->describe(a->describe_user, req);

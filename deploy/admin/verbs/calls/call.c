@@ -33,7 +33,7 @@ enum err verb_scope_confirm(struct verb *v)
 {
     Pb__ScopeCheck check;
     Pb__ReadTenants read = PB__READ_TENANTS__INIT;
-    const struct backend_request req = {.method = METHOD_TENANTS, .message = &read.base, .caller = v};
+    const struct backend_request req = {.call = rpc_tenants(&read, NULL), .caller = v};
     SCOPED_ARENA(unwanted, v->arena.limit_bytes);
     SCOPED_REPLY(reply);
     if (!scope_check_make(v, &check) || v->backend == NULL) {
@@ -52,10 +52,10 @@ static enum err call_before(void *caller, const struct backend_request *req, str
     struct verb *v = caller;
     Pb__ScopeChecked checked = PB__SCOPE_CHECKED__INIT;
     Pb__ScopeCheck check;
-    if (req->method == METHOD_SESSION_KICK) {
+    if (req->call.method == METHOD_SESSION_KICK) {
         TRY(verb_scope_confirm(v));
     }
-    if (!method_info(req->method)->write) {
+    if (!method_info(req->call.method)->write) {
         return verb_audit_pack(v->audit, req, front);
     }
     fault_pass(FAULT_CTL_WRITE);
@@ -66,7 +66,7 @@ static enum err call_before(void *caller, const struct backend_request *req, str
         TRY(verb_scope_confirm(v));
     }
     TRY(verb_audit_pack(v->audit, req, front));
-    if (scope_check_make(v, &check) && req->method != METHOD_AUDIT_ADD) {
+    if (scope_check_make(v, &check) && req->call.method != METHOD_AUDIT_ADD) {
         checked.check = &check;
     }
     return pb_pack(&checked.base, front);
@@ -77,9 +77,9 @@ static bool call_gives_up(void *caller, const struct backend_request *req, struc
 {
     struct verb *v = caller;
     const Pb__ReadMapResult *map;
-    return req->method != METHOD_MAP && verb_map(v, &map) == OK &&
+    return req->call.method != METHOD_MAP && verb_map(v, &map) == OK &&
            (verb_outage_of_majority(v, map, shard) ||
-            (e == ERR_UNAVAILABLE && verb_outage_of_restore(v, map, req->method, waited_ms)));
+            (e == ERR_UNAVAILABLE && verb_outage_of_restore(v, map, req->call.method, waited_ms)));
 }
 
 /* Such a directory never stores a line. */
@@ -94,7 +94,7 @@ static bool is_closed_by_failover(struct verb *v)
 static void read_lines_store(struct verb *v, enum method method)
 {
     const Pb__OpAuditAdd op = PB__OP_AUDIT_ADD__INIT;
-    struct backend_request req = {.method = METHOD_AUDIT_ADD, .message = &op.base, .caller = v};
+    struct backend_request req = {.call = rpc_audit_add(&op), .caller = v};
     SCOPED_REPLY(reply);
     if (method != METHOD_SESSION_KICK) {
         req.once = true;
@@ -112,8 +112,8 @@ static void call_after(void *caller, const struct backend_request *req, const st
 {
     struct verb *v = caller;
     (void)reply;
-    if (verb_audit_answered(v->audit, req->method, status)) {
-        read_lines_store(v, req->method);
+    if (verb_audit_answered(v->audit, req->call.method, status)) {
+        read_lines_store(v, req->call.method);
     }
     v->unanswered = out_of_time;
 }
@@ -143,8 +143,7 @@ enum err verb_exchange(struct verb *v, const struct verb_exchange *x)
 {
     const struct backend_request req = {.shard = x->shard,
                                         .account = x->account,
-                                        .method = x->method,
-                                        .message = x->message,
+                                        .call = x->call,
                                         .attach = x->attach,
                                         .once = x->once,
                                         .timeout_ms = x->timeout_ms,
@@ -154,26 +153,26 @@ enum err verb_exchange(struct verb *v, const struct verb_exchange *x)
     SCOPED_REPLY(reply);
     enum err e = client_open(v);
     if (e != OK) {
-        (void)verb_audit_answered(v->audit, x->method, e);
+        (void)verb_audit_answered(v->audit, x->call.method, e);
         return e;
     }
     struct arena *arena = x->arena != NULL ? x->arena : &v->arena;
-    TRY(backend_call(v->backend, &req, x->out_reply != NULL ? arena : &unwanted, &reply));
-    if (x->out_reply != NULL && reply.message != NULL) {
-        *x->out_reply = reply.message;
-    }
+    TRY(backend_call(v->backend, &req, x->call.out_reply != NULL ? arena : &unwanted, &reply));
     if (x->out_attach != NULL) {
         return buf_append_slice(x->out_attach, reply.attach);
     }
     return OK;
 }
 
-enum err verb_call(struct verb *v, struct shard_id shard, struct account_id account, enum method method,
-                   const ProtobufCMessage *message, ProtobufCMessage **out_reply)
+enum err verb_call(struct verb *v, struct shard_id shard, struct account_id account, struct method_call call)
 {
-    const struct verb_exchange x = {
-        .shard = shard, .account = account, .method = method, .message = message, .out_reply = out_reply};
+    const struct verb_exchange x = {.shard = shard, .account = account, .call = call};
     return verb_exchange(v, &x);
+}
+
+enum err verb_directory_call(struct verb *v, struct method_call call)
+{
+    return verb_exchange(v, &(struct verb_exchange){.call = call});
 }
 
 enum err verb_require(struct verb *v, enum feature feature)
@@ -192,14 +191,6 @@ enum err verb_backend(struct verb *v, struct backend **out)
 
 /* --- the cluster's map, whatever its size --- */
 
-static enum err map_read(struct verb *v, const Pb__ReadMap *req, Pb__ReadMapResult **out)
-{
-    ProtobufCMessage *reply = NULL;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_MAP, &req->base, &reply));
-    *out = (Pb__ReadMapResult *)(void *)reply;
-    return OK;
-}
-
 static enum err tables_fetch(struct verb *v, struct tables_fetch *fetch)
 {
     const struct tables none = {.n = 0};
@@ -211,7 +202,7 @@ static enum err tables_fetch(struct verb *v, struct tables_fetch *fetch)
         Pb__ReadMapResult *page;
         req.since = &since;
         since.tables = &ask;
-        TRY(map_read(v, &req, &page));
+        TRY(verb_directory_call(v, rpc_map(&req, RPC_MUTABLE(&page))));
         if (page->changes == NULL) {
             return ERR_UNSUPPORTED;
         }
@@ -226,7 +217,7 @@ static enum err pages_read(struct verb *v, Pb__ReadMapResult **out)
     SCOPED(tables_fetch_fini) struct tables_fetch fetch = {.begun = false};
     req.no_tables = true;
     TRY(tables_fetch(v, &fetch));
-    TRY(map_read(v, &req, out));
+    TRY(verb_directory_call(v, rpc_map(&req, RPC_MUTABLE(out))));
     return dir_tables_map(&fetch.draft, PB__TABLE_KIND__TABLE_PIN, &v->arena, *out);
 }
 
@@ -234,7 +225,7 @@ enum err verb_map(struct verb *v, const Pb__ReadMapResult **out)
 {
     const Pb__ReadMap req = PB__READ_MAP__INIT;
     Pb__ReadMapResult *map;
-    enum err e = map_read(v, &req, &map);
+    enum err e = verb_directory_call(v, rpc_map(&req, RPC_MUTABLE(&map)));
     if (e == ERR_LIMIT) { /* it exceeds a frame */
         e = pages_read(v, &map);
     }

@@ -5,21 +5,21 @@
 #include "frontend/backend/backend.h"
 
 /* Sends one request and waits for its reply. Temporary errors are retried with the same request id for 20 s. If the
- * account has moved meanwhile, the request follows it to its new shard. out_reply (may be NULL) gets the unpacked reply
- * in the arena. ERR_UNSUPPORTED: some node runs an older program. */
-MUST_CHECK enum err verb_call(struct verb *v, struct shard_id shard, struct account_id account, enum method method,
-                              const ProtobufCMessage *message, ProtobufCMessage **out_reply);
-/* The same with attachments. */
+ * account has moved meanwhile, the request follows it to its new shard. The reply is allocated in the
+ * verb's arena. Returns ERR_UNSUPPORTED if some node runs an older program. */
+MUST_CHECK enum err verb_call(struct verb *v, struct shard_id shard, struct account_id account,
+                              struct method_call call);
+/* verb_call for a request to the directory. */
+MUST_CHECK enum err verb_directory_call(struct verb *v, struct method_call call);
+/* The general form of verb_call, with attachments and options. */
 struct verb_exchange {
     struct shard_id shard;
     struct account_id account;
-    enum method method;
-    const ProtobufCMessage *message;
+    struct method_call call;
     struct slice attach;
-    ProtobufCMessage **out_reply; /* may be NULL */
-    struct arena *arena;          /* for that reply; NULL: the verb's */
-    struct buf *out_attach;       /* appended to; may be NULL */
-    enum feature needs;           /* these three as in struct backend_request */
+    struct arena *arena;    /* for the reply; NULL: the verb's */
+    struct buf *out_attach; /* appended to; may be NULL */
+    enum feature needs;     /* these three as in struct backend_request */
     bool once;
     uint32_t timeout_ms;
 };

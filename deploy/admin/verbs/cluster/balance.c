@@ -6,10 +6,7 @@ static const struct shard_id directory = {0};
 
 enum err verb_balance_read(struct verb *v, const Pb__ReadBalance *req, const Pb__ReadBalanceResult **out)
 {
-    ProtobufCMessage *reply;
-    TRY(verb_call(v, directory, (struct account_id){0}, METHOD_BALANCE, &req->base, &reply));
-    *out = (const Pb__ReadBalanceResult *)(const void *)reply;
-    return OK;
+    return verb_call(v, directory, (struct account_id){0}, rpc_balance(req, out));
 }
 
 static const char *state_words(bool stopped)
@@ -28,5 +25,5 @@ enum err verb_balance_switch(struct verb *v, Pb__NodeMark stop)
     TRY(verb_balance_read(v, &req, &before));
     op.stop = stop;
     verb_audit(v, "cluster", state_words(before->stopped), state_words(stop == PB__NODE_MARK__MARK_ON));
-    return verb_call(v, directory, (struct account_id){0}, METHOD_PLACEMENT_SET, &op.base, NULL);
+    return verb_call(v, directory, (struct account_id){0}, rpc_placement_set(&op));
 }

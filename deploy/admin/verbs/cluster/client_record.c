@@ -19,10 +19,9 @@ enum err verb_client_shard(struct verb *v, uint64_t key, struct shard_id *out)
 {
     Pb__MapSince no_rows = PB__MAP_SINCE__INIT;
     Pb__ReadMap req = PB__READ_MAP__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadMapResult *map = NULL;
     req.since = &no_rows;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_MAP, &req.base, &reply));
-    const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply;
+    TRY(verb_directory_call(v, rpc_map(&req, &map)));
     uint32_t shards =
         map->cluster != NULL && map->cluster->first_shards != 0 ? map->cluster->first_shards : map->shards;
     *out = abuse_shard_of(key, abuse_shards(u32_max(shards, 1)));
@@ -32,13 +31,12 @@ enum err verb_client_shard(struct verb *v, uint64_t key, struct shard_id *out)
 enum err verb_client_allowlisted_until(struct verb *v, const struct network_address *a, uint64_t *out_ms)
 {
     Pb__ReadGuardRecall req = PB__READ_GUARD_RECALL__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadGuardRecallResult *record = NULL;
     struct shard_id shard;
     req.kind = CLIENT_RECORD_ALLOWLIST;
     req.key = abuse_key(ABUSE_TOPIC_ALLOWLIST, ABUSE_ADDRESS, network_address_client(a));
     TRY(verb_client_shard(v, req.key, &shard));
-    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_RECALL, &req.base, &reply));
-    const Pb__ReadGuardRecallResult *record = (const Pb__ReadGuardRecallResult *)(const void *)reply;
+    TRY(verb_call(v, shard, (struct account_id){0}, rpc_guard_recall(&req, &record)));
     const uint64_t lifetime_ms = client_record_lifetime_ms(CLIENT_RECORD_ALLOWLIST);
     *out_ms = 0;
     if (record->n_at_ms == 1 && record->n_withdrawn == 1 && !record->withdrawn[0] &&

@@ -13,13 +13,8 @@
 enum err verb_scrub(struct verb *v, uint64_t node, const Pb__ReadScrub *req, Pb__ReadScrubResult **out)
 {
     Pb__ReadScrub addressed = *req;
-    ProtobufCMessage *reply;
     addressed.node = node;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SCRUB, &addressed.base, &reply));
-    if (out != NULL) {
-        *out = (Pb__ReadScrubResult *)(void *)reply;
-    }
-    return OK;
+    return verb_directory_call(v, rpc_scrub(&addressed, RPC_MUTABLE(out)));
 }
 
 enum err verb_scrub_order(struct verb *v, uint64_t node, const Pb__ReadScrub *req, const char *what,
@@ -79,9 +74,8 @@ static enum err question_ask(struct verb *v, struct question *q, Pb__DamageName 
     req.n_damage = q->n;
     req.damage = q->damage;
     do {
-        ProtobufCMessage *reply;
-        TRY(verb_call(v, shard, (struct account_id){0}, METHOD_DAMAGE_NAMES, &req.base, &reply));
-        const Pb__ReadDamageNamesResult *page = (const Pb__ReadDamageNamesResult *)(const void *)reply;
+        const Pb__ReadDamageNamesResult *page = NULL;
+        TRY(verb_call(v, shard, (struct account_id){0}, rpc_damage_names(&req, &page)));
         for (size_t i = 0; i < page->n_names; i++) {
             if (*io_n == NAMES_MAX || page->names[i]->damage >= q->n) {
                 return ERR_LIMIT;

@@ -17,9 +17,9 @@ static const struct account_id nobody = {0};
 enum err verb_growth_read(struct verb *v, struct verb_shard_growth *out)
 {
     const Pb__ReadGrowth req = PB__READ_GROWTH__INIT;
-    ProtobufCMessage *reply;
-    TRY(verb_call(v, growth_directory, nobody, METHOD_GROWTH, &req.base, &reply));
-    out->read = (const Pb__ReadGrowthResult *)(const void *)reply;
+    const Pb__ReadGrowthResult *reply = NULL;
+    TRY(verb_call(v, growth_directory, nobody, rpc_growth(&req, &reply)));
+    out->read = reply;
     TRY(verb_shards(v, &out->shards));
     out->shards = v->shards = u32_max(out->shards, out->read->shards);
     return dir_growth_unpack(pb_slice(out->read->growth), out->read->shards, &v->arena, &out->now);
@@ -62,14 +62,13 @@ static enum err adding_look(struct verb *v, void *user, bool *out_done)
 enum err verb_shards_add(struct verb *v, Pb__OpShardAdd op, uint32_t *out_before, uint32_t *out_total)
 {
     struct verb_shard_growth g;
-    ProtobufCMessage *reply;
+    const Pb__OpShardAddResult *added = NULL;
     TRY(verb_growth_read(v, &g));
     const uint32_t before = u32_max(g.shards, g.now.wanted);
     op.shards = g.shards;
     verb_audit(v, "cluster", arena_printf(&v->arena, "shards=%u", before),
                arena_printf(&v->arena, "shards=%u", u32_max(before + op.more, op.total)));
-    TRY(verb_call(v, growth_directory, nobody, METHOD_SHARD_ADD, &op.base, &reply));
-    const Pb__OpShardAddResult *added = (const Pb__OpShardAddResult *)(const void *)reply;
+    TRY(verb_call(v, growth_directory, nobody, rpc_shard_add(&op, &added)));
     struct adding a = {.total = added->wanted};
     *out_before = g.shards;
     *out_total = a.total;
@@ -89,10 +88,7 @@ enum err verb_shards_grow(struct verb *v, uint32_t total)
 enum err verb_shard_size(struct verb *v, struct shard_id shard, const Pb__ReadShardSize *req,
                          const Pb__ReadShardSizeResult **out)
 {
-    ProtobufCMessage *reply;
-    TRY(verb_call(v, shard, nobody, METHOD_SHARD_SIZE, &req->base, &reply));
-    *out = (const Pb__ReadShardSizeResult *)(const void *)reply;
-    return OK;
+    return verb_call(v, shard, nobody, rpc_shard_size(req, out));
 }
 
 enum err verb_split_start(struct verb *v, struct dir_split *io_split)
@@ -100,15 +96,14 @@ enum err verb_split_start(struct verb *v, struct dir_split *io_split)
     Pb__OpSplitStart op = PB__OP_SPLIT_START__INIT;
     Pb__Split split;
     Pb__Split *list = &split;
-    ProtobufCMessage *reply;
+    const Pb__OpSplitStartResult *started = NULL;
     dir_split_to(io_split, &split);
     op.n_splits = 1;
     op.splits = &list;
     TRY(verb_shards(v, &op.shards));
     verb_audit(v, arena_printf(&v->arena, "shard %u", split.from), "",
                split.to == 0 ? "split_to=new" : arena_printf(&v->arena, "split_to=%u", split.to));
-    TRY(verb_call(v, growth_directory, nobody, METHOD_SPLIT_START, &op.base, &reply));
-    const Pb__OpSplitStartResult *started = (const Pb__OpSplitStartResult *)(const void *)reply;
+    TRY(verb_call(v, growth_directory, nobody, rpc_split_start(&op, &started)));
     if (started->n_to != 1) {
         return ERR_HERE(ERR_CORRUPT);
     }

@@ -15,14 +15,13 @@ enum err verb_index_begin(struct verb *v, struct verb_index *out)
     return verb_missing(v, verb_account(v, user, &out->shard, &out->account), user, VERB_NO_USER);
 }
 
-enum err verb_index_call(struct verb *v, const struct verb_node *node, enum method method,
-                         const ProtobufCMessage *request, ProtobufCMessage **out_reply)
+enum err verb_index_call(struct verb *v, const struct verb_node *node, struct method_call call)
 {
     if (node->down) {
         return ERR_UNAVAILABLE;
     }
     arena_reset(&v->arena);
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, method, request, out_reply);
+    return verb_directory_call(v, call);
 }
 
 enum err verb_index_report(struct verb *v, const struct verb_node *node, enum err e)

@@ -13,7 +13,6 @@ struct verb_index {
 /* Finds the cluster's nodes, and the user of the parameter "address" if that is given. Reports its failure. */
 MUST_CHECK enum err verb_index_begin(struct verb *v, struct verb_index *out);
 /* Sends a request that names the node. ERR_UNAVAILABLE: the node is down; ERR_UNSUPPORTED: its program is older. */
-MUST_CHECK enum err verb_index_call(struct verb *v, const struct verb_node *node, enum method method,
-                                    const ProtobufCMessage *request, ProtobufCMessage **out_reply);
+MUST_CHECK enum err verb_index_call(struct verb *v, const struct verb_node *node, struct method_call call);
 /* Says why a node has not done its part. Returns e, which may be OK. */
 enum err verb_index_report(struct verb *v, const struct verb_node *node, enum err e);

@@ -68,7 +68,7 @@ static Pb__NodeRow row_after(const Pb__NodeRow *before, const Pb__OpNodeSet *op)
     return row;
 }
 
-enum err verb_node_write(struct verb *v, const Pb__OpNodeSet *op, ProtobufCMessage **out_reply)
+enum err verb_node_write(struct verb *v, const Pb__OpNodeSet *op, const Pb__OpNodeSetResult **out_reply)
 {
     const Pb__ReadMapResult *map;
     const char *subject = op->peer;
@@ -80,7 +80,7 @@ enum err verb_node_write(struct verb *v, const Pb__OpNodeSet *op, ProtobufCMessa
     }
     verb_audit(v, subject, verb_text_of(&v->arena, row_describe, before),
                verb_text_of(&v->arena, row_describe, &after));
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_NODE_SET, &op->base, out_reply);
+    return verb_directory_call(v, rpc_node_set(op, out_reply));
 }
 
 enum err verb_node_set(struct verb *v, Pb__OpNodeSet *op)

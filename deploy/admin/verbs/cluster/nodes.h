@@ -21,7 +21,7 @@ MUST_CHECK enum err verb_node_list(struct verb *v, struct verb_node_list *out);
 /* The `check` of a node's id. */
 MUST_CHECK enum err verb_node_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_node);
 /* Sends a change of a row, with its words for the audit log. out_reply may be NULL. */
-MUST_CHECK enum err verb_node_write(struct verb *v, const Pb__OpNodeSet *op, ProtobufCMessage **out_reply);
+MUST_CHECK enum err verb_node_write(struct verb *v, const Pb__OpNodeSet *op, const Pb__OpNodeSetResult **out_reply);
 /* The same for the node that the parameter "node" names. Reports a refusal. */
 MUST_CHECK enum err verb_node_set(struct verb *v, Pb__OpNodeSet *op);
 /* The number of shards that the node has a replica of. The directory's standby does not count, as it holds no mail and

@@ -9,14 +9,13 @@
 static enum err page_read(struct verb *v, uint32_t from, const Pb__ReadBalanceResult **out)
 {
     Pb__ReadBalance req = PB__READ_BALANCE__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadBalanceResult *reply = NULL;
     req.shards = true;
     req.from = from;
-    const struct verb_exchange x = {
-        .method = METHOD_BALANCE, .message = &req.base, .out_reply = &reply, .once = true, .timeout_ms = CALL_MS};
+    const struct verb_exchange x = {.call = rpc_balance(&req, &reply), .once = true, .timeout_ms = CALL_MS};
     enum err e = verb_exchange(v, &x);
     v->unanswered = false; /* the verb goes on, with the map of a node that has answered */
-    *out = (const Pb__ReadBalanceResult *)(const void *)reply;
+    *out = reply;
     return e;
 }
 

@@ -39,11 +39,8 @@ enum err verb_account_shard_check(struct verb *v, const struct verb_param *p, co
 enum err verb_shard(struct verb *v, uint32_t shard, const Pb__ReadShardResult **out)
 {
     Pb__ReadShard req = PB__READ_SHARD__INIT;
-    ProtobufCMessage *reply;
     req.shard = shard;
-    TRY(verb_call(v, (struct shard_id){shard}, (struct account_id){0}, METHOD_SHARD, &req.base, &reply));
-    *out = (const Pb__ReadShardResult *)(const void *)reply;
-    return OK;
+    return verb_call(v, (struct shard_id){shard}, (struct account_id){0}, rpc_shard(&req, out));
 }
 
 bool verb_shard_has_voter(const Pb__ReadShardResult *s, uint64_t node)
@@ -187,7 +184,7 @@ static enum err pin_write(struct verb *v, const char *name, const Pb__OpShardSet
         after.leader = before.leader;
     }
     verb_audit(v, name, verb_text_of(&v->arena, pin_describe, &before), verb_text_of(&v->arena, pin_describe, &after));
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SHARD_SET, &op->base, NULL);
+    return verb_directory_call(v, rpc_shard_set(op));
 }
 
 enum err verb_shard_set(struct verb *v, const Pb__OpShardSet *op)

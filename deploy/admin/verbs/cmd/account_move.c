@@ -54,9 +54,9 @@ static const char *state_text(const Pb__MoveInfo *m)
 static enum err account_moves_read(struct verb *v, uint32_t shard, const Pb__ReadMovesResult **out)
 {
     Pb__ReadMoves req = PB__READ_MOVES__INIT;
-    ProtobufCMessage *reply = NULL;
-    enum err e = verb_call(v, (struct shard_id){shard}, (struct account_id){0}, METHOD_MOVES, &req.base, &reply);
-    *out = (const Pb__ReadMovesResult *)(const void *)reply;
+    const Pb__ReadMovesResult *reply = NULL;
+    enum err e = verb_call(v, (struct shard_id){shard}, (struct account_id){0}, rpc_moves(&req, &reply));
+    *out = reply;
     return e;
 }
 
@@ -143,17 +143,16 @@ static enum err account_locate(struct verb *v, struct watched *w, struct shard_i
     Pb__ReadLocate req = PB__READ_LOCATE__INIT;
     Pb__AccountPointer pointer = PB__ACCOUNT_POINTER__INIT;
     Pb__AccountPointer *pointers[] = {&pointer};
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadLocateResult *r = NULL;
     pointer.account = w->account.v;
     TRY(verb_name(v, w->name, &pointer.address));
     req.accounts = pointers;
     req.n_accounts = 1;
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_LOCATE, &req.base, &reply);
+    enum err e = verb_directory_call(v, rpc_locate(&req, &r));
     if (e == ERR_UNSUPPORTED) { /* an older cluster */
         return verb_account(v, w->name, out_now, &w->account);
     }
     TRY(e);
-    const Pb__ReadLocateResult *r = (const Pb__ReadLocateResult *)(const void *)reply;
     if (r->n_accounts != 1 || r->accounts[0]->shard == 0) {
         return ERR_NOTFOUND;
     }
@@ -183,7 +182,7 @@ static enum err move_start(struct verb *v, const struct watched *w)
     op.account = w->account.v;
     op.to = w->to;
     verb_audit(v, w->name, arena_printf(&v->arena, "shard=%u", w->from), arena_printf(&v->arena, "shard=%u", w->to));
-    return verb_call(v, (struct shard_id){w->from}, w->account, METHOD_MOVE_START, &op.base, NULL);
+    return verb_call(v, (struct shard_id){w->from}, w->account, rpc_move_start(&op));
 }
 
 static enum err account_move(struct verb *v)

@@ -152,7 +152,7 @@ static enum err bring_back(struct undelete *u, const struct verb_kept_key *list,
 {
     uint8_t packed[OP_UIDS_MAX * ROW_BYTES];
     Pb__OpUndelete op = PB__OP_UNDELETE__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpUndeleteResult *reply = NULL;
     for (size_t i = 0; i < n; i++) {
         put_le64(packed + i * ROW_BYTES, list[i].ms);
         put_le32(packed + i * ROW_BYTES + 8, list[i].uid);
@@ -164,8 +164,8 @@ static enum err bring_back(struct undelete *u, const struct verb_kept_key *list,
     op.into = (char *)(uintptr_t)u->into;
     verb_audit(u->verb, u->user, arena_printf(&u->verb->arena, "expunged=%zu", n),
                arena_printf(&u->verb->arena, "back=%zu%s%s", n, u->into[0] != '\0' ? " into=" : "", u->into));
-    TRY(verb_call(u->verb, u->walk.shard, u->walk.account, METHOD_UNDELETE, &op.base, &reply));
-    *io_done += ((const Pb__OpUndeleteResult *)(const void *)reply)->messages;
+    TRY(verb_call(u->verb, u->walk.shard, u->walk.account, rpc_undelete(&op, &reply)));
+    *io_done += reply->messages;
     verb_progress_add(&u->progress, n);
     arena_reset(&u->verb->arena);
     return OK;

@@ -36,7 +36,7 @@ static enum err policy_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 static enum err account_mark(struct verb *v, bool recalled)
 {
     Pb__OpArchiveRecall op = PB__OP_ARCHIVE_RECALL__INIT;
-    struct verb_exchange x = {.method = METHOD_ARCHIVE_RECALL, .message = &op.base};
+    struct verb_exchange x = {.call = rpc_archive_recall(&op)};
     const Pb__ReadAccountResult *row;
     TRY(verb_account(v, verb_text(v, "address"), &x.shard, &x.account));
     TRY(verb_account_read(v, x.shard, x.account, &row));
@@ -79,9 +79,8 @@ static enum err moves_find(struct verb *v, struct round *io)
 {
     const Pb__ReadMoves req = PB__READ_MOVES__INIT;
     for (uint32_t shard = io->shards.first; shard <= io->shards.last && !io->has_moves; shard++) {
-        ProtobufCMessage *reply = NULL;
-        TRY(verb_call(v, (struct shard_id){shard}, (struct account_id){0}, METHOD_MOVES, &req.base, &reply));
-        const Pb__ReadMovesResult *r = (const void *)reply;
+        const Pb__ReadMovesResult *r = NULL;
+        TRY(verb_call(v, (struct shard_id){shard}, (struct account_id){0}, rpc_moves(&req, &r)));
         for (size_t i = 0; i < r->n_moves; i++) {
             io->has_moves |= io->order.account == 0 || io->order.account == r->moves[i]->account;
         }

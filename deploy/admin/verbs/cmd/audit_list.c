@@ -264,10 +264,10 @@ static enum err reading_fetch(struct verb *v, struct audit_reading *r, size_t wa
         limit = u64_min(wanted, limit);
     }
     do {
-        ProtobufCMessage *reply = NULL;
+        const Pb__ReadAuditResult *reply = NULL;
         r->req.limit = (uint32_t)limit;
-        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_AUDIT, &r->req.base, &reply));
-        page = (const Pb__ReadAuditResult *)(const void *)reply;
+        TRY(verb_directory_call(v, rpc_audit(&r->req, &reply)));
+        page = reply;
         if (page->next.len > sizeof(r->cursor) || page->n_lines > limit) {
             return ERR_HERE(ERR_CORRUPT);
         }

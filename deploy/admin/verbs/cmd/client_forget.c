@@ -18,7 +18,7 @@ static enum err client_forget_run(struct verb *v)
     TRY(verb_client_allowlisted_until(v, &a, &until_ms));
     TRY(verb_client_shard(v, key, &shard));
     verb_audit(v, verb_text(v, "ip"), until_ms != 0 ? "known_good=yes" : "known_good=no", "known_good=no");
-    return verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_REMEMBER, &op.base, NULL);
+    return verb_call(v, shard, (struct account_id){0}, rpc_guard_remember(&op));
 }
 
 VERB(client_forget) = {

@@ -30,15 +30,14 @@ static const struct {
 static enum err count_read(struct verb *v, uint64_t key, uint32_t *out)
 {
     Pb__ReadGuardCount req = PB__READ_GUARD_COUNT__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadGuardCountResult *sums = NULL;
     struct shard_id shard;
     uint32_t zero = 0;
     req.keys = &key;
     req.values = req.keep_ms = &zero;
     req.n_keys = req.n_values = req.n_keep_ms = 1;
     TRY(verb_client_shard(v, key, &shard));
-    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_COUNT, &req.base, &reply));
-    const Pb__ReadGuardCountResult *sums = (const Pb__ReadGuardCountResult *)(const void *)reply;
+    TRY(verb_call(v, shard, (struct account_id){0}, rpc_guard_count(&req, &sums)));
     *out = sums->n_others == 1 ? sums->others[0] : 0;
     return OK;
 }

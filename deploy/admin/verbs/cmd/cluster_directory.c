@@ -28,7 +28,7 @@ static enum err cluster_directory_run(struct verb *v)
     op.directory_replicas = (uint32_t)verb_number(v, "nodes");
     verb_audit(v, "cluster", arena_printf(&v->arena, "directory=%u", before),
                arena_printf(&v->arena, "directory=%u", op.directory_replicas));
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_PLACEMENT_SET, &op.base, NULL);
+    return verb_directory_call(v, rpc_placement_set(&op));
 }
 
 VERB(cluster_directory) = {

@@ -107,12 +107,11 @@ static void hour_rows(struct verb *v, const void *of)
 static void node_give(struct verb *v, struct backend *b, struct verb_node node, struct hour *cluster)
 {
     Pb__ReadHistory req = PB__READ_HISTORY__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadHistoryResult *answer = NULL;
     struct hour own = {.first_ms = 0};
     SCOPED_ARENA(arena, ANSWER_ARENA_BYTES);
     req.node = node.id;
-    if (!node.down && backend_query(b, (struct shard_id){0}, METHOD_HISTORY, &req.base, &arena, &reply) == OK) {
-        const Pb__ReadHistoryResult *answer = (const Pb__ReadHistoryResult *)(const void *)reply;
+    if (!node.down && backend_query(b, (struct shard_id){0}, rpc_history(&req, &answer), &arena) == OK) {
         if (cluster->first_ms == 0) {
             cluster->first_ms = (answer->now_ms / ACTIVITY_STEP_MS - (ACTIVITY_STEPS - 1)) * ACTIVITY_STEP_MS;
         }

@@ -24,7 +24,7 @@ static enum err cluster_replicas_run(struct verb *v)
     op.replicas = (uint32_t)verb_number(v, "replicas");
     verb_audit(v, "cluster", arena_printf(&v->arena, "replicas=%u", verb_replicas(map)),
                arena_printf(&v->arena, "replicas=%u", op.replicas));
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_CLUSTER_SET, &op.base, NULL);
+    return verb_directory_call(v, rpc_cluster_set(&op));
 }
 
 VERB(cluster_replicas) = {

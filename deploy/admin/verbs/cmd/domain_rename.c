@@ -294,7 +294,7 @@ static enum err record_write(struct verb *v, const struct renaming *r, bool fini
     op.to_tenant = r->move.to;
     op.merges = !r->keeps_anyone;
     op.finished = finished;
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_RENAME_SET, &op.base, NULL);
+    return verb_directory_call(v, rpc_domain_rename_set(&op));
 }
 
 static enum err record_begin(struct verb *v, struct renaming *r)
@@ -363,7 +363,7 @@ static enum err domain_set(struct verb *v, const char *domain, bool remove)
     Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
     op.name = (char *)(uintptr_t)domain;
     op.remove = remove;
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
+    return verb_directory_call(v, rpc_domain_set(&op));
 }
 
 /* The list comes first, so that it is whole when it counts. It joins the one that the new domain may have. */

@@ -257,7 +257,7 @@ static enum err routing_write(struct verb *v, const struct domain_change *c)
         op.routing = PB__OP_DOMAIN_PROVE__ROUTING__BY_MX;
     }
     verb_audit(v, d->name, words[!follows], words[follows]);
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_PROVE, &op.base, NULL);
+    return verb_directory_call(v, rpc_domain_prove(&op, NULL));
 }
 
 /* An alias domain that ends does so before the domain changes hands. */

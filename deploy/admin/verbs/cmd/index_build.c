@@ -16,13 +16,12 @@ static enum err node_request(struct verb *v, const struct verb_index *x, const s
                              bool *out_building)
 {
     Pb__ReadIndexBuild req = PB__READ_INDEX_BUILD__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadIndexBuildResult *r = NULL;
     req.node = node->id;
     req.begin = begin;
     req.shard = x->shard.v;
     req.account = x->account.v;
-    TRY(verb_index_report(v, node, verb_index_call(v, node, METHOD_INDEX_BUILD, &req.base, &reply)));
-    const Pb__ReadIndexBuildResult *r = (const Pb__ReadIndexBuildResult *)(const void *)reply;
+    TRY(verb_index_report(v, node, verb_index_call(v, node, rpc_index_build(&req, &r))));
     if (r->state == PB__INDEX_STATE__INDEX_NO_ROOM) {
         return verb_fail(v, ERR_FULL, NULL,
                          "node %" PRIu64 ": there is no room for its index (see index.no_room in its log)", node->id);

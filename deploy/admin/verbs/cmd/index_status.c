@@ -39,9 +39,8 @@ static enum err node_sum(struct verb *v, const struct verb_index *x, const struc
     req.shard = x->shard.v;
     req.account = x->account.v;
     do {
-        ProtobufCMessage *reply = NULL;
-        TRY(verb_index_call(v, node, METHOD_INDEX_STATUS, &req.base, &reply));
-        const Pb__ReadIndexStatusResult *page = (const Pb__ReadIndexStatusResult *)(const void *)reply;
+        const Pb__ReadIndexStatusResult *page = NULL;
+        TRY(verb_index_call(v, node, rpc_index_status(&req, &page)));
         page_add(sum, page);
         req.shard = page->next_shard;
         req.from = page->next_from;

@@ -94,15 +94,15 @@ static void step_audit(struct verb *v, const struct sweep *s)
 static enum err step_send(struct verb *v, const struct sweep *s, struct uidset *io)
 {
     Pb__OpExpunge op = PB__OP_EXPUNGE__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpExpungeResult *reply = NULL;
     SCOPED_BUF(uids, UIDS_BYTES_MAX);
     TRY(uidset_encode(io, &uids));
     op.account = s->asked->account.v;
     op.mailbox = s->mailbox->mailbox;
     op.uids = pb_bytes(buf_slice(&uids));
     step_audit(v, s);
-    TRY(verb_call(v, s->asked->shard, s->asked->account, METHOD_EXPUNGE, &op.base, &reply));
-    return uidset_decode(io, pb_slice(((const Pb__OpExpungeResult *)(const void *)reply)->uids), OP_UIDS_MAX);
+    TRY(verb_call(v, s->asked->shard, s->asked->account, rpc_expunge(&op, &reply)));
+    return uidset_decode(io, pb_slice(reply->uids), OP_UIDS_MAX);
 }
 
 static enum err step_run(struct verb *v, struct sweep *s)
@@ -155,9 +155,8 @@ static enum err pages_sweep(struct verb *v, struct sweep *s)
     req.columns = COLUMNS;
     req.uids = pb_bytes(buf_slice(&uids));
     for (req.from_uid = 1; req.from_uid != 0; arena_reset(&v->arena)) {
-        ProtobufCMessage *reply = NULL;
-        TRY(verb_call(v, s->asked->shard, s->asked->account, METHOD_FETCH, &req.base, &reply));
-        const Pb__ReadFetchResult *page = (const Pb__ReadFetchResult *)(const void *)reply;
+        const Pb__ReadFetchResult *page = NULL;
+        TRY(verb_call(v, s->asked->shard, s->asked->account, rpc_fetch(&req, &page)));
         TRY(page_sweep(v, s, page));
         req.from_uid = page->next_uid;
     }

@@ -58,7 +58,7 @@ static enum err limit_fail(struct verb *v, const Pb__OpNodeSet *op)
 static enum err node_add_run(struct verb *v)
 {
     Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpNodeSetResult *reply = NULL;
     op.peer = (char *)(uintptr_t)verb_text(v, "peer_address");
     op.rpc = (char *)(uintptr_t)verb_text(v, "rpc");
     op.events = (char *)(uintptr_t)verb_text(v, "events");
@@ -79,7 +79,7 @@ static enum err node_add_run(struct verb *v)
         return limit_fail(v, &op);
     }
     TRY(e);
-    const uint64_t node = ((const Pb__OpNodeSetResult *)(const void *)reply)->node;
+    const uint64_t node = reply->node;
     VERB_FIELDS(v, {"node", .number = node});
     verb_say(v, "%" PRIu64, node);
     return OK;

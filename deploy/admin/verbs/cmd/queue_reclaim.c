@@ -30,11 +30,8 @@ struct host_relays {
 
 static enum err node_ask(struct verb *v, uint64_t node, Pb__ReadQueueRelays req, const Pb__ReadQueueRelaysResult **out)
 {
-    ProtobufCMessage *reply = NULL;
     req.node = node;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_QUEUE_RELAYS, &req.base, &reply));
-    *out = (const Pb__ReadQueueRelaysResult *)(const void *)reply;
-    return OK;
+    return verb_directory_call(v, rpc_queue_relays(&req, out));
 }
 
 static enum err node_report(struct verb *v, uint64_t node, enum err e)

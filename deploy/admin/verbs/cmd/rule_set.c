@@ -98,7 +98,7 @@ static enum err folder_create(struct verb_sieve *s, const char *name)
     op.account = s->account.id.v;
     op.name = (char *)(uintptr_t)name;
     op.subscribed = true;
-    return verb_call(v, s->account.shard, s->account.id, METHOD_MAILBOX_SUBSCRIBE, &op.base, NULL);
+    return verb_call(v, s->account.shard, s->account.id, rpc_mailbox_subscribe(&op));
 }
 
 static enum err folder_require(struct verb_sieve *s, const char *name)

@@ -22,7 +22,7 @@ static enum err login_cache_flush(struct verb *v, const Pb__ResolvedTarget *user
     op.account = account.v;
     op.credentials = row->credentials;
     op.if_version = row->version;
-    const enum err e = verb_call(v, shard, account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+    const enum err e = verb_call(v, shard, account, rpc_credentials_set(&op));
     if (e == ERR_STALE) {
         return OK;
     }

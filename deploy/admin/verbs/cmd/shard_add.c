@@ -20,10 +20,10 @@ static const struct verb_cell shard_add_fields[] = {
 static enum err queue_stop_follows(struct verb *v, uint32_t before, uint32_t total)
 {
     const Pb__ReadQueueStatus req = PB__READ_QUEUE_STATUS__INIT;
-    ProtobufCMessage *reply;
-    TRY(verb_call(v, (struct shard_id){1}, (struct account_id){0}, METHOD_QUEUE_STATUS, &req.base, &reply));
+    const Pb__ReadQueueStatusResult *reply = NULL;
+    TRY(verb_call(v, (struct shard_id){1}, (struct account_id){0}, rpc_queue_status(&req, &reply)));
     char reason[QUEUE_REPLY_BYTES_MAX + 1]; /* each stop resets the arena */
-    snprintf(reason, sizeof(reason), "%s", ((const Pb__ReadQueueStatusResult *)(const void *)reply)->stopped);
+    snprintf(reason, sizeof(reason), "%s", reply->stopped);
     for (struct shard_id shard = {before + 1}; reason[0] != '\0' && shard.v <= total; shard.v++) {
         TRY(verb_queue_stop_shard(v, shard, reason));
     }

@@ -150,7 +150,7 @@ static enum err settings_change(struct verb *v, const struct verb_shard_growth *
     verb_audit(
         v, "cluster", settings_words(v, before, g->now.stopped != 0),
         settings_words(v, op.split_bytes != 0 ? op.split_bytes : before, op.stop || (g->now.stopped && !op.resume)));
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SPLIT_SET, &op.base, NULL);
+    return verb_directory_call(v, rpc_split_set(&op));
 }
 
 /* --- one shard --- */

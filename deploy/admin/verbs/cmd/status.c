@@ -63,10 +63,9 @@ static void status_fields(struct verb *v, const Pb__ReadStatusResult *r, const s
 static enum err status_run(struct verb *v)
 {
     const Pb__ReadStatus req = PB__READ_STATUS__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadStatusResult *r = NULL;
     const Pb__ReadMapResult *map;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &req.base, &reply));
-    const Pb__ReadStatusResult *r = (const Pb__ReadStatusResult *)(const void *)reply;
+    TRY(verb_directory_call(v, rpc_status(&req, &r)));
     const struct status_totals t = totals_of(r);
     if (verb_form(v) == FORM_LINES) {
         status_lines(v, r, &t);

@@ -51,11 +51,10 @@ static enum err tenant_list_run(struct verb *v)
         return own_tenant_give(v, &req);
     }
     do {
-        ProtobufCMessage *reply = NULL;
+        const Pb__ReadTenantsResult *r = NULL;
         req.limit = (uint32_t)size_min(left, VERB_PAGE_ROWS_MAX);
         arena_reset(&v->arena);
-        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TENANTS, &req.base, &reply));
-        const Pb__ReadTenantsResult *r = (const Pb__ReadTenantsResult *)(const void *)reply;
+        TRY(verb_directory_call(v, rpc_tenants(&req, &r)));
         for (size_t i = 0; i < r->n_tenants; i++) {
             verb_tenant_give(v, r->tenants[i], verb_row);
         }

@@ -105,11 +105,10 @@ static enum err tenant_records_run(struct verb *v)
     TRY(verb_require(v, FEATURE_USAGE_RECORDS));
     TRY(records_tenant_choose(v, &req.tenant));
     for (size_t left = verb_page_limit(v); left > 0;) {
-        ProtobufCMessage *reply = NULL;
+        const Pb__ReadUsageRecordsResult *r = NULL;
         req.limit = (uint32_t)size_min(left, VERB_PAGE_ROWS_MAX);
         arena_reset(&v->arena);
-        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_USAGE_RECORDS, &req.base, &reply));
-        const Pb__ReadUsageRecordsResult *r = (const Pb__ReadUsageRecordsResult *)(const void *)reply;
+        TRY(verb_directory_call(v, rpc_usage_records(&req, &r)));
         for (size_t i = 0; i < r->n_records; i++) {
             record_give(v, r->records[i]);
         }

@@ -36,9 +36,8 @@ static enum err tls_results_run(struct verb *v)
         read.domain = (char *)(uintptr_t)domain;
     }
     do {
-        ProtobufCMessage *reply;
-        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TLS_COUNTS, &read.base, &reply));
-        const Pb__ReadTlsCountsResult *page = (const Pb__ReadTlsCountsResult *)reply;
+        const Pb__ReadTlsCountsResult *page = NULL;
+        TRY(verb_directory_call(v, rpc_tls_counts(&read, &page)));
         for (size_t i = 0; i < page->n_counts; i++) {
             count_row(v, page->counts[i]);
         }

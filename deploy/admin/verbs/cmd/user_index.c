@@ -29,14 +29,14 @@ static enum err switch_set(struct verb *v, struct verb_exchange *x, const Pb__Re
     if ((op.off != 0) == (before->index_off != 0)) {
         return OK;
     }
-    x->message = &op.base;
+    x->call = rpc_index_set(&op);
     verb_audit(v, before->name, switch_words(before->index_off), switch_words(op.off));
     return verb_exchange(v, x);
 }
 
 static enum err user_index_run(struct verb *v)
 {
-    struct verb_exchange x = {.method = METHOD_INDEX_SET};
+    struct verb_exchange x = {.once = false};
     const Pb__ReadAccountResult *r;
     TRY(verb_account(v, verb_text(v, "address"), &x.shard, &x.account));
     TRY(verb_account_read(v, x.shard, x.account, &r));

@@ -78,8 +78,7 @@ static enum err name_drop(struct verb *v, const struct restoring *r)
     }
     op.name = r->name;
     op.name_only = true;
-    return verb_call(v, (struct shard_id){0}, (struct account_id){r->found->account}, METHOD_DIR_ACCOUNT_REMOVE,
-                     &op.base, NULL);
+    return verb_call(v, (struct shard_id){0}, (struct account_id){r->found->account}, rpc_dir_account_remove(&op));
 }
 
 /* It replaces a name that was put before. */
@@ -95,7 +94,7 @@ static enum err name_put(struct verb *v, struct restoring *r, char *name)
         owner.tenant = r->found->tenant;
         op.owner = &owner;
     }
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_RESTORE, &op.base, NULL);
+    enum err e = verb_directory_call(v, rpc_dir_account_restore(&op));
     r->refused = e == ERR_PERM;
     return verb_tenant_refusal(v, e, name, (struct verb_growth){.users = 1});
 }
@@ -132,7 +131,7 @@ static enum err account_revive(struct verb *v, const struct restoring *r)
         struct verb_unshared unshared;
         TRY(verb_unshared_find(v, &owner, r->found->name, &unshared));
         verb_audit(v, r->found->name, "", arena_printf(&v->arena, "name=%s account=%" PRIu64, r->name, op.account));
-        enum err e = verb_call(v, r->shard, (struct account_id){op.account}, METHOD_ACCOUNT_RESTORE, &op.base, NULL);
+        enum err e = verb_call(v, r->shard, (struct account_id){op.account}, rpc_account_restore(&op));
         if (e == OK) {
             verb_unshared_warn(v, r->name, &unshared);
         }

@@ -11,12 +11,7 @@
 static enum err list_call(struct verb *v, const Pb__ReadDirectoryList *req, struct arena *arena,
                           Pb__ReadDirectoryListResult **out)
 {
-    ProtobufCMessage *reply = NULL;
-    TRY(verb_exchange(
-        v, &(struct verb_exchange){
-               .method = METHOD_DIRECTORY_LIST, .message = &req->base, .out_reply = &reply, .arena = arena}));
-    *out = (Pb__ReadDirectoryListResult *)(void *)reply;
-    return OK;
+    return verb_exchange(v, &(struct verb_exchange){.call = rpc_directory_list(req, RPC_MUTABLE(out)), .arena = arena});
 }
 
 /* Appends the next part of an alias's targets. ERR_STALE: the alias has changed. */

@@ -13,11 +13,8 @@
 enum err verb_resolve(struct verb *v, const char *address, const Pb__ReadResolveResult **out)
 {
     Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
-    ProtobufCMessage *reply = NULL;
     req.address = (char *)(uintptr_t)address;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_RESOLVE, &req.base, &reply));
-    *out = (const Pb__ReadResolveResult *)(const void *)reply;
-    return OK;
+    return verb_directory_call(v, rpc_resolve(&req, out));
 }
 
 bool verb_resolved_is_large(const Pb__ReadResolveResult *r)

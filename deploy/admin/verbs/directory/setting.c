@@ -14,12 +14,12 @@
 static enum err settings_read(struct verb *v, const Pb__ReadSettings *req, const Pb__ReadSettingsResult **out)
 {
     static const Pb__ReadSettingsResult none = PB__READ_SETTINGS_RESULT__INIT;
-    ProtobufCMessage *reply = NULL;
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTINGS, &req->base, &reply);
+    const Pb__ReadSettingsResult *reply = NULL;
+    enum err e = verb_directory_call(v, rpc_settings(req, &reply));
     if (e != ERR_INVAL) { /* an older node does not know the kind, and so has none of it */
         TRY(e);
     }
-    *out = reply != NULL ? (const Pb__ReadSettingsResult *)(const void *)reply : &none;
+    *out = reply != NULL ? reply : &none;
     return OK;
 }
 
@@ -134,8 +134,7 @@ enum err verb_setting_change(struct verb *v, Pb__SettingKind kind, const char *n
         }
         TRY(edit(v, &op, user));
         const enum feature needs = (enum feature)dir_setting_level(op.setting);
-        e = verb_exchange(v,
-                          &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base, .needs = needs});
+        e = verb_exchange(v, &(struct verb_exchange){.call = rpc_setting_set(&op), .needs = needs});
     }
     return e;
 }
@@ -148,7 +147,7 @@ enum err verb_setting_copy(struct verb *v, const Pb__Setting *setting, const cha
     copy.version = 0;
     op.setting = &copy;
     op.compare = true;
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTING_SET, &op.base, NULL);
+    enum err e = verb_directory_call(v, rpc_setting_set(&op));
     if (e == ERR_STALE) {
         return OK;
     }

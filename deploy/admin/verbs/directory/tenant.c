@@ -11,13 +11,12 @@
 
 static enum err tenant_read(struct verb *v, const Pb__ReadTenants *req, const Pb__Tenant **out)
 {
-    ProtobufCMessage *reply = NULL;
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TENANTS, &req->base, &reply);
+    const Pb__ReadTenantsResult *r = NULL;
+    enum err e = verb_directory_call(v, rpc_tenants(req, &r));
     if (e == ERR_UNSUPPORTED) {
         return ERR_NOTFOUND;
     }
     TRY(e);
-    const Pb__ReadTenantsResult *r = (const Pb__ReadTenantsResult *)(const void *)reply;
     if (r->n_tenants == 0) {
         return ERR_NOTFOUND;
     }
@@ -49,10 +48,7 @@ enum err verb_tenant_by_id(struct verb *v, uint64_t id, const Pb__Tenant **out)
 
 enum err verb_domains_read(struct verb *v, const Pb__ReadDomains *req, const Pb__ReadDomainsResult **out)
 {
-    ProtobufCMessage *reply = NULL;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAINS, &req->base, &reply));
-    *out = (const Pb__ReadDomainsResult *)(const void *)reply;
-    return OK;
+    return verb_directory_call(v, rpc_domains(req, out));
 }
 
 static enum err ownerless_find(struct verb *v, const char *domain, const Pb__HostedDomain **out)

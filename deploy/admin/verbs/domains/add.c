@@ -18,7 +18,7 @@ static enum err domain_store(struct verb *v, const char *domain, bool *out_new)
     TRY(e);
     op.name = (char *)(uintptr_t)name;
     verb_audit(v, name, *out_new ? "" : "hosted=yes", "hosted=yes");
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
+    return verb_directory_call(v, rpc_domain_set(&op));
 }
 
 /* They sign at once: until they are published, receivers treat the mail as unsigned (RFC 6376, 6.1). */

@@ -31,18 +31,18 @@ static enum err first_page_read(struct verb *v, const Pb__HostedDomain *domain, 
 {
     const Pb__HostedDomain *now;
     Pb__ReadDirectoryList req = PB__READ_DIRECTORY_LIST__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadDirectoryListResult *reply = NULL;
     req.what = what;
     req.domain = domain->name;
     req.limit = REMOVAL_PAGE;
     req.no_targets = true;
     arena_reset(&v->arena);
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIRECTORY_LIST, &req.base, &reply));
+    TRY(verb_directory_call(v, rpc_directory_list(&req, &reply)));
     TRY(verb_domain_owner(v, domain->name, &now));
     if (now->generation != domain->generation) {
         return ERR_NOTFOUND;
     }
-    *out = (const Pb__ReadDirectoryListResult *)(const void *)reply;
+    *out = reply;
     return OK;
 }
 
@@ -83,5 +83,5 @@ enum err verb_domain_drop(struct verb *v, const Pb__HostedDomain *domain)
         op.owner = &owner;
         verb_audit_scope(v, domain->tenant_name, NULL);
     }
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
+    return verb_directory_call(v, rpc_domain_set(&op));
 }

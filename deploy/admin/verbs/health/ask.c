@@ -25,11 +25,11 @@ struct asking {
 static enum err page_read(struct verb *v, const Pb__ReadHealth *req, uint32_t timeout_ms, struct arena *arena,
                           Pb__ReadHealthResult **out)
 {
+    Pb__ReadHealthResult *page;
     const struct backend_request call = {
-        .method = METHOD_HEALTH, .message = &req->base, .timeout_ms = timeout_ms, .once = true, .caller = v};
+        .call = rpc_health(req, RPC_MUTABLE(&page)), .timeout_ms = timeout_ms, .once = true, .caller = v};
     SCOPED_REPLY(reply);
     TRY(backend_call(v->backend, &call, arena, &reply));
-    Pb__ReadHealthResult *page = (Pb__ReadHealthResult *)(void *)reply.message;
     if (page->self == NULL) {
         return ERR_HERE(ERR_CORRUPT);
     }

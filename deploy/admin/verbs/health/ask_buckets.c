@@ -8,15 +8,13 @@
 
 #define BUCKETS_ASK_MS 2000 /* Limits each call, and the whole search for users. */
 
-static enum err leader_ask_once(struct verb *v, struct backend_request call, const void **out)
+static enum err leader_ask_once(struct verb *v, struct backend_request call)
 {
     SCOPED_REPLY(reply);
     call.timeout_ms = BUCKETS_ASK_MS;
     call.once = true;
     call.caller = v;
-    TRY(backend_call(v->backend, &call, &v->arena, &reply));
-    *out = reply.message;
-    return OK;
+    return backend_call(v->backend, &call, &v->arena, &reply);
 }
 
 static enum err health_name_add(struct health_names *names, const char *name)
@@ -31,14 +29,13 @@ static enum err health_name_add(struct health_names *names, const char *name)
 static enum err lost_users_add(struct verb *v, uint32_t shard, uint64_t deadline_ms, struct health_names *io)
 {
     Pb__ReadArchiveStatus req = PB__READ_ARCHIVE_STATUS__INIT;
-    const struct backend_request call = {.shard = {shard}, .method = METHOD_ARCHIVE_STATUS, .message = &req.base};
+    const Pb__ReadArchiveStatusResult *page;
+    const struct backend_request call = {.shard = {shard}, .call = rpc_archive_status(&req, &page)};
     for (req.lost_from = 1; req.lost_from != 0;) {
-        const void *reply;
         if (io->n == HEALTH_NAMES_MAX || clock_mono_ms(clock_system()) > deadline_ms) {
             return ERR_LIMIT;
         }
-        TRY(leader_ask_once(v, call, &reply));
-        const Pb__ReadArchiveStatusResult *page = reply;
+        TRY(leader_ask_once(v, call));
         for (size_t i = 0; i < page->n_lost_accounts; i++) {
             TRY(health_name_add(io, page->lost_accounts[i]->name));
         }
@@ -66,9 +63,8 @@ static enum err cold_backups_find(struct verb *v, struct health_names *io)
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
     req.kind = PB__SETTING_KIND__SETTING_BACKUP_LOCATION;
     for (bool more = true; more;) {
-        const void *reply;
-        TRY(leader_ask_once(v, (struct backend_request){.method = METHOD_SETTINGS, .message = &req.base}, &reply));
-        const Pb__ReadSettingsResult *page = reply;
+        const Pb__ReadSettingsResult *page;
+        TRY(leader_ask_once(v, (struct backend_request){.call = rpc_settings(&req, &page)}));
         for (size_t i = 0; i < page->n_settings; i++) {
             const Pb__BackupLocation *l = page->settings[i]->backup_location;
             if (l != NULL && l->cold_object[0] != '\0') {

@@ -325,7 +325,7 @@ static enum err alias_remove(struct verb *v, size_t i, void *user)
     op.origin = r.origin;
     verb_progress_add(&job->progress, 1);
     verb_audit(v, r.name, r.targets, "");
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
+    enum err e = verb_directory_call(v, rpc_alias_set(&op));
     return e == ERR_STALE ? OK : store_optional(e);
 }
 

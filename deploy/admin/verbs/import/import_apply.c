@@ -223,7 +223,7 @@ static enum err reserved_make(struct verb *v, const struct round *r, size_t i)
     TRY(row_fill(v, r->job, &r->reserved[i], &row));
     TRY(verb_namespace_inherit(v, NULL, &row));
     verb_batch_audit(v, &row);
-    return verb_call(v, found->shard, found->account, METHOD_ACCOUNT_CREATE, &row.base, NULL);
+    return verb_call(v, found->shard, found->account, rpc_account_create(&row));
 }
 
 static enum err reserved_try(struct verb *v, size_t i, void *user)
@@ -418,7 +418,7 @@ static enum err source_update(struct verb *v, const struct verb_import *job, str
     }
     verb_audit(v, has->name, arena_printf(&v->arena, "source=%s", before),
                arena_printf(&v->arena, "source=%s", job->source));
-    enum err e = verb_call(v, found->shard, found->account, METHOD_REMOTE_SET, &op.base, NULL);
+    enum err e = verb_call(v, found->shard, found->account, rpc_remote_set(&op, NULL));
     if (e == ERR_NONEMPTY) {
         found->changes &= ~(unsigned)CHANGE_SOURCE;
         verb_warn(v, "%s " IMPORT_HAS_MAIL, verb_safe(&v->arena, has->name));

@@ -207,7 +207,7 @@ static enum err digest_update(struct verb *v, const struct verb_import *job, con
     op.account = found->account.v;
     op.credentials = &same;
     op.if_version = found->version;
-    enum err result = verb_call(v, found->shard, found->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+    enum err result = verb_call(v, found->shard, found->account, rpc_credentials_set(&op));
     if (result == ERR_STALE) {
         return OK;
     }
@@ -231,7 +231,7 @@ enum err verb_import_password_update(struct verb *v, const struct verb_import *j
     }
     verb_audit(v, has->name, arena_printf(&v->arena, "scheme=%s", credentials_scheme_of(has->credentials).name),
                arena_printf(&v->arena, "scheme=%s password=%s", credentials_scheme_of(op.credentials).name, password));
-    return verb_call(v, found->shard, found->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+    return verb_call(v, found->shard, found->account, rpc_credentials_set(&op));
 }
 
 void verb_import_weak_passwords_warn(struct verb *v, struct verb_import *job)

@@ -32,6 +32,5 @@ enum err verb_app_password_set(struct verb *v, const Pb__ResolvedTarget *user, P
         verb_audit(v, user->name, "", words);
     }
     op->account = user->account;
-    return verb_call(v, (struct shard_id){user->shard}, (struct account_id){user->account}, METHOD_APP_PASSWORD_SET,
-                     &op->base, NULL);
+    return verb_call(v, (struct shard_id){user->shard}, (struct account_id){user->account}, rpc_app_password_set(op));
 }

@@ -6,13 +6,10 @@
 static enum err login_name_resolve(struct verb *v, const char *name, const Pb__ResolvedTarget **out)
 {
     Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
-    ProtobufCMessage *reply;
+    const Pb__ReadResolveResult *r = NULL;
     req.address = (char *)(uintptr_t)name;
     req.login_name = true;
-    TRY(verb_exchange(
-        v, &(struct verb_exchange){
-               .method = METHOD_RESOLVE, .message = &req.base, .out_reply = &reply, .needs = FEATURE_LOGIN_NAMES}));
-    const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply;
+    TRY(verb_exchange(v, &(struct verb_exchange){.call = rpc_resolve(&req, &r), .needs = FEATURE_LOGIN_NAMES}));
     if (r->n_targets != 1) {
         return ERR_NOTFOUND;
     }

@@ -37,7 +37,7 @@ struct layers {
 static enum err layer_load(struct verb *v, const char *name, const Pb__ResolvedTarget *user, struct layer *layer)
 {
     Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadSendCountsResult *reply = NULL;
     Pb__Setting *setting;
     struct shard_id shard = {0};
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_LIMITS, name, &setting));
@@ -52,8 +52,8 @@ static enum err layer_load(struct verb *v, const char *name, const Pb__ResolvedT
         req.domain = (char *)(uintptr_t)name;
     }
     req.now_ms = clock_wall_ms(clock_system());
-    TRY(verb_call(v, shard, (struct account_id){req.account}, METHOD_SEND_COUNTS, &req.base, &reply));
-    layer->counts = (const Pb__ReadSendCountsResult *)(const void *)reply;
+    TRY(verb_call(v, shard, (struct account_id){req.account}, rpc_send_counts(&req, &reply)));
+    layer->counts = reply;
     return OK;
 }
 

@@ -12,37 +12,54 @@
 /* --- pages --- */
 
 struct pager {
-    struct verb_exchange call;
+    struct shard_id shard;
     ProtobufCBinaryData *after; /* of the request */
+    /* Reads the next page, passes it to `visit`, and returns the cursor of the page after it. */
+    enum err (*step)(struct verb *v, const struct pager *p, struct slice *out_next);
+    union {
+        const Pb__ReadQueueList *list;
+        const Pb__ReadTrace *trace;
+        const Pb__ReadQueueStatus *status;
+    };
     verb_page_visit visit;
     void *user;
-    const Pb__QueueFilter *filter; /* Only for METHOD_QUEUE_LIST. */
 };
 
-static struct slice page_next(enum method method, const void *page)
+static enum err queue_list_step(struct verb *v, const struct pager *p, struct slice *out_next)
 {
-    if (method == METHOD_QUEUE_LIST) {
-        return pb_slice(((const Pb__ReadQueueListResult *)page)->next);
-    }
-    if (method == METHOD_TRACE) {
-        return pb_slice(((const Pb__ReadTraceResult *)page)->next);
-    }
-    return pb_slice(((const Pb__ReadQueueStatusResult *)page)->next);
+    Pb__ReadQueueListResult *page;
+    TRY(verb_call(v, p->shard, (struct account_id){p->list->filter->account},
+                  rpc_queue_list(p->list, RPC_MUTABLE(&page))));
+    TRY(verb_queue_tenant_narrow(v, p->list->filter, page));
+    *out_next = pb_slice(page->next);
+    return p->visit(v, p->shard, page, p->user);
+}
+
+static enum err trace_step(struct verb *v, const struct pager *p, struct slice *out_next)
+{
+    const Pb__ReadTraceResult *page;
+    TRY(verb_call(v, p->shard, (struct account_id){0}, rpc_trace(p->trace, &page)));
+    *out_next = pb_slice(page->next);
+    return p->visit(v, p->shard, page, p->user);
+}
+
+static enum err queue_status_step(struct verb *v, const struct pager *p, struct slice *out_next)
+{
+    const Pb__ReadQueueStatusResult *page;
+    TRY(verb_call(v, p->shard, (struct account_id){0}, rpc_queue_status(p->status, &page)));
+    *out_next = pb_slice(page->next);
+    return p->visit(v, p->shard, page, p->user);
 }
 
 static enum err pager_visit_all(struct verb *v, const struct pager *p)
 {
     SCOPED_BUF(cursor, CURSOR_BYTES_MAX);
     do {
-        ProtobufCMessage *page = NULL;
+        struct slice next;
         *p->after = pb_bytes(buf_slice(&cursor));
-        TRY(verb_call(v, p->call.shard, p->call.account, p->call.method, p->call.message, &page));
-        if (p->filter != NULL) {
-            TRY(verb_queue_tenant_narrow(v, p->filter, (Pb__ReadQueueListResult *)(void *)page));
-        }
-        TRY(p->visit(v, p->call.shard, page, p->user));
+        TRY(p->step(v, p, &next));
         buf_reset(&cursor);
-        TRY(buf_append_slice(&cursor, page_next(p->call.method, page)));
+        TRY(buf_append_slice(&cursor, next));
         arena_reset(&v->arena);
     } while (cursor.len > 0);
     return OK;
@@ -58,9 +75,7 @@ static enum err pager_run(struct verb *v, const struct pager *p)
 enum err verb_queue_pages(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req, verb_page_visit visit,
                           void *user)
 {
-    struct verb_exchange call = {
-        .shard = shard, .account = {req->filter->account}, .method = METHOD_QUEUE_LIST, .message = &req->base};
-    return pager_run(v, &(struct pager){call, &req->after, visit, user, req->filter});
+    return pager_run(v, &(struct pager){shard, &req->after, queue_list_step, {.list = req}, visit, user});
 }
 
 enum err verb_queue_handoffs(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req, verb_page_visit visit,
@@ -81,15 +96,13 @@ enum err verb_queue_parcels(struct verb *v, struct shard_id shard, Pb__QueueFilt
 
 enum err verb_queue_events(struct verb *v, struct shard_id shard, Pb__ReadTrace *req, verb_page_visit visit, void *user)
 {
-    struct verb_exchange call = {.shard = shard, .method = METHOD_TRACE, .message = &req->base};
-    return pager_run(v, &(struct pager){call, &req->after, visit, user, NULL});
+    return pager_run(v, &(struct pager){shard, &req->after, trace_step, {.trace = req}, visit, user});
 }
 
 enum err verb_queue_holds(struct verb *v, struct shard_id shard, verb_page_visit visit, void *user)
 {
     Pb__ReadQueueStatus req = PB__READ_QUEUE_STATUS__INIT;
-    struct verb_exchange call = {.shard = shard, .method = METHOD_QUEUE_STATUS, .message = &req.base};
-    return pager_run(v, &(struct pager){call, &req.after, visit, user, NULL});
+    return pager_run(v, &(struct pager){shard, &req.after, queue_status_step, {.status = &req}, visit, user});
 }
 
 /* --- counts and switches --- */
@@ -135,7 +148,7 @@ static enum err switch_write(struct verb *v, struct shard_id shard, struct accou
     op.account = account.v;
     op.stop = reason != NULL;
     op.reason = (char *)(uintptr_t)reason;
-    return verb_call(v, shard, account, METHOD_QUEUE_SWITCH, &op.base, NULL);
+    return verb_call(v, shard, account, rpc_queue_switch(&op));
 }
 
 /* "held=no", "held=yes reason=..." */
@@ -151,10 +164,10 @@ enum err verb_queue_hold_account(struct verb *v, struct shard_id shard, struct a
                                  const char *reason)
 {
     Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadSendCountsResult *reply = NULL;
     req.account = account.v;
-    TRY(verb_call(v, shard, account, METHOD_SEND_COUNTS, &req.base, &reply));
-    const char *before = ((const Pb__ReadSendCountsResult *)(const void *)reply)->held;
+    TRY(verb_call(v, shard, account, rpc_send_counts(&req, &reply)));
+    const char *before = reply->held;
     verb_audit(v, user, switch_state(v, "held", before), switch_state(v, "held", reason));
     return switch_write(v, shard, account, reason);
 }
@@ -162,10 +175,10 @@ enum err verb_queue_hold_account(struct verb *v, struct shard_id shard, struct a
 enum err verb_queue_stop_shard(struct verb *v, struct shard_id shard, const char *reason)
 {
     Pb__ReadQueueStatus req = PB__READ_QUEUE_STATUS__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadQueueStatusResult *reply = NULL;
     char subject[24];
-    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_QUEUE_STATUS, &req.base, &reply));
-    const char *before = ((const Pb__ReadQueueStatusResult *)(const void *)reply)->stopped;
+    TRY(verb_call(v, shard, (struct account_id){0}, rpc_queue_status(&req, &reply)));
+    const char *before = reply->stopped;
     snprintf(subject, sizeof(subject), "shard %u", shard.v);
     verb_audit(v, subject, switch_state(v, "stopped", before), switch_state(v, "stopped", reason));
     arena_reset(&v->arena);

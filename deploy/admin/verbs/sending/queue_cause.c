@@ -84,12 +84,9 @@ static enum err list_ranges_read(struct verb *v, char *address, struct buf *out)
     req.address = address;
     buf_reset(out);
     do {
-        ProtobufCMessage *reply = NULL;
+        const Pb__ReadListMembersResult *range = NULL;
         req.offset = (uint32_t)out->len;
-        TRY(verb_exchange(
-            v, &(struct verb_exchange){
-                   .method = METHOD_LIST_MEMBERS, .message = &req.base, .out_reply = &reply, .out_attach = out}));
-        const Pb__ReadListMembersResult *range = (const void *)reply;
+        TRY(verb_exchange(v, &(struct verb_exchange){.call = rpc_list_members(&req, &range), .out_attach = out}));
         if (first == NULL) {
             first = range;
         } else if (range->digest != first->digest || out->len == req.offset) {

@@ -81,15 +81,14 @@ static void change_audit(struct verb *v, struct queue_change *ch)
 
 enum err verb_queue_change_commit(struct verb *v, struct shard_id shard, struct queue_change *ch, Pb__OpQueueChange *op)
 {
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpQueueChangeResult *result = NULL;
     if (op->n_refs + op->n_handoffs == 0) {
         return OK;
     }
     op->how = ch->how;
     op->reason = (char *)(uintptr_t)ch->reason;
     change_audit(v, ch);
-    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_QUEUE_CHANGE, &op->base, &reply));
-    const Pb__OpQueueChangeResult *result = (const Pb__OpQueueChangeResult *)(const void *)reply;
+    TRY(verb_call(v, shard, (struct account_id){0}, rpc_queue_change(op, &result)));
     ch->recipients += result->recipients;
     ch->pending += result->pending;
     ch->busy += result->busy;

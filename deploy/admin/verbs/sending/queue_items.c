@@ -185,14 +185,13 @@ static enum err cursor_step(struct verb *v, struct shard_id shard, void *user)
     struct paging *p = user;
     const bool handoffs = (get_be32(p->cursor) & CURSOR_HANDOFFS) != 0;
     Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
-    ProtobufCMessage *reply = NULL;
+    Pb__ReadQueueListResult *page;
     VERB_OWN_ARENA(v); /* Many replies may be read before the page is full. */
     req.filter = &p->listing.filter;
     req.handoffs = handoffs;
     req.after = pb_bytes(slice_make(p->cursor + 4, CURSOR_BYTES - 4));
     req.limit = (uint32_t)(p->limit - p->listing.n);
-    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_QUEUE_LIST, &req.base, &reply));
-    Pb__ReadQueueListResult *page = (Pb__ReadQueueListResult *)(void *)reply;
+    TRY(verb_call(v, shard, (struct account_id){0}, rpc_queue_list(&req, RPC_MUTABLE(&page))));
     TRY(verb_queue_tenant_narrow(v, req.filter, page));
     if (page->next.len == req.after.len) {
         memcpy(p->cursor + 4, page->next.data, page->next.len);

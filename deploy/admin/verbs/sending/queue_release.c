@@ -35,7 +35,7 @@ static enum err total_reset(struct verb *v, const Pb__QueueHeldAccount *held, st
         verb_audit(v, "*", "", "total=reset");
     }
     verb_audit(v, op.domain, "", "total=reset");
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SEND_COUNT, &op.base, NULL);
+    return verb_directory_call(v, rpc_send_count(&op, NULL));
 }
 
 static enum err release_account(struct verb *v, struct shard_id shard, const Pb__QueueHeldAccount *held,

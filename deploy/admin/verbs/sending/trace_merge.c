@@ -17,18 +17,17 @@ struct merge {
 
 static enum err source_read_page(struct verb *v, Pb__ReadTrace req, struct source *s)
 {
-    ProtobufCMessage *page = NULL;
+    const Pb__ReadTraceResult *page = NULL;
     struct arena arena;
     if (s->page != NULL) {
         req.after = s->page->next;
     }
     arena_init(&arena, v->arena.limit_bytes);
-    const struct verb_exchange x = {
-        .shard = s->shard, .method = METHOD_TRACE, .message = &req.base, .out_reply = &page, .arena = &arena};
+    const struct verb_exchange x = {.shard = s->shard, .call = rpc_trace(&req, &page), .arena = &arena};
     enum err e = verb_exchange(v, &x);
     arena_fini(&s->arena);
     s->arena = arena;
-    s->page = (const Pb__ReadTraceResult *)(const void *)page;
+    s->page = page;
     s->at = 0;
     return e;
 }

@@ -12,10 +12,10 @@
 
 static bool changes_a_script(const struct backend_request *req)
 {
-    if (req->method != METHOD_SCRIPT_PUT) {
-        return req->method == METHOD_SCRIPT_ACTIVATE || req->method == METHOD_SCRIPT_DELETE;
+    if (req->call.method != METHOD_SCRIPT_PUT) {
+        return req->call.method == METHOD_SCRIPT_ACTIVATE || req->call.method == METHOD_SCRIPT_DELETE;
     }
-    const Pb__OpScriptPut *op = (const Pb__OpScriptPut *)(const void *)req->message;
+    const Pb__OpScriptPut *op = (const Pb__OpScriptPut *)(const void *)req->call.request;
     return op->offset + op->piece.len == (size_t)op->program_bytes + op->text_bytes;
 }
 

@@ -279,7 +279,7 @@ static enum err entry_remove(struct verb_sieve *s, const char *script, char *fol
     op.changes = changes;
     op.n_changes = 1;
     verb_audit(s->verb, s->owner, arena_printf(&s->verb->arena, "imapsieve=%s mailbox=%s", script, folder), "");
-    return verb_call(s->verb, s->account.shard, s->account.id, METHOD_METADATA_SET, &op.base, NULL);
+    return verb_call(s->verb, s->account.shard, s->account.id, rpc_metadata_set(&op));
 }
 
 enum err verb_running_script_stop(struct verb_sieve *s, const struct verb_running_script *script)

@@ -44,9 +44,8 @@ static enum err accounts_pages(struct verb *v, const char *domain, verb_accounts
     req.after = after;
     req.limit = VERB_ACCOUNTS_PAGE;
     for (;;) {
-        ProtobufCMessage *reply = NULL;
-        TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIRECTORY_LIST, &req.base, &reply));
-        const Pb__ReadDirectoryListResult *r = (const Pb__ReadDirectoryListResult *)(const void *)reply;
+        const Pb__ReadDirectoryListResult *r = NULL;
+        TRY(verb_directory_call(v, rpc_directory_list(&req, &r)));
         if (r->n_items > 0) {
             TRY(accounts_page(v, r, visit, user));
         }

@@ -158,7 +158,7 @@ static enum err owner_write(struct verb *v, const struct verb_transfer *t)
     char *spellings[2];
     Pb__DomainOwner owner = PB__DOMAIN_OWNER__INIT;
     Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
-    struct verb_exchange x = {.method = METHOD_DOMAIN_SET, .message = &op.base};
+    struct verb_exchange x = {.call = rpc_domain_set(&op)};
     op.name = (char *)(uintptr_t)t->domain;
     if (t->from != t->to) {
         owner.tenant = t->to;
@@ -275,7 +275,7 @@ static enum err quotas_reserve(struct verb *v, const struct verb_domain_account 
     if (op.n_users == 0) {
         return OK;
     }
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_QUOTA_RESERVE, &op.base, NULL);
+    return verb_directory_call(v, rpc_quota_reserve(&op));
 }
 
 /* A user without a reservation counts as unlimited. So none is missing if the accounts agree with that count. */

@@ -57,8 +57,7 @@ enum err verb_pending_prove(struct verb *v, const Pb__HostedDomain *d)
     op.name = d->name;
     op.generation = d->generation;
     verb_audit(v, d->name, "pending=yes", "pending=no");
-    return verb_report(
-        v, verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_PROVE, &op.base, NULL), d->name);
+    return verb_report(v, verb_directory_call(v, rpc_domain_prove(&op, NULL)), d->name);
 }
 
 /* --- a second order --- */

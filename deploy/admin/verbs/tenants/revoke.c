@@ -9,18 +9,17 @@
 
 static enum err revocation_make(struct verb *v, uint64_t tenant, Pb__OpScopeRevoke *out)
 {
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpScopeRevokeResult *reply = NULL;
     pb__op_scope_revoke__init(out);
     out->tenant = tenant;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SCOPE_REVOKE, &out->base, &reply));
-    out->serial = ((const Pb__OpScopeRevokeResult *)(const void *)reply)->serial;
+    TRY(verb_directory_call(v, rpc_scope_revoke(out, &reply)));
+    out->serial = reply->serial;
     return OK;
 }
 
 static enum err revocation_send(struct verb *v, size_t i, void *revocation)
 {
-    return verb_call(v, (struct shard_id){(uint32_t)i + 1}, (struct account_id){0}, METHOD_SCOPE_REVOKE, revocation,
-                     NULL);
+    return verb_call(v, (struct shard_id){(uint32_t)i + 1}, (struct account_id){0}, rpc_scope_revoke(revocation, NULL));
 }
 
 /* The former owner of a domain could add an identity until it lost the domain. A domain's first owner leaves them
@@ -46,7 +45,7 @@ static enum err departure_finish(struct verb *v, const Pb__HostedDomain *left)
     TRY(verb_shards(v, &shards));
     TRY(departure_ties_cut(v, left));
     TRY(verb_parallel(v, VERB_CALLERS, shards, revocation_send, &revocation));
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SCOPE_REVOKE, &revocation.base, NULL);
+    return verb_directory_call(v, rpc_scope_revoke(&revocation, NULL));
 }
 
 enum err verb_departures_finish(struct verb *v)
@@ -114,5 +113,5 @@ enum err verb_scope_revoke_unless_kept(struct verb *v, const Pb__HostedDomain *l
         return OK;
     }
     TRY(revocation_make(v, left->tenant, &revocation));
-    return verb_call(v, shard, account, METHOD_SCOPE_REVOKE, &revocation.base, NULL);
+    return verb_call(v, shard, account, rpc_scope_revoke(&revocation, NULL));
 }

@@ -21,7 +21,7 @@ static enum err tenant_write(struct verb *v, const Pb__OpTenantSet *op, const ch
 {
     verb_audit(v, op->tenant->name, before, after);
     verb_audit_scope(v, op->tenant->name, NULL);
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TENANT_SET, &op->base, NULL);
+    return verb_directory_call(v, rpc_tenant_set(op));
 }
 
 static enum err tenant_change_once(struct verb *v, const char *name, verb_tenant_edit edit, bool *out_made)

@@ -19,7 +19,7 @@ struct yielding {
 static enum err yielding_enter(struct verb *v, const Pb__HostedDomain *held, uint64_t claimant, struct yielding *out)
 {
     Pb__OpDomainProve op = PB__OP_DOMAIN_PROVE__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpDomainProveResult *r = NULL;
     TRY(verb_rename_check_domain(v, held->name));
     op.name = held->name;
     op.generation = held->generation;
@@ -28,8 +28,7 @@ static enum err yielding_enter(struct verb *v, const Pb__HostedDomain *held, uin
     if (held->state == PB__DOMAIN_STATE__DOMAIN_PENDING) {
         verb_audit(v, held->name, "pending=yes", "pending=yields");
     }
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_PROVE, &op.base, &reply));
-    const Pb__OpDomainProveResult *r = (const Pb__OpDomainProveResult *)(const void *)reply;
+    TRY(verb_directory_call(v, rpc_domain_prove(&op, &r)));
     snprintf(out->aside, sizeof(out->aside), "%s", r->aside);
     out->for_holder = (struct verb_principal){.role = ROLE_OPERATOR,
                                               .scope = held->name,

@@ -22,14 +22,12 @@ static const Pb__ReadReplicaResult *latest_replica_read(const struct cluster_vie
     uint64_t applied = 0;
     for (size_t i = 0; i < c->map->n_nodes; i++) {
         const Pb__NodeRow *row = c->map->nodes[i];
-        ProtobufCMessage *reply;
+        const Pb__ReadReplicaResult *answer = NULL;
         req->node = row->node;
         if (!verb_node_is_member(row) || verb_node_is_down(c->map, row) ||
-            backend_query(c->backend, (struct shard_id){shard}, METHOD_REPLICA, &req->base, &c->verb->arena, &reply) !=
-                OK) {
+            backend_query(c->backend, (struct shard_id){shard}, rpc_replica(req, &answer), &c->verb->arena) != OK) {
             continue;
         }
-        const Pb__ReadReplicaResult *answer = (const Pb__ReadReplicaResult *)(const void *)reply;
         if (answer->applied > applied) {
             applied = answer->applied;
             latest = answer;

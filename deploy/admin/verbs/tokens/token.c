@@ -52,15 +52,12 @@ bool verb_token_covered(const struct verb *v, const Pb__TokenState *state)
 static enum err tokens_read(struct verb *v, const Pb__ReadTokens *req, const Pb__ReadTokensResult **out)
 {
     static const Pb__ReadTokensResult none = PB__READ_TOKENS_RESULT__INIT;
-    ProtobufCMessage *reply = NULL;
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TOKENS, &req->base, &reply);
+    enum err e = verb_directory_call(v, rpc_tokens(req, out));
     if (e == ERR_UNSUPPORTED) {
         *out = &none;
         return OK;
     }
-    TRY(e);
-    *out = (const Pb__ReadTokensResult *)(const void *)reply;
-    return OK;
+    return e;
 }
 
 /* ERR_NOTFOUND. */
@@ -271,7 +268,7 @@ enum err verb_tokens_visit(struct verb *v, struct verb_tokens_query query,
 
 static enum err token_set(struct verb *v, const Pb__OpTokenSet *op)
 {
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_TOKEN_SET, &op->base, NULL);
+    return verb_directory_call(v, rpc_token_set(op));
 }
 
 enum err verb_token_add(struct verb *v, const Pb__OpTokenSet *op, struct token_secret *out)

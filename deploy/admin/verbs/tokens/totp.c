@@ -202,7 +202,7 @@ static enum err restriction_write(struct verb *v, const char *address, bool only
 {
     static const char *const words[] = {"app_passwords_only=no", "app_passwords_only=yes"};
     Pb__OpAppPasswordsOnly op = PB__OP_APP_PASSWORDS_ONLY__INIT;
-    struct verb_exchange x = {.method = METHOD_APP_PASSWORDS_ONLY, .message = &op.base};
+    struct verb_exchange x = {.call = rpc_app_passwords_only(&op)};
     const Pb__ReadAccountResult *row;
     TRY(verb_account(v, address, &x.shard, &x.account));
     TRY(verb_account_read(v, x.shard, x.account, &row));

@@ -27,19 +27,18 @@ static enum err reservation_check(struct verb *v, const char *name, struct shard
 static enum err name_reserve(struct verb *v, Pb__OpAccountCreate *io, struct shard_id *out_shard)
 {
     Pb__OpDirAccountAdd add = PB__OP_DIR_ACCOUNT_ADD__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__OpDirAccountAddResult *r = NULL;
     struct account_id account;
     add.name = io->name;
     add.quota_bytes = io->quota_bytes;
     TRY(verb_shards(v, &add.shards));
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD, &add.base, &reply);
+    enum err e = verb_directory_call(v, rpc_dir_account_add(&add, &r));
     if (e == ERR_EXISTS && verb_account(v, io->name, out_shard, &account) == OK) {
         TRY(reservation_check(v, io->name, *out_shard, account));
         io->account = account.v;
         return verb_quota_reserved(v, io->name, account, &io->quota_bytes);
     }
     TRY(verb_tenant_refusal(v, e, io->name, (struct verb_growth){.users = 1, .quota_bytes = &io->quota_bytes}));
-    const Pb__OpDirAccountAddResult *r = (const Pb__OpDirAccountAddResult *)(const void *)reply;
     out_shard->v = r->shard;
     io->account = r->account;
     if (r->reserved) {
@@ -63,7 +62,7 @@ enum err verb_account_create(struct verb *v, char *name, Pb__Credentials *cred, 
         words = arena_printf(&v->arena, "%s disabled=yes", words);
     }
     verb_audit(v, name, "", words);
-    TRY(verb_call(v, shard, (struct account_id){create.account}, METHOD_ACCOUNT_CREATE, &create.base, NULL));
+    TRY(verb_call(v, shard, (struct account_id){create.account}, rpc_account_create(&create)));
     verb_taken_address_warn(v, name);
     return OK;
 }

@@ -36,7 +36,7 @@ enum err verb_user_credentials_replace(struct verb *v, const struct verb_user_ro
     op.unchanged_since = version;
     verb_audit(v, u->name, arena_printf(&v->arena, "scheme=%s", credentials_scheme_of(u->row->credentials).name),
                arena_printf(&v->arena, "scheme=%s password=%s", credentials_scheme_of(made).name, change));
-    return verb_call(v, u->shard, u->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+    return verb_call(v, u->shard, u->account, rpc_credentials_set(&op));
 }
 
 /* Whoever has taken over the account may have set it. */
@@ -56,7 +56,7 @@ enum err verb_user_disabled_write(struct verb *v, const struct verb_user_row *u,
     op.account = u->account.v;
     op.disabled = disabled;
     verb_audit(v, u->name, words[u->row->disabled != 0], words[disabled]);
-    return verb_call(v, u->shard, u->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL);
+    return verb_call(v, u->shard, u->account, rpc_account_disable(&op));
 }
 
 enum err verb_user_disabled_set(struct verb *v, const struct verb_user_row *u, bool disabled)

@@ -23,15 +23,14 @@ static enum err owner_check(struct verb *v, size_t i, void *user)
 {
     const struct search *s = user;
     Pb__ReadRights req = PB__READ_RIGHTS__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadRightsResult *r = NULL;
     req.account = s->owners[i].account.v;
     req.scope = PB__READ_RIGHTS__SCOPE__GRANTEES;
-    const enum err e = verb_call(v, s->owners[i].shard, s->owners[i].account, METHOD_RIGHTS, &req.base, &reply);
+    const enum err e = verb_call(v, s->owners[i].shard, s->owners[i].account, rpc_rights(&req, &r));
     if (e == ERR_UNSUPPORTED || e == ERR_NOTFOUND) { /* nobody shares yet; another name without an account */
         return OK;
     }
     TRY(e);
-    const Pb__ReadRightsResult *r = (const Pb__ReadRightsResult *)(const void *)reply;
     for (size_t k = 0; k < r->n_grantees; k++) {
         if (is_wanted(s, r->grantees[k]->account)) {
             return ERR_EXISTS;

@@ -24,15 +24,15 @@ enum sort { SORT_ADDRESS, SORT_NAME, SORT_SPACE, SORT_LAST_LOGIN }; /* as the pa
 static enum err hold_read(struct verb *v, struct verb_listed_user *io)
 {
     Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadSendCountsResult *reply = NULL;
     req.account = io->item->account;
     const enum err e = verb_call(v, (struct shard_id){io->item->shard}, (struct account_id){req.account},
-                                 METHOD_SEND_COUNTS, &req.base, &reply);
+                                 rpc_send_counts(&req, &reply));
     if (e == ERR_NOTFOUND || e == ERR_UNSUPPORTED) {
         return OK;
     }
     TRY(e);
-    io->held = ((const Pb__ReadSendCountsResult *)(const void *)reply)->held[0] != '\0';
+    io->held = reply->held[0] != '\0';
     return OK;
 }
 

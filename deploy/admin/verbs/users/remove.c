@@ -82,7 +82,7 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     op.erase = r->erase;
     op.before_modseq = r->before_modseq;
     verb_audit(v, t->name, account_words(v, t->account, row->used_messages, row->used_bytes), "");
-    TRY(verb_call(v, shard, account, METHOD_ACCOUNT_REMOVE, &op.base, NULL));
+    TRY(verb_call(v, shard, account, rpc_account_remove(&op)));
     r->dropped = queued.recipients[PB__QUEUE_ITEM__STATE__ANY];
     return verb_removed_is_kept(v, shard, account, &r->kept);
 }
@@ -124,7 +124,7 @@ static enum err user_remove(struct verb *v, const char *address, struct verb_rem
     }
     op.name = t->name;
     op.keep_forward = r->keep_forward;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){t->account}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL));
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){t->account}, rpc_dir_account_remove(&op)));
     return nameless_remove(v, t, r, &directory);
 }
 
@@ -136,7 +136,7 @@ static enum err kept_erase(struct verb *v, struct shard_id shard, const Pb__Remo
     op.erase = true;
     r->erased++;
     verb_audit(v, a->name, account_words(v, a->account, a->used_messages, a->used_bytes), "");
-    return verb_call(v, shard, (struct account_id){a->account}, METHOD_ACCOUNT_REMOVE, &op.base, NULL);
+    return verb_call(v, shard, (struct account_id){a->account}, rpc_account_remove(&op));
 }
 
 /* Nothing of the address is left: neither its user, nor an account that had it before. */

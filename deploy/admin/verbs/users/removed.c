@@ -15,15 +15,12 @@ static enum err page_read(struct verb *v, struct shard_id shard, const Pb__ReadR
                           const Pb__ReadRemovedResult **out)
 {
     static const Pb__ReadRemovedResult none = PB__READ_REMOVED_RESULT__INIT;
-    ProtobufCMessage *reply = NULL;
-    enum err e = verb_call(v, shard, (struct account_id){0}, METHOD_REMOVED, &req->base, &reply);
+    enum err e = verb_call(v, shard, (struct account_id){0}, rpc_removed(req, out));
     if (e == ERR_UNSUPPORTED) {
         *out = &none;
         return OK;
     }
-    TRY(e);
-    *out = (const Pb__ReadRemovedResult *)(const void *)reply;
-    return OK;
+    return e;
 }
 
 /* A customer has only what was removed while the domain was its own. */

@@ -230,7 +230,7 @@ enum err verb_rename_in_directory(struct verb *v, const struct verb_rename *r, s
     op.vacates = r->vacates;
     op.replaces_alias = r->replaces_alias;
     verb_audit(v, r->from, arena_printf(&v->arena, "name=%s", r->from), arena_printf(&v->arena, "name=%s", r->to));
-    return verb_exchange(v, &(struct verb_exchange){.method = METHOD_DIR_ACCOUNT_RENAME, .message = &op.base});
+    return verb_exchange(v, &(struct verb_exchange){.call = rpc_dir_account_rename(&op)});
 }
 
 enum err verb_rename_in_shard(struct verb *v, const char *name, Pb__DomainRename *of_domain, struct shard_id shard,
@@ -240,7 +240,7 @@ enum err verb_rename_in_shard(struct verb *v, const char *name, Pb__DomainRename
     struct verb_unshared unshared;
     const Pb__ReadAccountResult *row;
     Pb__OpAccountRename op = PB__OP_ACCOUNT_RENAME__INIT;
-    struct verb_exchange x = {.shard = shard, .account = account, .method = METHOD_ACCOUNT_RENAME, .message = &op.base};
+    struct verb_exchange x = {.shard = shard, .account = account, .call = rpc_account_rename(&op)};
     *out = (struct verb_unshared){.n = 0};
     enum err e = verb_account_read(v, shard, account, &row);
     if (e == ERR_NOTFOUND) { /* only its name is there: `user add` or `user remove` was cut short */
@@ -265,11 +265,8 @@ enum err verb_rename_with_domain(struct verb *v, const struct verb_rename *r, st
 {
     const Pb__ReadAccountResult *row;
     Pb__OpAccountRename op = PB__OP_ACCOUNT_RENAME__INIT;
-    const struct verb_exchange x = {.shard = shard,
-                                    .account = account,
-                                    .method = METHOD_ACCOUNT_RENAME,
-                                    .message = &op.base,
-                                    .needs = FEATURE_SHARES};
+    const struct verb_exchange x = {
+        .shard = shard, .account = account, .call = rpc_account_rename(&op), .needs = FEATURE_SHARES};
     enum err e = verb_account_read(v, shard, account, &row);
     if (e == ERR_NOTFOUND) {
         return OK;

@@ -30,9 +30,8 @@ enum err verb_session_rows(struct verb *v, struct shard_id shard, struct account
     Pb__ReadSessionList req = PB__READ_SESSION_LIST__INIT;
     req.account = account.v;
     for (bool more = true; more;) {
-        ProtobufCMessage *reply = NULL;
-        TRY(verb_call(v, shard, account, METHOD_SESSION_LIST, &req.base, &reply));
-        const Pb__ReadSessionListResult *r = (const Pb__ReadSessionListResult *)(const void *)reply;
+        const Pb__ReadSessionListResult *r = NULL;
+        TRY(verb_call(v, shard, account, rpc_session_list(&req, &r)));
         for (size_t i = 0; i < r->n_sessions; i++) {
             session_row(v, r->sessions[i]);
         }
@@ -60,11 +59,11 @@ static enum err session_kick_once(struct verb *v, struct shard_id shard, struct 
                                   uint32_t *out)
 {
     Pb__ReadSessionKick req = PB__READ_SESSION_KICK__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadSessionKickResult *reply = NULL;
     req.account = account.v;
     req.ago_ms = clock_mono_ms(clock_system()) - begun_ms;
-    TRY(verb_call(v, shard, account, METHOD_SESSION_KICK, &req.base, &reply));
-    *out = ((const Pb__ReadSessionKickResult *)(const void *)reply)->sessions;
+    TRY(verb_call(v, shard, account, rpc_session_kick(&req, &reply)));
+    *out = reply->sessions;
     return OK;
 }
 

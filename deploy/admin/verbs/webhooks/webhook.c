@@ -28,9 +28,8 @@ const struct verb_cell verb_webhook_cells[] = {
 enum err verb_webhooks_read(struct verb *v, const Pb__ReadWebhooksResult **out)
 {
     const Pb__ReadWebhooks req = PB__READ_WEBHOOKS__INIT;
-    ProtobufCMessage *reply = NULL;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_WEBHOOKS, &req.base, &reply));
-    const Pb__ReadWebhooksResult *all = (const Pb__ReadWebhooksResult *)(const void *)reply;
+    const Pb__ReadWebhooksResult *all = NULL;
+    TRY(verb_directory_call(v, rpc_webhooks(&req, &all)));
     if (all->health == NULL) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -54,9 +53,8 @@ enum err verb_webhook_get(struct verb *v, const Pb__Webhook **out)
 enum err verb_webhook_deliveries_read(struct verb *v, const Pb__ReadWebhookDeliveries *req,
                                       const Pb__ReadWebhookDeliveriesResult **out)
 {
-    ProtobufCMessage *reply = NULL;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_WEBHOOK_DELIVERIES, &req->base, &reply));
-    const Pb__ReadWebhookDeliveriesResult *page = (const Pb__ReadWebhookDeliveriesResult *)(const void *)reply;
+    const Pb__ReadWebhookDeliveriesResult *page = NULL;
+    TRY(verb_directory_call(v, rpc_webhook_deliveries(req, &page)));
     if ((req->limit != 0 && page->n_deliveries > req->limit) || (req->due && page->webhook == NULL)) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -127,17 +125,14 @@ enum err verb_webhook_write(struct verb *v, const Pb__Webhook *before, const Pb_
 {
     const Pb__OpWebhookSet unchanged = verb_webhook_edit(before);
     change_audit(v, verb_text_of(&v->arena, state_describe, &unchanged), verb_text_of(&v->arena, state_describe, op));
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_WEBHOOK_SET, &op->base, NULL);
+    return verb_directory_call(v, rpc_webhook_set(op));
 }
 
 enum err verb_webhook_send(struct verb *v, const Pb__OpWebhookSend *op, const char *what,
                            const Pb__OpWebhookSendResult **out)
 {
-    ProtobufCMessage *reply = NULL;
     change_audit(v, "", arena_printf(&v->arena, "send=%s", what));
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_WEBHOOK_SEND, &op->base, &reply));
-    *out = (const Pb__OpWebhookSendResult *)(const void *)reply;
-    return OK;
+    return verb_directory_call(v, rpc_webhook_send(op, out));
 }
 
 /* --- showing --- */

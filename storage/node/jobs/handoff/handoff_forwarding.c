@@ -17,9 +17,8 @@ static enum err rows_follow(const struct worker *by, uint64_t account, struct sh
     question.accounts = &account;
     question.n_accounts = 1;
     for (uint32_t i = 0; i < node_n_shards(by->node); i++) {
-        ProtobufCMessage *m;
-        TRY(worker_read(by, *io_shard, METHOD_WATCH, &question.base, &arena, &m));
-        const Pb__ReadWatchResult *answer = (const Pb__ReadWatchResult *)m;
+        const Pb__ReadWatchResult *answer = NULL;
+        TRY(worker_read(by, *io_shard, rpc_watch(&question, &answer), &arena));
         if (answer->modseqs.len != 8) {
             return ERR_HERE(ERR_PROTOCOL);
         }
@@ -39,9 +38,9 @@ static enum err directory_ask(const struct worker *by, uint64_t account, struct 
     SCOPED_ARENA(arena, ARENA_BYTES); /* it keeps each answer, and so bounds the pages */
     question.account = account;
     for (;;) {
-        ProtobufCMessage *m;
-        TRY(worker_read(by, (struct shard_id){0}, METHOD_ACCOUNT_SHARD, &question.base, &arena, &m));
-        const Pb__ReadAccountShardResult *answer = (const Pb__ReadAccountShardResult *)m;
+        const Pb__ReadAccountShardResult *m = NULL;
+        TRY(worker_read(by, (struct shard_id){0}, rpc_account_shard(&question, &m), &arena));
+        const Pb__ReadAccountShardResult *answer = m;
         if (answer->next.len == 0) {
             out->v = answer->shard;
             return OK;

@@ -64,16 +64,16 @@ static enum err pages_ask(const struct worker *by, struct shard_id shard, struct
 {
     for (unsigned i = 0; i < PAGES_MAX; i++) {
         Pb__ReadHandoffsEnded question = PB__READ_HANDOFFS_ENDED__INIT;
-        ProtobufCMessage *answer;
+        const Pb__ReadHandoffsEndedResult *answer = NULL;
         SCOPED_BUF(names, PAGE_BYTES_MAX);
         SCOPED_ARENA(arena, 4 * PAGE_BYTES_MAX);
         TRY(page_read(by, shard, &walk->at, &names));
         question.handoffs = pb_bytes(buf_slice(&names));
-        if (worker_read(by, walk->at.from, METHOD_HANDOFFS_ENDED, &question.base, &arena, &answer) != OK) {
+        if (worker_read(by, walk->at.from, rpc_handoffs_ended(&question, &answer), &arena) != OK) {
             source_skip(walk, walk->at.from);
             return OK;
         }
-        TRY(page_keep(walk, (const Pb__ReadHandoffsEndedResult *)answer));
+        TRY(page_keep(walk, answer));
     }
     return OK;
 }
@@ -82,11 +82,10 @@ static enum err pages_ask(const struct worker *by, struct shard_id shard, struct
 static enum err replicas_check(const struct worker *by, const struct ended_page *page)
 {
     Pb__ReadShard question = PB__READ_SHARD__INIT;
-    ProtobufCMessage *answer;
+    const Pb__ReadShardResult *group = NULL;
     SCOPED_ARENA(arena, PAGE_BYTES_MAX);
     question.shard = page->from.v;
-    TRY(worker_read(by, page->from, METHOD_SHARD, &question.base, &arena, &answer));
-    const Pb__ReadShardResult *group = (const Pb__ReadShardResult *)answer;
+    TRY(worker_read(by, page->from, rpc_shard(&question, &group), &arena));
     for (size_t i = 0; i < group->n_servers; i++) {
         const Pb__ShardServer *server = group->servers[i];
         if (server->node != group->leader && group->log_last < page->last_end + server->behind) {

@@ -19,11 +19,11 @@ static enum err settled_leader_find(const struct worker *by, bool is_overdue)
     const Pb__ReadOrigin req = PB__READ_ORIGIN__INIT;
     enum err result = ERR_NOTFOUND;
     for (uint32_t shard = 0; shard < u32_min(node_n_shards(by->node), SHARDS_ASKED); shard++) {
-        ProtobufCMessage *m;
+        const Pb__ReadOriginResult *m = NULL;
         SCOPED_ARENA(arena, ARENA_BYTES);
-        if (worker_read(by, (struct shard_id){shard}, METHOD_ORIGIN, &req.base, &arena, &m) != OK) {
+        if (worker_read(by, (struct shard_id){shard}, rpc_origin(&req, &m), &arena) != OK) {
             result = is_overdue ? ERR_NOTFOUND : ERR_UNAVAILABLE;
-        } else if (!((const Pb__ReadOriginResult *)(void *)m)->was_copied) {
+        } else if (!m->was_copied) {
             return OK;
         }
     }

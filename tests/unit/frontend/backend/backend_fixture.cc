@@ -195,8 +195,7 @@ enum err SessionTest::call_on(Session &s, const Account &a, enum method m, const
         arena_init(&arena, 1 << 20);
         req.shard.v = a.shard;
         req.account.v = a.id;
-        req.method = m;
-        req.message = msg;
+        req.call = {m, msg, nullptr};
         req.attach = slice_make(attach.data(), attach.size());
         req.timeout_ms = timeout_ms;
         e = backend_call(backend, &req, &arena, &reply);

@@ -17,8 +17,8 @@ TEST_F(SessionTest, ACallReturnsTheUnpackedReply)
         Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
         req.account = a.id;
         arena_init(&arena, 65536);
-        EXPECT_EQ(OK, backend_account_call(backend, &ref, METHOD_ACCOUNT, &req.base, slice_str(""), &arena, &reply));
-        const Pb__ReadAccountResult *r = (const Pb__ReadAccountResult *)(const void *)reply.message;
+        const Pb__ReadAccountResult *r = nullptr;
+        EXPECT_EQ(OK, backend_account_call(backend, &ref, rpc_account(&req, &r), slice_str(""), &arena, &reply));
         EXPECT_STREQ("a@example.test", r->name);
         backend_reply_fini(&reply);
         arena_fini(&arena);
@@ -52,7 +52,7 @@ TEST_F(SessionTest, ACallWaitsForANodeThatComesBackAndIsAppliedOnce)
         struct account_ref ref = ref_of(a);
         arena_init(&arena, 1 << 20);
         Pb__OpDeliver *op = pb__op_deliver__unpack(nullptr, packed.size(), (const uint8_t *)packed.data());
-        e = backend_account_call(backend, &ref, METHOD_DELIVER, &op->base, slice_make(msg.data(), msg.size()), &arena,
+        e = backend_account_call(backend, &ref, rpc_deliver(op, nullptr), slice_make(msg.data(), msg.size()), &arena,
                                  &reply);
         pb__op_deliver__free_unpacked(op, nullptr);
         backend_reply_fini(&reply);
@@ -97,8 +97,8 @@ TEST_F(SessionTest, ManyFibersCallAtOnce)
                 Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
                 req.account = a.id;
                 arena_init(&arena, 65536);
-                good +=
-                    backend_account_call(backend, &ref, METHOD_ACCOUNT, &req.base, slice_str(""), &arena, &reply) == OK;
+                good += backend_account_call(backend, &ref, rpc_account(&req, nullptr), slice_str(""), &arena,
+                                             &reply) == OK;
                 backend_reply_fini(&reply);
                 arena_fini(&arena);
             }

@@ -379,13 +379,13 @@ class ClusterTest : public ::testing::Test
         arena_init(&arena, 65536);
         req.shard.v = shard;
         req.account.v = 100 + shard;
-        req.method = METHOD_ACCOUNT;
-        req.message = &q.base;
+        const Pb__ReadAccountResult *row = nullptr;
+        req.call = rpc_account(&q, &row);
         req.timeout_ms = timeout_ms;
         req.pinned = pinned;
         enum err e = backend_call(backend, &req, &arena, &reply);
         answered_in = reply.shard.v;
-        uint64_t by = e == OK ? ((const Pb__ReadAccountResult *)(const void *)reply.message)->used_messages : 0;
+        uint64_t by = e == OK ? row->used_messages : 0;
         backend_reply_fini(&reply);
         arena_fini(&arena);
         if (status != nullptr) {

@@ -21,7 +21,7 @@ enum err write_of(struct backend *b, enum method method, enum feature needs = FE
     SCOPED_ARENA(arena, 65536);
     SCOPED_REPLY(reply);
     req.shard.v = 1;
-    req.method = method;
+    req.call.method = method;
     req.needs = needs;
     return backend_call(b, &req, &arena, &reply);
 }

@@ -382,8 +382,7 @@ TEST_F(ManyNodes, AReplicasAnswerIsAsOldAsTheLeadersIndex)
         struct backend_reply reply;
         struct arena arena;
         uint64_t as_of[3];
-        req.method = METHOD_RESOLVE;
-        req.message = &q.base;
+        req.call = rpc_resolve(&q, nullptr);
         arena_init(&arena, 65536);
         for (int i = 0; i < 3; i++) {
             EXPECT_EQ(OK, directory_read(backend, &req, &arena, &reply, &as_of[i]));

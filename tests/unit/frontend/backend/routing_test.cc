@@ -89,7 +89,7 @@ TEST_F(ClusterTest, AReferenceFollowsItsAccount)
             struct backend_reply reply;
             Pb__ReadAccount q = PB__READ_ACCOUNT__INIT;
             arena_init(&arena, 65536);
-            EXPECT_EQ(OK, backend_account_call(backend, &r, METHOD_ACCOUNT, &q.base, slice_str(""), &arena, &reply));
+            EXPECT_EQ(OK, backend_account_call(backend, &r, rpc_account(&q, nullptr), slice_str(""), &arena, &reply));
             backend_reply_fini(&reply);
             arena_fini(&arena);
         }

@@ -29,7 +29,7 @@ struct Mail {
         Pb__Recipient recipient = PB__RECIPIENT__INIT;
         Pb__Recipient *recipients[] = {&recipient};
         Pb__OpDeliver op = PB__OP_DELIVER__INIT;
-        const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, op);
+        const struct upload_request req = UPLOAD_REQUEST(deliver, op, NULL);
         struct backend_reply reply;
         struct arena arena;
         recipient.account = to[commit_shard].id;

@@ -50,22 +50,22 @@ class Pop3Session : public testing::Test
     }
     err storage(const backend_request &r, std::string *meta, std::string *attach)
     {
-        auto e = errors.find(r.method);
+        auto e = errors.find(r.call.method);
         if (e != errors.end() && e->second != OK) {
             return e->second;
         }
         EXPECT_EQ(r.account.v, 1u);
-        switch (r.method) {
+        switch (r.call.method) {
         case METHOD_POP3_LOCK:
-            return lock(reinterpret_cast<const Pb__ReadPop3Lock *>(r.message), r.timeout_ms, meta);
+            return lock(reinterpret_cast<const Pb__ReadPop3Lock *>(r.call.request), r.timeout_ms, meta);
         case METHOD_SELECT:
             return select(meta);
         case METHOD_FETCH:
-            return fetch(reinterpret_cast<const Pb__ReadFetch *>(r.message), meta, attach);
+            return fetch(reinterpret_cast<const Pb__ReadFetch *>(r.call.request), meta, attach);
         case METHOD_BODY:
-            return body(reinterpret_cast<const Pb__ReadBody *>(r.message), meta, attach);
+            return body(reinterpret_cast<const Pb__ReadBody *>(r.call.request), meta, attach);
         case METHOD_EXPUNGE:
-            return expunge(reinterpret_cast<const Pb__OpExpunge *>(r.message));
+            return expunge(reinterpret_cast<const Pb__OpExpunge *>(r.call.request));
         default:
             return ERR_UNSUPPORTED;
         }
@@ -677,7 +677,7 @@ TEST_F(Pop3Session, AMessageGoneMeanwhileIsSaidAndOneCutShortCutsTheConnection)
     EXPECT_FALSE(s.c.closed);
     auto all = fake().call;
     fake().call = [&](const backend_request &r, std::string *meta, std::string *attach) {
-        return r.method == METHOD_BODY && body_reads == 1 ? ERR_TIMEOUT : all(r, meta, attach);
+        return r.call.method == METHOD_BODY && body_reads == 1 ? ERR_TIMEOUT : all(r, meta, attach);
     };
     std::string out = s.send("RETR 3\r\n");
     EXPECT_EQ(out.substr(0, 19), "+OK 300010 octets\r\n");

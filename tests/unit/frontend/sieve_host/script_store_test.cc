@@ -62,7 +62,7 @@ class ScriptStore : public NodeTest
     {
         auto *t = static_cast<ScriptStore *>(caller);
         auto hook = std::exchange(t->before, nullptr);
-        enum err e = hook ? hook(req->method) : OK;
+        enum err e = hook ? hook(req->call.method) : OK;
         t->before = hook;
         t->calls += e == OK;
         return e;

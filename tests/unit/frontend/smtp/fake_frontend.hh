@@ -447,18 +447,17 @@ inline err fake_mailboxes(const Pb__ReadMailboxes &req, std::string *meta)
     return one && rows.empty() ? ERR_NOTFOUND : OK;
 }
 
-/* Replies are unpacked into plain memory that the raw reply owns, so that a leak or a use after backend_reply_fini
- * shows. */
-err backend_call(backend *, const backend_request *req, arena *, backend_reply *out)
+/* The attachment is plain memory that the raw reply owns, so that a leak or a use after backend_reply_fini shows. */
+err backend_call(backend *, const backend_request *req, arena *memory, backend_reply *out)
 {
     memset(out, 0, sizeof(*out));
     std::string meta;
     std::string attach;
-    err e = req->method == METHOD_MAILBOXES
-                ? fake_mailboxes(*reinterpret_cast<const Pb__ReadMailboxes *>(req->message), &meta)
+    err e = req->call.method == METHOD_MAILBOXES
+                ? fake_mailboxes(*reinterpret_cast<const Pb__ReadMailboxes *>(req->call.request), &meta)
                 : fake().call(*req, &meta, &attach);
     const ProtobufCMessageDescriptor *d = nullptr;
-    switch (req->method) {
+    switch (req->call.method) {
     case METHOD_MAILBOXES:
         d = &pb__read_mailboxes_result__descriptor;
         break;
@@ -493,9 +492,12 @@ err backend_call(backend *, const backend_request *req, arena *, backend_reply *
         UNREACHABLE();
     }
     if (e == OK || !meta.empty()) {
-        out->message =
-            protobuf_c_message_unpack(d, nullptr, meta.size(), reinterpret_cast<const uint8_t *>(meta.data()));
-        ASSERT(out->message != nullptr);
+        ProtobufCAllocator in_arena = {[](void *a, size_t n) { return arena_alloc(static_cast<arena *>(a), n); },
+                                       [](void *, void *) {}, memory};
+        const ProtobufCMessage *reply =
+            protobuf_c_message_unpack(d, &in_arena, meta.size(), reinterpret_cast<const uint8_t *>(meta.data()));
+        ASSERT(reply != nullptr);
+        method_reply_store(req->call.out_reply, reply);
     }
     if (!attach.empty()) {
         out->raw.msg = mem_dup(attach.data(), attach.size());
@@ -504,14 +506,12 @@ err backend_call(backend *, const backend_request *req, arena *, backend_reply *
     }
     return e;
 }
-err backend_account_call(backend *b, account_ref *a, method m, const ProtobufCMessage *message, slice attach,
-                         arena *arena, backend_reply *out)
+err backend_account_call(backend *b, account_ref *a, method_call call, slice attach, arena *arena, backend_reply *out)
 {
     backend_request req = {};
     req.shard = a->shard;
     req.account = a->id;
-    req.method = m;
-    req.message = message;
+    req.call = call;
     req.attach = attach;
     return backend_call(b, &req, arena, out);
 }
@@ -521,9 +521,6 @@ err backend_session_begin(backend *, const account_ref *, conn *)
 }
 void backend_reply_fini(backend_reply *r)
 {
-    if (r->message != nullptr) {
-        protobuf_c_message_free_unpacked(r->message, nullptr);
-    }
     mem_free(r->raw.msg);
     memset(r, 0, sizeof(*r));
 }
@@ -571,8 +568,7 @@ err upload_commit(upload *u, uint32_t commit_shard, const upload_request *req, a
     call.shard = u->commit_shards.at(commit_shard).shard;
     call.account = u->commit_shards[commit_shard].account;
     call.pinned = u->commit_shards[commit_shard].stays;
-    call.method = req->method;
-    call.message = req->message;
+    call.call = req->call;
     call.attach = slice_make(u->bytes.data(), u->bytes.size());
     *req->body = &u->source;
     *req->record = ProtobufCBinaryData{u->record.n, const_cast<uint8_t *>(u->record.p)};

@@ -81,11 +81,11 @@ class SmtpSend : public testing::Test
     }
     err storage(const backend_request &r, string *meta)
     {
-        deliveries += r.method == METHOD_DELIVER;
-        if (r.method != METHOD_SEND) {
+        deliveries += r.call.method == METHOD_DELIVER;
+        if (r.call.method != METHOD_SEND) {
             return OK;
         }
-        string packed = pack(*reinterpret_cast<const Pb__OpSend *>(r.message));
+        string packed = pack(*reinterpret_cast<const Pb__OpSend *>(r.call.request));
         EXPECT_LE(packed.size(), size_t{90} * 1024) << "the room of an entry beside a body and its record";
         Pb__OpSend *op = pb__op_send__unpack(nullptr, packed.size(), reinterpret_cast<const uint8_t *>(packed.data()));
         auto release = [](Pb__OpSend *p) { pb__op_send__free_unpacked(p, nullptr); };

@@ -67,15 +67,15 @@ class SmtpSession : public testing::Test
     }
     err storage(const backend_request &r, std::string *meta)
     {
-        if (r.method == METHOD_ACCOUNT) {
+        if (r.call.method == METHOD_ACCOUNT) {
             Pb__ReadAccountResult a = PB__READ_ACCOUNT_RESULT__INIT;
             a.quota_bytes = full.count(r.account.v) != 0 ? 1 : quota_bytes;
             a.used_bytes = full.count(r.account.v) != 0 ? 1 : used_bytes;
             *meta = pack(a);
             return account_error;
         }
-        EXPECT_EQ(r.method, METHOD_DELIVER);
-        const auto *op = reinterpret_cast<const Pb__OpDeliver *>(r.message);
+        EXPECT_EQ(r.call.method, METHOD_DELIVER);
+        const auto *op = reinterpret_cast<const Pb__OpDeliver *>(r.call.request);
         Delivered d;
         d.shard = r.shard.v;
         d.body = std::string(reinterpret_cast<const char *>(r.attach.p), r.attach.n);

@@ -1,5 +1,7 @@
 extern "C" {
-#include "proto/rpc/method.h"
+#include "proto/rpc/method_call.h"
+#include "proto/schema/op.pb-c.h"
+#include "proto/schema/read.pb-c.h"
 }
 
 #include <gtest/gtest.h>
@@ -8,6 +10,7 @@ extern "C" {
 
 #include <cstring>
 #include <string>
+#include <type_traits>
 
 namespace
 {
@@ -29,17 +32,14 @@ void check_row(enum method m, const char *name, unsigned number, int write, cons
     }
 }
 
-/* The replies of writes are named after the requests, but MOVE answers with COPY's, and the steps of a cross copy
- * with its end's. */
-std::string reply_name(const std::string &request, const std::string &column)
+/* The typed calls rely on the message that the last column names, so it must be the one that the descriptor has. */
+std::string reply_name(const std::string &column)
 {
     if (column == "NONE") {
         return column;
     }
-    if (request.rfind("OpCrossCopy", 0) == 0) {
-        return "OpCrossCopyEndResult";
-    }
-    return request == "OpMove" ? "OpCopyResult" : request + "Result";
+    const size_t begin = column.find(", ") + 2;
+    return column.substr(begin, column.size() - begin - 1);
 }
 
 } // namespace
@@ -47,7 +47,7 @@ std::string reply_name(const std::string &request, const std::string &column)
 TEST(Method, EveryRowNamesTheMessagesOfTheList)
 {
 #define CHECK_WRITE(NAME, name, number, req, rep)                                                                      \
-    check_row(METHOD_##NAME, #name, number, 1, #req, reply_name(#req, #rep).c_str());
+    check_row(METHOD_##NAME, #name, number, 1, #req, reply_name(#rep).c_str());
 #define CHECK_READ(NAME, name, number, req, rep) check_row(METHOD_##NAME, #name, number, 0, #req, #rep);
     METHOD_WRITE_LIST(CHECK_WRITE)
     METHOD_READ_LIST(CHECK_READ)
@@ -84,4 +84,30 @@ TEST(Method, FrontendsNeedNoneThatAdministers)
     }
     EXPECT_FALSE(method_for_frontends(0));
     EXPECT_FALSE(method_for_frontends(65535));
+}
+
+TEST(Method, ATypedCallAcceptsOnlyTheMessagesOfItsMethod)
+{
+    using Call = decltype(rpc_account);
+    EXPECT_TRUE((std::is_invocable_v<Call, Pb__ReadAccount *, const Pb__ReadAccountResult **>));
+    EXPECT_FALSE((std::is_invocable_v<Call, Pb__ReadMap *, const Pb__ReadAccountResult **>));
+    EXPECT_FALSE((std::is_invocable_v<Call, Pb__ReadAccount *, const Pb__ReadMapResult **>));
+    EXPECT_FALSE((std::is_invocable_v<Call, Pb__ReadAccount *, const ProtobufCMessage **>));
+    EXPECT_TRUE((std::is_invocable_v<decltype(rpc_move), Pb__OpMove *, const Pb__OpCopyResult **>));
+    EXPECT_TRUE((std::is_invocable_v<decltype(rpc_domain_set), Pb__OpDomainSet *>));
+    EXPECT_FALSE((std::is_invocable_v<decltype(rpc_domain_set), Pb__OpDomainSet *, std::nullptr_t>));
+}
+
+TEST(Method, ATypedCallReceivesItsReplyInTheCallersVariable)
+{
+    const Pb__ReadAccount request = PB__READ_ACCOUNT__INIT;
+    const Pb__ReadAccountResult answer = PB__READ_ACCOUNT_RESULT__INIT;
+    const Pb__ReadAccountResult *reply = nullptr;
+    const struct method_call call = rpc_account(&request, &reply);
+    EXPECT_EQ(METHOD_ACCOUNT, call.method);
+    EXPECT_EQ(&request.base, call.request);
+    method_reply_store(call.out_reply, &answer.base);
+    EXPECT_EQ(&answer, reply);
+    EXPECT_EQ(&answer, method_reply_of(call));
+    EXPECT_EQ(nullptr, rpc_account(&request, nullptr).out_reply);
 }

@@ -48,14 +48,13 @@ class ArchiveClaim : public testing::Test
         }
     }
 
-    static enum err leader_read(void *ctx, shard_id shard, enum method m, const ProtobufCMessage *request,
-                                arena *memory, ProtobufCMessage **out)
+    static enum err leader_read(void *ctx, shard_id shard, method_call call, arena *memory)
     {
         ArchiveClaim *test = static_cast<Node *>(ctx)->test;
         test->directory.origin = &test->nodes[shard.v].origin;
-        const shard_test::Result r = test->directory.read(m, request);
+        const shard_test::Result r = test->directory.read(call.method, call.request);
         TRY(r.status);
-        return pb_unpack(method_info(m)->reply, slice_make(r.bytes.data(), r.bytes.size()), memory, out);
+        return pb_unpack_reply(call, slice_make(r.bytes.data(), r.bytes.size()), memory);
     }
 
     enum err claim(bool force = false)

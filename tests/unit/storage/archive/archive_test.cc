@@ -140,8 +140,7 @@ class Archiver : public ::testing::Test
         return {reinterpret_cast<const char *>(bytes.p), bytes.n};
     }
 
-    static enum err read(void *, shard_id shard, method m, const ProtobufCMessage *req, arena *a,
-                         ProtobufCMessage **out)
+    static enum err read(void *, shard_id shard, method_call call, arena *a)
     {
         read_context rc = {};
         Shard &from = shard.v == 0 ? self->directory : self->s;
@@ -149,10 +148,11 @@ class Archiver : public ::testing::Test
         memcpy(rc.prefix, from.prefix, sizeof(rc.prefix));
         rc.arena = a;
         TRY(kv_begin(from.kv, false, &rc.txn));
-        const enum err e = storage_method_run(&rc, m, packed_mail::view(packed(req)), &reply, &reply);
+        const enum err e =
+            storage_method_run(&rc, call.method, packed_mail::view(packed(call.request)), &reply, &reply);
         kv_abort(rc.txn);
         TRY(e);
-        return pb_unpack(method_info(m)->reply, buf_slice(&reply), a, out);
+        return pb_unpack_reply(call, buf_slice(&reply), a);
     }
 
     void SetUp() override

@@ -325,8 +325,11 @@ class SavedCluster : public Cluster
     enum err try_take(bool incremental)
     {
         struct backup_connection connection = {this, nullptr, backup_each_in_order, nullptr, nullptr};
-        connection.call = [](const struct backup_connection *l, struct shard_id shard, enum method method,
-                             const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *attach) {
+        connection.call = [](const struct backup_connection *l, struct shard_id shard, method_call call,
+                             struct buf *attach) {
+            const enum method method = call.method;
+            const ProtobufCMessage *request = call.request;
+            void *reply = call.out_reply;
             SavedCluster *me = static_cast<SavedCluster *>(l->ctx);
             Source &from = *me->sources_[shard.v];
             if (method == METHOD_HANDOFFS_ENDED) {
@@ -414,8 +417,7 @@ class SavedCluster : public Cluster
     {
         return simple_mail(1, std::string(++mails_, 'x') + "\r\n");
     }
-    enum err interrupted_rows_answer(Source &from, const ProtobufCMessage *request, ProtobufCMessage **reply,
-                                     struct buf *attach)
+    enum err interrupted_rows_answer(Source &from, const ProtobufCMessage *request, void *reply, struct buf *attach)
     {
         if (reinterpret_cast<const Pb__ReadBackupRows *>(request)->arrived > 0) {
             changes_leader = UINT32_MAX;
@@ -425,7 +427,7 @@ class SavedCluster : public Cluster
         rows_.last = false;
         return OK;
     }
-    enum err rows_answer(Source &from, ProtobufCMessage **reply, struct buf *attach)
+    enum err rows_answer(Source &from, void *reply, struct buf *attach)
     {
         for (const auto &x : from.state()) {
             TRY(buf_append_slice(attach, slice_of(row(x.first, x.second))));
@@ -434,10 +436,10 @@ class SavedCluster : public Cluster
         rows_.index = from.index();
         rows_.term = from.s.term;
         rows_.wall_ms = from.s.now_ms;
-        *reply = &rows_.base;
+        method_reply_store(reply, &rows_.base);
         return OK;
     }
-    enum err log_answer(Source &from, uint64_t wanted, ProtobufCMessage **reply, struct buf *attach)
+    enum err log_answer(Source &from, uint64_t wanted, void *reply, struct buf *attach)
     {
         const size_t n = from.s.index - wanted;
         if (n > (short_logs ? 0 : from.log.size())) {
@@ -448,16 +450,16 @@ class SavedCluster : public Cluster
         }
         entries_.last = from.index();
         entries_.wall_ms = from.s.now_ms;
-        *reply = &entries_.base;
+        method_reply_store(reply, &entries_.base);
         return OK;
     }
-    enum err ended_answer(Source &from, const ProtobufCMessage *request, ProtobufCMessage **reply)
+    enum err ended_answer(Source &from, const ProtobufCMessage *request, void *reply)
     {
         const Result r = from.s.read(METHOD_HANDOFFS_ENDED, request);
         TRY(r.status);
         auto ended = UNPACK(Pb__ReadHandoffsEndedResult, pb__read_handoffs_ended_result, r);
         ended_.last_passed_on = ended->last_passed_on;
-        *reply = &ended_.base;
+        method_reply_store(reply, &ended_.base);
         return OK;
     }
     std::vector<std::unique_ptr<Source>> sources_;
@@ -528,9 +530,8 @@ class RestoredCluster : public Cluster
     void load(const Dir &dir, uint64_t until_ms)
     {
         struct backup_connection connection = {this, nullptr, backup_each_in_order, nullptr, nullptr};
-        connection.call = [](const struct backup_connection *l, struct shard_id shard, enum method method,
-                             const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *) {
-            return static_cast<RestoredCluster *>(l->ctx)->answer(shard.v, method, request, reply);
+        connection.call = [](const struct backup_connection *l, struct shard_id shard, method_call call, struct buf *) {
+            return static_cast<RestoredCluster *>(l->ctx)->answer(shard.v, call.method, call.request, call.out_reply);
         };
         connection.shards = shards_count;
         struct backup_load_config cfg = {};
@@ -543,12 +544,12 @@ class RestoredCluster : public Cluster
         totals = loaded.totals;
     }
     /* As a leader without other replicas does. */
-    enum err answer(uint32_t shard, enum method method, const ProtobufCMessage *request, ProtobufCMessage **reply)
+    enum err answer(uint32_t shard, enum method method, const ProtobufCMessage *request, void *reply)
     {
         if (method == METHOD_SHARD) {
             group_.log_last = at(shard).index;
             group_.settled = true;
-            *reply = &group_.base;
+            method_reply_store(reply, &group_.base);
             return OK;
         }
         struct restoring_row row;
@@ -558,7 +559,7 @@ class RestoredCluster : public Cluster
         TRY(got.status);
         reply_.reset(protobuf_c_message_unpack(&pb__op_restore_result__descriptor, nullptr, got.bytes.size(),
                                                slice_of(got.bytes).p));
-        *reply = reply_.get();
+        method_reply_store(reply, reply_.get());
         return OK;
     }
     static void row_count(const std::string &key, const std::string &value, Owners *owners)
