@@ -4,6 +4,7 @@
 import json
 import os
 import re
+import re
 import shutil
 import subprocess
 import tempfile
@@ -103,6 +104,25 @@ class Sources(unittest.TestCase):
         refused = subprocess.run([f"{self.tree}/{SCRIPT}"], env=dict(CLEAN, PB_VERSION='1.0"'), capture_output=True, text=True)
         self.assertEqual((refused.returncode, refused.stdout), (2, ""))
         self.assertIn("is not RELEASE+DATE", refused.stderr)
+
+
+class Number(unittest.TestCase):
+    def setUp(self):
+        with open(ROOT + "/CMakeLists.txt") as f:
+            self.release = re.search(r"^project\(pillarbox VERSION (\S+)", f.read(), re.M)[1]
+
+    def test_dpkg_and_helm_see_an_upgrade_of_the_releases_that_were_all_called_0_1_0(self):
+        late = "0.1.0+21000101.000000.99999.gfffffff"  # The number decides, whatever the date.
+        output("dpkg", "--compare-versions", version(ROOT, "package", late), "lt", version(ROOT, "package"))
+        earlier, ours = ([int(n) for n in chart.split("+")[0].split(".")] for chart in (version(ROOT, "chart", late), version(ROOT, "chart")))
+        self.assertLess(earlier, ours)
+
+    def test_the_program_the_chart_and_the_manual_have_the_number_of_the_build(self):
+        self.assertTrue(output(BUILD + "/program/pillarbox", "version").startswith(f"pillarbox {self.release}+"))
+        with open(ROOT + "/deploy/kubernetes/chart/Chart.yaml") as f:
+            self.assertIn(f"\nversion: {self.release}+checkout\n", f.read())
+        with open(ROOT + "/deploy/docs/operating/upgrading.md") as f:
+            self.assertRegex(f.read(), rf"\n\| {re.escape(self.release.rpartition('.')[0])}\b")
 
 
 class Build(unittest.TestCase):

@@ -27,7 +27,7 @@ PASSWORD = "secret"
 USAGE = "usage: pillarbox ctl [--data DIR | --node URL] "
 YEAR = r"20(?:2[5-9]|[3-9]\d)"  # the times that transcripts name are earlier
 MASKS = [
-    (r"(?<=\d)\+\d{8}\.\d{6}\.\d+\.\w+(\.dirty)?", ""),  # the commit in the version
+    (r"\d+\.\d+\.\d+\+\d{8}\.\d{6}\.\d+\.\w+(\.dirty)?|(?<=Pillarbox )\d+\.\d+\.\d+", "X.Y.Z"),  # the version
     (YEAR + r"-\d\d-\d\d \d\d:\d\d:\d\d", "YYYY-MM-DD hh:mm:ss"),
     (YEAR + r"-\d\d-\d\d", "YYYY-MM-DD"),
     (YEAR + r"\d{4}T\d{6}Z", "YYYYMMDDThhmmssZ"),

@@ -3,6 +3,7 @@ name: pillarbox
 description: A replicated mail store with SMTP, IMAP, POP3 and ManageSieve
 type: application
 # A checkout cannot know its commit. deploy/scripts/release.sh puts the versions into the packaged chart.
-version: 0.1.0+checkout
+# The number before the + is a copy of the one in CMakeLists.txt, and a test compares them.
+version: 0.5.0+checkout
 appVersion: dev
 kubeVersion: ">=1.30.0-0"
