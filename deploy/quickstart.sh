@@ -3,18 +3,18 @@
 #
 #   ./deploy/quickstart.sh [OPTION]...
 #
-#   --domain DOMAIN   your domain: its users can write to the world. Without it the domain is example.test, and mail for other
+#   --domain DOMAIN   your domain, whose users can send mail to other domains. The default is example.test, and mail for other
 #                     domains is held
 #   --hostname NAME   this machine's name in DNS (mail.DOMAIN)
-#   --smarthost HOST[:PORT]  mail for other domains goes through this server, not to their own
-#   --smarthost-user USER    logs in there. The password is asked for, or read from standard input, and kept in DIR/smarthost-password
+#   --smarthost HOST[:PORT]  mail for other domains is sent through this server instead of directly
+#   --smarthost-user USER    the login at the smarthost. The password is read from standard input, and stored in DIR/smarthost-password
 #   --set KEY=VALUE   any key of `pillarbox config`
-#   --data DIR        where mail, certificate and passwords lie (./pillarbox-data); a second run finds them again
+#   --data DIR        where mail, certificate and passwords are stored (./pillarbox-data); later runs reuse them
 #   --port-base N     2000: SMTP on N+525, submission N+587, submissions N+465, LMTP N+424, POP3 N+110, POP3S N+995, IMAP N+143,
 #                     IMAPS N+993, ManageSieve N+419, metrics N+80, console and API N+88, mail programs' settings (HTTPS) N+443
 #   --users N         adds u0001..uNNNN@DOMAIN with password pw, for load tests
-#   --insecure-auth   password commands without TLS (test rigs on loopback only)
-#   --flush-delay-ms N  each flush sleeps N ms (one in a commit): a fast disk stands for an ordinary one
+#   --insecure-auth   accepts passwords without TLS; only for tests on loopback
+#   --flush-delay-ms N  delays each flush by N ms, to simulate a slower disk
 #
 # PB_BIN names a program to run in place of building one.
 set -euo pipefail
@@ -61,20 +61,33 @@ while [ $# -gt 0 ]; do
     *) echo "quickstart: unknown argument '$1'" >&2; usage 2 >&2 ;;
   esac
 done
-case "$base$users$flush_delay" in *[!0-9]*) code=2 die "--port-base, --users and --flush-delay-ms take numbers" ;; esac
+case "$base$users$flush_delay" in *[!0-9]*) code=2 die "--port-base, --users and --flush-delay-ms must be numbers" ;; esac
 base=$((10#$base))
 if [ "$base" -lt 1000 ] || [ "$base" -gt 64000 ]; then code=2 die "--port-base must be 1000 to 64000"; fi
 domain=${domain%.}
 host=${host:-mail.$domain}
 for name in "$domain" "$host"; do
-  LC_ALL=C grep -qxE '([a-z0-9][a-z0-9-]*\.)+[a-z0-9-]+' <<<"$name" || code=2 die "'$name' is no name as DNS spells it (example.org, xn--bcher-kva.example)"
+  LC_ALL=C grep -qxE '([a-z0-9][a-z0-9-]*\.)+[a-z0-9-]+' <<<"$name" || code=2 die "'$name' is not a valid DNS name; write it in ASCII, such as example.org or xn--bcher-kva.example"
 done
 if [ -n "$smarthost_user" ] && [ -z "$smarthost" ]; then code=2 die "--smarthost-user needs --smarthost"; fi
 
 say() { printf '==> %s\n' "$*"; }
 
+# Outside a terminal, ninja prints a line for each file. This keeps one line for each tenth of the build, and all other output.
+each_tenth() {
+  local line shown=-1
+  while IFS= read -r line; do
+    if ! [[ $line =~ ^\[\ *([0-9]+)%\] ]]; then
+      printf '%s\n' "$line"
+    elif ((BASH_REMATCH[1] / 10 != shown)); then
+      shown=$((BASH_REMATCH[1] / 10))
+      say "built $((shown * 10)) %"
+    fi
+  done
+}
+
 build_program() {
-  local build=$root/build/release progress=() # for people; a log needs no line a file
+  local build=$root/build/release
   say "packages (installs what is missing)"
   "$root/deploy/scripts/install_deps.sh" build
   say "build (release), some minutes the first time"
@@ -82,9 +95,9 @@ build_program() {
     (cd "$root" && cmake --preset release >"/tmp/pillarbox-cmake.$$" 2>&1) || { cat "/tmp/pillarbox-cmake.$$" >&2; exit 1; }
     rm -f "/tmp/pillarbox-cmake.$$"
   fi
-  [ -t 1 ] || progress=(--quiet)
   # With these settings, ccache does not run the preprocessor before each compilation, and hashes each header only once.
-  CCACHE_DEPEND=true CCACHE_INODECACHE=true ninja -C "$build" "${progress[@]}" pillarbox
+  local ninja=(env CCACHE_DEPEND=true CCACHE_INODECACHE=true NINJA_STATUS='[%p] ' ninja -C "$build" pillarbox)
+  if [ -t 1 ]; then "${ninja[@]}"; else "${ninja[@]}" | each_tenth; fi
 }
 [ -n "${PB_BIN:-}" ] || build_program
 bin=${PB_BIN:-$root/build/release/program/pillarbox}
@@ -92,10 +105,10 @@ bin=${PB_BIN:-$root/build/release/program/pillarbox}
 port() { echo $((base + $1)); }
 listens() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 for p in 525 587 465 424 110 995 143 993 80; do
-  if listens "$(port $p)"; then die "port $(port $p) is taken (another quickstart?); choose others with --port-base"; fi
+  if listens "$(port $p)"; then die "port $(port $p) is in use, perhaps by another quickstart; choose other ports with --port-base"; fi
 done
 
-mkdir -p "$data" && chmod 700 "$data" || die "cannot make $data for $(id -un); choose another folder with --data"
+mkdir -p "$data" && chmod 700 "$data" || die "cannot create $data for $(id -un); choose another folder with --data"
 data=$(cd "$data" && pwd)
 
 if [ ! -f "$data/tls.crt" ]; then
@@ -116,7 +129,7 @@ args=(--set "data_dir=$data" --set "hostname=$host" --set "tls.certificate=$data
 [ ! -f "$data/quickstart-confined" ] || args+=(--set confine.enabled=true)
 # Mail works without these three, so another program on one of their ports is no reason to stop.
 optional_port() {
-  if listens "$(port "$1")"; then say "port $(port "$1") is taken: starting without $2" >&3; else port "$1"; fi
+  if listens "$(port "$1")"; then say "port $(port "$1") is in use, so the server starts without $2" >&3; else port "$1"; fi
 }
 {
   managesieve=$(optional_port 419 ManageSieve)
@@ -132,7 +145,7 @@ if [ -n "$smarthost" ]; then
   # A server on this machine seldom has a certificate for that name, and nobody listens in between.
   if [[ $smarthost =~ ^(localhost|127\.[0-9.]+|\[::1\])(:[0-9]+)?$ ]]; then args+=(--set relay.tls=may); fi
 elif [ "$domain" = example.test ]; then
-  why="example.test exists nowhere, so no other server would take its mail; start with --domain YOUR-DOMAIN"
+  why="example.test exists nowhere, so no other server would accept its mail; start with --domain YOUR-DOMAIN"
   outside="is held: $why."
   args+=(--set "relay.hold=$why")
 else
@@ -154,8 +167,20 @@ if [ -n "$smarthost_user" ]; then
   args+=(--set "relay.user=$smarthost_user" --set "relay.password_file=$data/smarthost-password")
 fi
 
-say "pillarbox all, data in $data"
-"$bin" all "${args[@]}" "${settings[@]}" &
+# On a terminal, the whole log goes to a file, and only errors and crash reports are shown. The filter ignores Ctrl-C, so that the
+# file also gets the lines of the shutdown.
+log=
+if [ -t 2 ]; then
+  log=$data/quickstart.log
+  [ ! -f "$log" ] || mv -f "$log" "$log.1"
+  exec 4> >(trap '' INT TERM && tee "$log" | { grep --line-buffered -vE '"level":"(debug|info|warn)"' >&2 || true; })
+  log_filter=$!
+else
+  exec 4>&2
+fi
+
+say "starting the server, with its data in $data"
+"$bin" all "${args[@]}" "${settings[@]}" 2>&4 4>&- &
 server=$!
 api=
 stop() { { kill -TERM "$1" && wait "$1"; } 2>/dev/null || true; }
@@ -170,12 +195,16 @@ is_ready() {
   case $status in *" 200 "*) return 0 ;; *) return 1 ;; esac
 }
 until is_ready "$(port 80)"; do
-  if ! kill -0 "$server" 2>/dev/null; then die "the server did not start; its messages are above"; fi
+  if ! kill -0 "$server" 2>/dev/null; then
+    exec 4>&-
+    [ -z "$log" ] || wait "$log_filter"
+    die "the server did not start; its messages are above${log:+, and its whole log is in $log}"
+  fi
   sleep 0.1
 done
 
 if [ -n "$console" ]; then
-  "$bin" api "${args[@]}" "${settings[@]}" &
+  "$bin" api "${args[@]}" "${settings[@]}" 2>&4 4>&- &
   api=$!
 fi
 
@@ -240,7 +269,8 @@ Ports on 127.0.0.1: SMTP $(port 525), submission $(port 587), submissions $(port
 IMAP $(port 143), IMAPS $(port 993), ManageSieve ${managesieve:-off}, HTTPS ${https:-off}, console and API ${console:-off},
 http://127.0.0.1:$(port 80)/metrics /healthz /readyz
 Operate it: $operate help
-Another link to the console: $operate console link
+Another link to the console: $operate console link${log:+
+The log is in $log; only errors are shown here.}
 Ctrl-C stops it; the next run finds the mail again.
 
 EOT

@@ -38,7 +38,24 @@ as_root() {
   fi
 }
 
-. /etc/os-release
+unsupported() { # unsupported REASON
+  cat >&2 <<EOT
+install_deps: $1.
+Pillarbox builds on Debian 12 or 13, for amd64 or arm64. On another system, use one of these:
+  - a container or a virtual machine with Debian 13;
+  - the container image, which deploy/scripts/container.sh builds on such a machine (deploy/docs/CONTAINER.md);
+  - on Linux, your own build with BoringSSL, C raft 0.22 or newer, and the equivalents of these Debian packages:
+$(echo "${build_pkgs[*]}" | fold -s -w 110 | sed 's/^/      /')
+    Then run: cmake --preset release && ninja -C build/release pillarbox && PB_BIN=build/release/program/pillarbox deploy/quickstart.sh
+EOT
+  exit 1
+}
+
+[ ! -r /etc/os-release ] || . /etc/os-release
+system=${PRETTY_NAME:-$(uname -s)}
+if [ ! -x "$(command -v apt-get)" ]; then unsupported "this system, $system, has no apt"; fi
+if [ "${ID:-}" = debian ] && [ "${VERSION_ID:-12}" -lt 12 ]; then unsupported "this system, $system, is too old"; fi
+case $(uname -m) in x86_64 | aarch64) ;; *) unsupported "this machine's processor, $(uname -m), is not supported" ;; esac
 if [ "${VERSION_CODENAME:-}" != bookworm ]; then test_pkgs=("${test_pkgs[@]/libclang-rt-14-dev/libclang-rt-dev}" promtool); fi
 
 installed() { [ "$(dpkg-query -W -f='${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
@@ -116,6 +133,9 @@ case " ${missing[*]} " in # the tests bring a signature of their own
   *" clamav-daemon "*) echo "clamav-freshclam clamav-freshclam/autoupdate_freshclam select manual" | as_root debconf-set-selections ;;
 esac
 as_root apt-get update -q
+if [ "${ID:-}" != debian ]; then # A derivative works if it has all the packages.
+  apt-get install --simulate --no-install-recommends "${missing[@]}" >/dev/null || unsupported "this system, $system, lacks the packages that apt names above"
+fi
 rest=()
 for p in "${missing[@]}"; do
   if [ "$p" = libraft-dev ] && [ "${VERSION_CODENAME:-}" = bookworm ]; then
@@ -125,6 +145,7 @@ for p in "${missing[@]}"; do
   fi
 done
 if [ ${#rest[@]} -gt 0 ]; then as_root apt-get install -y -q --no-install-recommends --no-remove "${rest[@]}"; fi
+raft_ok || unsupported "this system, $system, has no libraft-dev of version 0.22 or newer"
 for p in "${missing[@]}"; do # nor may the next boot
   case $p in
     postfix | slapd | knot | unbound | rspamd | fail2ban | haproxy | prometheus) units=("$p") ;;

@@ -7,6 +7,7 @@ import contextlib
 import imaplib
 import json
 import os
+import pty
 import re
 import shutil
 import signal
@@ -145,9 +146,72 @@ class Sending(Case):
             remote.wait_messages()
 
     def test_mistakes_are_named(self):
-        for options, words in [(["--domain", "me@mine.test"], "no name as DNS"), (["--smarthost-user", "me"], "needs --smarthost")]:
+        for options, words in [(["--domain", "me@mine.test"], "not a valid DNS name"), (["--smarthost-user", "me"], "needs --smarthost")]:
             r = subprocess.run([QUICKSTART, *options], capture_output=True, text=True, timeout=60, cwd=self.folder)
             self.assertEqual((r.returncode, words in r.stderr), (2, True), r.stderr)
+
+
+class Terminal(Case):
+    def test_the_log_goes_to_a_file_that_the_greeting_names(self):
+        data = os.path.join(self.folder, "my mail")
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        with subprocess.Popen([QUICKSTART, "--data", data, "--set", "storage.shards=2"], stdin=terminal, stdout=terminal, stderr=terminal,
+                              env=self.environment, start_new_session=True) as script:
+            os.close(terminal)
+            text = b""
+            try:
+                while b"Ctrl-C" not in text:
+                    text += os.read(screen, 4096)
+            finally:
+                os.killpg(script.pid, signal.SIGINT)  # as Ctrl-C does
+        self.assertNotIn(b'{"', text)
+        self.assertIn(f"The log is in {data}/quickstart.log;".encode(), text)
+        eventually(lambda: self.paste(f"grep -c all.stopped '{data}/quickstart.log' || true").strip() != "0", "the lines of the shutdown")
+
+    def test_an_error_is_still_shown(self):
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        self.addCleanup(os.close, terminal)
+        r = subprocess.run([QUICKSTART, "--data", self.folder, "--set", "imap.lisen=x"], stdout=terminal, stderr=terminal, env=self.environment, timeout=60)
+        text = os.read(screen, 65536).decode()
+        self.assertEqual(r.returncode, 1)
+        self.assertRegex(text, r"(?s)did you mean 'imap.listen'.*the server did not start")
+
+
+class Building(Case):
+    """The real script in a tree of its own, whose build is a small ninja file."""
+
+    def setUp(self):
+        super().setUp()
+        del self.environment["PB_BIN"]
+        os.makedirs(self.folder + "/deploy/scripts")
+        os.makedirs(self.folder + "/build/release")
+        for name in ("quickstart.sh", "scripts/install_deps.sh"):
+            shutil.copy(f"{pillarbox.ROOT}/deploy/{name}", f"{self.folder}/deploy/{name}")
+
+    def start(self, *before):
+        return subprocess.run([*before, self.folder + "/deploy/quickstart.sh"], capture_output=True, text=True, env=self.environment, cwd=self.folder, timeout=120)
+
+    def test_a_log_shows_each_tenth_of_the_build_and_its_errors(self):
+        with open(self.folder + "/build/release/build.ninja", "w") as f:
+            f.write("rule touch\n command = touch $out\nrule fail\n command = echo the compiler complains && false\n")
+            f.writelines(f"build f{i}: touch\n" for i in range(99))
+            f.write("build pillarbox: fail " + " ".join(f"f{i}" for i in range(99)) + "\n")
+        r = self.start()
+        self.assertEqual(re.findall(r"built (\d+) %", r.stdout), [str(n) for n in range(0, 101, 10)])
+        self.assertIn("\nthe compiler complains\n", r.stdout)
+        self.assertNotEqual(r.returncode, 0)
+
+    def test_an_unsupported_system_is_told_what_it_needs(self):
+        def with_file(text, path):
+            with open(self.folder + "/replacement", "w") as f:
+                f.write(text)
+            return self.start("unshare", "--map-root-user", "--mount", "sh", "-c", f'mount --bind replacement {path} && exec "$0"')
+        for r, reason in [(with_file('ID=debian\nVERSION_ID=11\nPRETTY_NAME="Debian 11"\n', "/etc/os-release"), "Debian 11, is too old"),
+                          (with_file("", shutil.which("apt-get")), "has no apt")]:
+            self.assertEqual(r.returncode, 1)
+            self.assertRegex(r.stderr, rf"(?s){reason}.*Debian 12 or 13.*container.*liblmdb-dev")
 
 
 class Console(Case):
