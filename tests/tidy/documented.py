@@ -12,6 +12,7 @@ THREADS = "deploy/docs/operating/trouble.md"
 LEVELS = {"log_debug": "debug", "log_info": "info", "log_warn": "warn", "log_error": "error"}
 
 SESSIONS = ("frontend/imap/", "frontend/managesieve/", "frontend/pop3/", "frontend/smtp/")
+EXPLAINED = ("replication/", "storage/kv/", "storage/node/")
 STRING = re.compile(r'"([^"\\\n]*)"')
 TAKES_EVENT = re.compile(r"(?:#define\s+(?=\w+\([^()]*\bevent\b)|\b(?=\w+\([^()]*\bconst char \*event\b))(\w+)\(([^()]*)\)")
 ROW = re.compile(r"^\| `([a-z0-9_.]+)` \|([^|]*)\|", re.M)
@@ -134,4 +135,13 @@ def paths(tree):
                 yield f"{path}:{line_of(text, m.start())}: there is no {named}"
 
 
-ALL = [events, addresses, threads, links, paths]
+def modules(tree):
+    """Where a misreading loses mail, a header begins with its purpose, guarantees, threads and failures."""
+    for path in tree.select((".h",), EXPLAINED):
+        comment = tree.text(path).partition("*/")[0]
+        for label in ("Guarantees", "Threads", "Failures"):
+            if not re.search(rf"\A/\* \w.*\n \*\n \* {label}: \S", comment, re.S):
+                yield f'{path}:1: the first comment has no paragraph "{label}:" after the purpose (deploy/docs/CONTRIBUTING.md)'
+
+
+ALL = [events, addresses, threads, links, paths, modules]

@@ -80,6 +80,12 @@ class Rules(Case):
         for rule in rules.ALL + circles.ALL + documented.ALL + origins.ALL + schema.ALL + words.ALL + [sizes.sizes, sizes.folders]:
             self.assertEqual(self.found(rule), [], rule.__name__)
 
+    def test_a_header_of_the_core_explains_its_module(self):
+        head = "/* Stores rows.\n *\n * Guarantees: A commit is durable.\n *\n * Threads: Any."
+        self.fails(documented.modules, "storage/kv/a.h", head + " */\n/* A row.\n *\n * Failures: None. */\n", 'no paragraph "Failures:"')
+        self.put("storage/kv/a.h", head + "\n *\n * Failures: None. */\n")
+        self.assertEqual(self.found(documented.modules), [])
+
     def test_tests_share_one_polling_helper(self):
         self.fails(rules.polling, "tests/e2e/a.py", "class A:\n    def until(self, condition): ...", "use eventually")
 
