@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "deploy/config/config_load.h"
+#include "deploy/config/spelling.h"
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
 #include "proto/base/piece.h"
@@ -242,6 +243,21 @@ static enum err variables_expand(const char *text, struct buf *out)
     return buf_append_u8(out, 0);
 }
 
+/* A key that was written without its section, such as `smarthost`, is compared with the last parts of the keys. */
+static struct spelling key_closest(const char *typed)
+{
+    struct spelling closest = {.typed = slice_str(typed)};
+    for (size_t i = 0; i < config_keys_n; i++) {
+        const char *key = config_keys[i].key;
+        const char *dot = strrchr(key, '.');
+        spelling_offer(&closest, slice_str(key));
+        if (dot != NULL && strchr(typed, '.') == NULL) {
+            spelling_offer_as(&closest, slice_str(dot + 1), slice_str(key));
+        }
+    }
+    return closest;
+}
+
 void config_assign(struct config_loader *l, const char *where, const char *key, const char *value)
 {
     SCOPED_BUF(expanded, CONFIG_BYTES_MAX);
@@ -249,7 +265,9 @@ void config_assign(struct config_loader *l, const char *where, const char *key, 
     char allowed[200];
     const struct config_key *k = config_key_find(key);
     if (k == NULL) {
-        snprintf(text, sizeof(text), "unknown key '%.200s' (`pillarbox config` prints all keys)", key);
+        struct spelling closest = key_closest(key);
+        snprintf(text, sizeof(text), "unknown key '%.200s'%s (`pillarbox config` prints all keys)", key,
+                 spelling_hint(&closest));
         config_problem(l, where, text);
         return;
     }

@@ -6,6 +6,7 @@
 
 #include "deploy/config/config.h"
 #include "deploy/config/config_load.h"
+#include "deploy/config/spelling.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
@@ -64,6 +65,17 @@ static bool env_known(struct slice variable)
     return is_of_a_service(variable);
 }
 
+static struct spelling variable_closest(struct slice variable)
+{
+    char name[128];
+    struct spelling closest = {.typed = variable};
+    for (size_t i = 0; i < config_keys_n; i++) {
+        config_env_name(config_keys[i].key, name, sizeof(name));
+        spelling_offer(&closest, slice_str(name));
+    }
+    return closest;
+}
+
 /* A misspelt variable would be ignored silently. It is only a warning, since the environment may have variables of
  * other programs. */
 static void env_check(struct config_loader *l)
@@ -72,9 +84,10 @@ static void env_check(struct config_loader *l)
     for (char **v = environ; v != NULL && *v != NULL; v++) {
         struct slice name = slice_sub(slice_str(*v), 0, slice_find(slice_str(*v), '='));
         if (strncmp(*v, prefix, sizeof(prefix) - 1) == 0 && !env_known(name)) {
-            char text[200];
-            snprintf(text, sizeof(text), "%.*s is no variable of ours (`pillarbox config` prints all)",
-                     (int)(size_min(name.n, 100)), (const char *)name.p);
+            char text[400];
+            struct spelling closest = variable_closest(name);
+            snprintf(text, sizeof(text), "%.*s is not a Pillarbox variable%s (`pillarbox config` prints all of them)",
+                     (int)(size_min(name.n, 100)), (const char *)name.p, spelling_hint(&closest));
             config_warn(l, "environment", text);
         }
     }

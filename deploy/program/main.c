@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "deploy/program/commands/commands.h"
+#include "deploy/admin/ctl/ctl.h"
+#include "deploy/config/spelling.h"
 #include "deploy/program/launch/launch.h"
 #include "deploy/program/manual/completion.h"
 #include "deploy/program/manual/manual.h"
@@ -85,6 +87,35 @@ static bool is_help(const char *word)
     return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
 }
 
+/* Suggests a correction for each word that is close to one of the command's options. */
+static void options_suggest(const struct command *c, int argc, char **argv)
+{
+    for (int i = 0; i < argc; i++) {
+        struct spelling closest = {.typed = slice_sub(slice_str(argv[i]), 0, strcspn(argv[i], "="))};
+        spelling_offer_options(&closest, c->args);
+        const char *hint = spelling_hint(&closest);
+        if (argv[i][0] == '-' && hint[0] != '\0') {
+            fprintf(stderr, "pillarbox %s: unknown option '%s'%s\n", c->name, argv[i], hint);
+        }
+    }
+}
+
+static void unknown_command_report(int argc, char **argv)
+{
+    int words;
+    struct spelling closest = {.typed = slice_str(argv[0])};
+    const struct verb_def *of_ctl = ctl_command_find(argc, argv, &words);
+    if (of_ctl != NULL) {
+        fprintf(stderr, "pillarbox: unknown command '%s'; did you mean 'pillarbox ctl %s'?\n\n", argv[0], of_ctl->name);
+        return;
+    }
+    for (const struct command *c = commands; c->name != NULL; c++) {
+        spelling_offer(&closest, slice_str(c->name));
+    }
+    fprintf(stderr, "pillarbox: unknown command '%s'%s (the commands for users, domains and the like follow `ctl`)\n\n",
+            argv[0], spelling_hint(&closest));
+}
+
 static int command_run(const struct command *c, int argc, char **argv)
 {
     /* ctl has help for each of its commands, and completion is given any words that were typed. */
@@ -97,6 +128,7 @@ static int command_run(const struct command *c, int argc, char **argv)
     }
     int rc = c->run(c, argc, argv);
     if (rc == COMMAND_USAGE) {
+        options_suggest(c, argc, argv);
         fprintf(stderr, "usage: pillarbox %s %s\n", c->name, c->args);
         return 2;
     }
@@ -164,8 +196,7 @@ int main(int argc, char **argv)
     }
     const struct command *c = command_find(argv[1]);
     if (c == NULL) {
-        fprintf(stderr, "pillarbox: unknown command '%s'; those for users, domains and the like follow `ctl`\n\n",
-                argv[1]);
+        unknown_command_report(argc - 1, argv + 1);
         commands_print(stderr);
         return 2;
     }

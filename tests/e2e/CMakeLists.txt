@@ -345,6 +345,7 @@ endforeach()
 pb_e2e(roundcube roundcube LONG ARGS Webmail)
 pb_e2e(roundcube_oauth roundcube LONG ARGS SingleSignOn)
 pb_e2e(quickstart quickstart)
+pb_e2e(newcomer newcomer)
 pb_e2e(first_cluster first_cluster LONG)
 pb_e2e(site site)
 # Hostile clients.

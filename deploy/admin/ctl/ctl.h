@@ -47,5 +47,8 @@ static inline struct ctl *ctl_of(const struct verb *v)
 
 /* The verbs and ctl's own commands, in the order of their names: the one behind `after` (NULL: the first), or NULL. */
 const struct verb_def *ctl_command_next(const struct verb_def *after);
+/* Returns the command whose whole name begins the words, and the number of words in that name. Returns NULL if there is
+ * none. */
+const struct verb_def *ctl_command_find(int argc, char **argv, int *out_words);
 /* The headings of `ctl help`. GROUP_UNSET has none. */
 extern const char *const ctl_group_titles[GROUP_COUNT];

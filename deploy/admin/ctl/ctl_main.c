@@ -6,33 +6,15 @@
 
 #include "deploy/config/connections/cluster_tls.h"
 #include "deploy/admin/ctl/ctl.h"
-#include "proto/base/scope.h"
+#include "deploy/admin/ctl/ctl_help.h"
 #include "deploy/admin/ctl/ctl_out.h"
 #include "deploy/admin/ctl/ctl_words.h"
+#include "proto/base/scope.h"
 
 #define EXIT_USAGE 2
 #define PROBE_MS 3000 /* for a node that has another one behind it in --node */
 
 extern const struct verb_def *const ctl_table[];
-
-static const char usage_text[] =
-    "usage: pillarbox ctl [--data DIR | --node URL] COMMAND ...\n\n"
-    "  --data DIR   talk to the storage node of this data directory, through its socket (default: data_dir)\n"
-    "  --node URL   talk to a storage node, e.g. tcp://127.0.0.1:2100; of several, with commas, to the first that "
-    "answers\n"
-    "  --json       one JSON document, where a command names it\n"
-    "  --table      there also: a table as on a terminal, instead of lines for scripts\n\n";
-
-const char *const ctl_group_titles[GROUP_COUNT] = {
-    [GROUP_START] = "Start",
-    [GROUP_MOVING_IN] = "Move in from another server",
-    [GROUP_RECEIVING] = "Receive mail",
-    [GROUP_SENDING] = "Send mail",
-    [GROUP_USERS] = "Serve users",
-    [GROUP_CUSTOMERS] = "Serve customers",
-    [GROUP_CLUSTER] = "Run a cluster",
-    [GROUP_RUNNING] = "Keep it running",
-};
 
 const struct verb_def *ctl_command_next(const struct verb_def *after)
 {
@@ -47,134 +29,6 @@ const struct verb_def *ctl_command_next(const struct verb_def *after)
         }
     }
     return next;
-}
-
-/* Whether the words begin like the command's name: "user", "user add" and "user add ALICE" for "user add". */
-static bool may_mean(const char *name, int argc, char **argv)
-{
-    for (int i = 0; i < argc; i++) {
-        size_t n = strcspn(name, " ");
-        if (n > 0 && (strlen(argv[i]) != n || memcmp(argv[i], name, n) != 0)) {
-            return false;
-        }
-        name += n + (name[n] == ' ');
-    }
-    return true;
-}
-
-static void command_print(FILE *out, const struct verb_def *cmd)
-{
-    char room[CTL_USAGE_BYTES];
-    const char *args = ctl_usage(cmd, room);
-    fprintf(out, "  %s%s%s\n      %s\n", cmd->name, args[0] != '\0' ? " " : "", args, cmd->help);
-}
-
-/* The commands that the words may mean; false when there is none. */
-static bool main_list(FILE *out, const char *head, int argc, char **argv)
-{
-    bool any = false;
-    for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
-        if (may_mean(p->name, argc, argv)) {
-            if (!any) {
-                fputs(head, out);
-            }
-            command_print(out, p);
-            any = true;
-        }
-    }
-    return any;
-}
-
-static bool is_about(const struct verb_def *cmd, const char *topic)
-{
-    return strcasestr(cmd->name, topic) != NULL || strcasestr(cmd->help, topic) != NULL ||
-           strcasestr(ctl_group_titles[cmd->group], topic) != NULL;
-}
-
-/* The commands that mention the topic, by group; false when there is none. All mention the empty one. */
-static bool groups_print(const char *topic)
-{
-    const char *last = NULL;
-    for (enum verb_group group = GROUP_START; group < GROUP_COUNT; group++) {
-        for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
-            if (p->group != group || !is_about(p, topic)) {
-                continue;
-            }
-            if (last != ctl_group_titles[group]) {
-                printf("%s%s:\n", last == NULL ? usage_text : "\n", ctl_group_titles[group]);
-                last = ctl_group_titles[group];
-            }
-            command_print(stdout, p);
-        }
-    }
-    return last != NULL;
-}
-
-/* Tries the words as a phrase, such as a group's title, and then the first one alone. */
-static bool topic_print(int argc, char **argv)
-{
-    char phrase[CTL_USAGE_BYTES];
-    size_t n = (size_t)snprintf(phrase, sizeof(phrase), "%s", argv[0]);
-    for (int i = 1; i < argc && n < sizeof(phrase); i++) {
-        n += (size_t)snprintf(phrase + n, sizeof(phrase) - n, " %s", argv[i]);
-    }
-    return groups_print(phrase) || groups_print(argv[0]);
-}
-
-/* Names the commands that mention the word without beginning with it. */
-static void related_print(char *word)
-{
-    bool any = false;
-    for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
-        if (!may_mean(p->name, 1, &word) && (strstr(p->name, word) != NULL || strstr(p->help, word) != NULL)) {
-            printf("%s%s", any ? ", " : "\nSee also: ", p->name);
-            any = true;
-        }
-    }
-    if (any) {
-        putchar('\n');
-    }
-}
-
-static void params_print(const struct verb_def *cmd)
-{
-    char room[CTL_USAGE_BYTES];
-    bool any = false;
-    for (const struct verb_param *p = cmd->params; p != NULL && p->name != NULL; p++) {
-        if (p->help == NULL || ctl_param_usage(p, room)[0] == '\0') {
-            continue;
-        }
-        if (!any) {
-            printf("\nArguments of %s:\n", cmd->name);
-        }
-        any = true;
-        printf("    %-24s  %s", room, p->help);
-        if (p->otherwise != NULL && p->otherwise[0] != '\0') {
-            printf(" (default: %s)", p->otherwise);
-        }
-        putchar('\n');
-    }
-}
-
-static const struct verb_def *command_find(int argc, char **argv, int *out_words);
-
-static int main_help(int argc, char **argv)
-{
-    int words;
-    const struct verb_def *cmd = command_find(argc, argv, &words);
-    if (argc == 0) {
-        groups_print("");
-    } else if (main_list(stdout, usage_text, argc, argv)) {
-        if (cmd != NULL) {
-            params_print(cmd);
-        }
-        if (argc == 1) {
-            related_print(argv[0]);
-        }
-    } else if (!topic_print(argc, argv)) {
-        fprintf(stderr, "pillarbox ctl: no command mentions '%s' (`pillarbox ctl help` lists them all)\n", argv[0]);
-    }
-    return fflush(stdout) != 0 || ferror(stdout);
 }
 
 /* Whether --help or -h is among the arguments. Removes them. */
@@ -204,26 +58,6 @@ static int words_match(const char *name, int argc, char **argv)
         name += n + (name[n] == ' ');
     }
     return words;
-}
-
-static void usage(const struct verb_def *cmd)
-{
-    char room[CTL_USAGE_BYTES];
-    fprintf(stderr, "usage: pillarbox ctl [--data DIR | --node URL] %s %s\n%s\n", cmd->name, ctl_usage(cmd, room),
-            cmd->help);
-}
-
-static int unknown(char **argv)
-{
-    if (main_list(stderr, "pillarbox ctl: unknown command; there are\n", 1, argv)) {
-        return EXIT_USAGE;
-    }
-    if (argv[0][0] == '-') {
-        fprintf(stderr, "pillarbox ctl: %s: unknown, or without its value (`pillarbox ctl help`)\n", argv[0]);
-    } else {
-        fprintf(stderr, "pillarbox ctl: unknown command '%s' (`pillarbox ctl help` lists them)\n", argv[0]);
-    }
-    return EXIT_USAGE;
 }
 
 /* Whatever the command says, it has failed if its output is lost. A reader that has gone (`| head`) knows that. */
@@ -276,15 +110,14 @@ static int command_run(struct verb *v, struct ctl *c, const struct verb_def *cmd
         return words_run(v, cmd, &words);
     }
     if (words.option != NULL) {
-        verb_warn(v, "%s: %s", words.option, words.problem);
+        ctl_help_bad_option(v, cmd, words.option, words.problem);
     } else if (words.problem != NULL) {
         verb_warn(v, "%s", words.problem);
     }
     return EXIT_USAGE;
 }
 
-/* NULL if the words do not begin with the whole name of a command. */
-static const struct verb_def *command_find(int argc, char **argv, int *out_words)
+const struct verb_def *ctl_command_find(int argc, char **argv, int *out_words)
 {
     const struct verb_def *cmd = NULL;
     int words = 0;
@@ -303,13 +136,14 @@ static const struct verb_def *command_find(int argc, char **argv, int *out_words
 static int main_run(struct verb *v, struct ctl *c, int argc, char **argv)
 {
     int words;
-    const struct verb_def *cmd = command_find(argc, argv, &words);
+    const struct verb_def *cmd = ctl_command_find(argc, argv, &words);
     if (cmd == NULL) {
-        return unknown(argv);
+        ctl_help_unknown_command(argc, argv);
+        return EXIT_USAGE;
     }
     int rc = command_run(v, c, cmd, argc - words, argv + words);
     if (rc == EXIT_USAGE) {
-        usage(cmd);
+        ctl_help_usage(cmd);
     }
     return rc;
 }
@@ -346,7 +180,7 @@ static void node_choose(const struct ctl *c, char *urls, struct rpc_tls *tls)
         if (node_answers(c, urls, tls)) {
             return;
         }
-        fprintf(stderr, "pillarbox ctl: no answer from %s; the next node is asked\n", urls);
+        fprintf(stderr, "pillarbox ctl: no answer from %s; trying the next node\n", urls);
         memmove(urls, comma + 1, strlen(comma + 1) + 1);
     }
 }
@@ -359,10 +193,13 @@ int ctl_main(const struct config *config, const struct config_options *options, 
     const char *node = ctl_option(&argc, argv, "--node");
     bool asked = help_asked(&argc, argv);
     if (argc > 0 && strcmp(argv[0], "help") == 0) {
-        return main_help(argc - 1, argv + 1);
+        return ctl_help(argc - 1, argv + 1);
     }
-    if (argc == 0 || asked) {
-        return main_help(argc, argv);
+    if (asked) {
+        return ctl_help(argc, argv);
+    }
+    if (argc == 0) {
+        return ctl_help_overview();
     }
     struct ctl c = {.config = config,
                     .options = options,

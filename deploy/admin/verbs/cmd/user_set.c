@@ -155,6 +155,7 @@ static enum err user_write(struct verb *v, const char *address, const struct wan
         e = new_user_make(v, address, w);
         if (e == OK) {
             verb_created(v);
+            verb_advise(v, "created the user %s, who did not exist", verb_safe(&v->arena, address));
         }
         if (e != ERR_EXISTS) {
             return e;
