@@ -21,11 +21,13 @@ static enum err format_check(struct verb *v, const struct verb_param *p, const c
 }
 
 static const struct verb_param account_export_params[] = {
-    {"file", PARAM_OUTPUT, PARAM_POSITION, "the file to write", .otherwise = "-"},
-    {"format", PARAM_CHOICE, PARAM_OPTION, "the file's format; by default its name decides, or it is csv",
+    {"file", PARAM_OUTPUT, PARAM_POSITION, "File to write, or - for standard output.", .otherwise = "-"},
+    {"format", PARAM_CHOICE, PARAM_OPTION,
+     "Format of the file. By default, the format is chosen from the file's name or extension, with csv as the "
+     "fallback.",
      .choices = "csv|tsv|jsonl|passwd|virtual", .check = format_check},
     {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_IS_SUBJECT | PARAM_STRICT,
-     "only the users and aliases of this domain"},
+     "Export only the users and aliases of this domain."},
     {NULL},
 };
 
@@ -201,7 +203,7 @@ static enum err account_export_run(struct verb *v)
 VERB(account_export) = {
     .name = "account export",
     .group = GROUP_MOVING_IN,
-    .help = "write users with their password hashes, and aliases, as `account import` reads them",
+    .help = "export users, with their password hashes, and aliases in a format that `account import` can read",
     .params = account_export_params,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = account_export_run,

@@ -2,16 +2,18 @@
 #include "deploy/admin/verbs/directory/names.h"
 
 static const struct verb_param account_hashes_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only the users of this domain"},
-    {"weak", PARAM_FLAG, PARAM_OPTION, "only hashes that are quick to guess"},
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "List only the users of this domain."},
+    {"weak", PARAM_FLAG, PARAM_OPTION,
+     "List only the users whose hash scheme is weak, meaning that the password can be cracked quickly."},
     {NULL},
 };
 
 static const struct verb_cell account_hashes_rows[] = {
-    {"user", CELL_TEXT, "the user's address"},
-    {"scheme", CELL_TEXT, "of the hash, as Dovecot names it"},
-    {"weak", CELL_BOOL, "it is quick to guess", .before = "\tweak="},
-    {"disabled", CELL_BOOL, "the user cannot log in", .before = "\tdisabled="},
+    {"user", CELL_TEXT, "Address of the user."},
+    {"scheme", CELL_TEXT, "Scheme of the password hash, under the name that Dovecot uses for it."},
+    {"weak", CELL_BOOL, "Whether the hash scheme is weak, meaning that the password can be cracked quickly.",
+     .before = "\tweak="},
+    {"disabled", CELL_BOOL, "Whether the user is disabled and cannot log in.", .before = "\tdisabled="},
     {NULL},
 };
 
@@ -38,7 +40,8 @@ static enum err account_hashes_run(struct verb *v)
 VERB(account_hashes) = {
     .name = "account hashes",
     .group = GROUP_MOVING_IN,
-    .help = "list the users who still have an imported password hash; --weak: only those that are quick to guess",
+    .help = "list the users who still have an imported password hash; with --weak, list only hashes that can be "
+            "cracked quickly",
     .params = account_hashes_params,
     .rows = account_hashes_rows,
     .forms = FORMS_ALL,

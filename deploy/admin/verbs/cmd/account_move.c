@@ -8,31 +8,37 @@
 #define POLL_MS 200
 
 static const struct verb_param account_move_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user", .needs = "to_shard", .excludes = "status"},
-    {"to_shard", PARAM_NUMBER, PARAM_OPTION, "the shard to move the account to", .label = "SHARD", .needs = "address",
-     .check = verb_account_shard_check},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the move"},
-    {"status", PARAM_FLAG, PARAM_OPTION, "list the moves that are under way"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user whose account is to be moved.", .needs = "to_shard",
+     .excludes = "status"},
+    {"to_shard", PARAM_NUMBER, PARAM_OPTION, "Number of the shard to move the account to.", .label = "SHARD",
+     .needs = "address", .check = verb_account_shard_check},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "Start the move and return without waiting for it to finish."},
+    {"status", PARAM_FLAG, PARAM_OPTION, "List the moves that are in progress instead of starting a move."},
     {NULL},
 };
 
 /* Of `status`. Each move has a row of the shard that it leaves, and one of the shard that it arrives in. */
 static const struct verb_cell account_move_rows[] = {
-    {"account", CELL_NUMBER, "its id"},
-    {"user", CELL_TEXT, "its address"},
-    {"way", CELL_TEXT, "`from` and `to` in words", .only = FORM_LINES},
-    {"from", CELL_NUMBER, "the shard that it leaves", .only = FORM_TABLE | FORM_JSON},
-    {"to", CELL_NUMBER, "the shard that it arrives in", .only = FORM_TABLE | FORM_JSON},
-    {"state", CELL_TEXT, "how far it is"},
-    {"copied", CELL_TEXT, "`emails` and `rows` in words", .optional = true, .only = FORMS_TEXT},
-    {"arriving", CELL_BOOL, "the row is of the shard `to`", .only = FORM_JSON},
-    {"emails", CELL_NUMBER, "that have arrived", .only = FORM_JSON},
-    {"rows", CELL_NUMBER, "that have arrived", .only = FORM_JSON},
+    {"account", CELL_NUMBER, "Id of the account that is being moved."},
+    {"user", CELL_TEXT, "Address of the user whose account is being moved."},
+    {"way", CELL_TEXT, "Source and destination shards of the move, as text.", .only = FORM_LINES},
+    {"from", CELL_NUMBER, "Shard that the account is moving from.", .only = FORM_TABLE | FORM_JSON},
+    {"to", CELL_NUMBER, "Shard that the account is moving to.", .only = FORM_TABLE | FORM_JSON},
+    {"state", CELL_TEXT,
+     "Current stage of the move, such as copying, fenced or sealed on the source shard, and arriving or ready on the "
+     "destination shard."},
+    {"copied", CELL_TEXT, "Numbers of emails and other database rows copied so far, as text.", .optional = true,
+     .only = FORMS_TEXT},
+    {"arriving", CELL_BOOL, "Whether this entry is reported by the destination shard rather than the source shard.",
+     .only = FORM_JSON},
+    {"emails", CELL_NUMBER, "Number of emails copied to the destination shard so far.", .only = FORM_JSON},
+    {"rows", CELL_NUMBER, "Number of database rows, other than emails, copied to the destination shard so far.",
+     .only = FORM_JSON},
     {NULL},
 };
 
 static const struct verb_cell account_move_fields[] = {
-    {"shard", CELL_NUMBER, "where the account lives, once it has moved", .only = FORM_DATA},
+    {"shard", CELL_NUMBER, "Shard that stores the account after the move.", .only = FORM_DATA},
     {NULL},
 };
 
@@ -221,7 +227,8 @@ static enum err account_move_run(struct verb *v)
 VERB(account_move) = {
     .name = "account move",
     .group = GROUP_CLUSTER,
-    .help = "move an account to another shard while its devices work, and wait for it; or list what is moving",
+    .help = "move an account to another shard while it remains in use, and wait for the move to finish; or list the "
+            "moves in progress",
     .params = account_move_params,
     .usage = "ADDRESS --to-shard SHARD [--no-wait] | --status [--json]",
     .rows = account_move_rows,

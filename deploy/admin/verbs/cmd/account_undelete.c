@@ -24,30 +24,33 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
 }
 
 static const struct verb_param account_undelete_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"list", PARAM_FLAG, PARAM_OPTION, "only list the messages; not in the API", .role = ROLE_OPERATOR},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user whose messages are to be restored."},
+    {"list", PARAM_FLAG, PARAM_OPTION, "List the deleted messages instead of restoring them. Not available in the API.",
+     .role = ROLE_OPERATOR},
     VERB_KEPT_PARAMS,
     {"id", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
-     "only these, as `deleted messages` lists them", .excludes = "list", .member = "ids"},
-    {"into", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "restore the messages into this folder instead of their own",
-     .label = "FOLDER", .otherwise = "", .check = folder_check},
+     "Restore only the messages that have these ids, as listed by `deleted messages`.", .excludes = "list",
+     .member = "ids"},
+    {"into", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
+     "Restore the messages into this folder instead of their original folders.", .label = "FOLDER", .otherwise = "",
+     .check = folder_check},
     {NULL},
 };
 
 /* Of `list`. */
 static const struct verb_cell account_undelete_rows[] = {
-    {"expunged", CELL_TEXT, "when, in local time"},
-    {"mailbox", CELL_TEXT, "where it was"},
-    {"date", CELL_TEXT, "its internal date, in local time"},
-    {"size", CELL_BYTES, "of the message"},
-    {"from", CELL_TEXT, "its From field, decoded"},
-    {"subject", CELL_TEXT, "its Subject field, decoded"},
+    {"expunged", CELL_TEXT, "Local time at which the message was expunged."},
+    {"mailbox", CELL_TEXT, "Folder from which the message was expunged."},
+    {"date", CELL_TEXT, "IMAP internal date of the message, in local time."},
+    {"size", CELL_BYTES, "Size of the message."},
+    {"from", CELL_TEXT, "Decoded From header field of the message."},
+    {"subject", CELL_TEXT, "Decoded Subject header field of the message."},
     {NULL},
 };
 
 static const struct verb_cell account_undelete_fields[] = {
-    {"found", CELL_NUMBER, "expunged messages that were chosen", .only = FORM_DATA},
-    {"restored", CELL_NUMBER, "those of them that are back", .only = FORM_DATA},
+    {"found", CELL_NUMBER, "Number of expunged messages that matched the request.", .only = FORM_DATA},
+    {"restored", CELL_NUMBER, "Number of messages that were restored.", .only = FORM_DATA},
     {NULL},
 };
 
@@ -240,7 +243,7 @@ static enum err account_undelete_run(struct verb *v)
 VERB(account_undelete) = {
     .name = "account undelete",
     .group = GROUP_RUNNING,
-    .help = "bring back expunged messages, or list them (when, mailbox, date, size, From, Subject)",
+    .help = "restore expunged messages, or list them (time of deletion, mailbox, date, size, From, Subject)",
     .params = account_undelete_params,
     .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--id ID]... [--into FOLDER]",
     .rows = account_undelete_rows,

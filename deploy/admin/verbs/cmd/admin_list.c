@@ -6,7 +6,7 @@ static const struct verb_param admin_list_params[] = {
 };
 
 static const struct verb_cell admin_list_rows[] = {
-    {"address", CELL_TEXT, "the user"},
+    {"address", CELL_TEXT, "Address of the administrator."},
     VERB_RIGHTS_CELLS,
     {NULL},
 };

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/tokens/token.h"
 
 static const struct verb_param admin_remove_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the administrator."},
     {NULL},
 };
 
@@ -22,7 +22,7 @@ static enum err admin_remove_run(struct verb *v)
 VERB(admin_remove) = {
     .name = "admin remove",
     .group = GROUP_CUSTOMERS,
-    .help = "take a user's role in the console away, and end the sessions that have it",
+    .help = "revoke a user's role in the console, and end the sessions that use that role",
     .params = admin_remove_params,
     .missing = "there is no such administrator",
     .run = admin_remove_run,

@@ -3,15 +3,16 @@
 #include "deploy/admin/verbs/tokens/rights.h"
 
 static const struct verb_param admin_set_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user, who must belong to the scope"},
-    {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "what the user may do in the console",
+    {"address", PARAM_USER, PARAM_SUBJECT,
+     "Address of the user who receives the role. The address must be within the role's scope."},
+    {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "Role that determines what the user may do in the console.",
      .choices = "operator|provider|tenant|domain"},
     VERB_SCOPE_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell admin_set_fields[] = {
-    {"address", CELL_TEXT, "the user"},
+    {"address", CELL_TEXT, "Address of the administrator."},
     VERB_RIGHTS_CELLS,
     {NULL},
 };
@@ -85,7 +86,7 @@ static enum err admin_set_run(struct verb *v)
 VERB(admin_set) = {
     .name = "admin set",
     .group = GROUP_CUSTOMERS,
-    .help = "give a user a role in the console, from the next sign-in on",
+    .help = "grant a user a role in the console; the role takes effect at the user's next sign-in",
     .params = admin_set_params,
     .fields = admin_set_fields,
     .missing = VERB_NO_USER,

@@ -28,7 +28,8 @@ static enum err alias_add_run(struct verb *v)
 VERB(alias_add) = {
     .name = "alias add",
     .group = GROUP_USERS,
-    .help = "pass mail for an address on to others (replaces its targets); --forward: also if it is a user's",
+    .help = "create an alias that redirects mail to other addresses, or replace its targets; use --forward if the "
+            "address belongs to a user",
     .params = verb_alias_targets_params,
     .fields = verb_alias_targets_fields,
     .missing = VERB_NO_DOMAIN,

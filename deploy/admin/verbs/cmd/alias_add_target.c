@@ -18,7 +18,7 @@ static enum err alias_add_target_run(struct verb *v)
 VERB(alias_add_target) = {
     .name = "alias add-target",
     .group = GROUP_USERS,
-    .help = "give an alias more targets, and make it if there is none; --forward: also if the address is a user's",
+    .help = "add targets to an alias, creating the alias if necessary; use --forward if the address belongs to a user",
     .params = verb_alias_targets_params,
     .fields = verb_alias_targets_fields,
     .missing = VERB_NO_DOMAIN,

@@ -8,11 +8,12 @@ static const struct verb_param alias_list_params[] = {
 };
 
 static const struct verb_cell alias_list_rows[] = {
-    {"alias", CELL_TEXT, "the address or @DOMAIN, as it is stored"},
-    {"targets", CELL_TEXTS, "where its mail goes"},
-    {"forward", CELL_BOOL, "whether the address is a user's", .only = FORM_DATA},
-    {"spelling", CELL_TEXT, "the address as people write it, if it is stored otherwise", .optional = true,
-     .only = FORM_LINES},
+    {"alias", CELL_TEXT, "Address of the alias in its stored form, or @DOMAIN for a catch-all."},
+    {"targets", CELL_TEXTS, "Addresses to which the alias's mail is delivered."},
+    {"forward", CELL_BOOL, "Whether the address belongs to a user, which makes this entry a forward.",
+     .only = FORM_DATA},
+    {"spelling", CELL_TEXT, "Human-readable spelling of the address, if it differs from the stored form.",
+     .optional = true, .only = FORM_LINES},
     {NULL},
 };
 

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param alias_remove_params[] = {
-    {"address", PARAM_TEXT, PARAM_SUBJECT, "the alias, or @DOMAIN for a catch-all"},
+    {"address", PARAM_TEXT, PARAM_SUBJECT, "Address of the alias, or @DOMAIN for a catch-all."},
     {NULL},
 };
 

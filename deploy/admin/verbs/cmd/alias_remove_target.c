@@ -4,13 +4,14 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param alias_remove_target_params[] = {
-    {"address", PARAM_TEXT, PARAM_SUBJECT, "the alias, or the user who forwards"},
-    {"target", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "one of its targets"},
+    {"address", PARAM_TEXT, PARAM_SUBJECT, "Address of the alias, or of the user whose mail is forwarded."},
+    {"target", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED,
+     "Target address to remove from the alias or forward."},
     {NULL},
 };
 
 static const struct verb_cell alias_remove_target_fields[] = {
-    {"left", CELL_NUMBER, "how many targets it still has; with 0 it was removed"},
+    {"left", CELL_NUMBER, "Number of targets that remain. 0 means that the alias itself was removed."},
     {NULL},
 };
 
@@ -49,7 +50,7 @@ static enum err alias_remove_target_run(struct verb *v)
 VERB(alias_remove_target) = {
     .name = "alias remove-target",
     .group = GROUP_USERS,
-    .help = "take targets from an alias or a forward; with the last one it is removed",
+    .help = "remove targets from an alias or a forward; removing the last target removes the alias or forward itself",
     .params = alias_remove_target_params,
     .fields = alias_remove_target_fields,
     .missing = VERB_NO_ALIAS,

@@ -4,14 +4,15 @@
 #include "storage/mailbox/key.h"
 
 static const struct verb_param alias_show_params[] = {
-    {"address", PARAM_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL, "the alias, or @DOMAIN for a catch-all"},
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL, "Address of the alias, or @DOMAIN for a catch-all."},
     {NULL},
 };
 
 static const struct verb_cell alias_show_fields[] = {
-    {"alias", CELL_TEXT, "its address"},
-    {"targets", CELL_TEXTS, "where its mail goes"},
-    {"forward", CELL_BOOL, "true if the address is a user's", .only = FORM_JSON, .optional = true},
+    {"alias", CELL_TEXT, "Address of the alias."},
+    {"targets", CELL_TEXTS, "Addresses to which the alias's mail is delivered."},
+    {"forward", CELL_BOOL, "True if the address belongs to a user, which makes this entry a forward. Otherwise absent.",
+     .only = FORM_JSON, .optional = true},
     {NULL},
 };
 

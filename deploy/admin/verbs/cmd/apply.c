@@ -7,32 +7,37 @@
 #define WHY_BYTES_MAX 8192
 
 static const struct verb_param apply_params[] = {
-    {"file", PARAM_INPUT, PARAM_ARG, "the tenant's state, in the form of `tenant state`", .member = VERB_WHOLE_BODY},
-    {"write", PARAM_FLAG, PARAM_OPTION, "make the changes, as the API does by default", .excludes = "dry_run"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only show them, as ctl does by default",
-     .summary = "only show the differences"},
-    {"prune", PARAM_FLAG, PARAM_OPTION, "also remove what the document's lists lack, users with their mail"},
+    {"file", PARAM_INPUT, PARAM_ARG,
+     "JSON document that describes the desired state of the tenant, in the format that `tenant state` returns.",
+     .member = VERB_WHOLE_BODY},
+    {"write", PARAM_FLAG, PARAM_OPTION, "Write the changes. This is the default in the API.", .excludes = "dry_run"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "Show the changes without writing them. This is the default in ctl.",
+     .summary = "Show the changes without writing them."},
+    {"prune", PARAM_FLAG, PARAM_OPTION,
+     "Also remove entries that are missing from the document's lists. Users are removed together with their mail."},
     {NULL},
 };
 
 static const struct verb_cell change_cells[] = {
-    {"action", CELL_TEXT, "add, change or remove"},
-    {"kind", CELL_TEXT, "tenant, domain, user, alias or identity"},
-    {"name", CELL_TEXT, "of the entry"},
-    {"member", CELL_TEXT, "that is changed; each has a row"},
-    {"before", CELL_TEXT, "its value, as JSON; none for a password"},
-    {"after", CELL_TEXT, "its new value, or the members of a new entry but its password"},
+    {"action", CELL_TEXT, "Type of change: add, change or remove."},
+    {"kind", CELL_TEXT, "Type of the affected entry: tenant, domain, user, alias or identity."},
+    {"name", CELL_TEXT, "Name of the affected entry."},
+    {"member", CELL_TEXT,
+     "Name of the JSON member that changes. Each changed member of an entry is listed separately."},
+    {"before", CELL_TEXT, "Previous value of the member, as JSON. Null for a password."},
+    {"after", CELL_TEXT,
+     "New value of the member, as JSON. For a new entry, this contains all members except the password."},
     {NULL},
 };
 
 static const struct verb_cell apply_fields[] = {
-    {"changes", CELL_LIST, "the difference", change_cells},
-    {"written", CELL_BOOL, "otherwise the rest says what would be done"},
-    {"added", CELL_NUMBER, "entries that are new"},
-    {"changed", CELL_NUMBER, "entries that differ"},
-    {"removed", CELL_NUMBER, "by `prune`"},
-    {"unchanged", CELL_NUMBER, "entries that are as the document says"},
-    {"kept", CELL_NUMBER, "entries that the document lacks, and that stay"},
+    {"changes", CELL_LIST, "Differences between the document and the tenant's current state.", change_cells},
+    {"written", CELL_BOOL, "Whether the changes were written. If false, the result shows what would be changed."},
+    {"added", CELL_NUMBER, "Number of entries added."},
+    {"changed", CELL_NUMBER, "Number of entries changed."},
+    {"removed", CELL_NUMBER, "Number of entries removed because of `prune`."},
+    {"unchanged", CELL_NUMBER, "Number of entries that already match the document."},
+    {"kept", CELL_NUMBER, "Number of existing entries that are missing from the document but are kept."},
     {NULL},
 };
 
@@ -175,9 +180,10 @@ static enum err apply_run(struct verb *v)
 VERB(apply) = {
     .name = "apply",
     .group = GROUP_CUSTOMERS,
-    .help = "show how a tenant differs from a JSON document of its domains, users and aliases (-: stdin); --write "
-            "changes it",
-    .summary = "make a tenant equal to a JSON document of its domains, users and aliases, or only show the differences",
+    .help = "show how a tenant differs from a JSON document of its domains, users and aliases (use - for stdin); "
+            "--write applies the changes",
+    .summary =
+        "change a tenant to match a JSON document of its domains, users and aliases, or only show the differences",
     .params = apply_params,
     .fields = apply_fields,
     .forms = FORM_JSON,

@@ -3,7 +3,8 @@
 
 static const struct verb_param archive_claim_params[] = {
     {"force", PARAM_FLAG, PARAM_OPTION,
-     "replace another cluster's claim; this cluster will then delete packs that the other one may need"},
+     "Claim the archive even if another cluster has claimed it. This cluster will then delete packs that the other "
+     "cluster may still need."},
     {NULL},
 };
 
@@ -25,7 +26,8 @@ static enum err archive_claim_run(struct verb *v)
 VERB(archive_claim) = {
     .name = "archive claim",
     .group = GROUP_RUNNING,
-    .help = "write this cluster's id into the archive's buckets; until then it only reads them",
+    .help =
+        "claim the archive by writing this cluster's id into its buckets; until then, the cluster only reads from them",
     .params = archive_claim_params,
     .errors = {VERB_ARCHIVE_OFF},
     .run = archive_claim_run,

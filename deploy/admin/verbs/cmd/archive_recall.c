@@ -14,9 +14,10 @@
 #define IDLE_MS_MAX 600000 /* without a recalled message */
 
 static const struct verb_param archive_recall_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user", .excludes = "all"},
-    {"all", PARAM_FLAG, PARAM_OPTION, "all users, also those who are added later"},
-    {"undo", PARAM_FLAG, PARAM_OPTION, "let the mail be archived again"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user whose archived attachments are to be recalled.",
+     .excludes = "all"},
+    {"all", PARAM_FLAG, PARAM_OPTION, "Apply to all users, including users who are added later."},
+    {"undo", PARAM_FLAG, PARAM_OPTION, "Cancel an earlier recall, so that the mail can be archived again."},
     {NULL},
 };
 
@@ -159,7 +160,8 @@ static enum err archive_recall_run(struct verb *v)
 VERB(archive_recall) = {
     .name = "archive recall",
     .group = GROUP_RUNNING,
-    .help = "bring archived attachments back to the nodes, wait for that, and keep them there until --undo",
+    .help = "copy archived attachments back to the storage nodes, wait until that is done, and keep them there until "
+            "you run this command with --undo",
     .params = archive_recall_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_ARCHIVE_OFF},

@@ -5,10 +5,10 @@
 #include "deploy/admin/verbs/archive/orders.h"
 
 static const struct verb_param archive_run_params[] = {
-    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's mail"},
+    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "Archive only this user's mail."},
     {"forget_backups", PARAM_FLAG, PARAM_OPTION,
-     "first forget the only location of `backup rotate`, whose chains may then lack attachments; with several "
-     "locations, use `backup forget`"},
+     "First unregister the only backup location of `backup rotate`. The backups in that location may then be missing "
+     "attachments. If there are several locations, use `backup forget` instead."},
     {NULL},
 };
 
@@ -32,8 +32,8 @@ static enum err archive_run_run(struct verb *v)
 VERB(archive_run) = {
     .name = "archive run",
     .group = GROUP_RUNNING,
-    .help = "archive all old attachments now, and delete the packs that are due; it waits for archive.settle, and the "
-            "nodes go on if it is interrupted",
+    .help = "archive all old attachments now, and delete the packs that are due for deletion; the command waits for "
+            "archive.settle, and the nodes continue if it is interrupted",
     .params = archive_run_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_ARCHIVE_OFF},

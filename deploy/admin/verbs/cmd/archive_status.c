@@ -10,29 +10,43 @@
 #define OWNER_WAIT_MS 5000
 
 static const struct verb_param archive_status_params[] = {
-    {"quick", PARAM_FLAG, PARAM_OPTION, "ask no bucket, and leave out the share of attachments"},
+    {"quick", PARAM_FLAG, PARAM_OPTION,
+     "Do not contact the buckets, and do not estimate the share of attachments in all mail."},
     {NULL},
 };
 
 static const struct verb_cell archive_status_fields[] = {
-    {"configured", CELL_BOOL, "whether archive.url is set"},
-    {"owner", CELL_BOOL, "whether the buckets have confirmed this cluster's claim; absent with `quick`"},
-    {"problem", CELL_TEXT, "why they have not", .optional = true},
-    {"recalled", CELL_BOOL, "whether all mail is to lie on the nodes"},
-    {"messages", CELL_NUMBER, "with archived attachments"},
-    {"bytes", CELL_BYTES, "the size of the packs, in each bucket", .title = "size"},
-    {"packs", CELL_NUMBER, "that are not dead"},
-    {"open", CELL_NUMBER, "of those, not read back yet"},
-    {"single", CELL_NUMBER, "of those, with only one sound copy"},
-    {"lost", CELL_NUMBER, "of those, with no sound copy"},
-    {"dead", CELL_NUMBER, "packs that no message needs, and that wait to be deleted"},
-    {"dead_bytes", CELL_BYTES, "their size", .title = "dead size"},
-    {"oldest_backup", CELL_TIME_MS, "packs that have died since then are kept for `backup rotate`", .optional = true},
-    {"last_pass", CELL_TIME_MS, "since when each shard has begun a visit to its accounts", .optional = true},
-    {"mail_bytes", CELL_BYTES, "an estimate of all mail, uncompressed; absent with `quick`", .title = "all mail"},
-    {"attachment_bytes", CELL_BYTES, "the part of that which is archived, or can be when it is old",
+    {"configured", CELL_BOOL, "Whether archive.url is set."},
+    {"owner", CELL_BOOL,
+     "Whether the archive's buckets confirm that this cluster has claimed them. Absent with `quick`."},
+    {"problem", CELL_TEXT, "Reason why this cluster's claim to the buckets could not be confirmed.", .optional = true},
+    {"recalled", CELL_BOOL,
+     "Whether the archive has been recalled for all users, so that all mail is to be stored on the nodes."},
+    {"messages", CELL_NUMBER, "Number of messages that have archived attachments."},
+    {"bytes", CELL_BYTES, "Total size of the packs still in use, per bucket.", .title = "size"},
+    {"packs", CELL_NUMBER,
+     "Number of packs still in use. A pack is an object in the archive that contains attachments."},
+    {"open", CELL_NUMBER,
+     "Number of packs in use that have not yet been verified by reading them back from the bucket."},
+    {"single", CELL_NUMBER, "Number of packs in use that have only one intact copy."},
+    {"lost", CELL_NUMBER, "Number of packs in use that have no intact copy."},
+    {"dead", CELL_NUMBER, "Number of packs that no message needs any more and that are waiting to be deleted."},
+    {"dead_bytes", CELL_BYTES, "Total size of the packs that are waiting to be deleted.", .title = "dead size"},
+    {"oldest_backup", CELL_TIME_MS,
+     "Time of the oldest backup kept by `backup rotate`. Packs that became unused after this time are not deleted.",
+     .optional = true},
+    {"last_pass", CELL_TIME_MS,
+     "Start time of the latest periodic archive pass over the accounts. This is the earliest such time among all "
+     "shards.",
+     .optional = true},
+    {"mail_bytes", CELL_BYTES, "Estimated uncompressed size of all mail. Absent with `quick`.", .title = "all mail"},
+    {"attachment_bytes", CELL_BYTES,
+     "Estimated size of the attachments that are archived, or that can be archived once they are old enough. Absent "
+     "with `quick`.",
      .title = "attachments"},
-    {"attachment_percent", CELL_NUMBER, "the same as a share"},
+    {"attachment_percent", CELL_NUMBER,
+     "Estimated percentage of all mail, by size, that consists of archived or archivable attachments. Absent with "
+     "`quick`."},
     {NULL},
 };
 
@@ -149,8 +163,8 @@ static enum err archive_status_run(struct verb *v)
 VERB(archive_status) = {
     .name = "archive status",
     .group = GROUP_RUNNING,
-    .help = "show what lies in the archive's buckets, and the share of attachments in all mail, also with the archive "
-            "off",
+    .help = "show what is stored in the archive's buckets, and the share of attachments in all mail; this also works "
+            "if the archive is turned off",
     .params = archive_status_params,
     .fields = archive_status_fields,
     .forms = FORMS_ALL,

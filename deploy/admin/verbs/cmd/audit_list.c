@@ -18,31 +18,39 @@
 #define HIDDEN "(hidden)"
 
 static const struct verb_param audit_list_params[] = {
-    {"subject", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "only the changes of this user, alias or other thing"},
-    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_STRICT, "only those within this domain"},
-    {"tenant", PARAM_TENANT, PARAM_OPTION, "only those of this tenant"},
-    {"since", PARAM_TIME, PARAM_OPTION, "only those from this time on", .label = "TIME"},
+    {"subject", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "List only changes to this user, alias or other object."},
+    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_STRICT, "List only changes within this domain."},
+    {"tenant", PARAM_TENANT, PARAM_OPTION, "List only changes within this tenant."},
+    {"since", PARAM_TIME, PARAM_OPTION, "List only changes made at or after this time.", .label = "TIME"},
     {"by_link", PARAM_FLAG, PARAM_OPTION,
-     "only the changes made with an invitation, a reset link or a confirmation link"},
+     "List only changes made with an invitation, a reset link or a confirmation link."},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell audit_list_rows[] = {
-    {"time", CELL_TIME_MS, "when it was asked for"},
+    {"time", CELL_TIME_MS, "Time at which the change was requested."},
     {"who", CELL_TEXT,
-     "the login or the token, as the caller has claimed it; for a customer \"provider\" if it is none of its own"},
-    {"verb", CELL_TEXT, "the command"},
-    {"subject", CELL_TEXT, "what has changed"},
-    {"before", CELL_TEXT, "its old state; empty if there was none"},
-    {"after", CELL_TEXT, "its new state; empty if there is none"},
-    {"domain", CELL_TEXT, "to which it belonged; empty if to none", .only = FORM_JSON},
-    {"tenant", CELL_TEXT, "the same for the tenant", .only = FORM_JSON},
-    {"client", CELL_TEXT, "the IP address of the API's client; empty for ctl", .only = FORM_JSON},
-    {"host", CELL_TEXT, "where ctl or the API ran, as it has claimed; empty for a customer", .only = FORM_JSON},
-    {"peer", CELL_TEXT, "its certificate, local user or address, as the node has seen it; empty for a customer",
+     "Login or token that made the change, as reported by the caller. A customer sees \"provider\" for changes that "
+     "were not made by its own logins or tokens."},
+    {"verb", CELL_TEXT, "Command that made the change."},
+    {"subject", CELL_TEXT, "Name of the object that was changed, such as a user or an alias."},
+    {"before", CELL_TEXT, "State of the object before the change. Empty if there was no previous state."},
+    {"after", CELL_TEXT, "State of the object after the change. Empty if there is no new state."},
+    {"domain", CELL_TEXT, "Domain to which the changed object belonged. Empty if it belonged to no domain.",
      .only = FORM_JSON},
-    {"request", CELL_TEXT, "the id that the node's log has too", .only = FORM_JSON},
+    {"tenant", CELL_TEXT, "Tenant to which the changed object belonged. Empty if it belonged to no tenant.",
+     .only = FORM_JSON},
+    {"client", CELL_TEXT, "IP address of the API client that made the change. Empty for changes made with ctl.",
+     .only = FORM_JSON},
+    {"host", CELL_TEXT,
+     "Host on which ctl or the API server ran, as reported by that program. Empty when a customer reads the log.",
+     .only = FORM_JSON},
+    {"peer", CELL_TEXT,
+     "Certificate, local user or address of ctl or the API server, as seen by the storage node. Empty when a customer "
+     "reads the log.",
+     .only = FORM_JSON},
+    {"request", CELL_TEXT, "Id of the request, which also appears in the storage node's log.", .only = FORM_JSON},
     {NULL},
 };
 
@@ -315,7 +323,7 @@ static enum err audit_list_run(struct verb *v)
 VERB(audit_list) = {
     .name = "audit list",
     .group = GROUP_CUSTOMERS,
-    .help = "list who has changed what, the newest first",
+    .help = "list the audit log, which records who changed what, newest first",
     .params = audit_list_params,
     .rows = audit_list_rows,
     .forms = FORMS_ALL,

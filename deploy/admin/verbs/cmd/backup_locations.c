@@ -1,10 +1,14 @@
 #include "deploy/admin/verbs/archive/locations.h"
 
 static const struct verb_cell backup_locations_rows[] = {
-    {"id", CELL_TEXT, "identifies the location for `backup forget`"},
-    {"location", CELL_TEXT, "the folder or bucket URL; no value if only its hash is registered"},
-    {"last_run", CELL_TIME, "when `backup rotate` last ran there, to within an hour", .before = "\tlast_run="},
-    {"oldest_backup", CELL_TIME, "the archive keeps packs that have died since then", .before = "\toldest_backup="},
+    {"id", CELL_TEXT, "Id of the backup location, for use with `backup forget`."},
+    {"location", CELL_TEXT,
+     "Folder or bucket URL of the backup location. Null if only a hash of the location is registered."},
+    {"last_run", CELL_TIME, "Time at which `backup rotate` last ran for this location, accurate to one hour.",
+     .before = "\tlast_run="},
+    {"oldest_backup", CELL_TIME,
+     "Time of the oldest backup in this location. The archive keeps packs that became unused after this time.",
+     .before = "\toldest_backup="},
     {NULL},
 };
 

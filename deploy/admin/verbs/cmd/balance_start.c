@@ -8,7 +8,7 @@ static enum err balance_start_run(struct verb *v)
 VERB(balance_start) = {
     .name = "balance start",
     .group = GROUP_CLUSTER,
-    .help = "let the cluster even out fill, replicas and leaders again, after `balance stop`",
+    .help = "resume balancing disk usage, replicas and leaders across the nodes after `balance stop`",
     .run = balance_start_run,
     .route = "POST /v1/balance/start",
 };

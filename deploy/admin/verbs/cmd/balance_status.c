@@ -3,43 +3,48 @@
 #include "proto/cluster/balance_words.h"
 
 static const struct verb_cell node_cells[] = {
-    {"node", CELL_NUMBER, "its id"},
-    {"fill_percent", CELL_NUMBER, "of its capacity", .before = "\tfill=", .title = "fill %"},
-    {"used_bytes", CELL_BYTES, "of its store", .before = "\tused=", .title = "used"},
-    {"capacity_bytes", CELL_BYTES, "what its store can grow to", .before = "\tcapacity=", .title = "capacity"},
-    {"replicas", CELL_NUMBER, "that it has", .before = "\treplicas="},
-    {"leaders", CELL_NUMBER, "shards that it leads", .before = "\tleaders="},
-    {"requests_per_minute", CELL_NUMBER, "to these shards", .before = "\trequests/min=", .title = "requests/min"},
+    {"node", CELL_NUMBER, "Id of the storage node."},
+    {"fill_percent", CELL_NUMBER, "Percentage of the node's capacity that is in use.",
+     .before = "\tfill=", .title = "fill %"},
+    {"used_bytes", CELL_BYTES, "Space used in the node's store.", .before = "\tused=", .title = "used"},
+    {"capacity_bytes", CELL_BYTES, "Maximum size to which the node's store can grow.",
+     .before = "\tcapacity=", .title = "capacity"},
+    {"replicas", CELL_NUMBER, "Number of replicas stored on the node.", .before = "\treplicas="},
+    {"leaders", CELL_NUMBER, "Number of shards that the node leads.", .before = "\tleaders="},
+    {"requests_per_minute", CELL_NUMBER, "Number of requests per minute to the shards that the node leads.",
+     .before = "\trequests/min=", .title = "requests/min"},
     {NULL},
 };
 
 static const struct verb_cell move_cells[] = {
-    {"shard", CELL_NUMBER, "0 is the directory"},
-    {"what", CELL_TEXT, "leader or replica"},
-    {"from", CELL_NUMBER, "the node that gives it up", .before = "\tfrom="},
-    {"to", CELL_NUMBER, "the node that gets it", .before = "\tto="},
-    {"bytes", CELL_BYTES, "the shard's size", .before = "\tbytes=", .title = "size"},
-    {"state", CELL_TEXT, "planned or begun"},
-    {"reason", CELL_TEXT, "in one word"},
-    {"why", CELL_TEXT, "in a sentence"},
+    {"shard", CELL_NUMBER, "Number of the shard whose leader or replica is moved. Shard 0 is the directory."},
+    {"what", CELL_TEXT, "What is moved between the nodes: leader or replica."},
+    {"from", CELL_NUMBER, "Id of the node that the leadership or replica is moved from.", .before = "\tfrom="},
+    {"to", CELL_NUMBER, "Id of the node that the leadership or replica is moved to.", .before = "\tto="},
+    {"bytes", CELL_BYTES, "Size of the shard.", .before = "\tbytes=", .title = "size"},
+    {"state", CELL_TEXT, "State of the move: planned or begun."},
+    {"reason", CELL_TEXT, "Reason for the move, as a single keyword."},
+    {"why", CELL_TEXT, "Reason for the move, as a sentence."},
     {NULL},
 };
 
 static const struct verb_cell obstacle_cells[] = {
-    {"reason", CELL_TEXT, "in one word"},
-    {"node", CELL_NUMBER, "that it is about", .before = "\tnode="},
-    {"shard", CELL_NUMBER, "that it is about", .before = "\tshard="},
-    {"why", CELL_TEXT, "in a sentence"},
+    {"reason", CELL_TEXT, "Reason why balancing is blocked, as a single keyword."},
+    {"node", CELL_NUMBER, "Id of the node that the obstacle concerns, if any.", .before = "\tnode="},
+    {"shard", CELL_NUMBER, "Number of the shard that the obstacle concerns, if any.", .before = "\tshard="},
+    {"why", CELL_TEXT, "Reason why balancing is blocked, as a sentence."},
     {NULL},
 };
 
 static const struct verb_cell balance_status_fields[] = {
-    {"state", CELL_TEXT, "moving, stopped, blocked or even"},
-    {"stopped", CELL_BOOL, "by `balance stop`"},
-    {"pending", CELL_NUMBER, "moves that are planned or under way"},
-    {"nodes", CELL_LIST, "the members", .cells = node_cells},
-    {"moves", CELL_LIST, "the first of the pending moves", .cells = move_cells},
-    {"obstacles", CELL_LIST, "what keeps the cluster from being evened out", .cells = obstacle_cells},
+    {"state", CELL_TEXT, "State of cluster balancing: moving, stopped, blocked or even (balanced)."},
+    {"stopped", CELL_BOOL, "Whether balancing has been stopped with `balance stop`."},
+    {"pending", CELL_NUMBER, "Number of moves that are planned or in progress."},
+    {"nodes", CELL_LIST, "Storage nodes that are members of the cluster, with their usage and load.",
+     .cells = node_cells},
+    {"moves", CELL_LIST, "Moves that are planned or in progress. If there are many, only the first ones are listed.",
+     .cells = move_cells},
+    {"obstacles", CELL_LIST, "Conditions that prevent the cluster from being balanced.", .cells = obstacle_cells},
     {NULL},
 };
 
@@ -108,8 +113,8 @@ static enum err balance_status_run(struct verb *v)
 VERB(balance_status) = {
     .name = "balance status",
     .group = GROUP_CLUSTER,
-    .help = "show each node's fill, replicas, leaders and load, the moves that are planned or under way and why, and "
-            "what keeps the cluster from being evened out",
+    .help = "show each node's disk usage, replicas, leaders and load, the planned and running moves with their "
+            "reasons, and anything that prevents the cluster from being balanced",
     .fields = balance_status_fields,
     .forms = FORMS_ALL,
     .run = balance_status_run,

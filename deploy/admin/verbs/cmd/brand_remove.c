@@ -13,7 +13,7 @@ static enum err brand_remove_run(struct verb *v)
 VERB(brand_remove) = {
     .name = "brand remove",
     .group = GROUP_CUSTOMERS,
-    .help = "remove the brand of the cluster, or of a tenant, which then has the cluster's",
+    .help = "remove the brand of the cluster or of a tenant; a tenant without a brand uses the cluster's brand",
     .params = brand_remove_params,
     .missing = VERB_NO_TENANT,
     .run = brand_remove_run,

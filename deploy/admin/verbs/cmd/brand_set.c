@@ -38,12 +38,14 @@ static enum err brand_url_check(struct verb *v, const struct verb_param *p, cons
 
 static const struct verb_param brand_set_params[] = {
     VERB_BRAND_OWNER_PARAM,
-    {"name", PARAM_TEXT, FIELD_USE, "what the service is called", .check = brand_name_check},
-    {"color", PARAM_TEXT, FIELD_USE, "its colour, such as #0a7d55", .check = brand_color_check},
-    {"help_url", PARAM_TEXT, FIELD_USE, "where users get help", .label = "URL", .check = brand_url_check},
-    {"webmail_url", PARAM_TEXT, FIELD_USE, "where they read mail in a browser", .label = "URL",
+    {"name", PARAM_TEXT, FIELD_USE, "Name of the mail service, as shown to customers.", .check = brand_name_check},
+    {"color", PARAM_TEXT, FIELD_USE, "Brand colour in hexadecimal notation, such as #0a7d55.",
+     .check = brand_color_check},
+    {"help_url", PARAM_TEXT, FIELD_USE, "URL of the page where users can get help.", .label = "URL",
      .check = brand_url_check},
-    {"logo", PARAM_INPUT, FIELD_USE, "a PNG or JPEG file of up to 60 KiB; in JSON as base64", .label = "FILE"},
+    {"webmail_url", PARAM_TEXT, FIELD_USE, "URL of the webmail application.", .label = "URL", .check = brand_url_check},
+    {"logo", PARAM_INPUT, FIELD_USE,
+     "Logo, as a PNG or JPEG file of at most 60 KiB. In JSON, the file must be encoded as base64.", .label = "FILE"},
     {NULL},
 };
 
@@ -104,7 +106,7 @@ static enum err brand_set_run(struct verb *v)
 VERB(brand_set) = {
     .name = "brand set",
     .group = GROUP_CUSTOMERS,
-    .help = "set the name, logo, colour and links that customers see; what is left out stays",
+    .help = "set the name, logo, colour and links that customers see; values that you omit are not changed",
     .params = brand_set_params,
     .fields = verb_brand_cells,
     .forms = FORMS_ALL,

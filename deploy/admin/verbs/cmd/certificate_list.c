@@ -7,18 +7,19 @@
 #include "proto/base/minmax.h"
 
 static const struct verb_param certificate_list_params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only the host names of this domain"},
+    {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "List only the host names of this domain."},
     {NULL},
 };
 
 static const struct verb_cell certificate_list_rows[] = {
-    {"name", CELL_TEXT, "the host name"},
-    {"domain", CELL_TEXT, "the hosted domain that it has its certificate for", .only = FORM_JSON},
-    {"certificate", CELL_TEXT, "none, valid or expired"},
-    {"expires", CELL_TIME, "the end of its certificate"},
-    {"next_try", CELL_TIME, "the next order"},
-    {"failures", CELL_NUMBER, "in a row"},
-    {"error", CELL_TEXT, "of the last one"},
+    {"name", CELL_TEXT, "Host name that the certificate is for."},
+    {"domain", CELL_TEXT, "Hosted domain for which this host name's certificate is ordered, if any.",
+     .only = FORM_JSON},
+    {"certificate", CELL_TEXT, "State of the certificate: none, valid or expired."},
+    {"expires", CELL_TIME, "Time at which the certificate expires."},
+    {"next_try", CELL_TIME, "Time of the next attempt to order a certificate for this host name."},
+    {"failures", CELL_NUMBER, "Number of consecutive failed certificate orders for this host name."},
+    {"error", CELL_TEXT, "Error message of the most recent failed certificate order."},
     {NULL},
 };
 
@@ -100,7 +101,7 @@ static enum err certificate_list_run(struct verb *v)
 VERB(certificate_list) = {
     .name = "certificate list",
     .group = GROUP_START,
-    .help = "list the names that ACME looks after, with expiry, next try and last error",
+    .help = "list the host names whose certificates are managed through ACME, with expiry, next attempt and last error",
     .params = certificate_list_params,
     .rows = certificate_list_rows,
     .forms = FORMS_ALL,

@@ -8,7 +8,10 @@
 #define CUSTOMER_WAIT_S (15 * 60)
 
 static const struct verb_param certificate_renew_params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "a host name, or a hosted domain", .member = "domain"},
+    {"name", PARAM_WORD, PARAM_SUBJECT,
+     "Host name whose certificate is to be renewed, or a hosted domain to renew the certificates of all its host "
+     "names.",
+     .member = "domain"},
     {NULL},
 };
 
@@ -110,7 +113,8 @@ static enum err certificate_renew_run(struct verb *v)
 VERB(certificate_renew) = {
     .name = "certificate renew",
     .group = GROUP_START,
-    .help = "have ACME try a name, or all names of a domain, now; ends the pause after failures",
+    .help = "order a certificate through ACME now, for a host name or for all host names of a domain; this also ends "
+            "the pause that follows failed orders",
     .params = certificate_renew_params,
     .missing = "ACME looks after no such name (see `pillarbox ctl certificate list`)",
     .errors = {VERB_SETTING_TOO_LARGE},

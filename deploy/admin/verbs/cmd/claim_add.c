@@ -12,7 +12,7 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param claim_add_params[] = {
-    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "the domain that the tenant wants"},
+    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "Domain to claim for the tenant."},
     VERB_CLAIM_TENANT_PARAM,
     {NULL},
 };
@@ -192,8 +192,8 @@ static enum err claim_add_run(struct verb *v)
 VERB(claim_add) = {
     .name = "claim add",
     .group = GROUP_CUSTOMERS,
-    .help = "claim a domain for a tenant, and give the TXT record that proves it; run again, it adds the domain if DNS "
-            "has that record",
+    .help = "claim a domain for a tenant, and show the TXT record that proves ownership; repeat this once the record "
+            "is in DNS to add the domain",
     .params = claim_add_params,
     .fields = verb_claim_cells,
     .forms = FORMS_ALL,

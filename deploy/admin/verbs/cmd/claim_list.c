@@ -6,7 +6,7 @@
 
 static const struct verb_param claim_list_params[] = {
     VERB_CLAIM_TENANT_PARAM,
-    {"check", PARAM_FLAG, PARAM_OPTION, "check whether DNS has the records"},
+    {"check", PARAM_FLAG, PARAM_OPTION, "Check whether each claim's TXT record is published in DNS."},
     {NULL},
 };
 
@@ -80,7 +80,7 @@ static enum err claim_list_run(struct verb *v)
 VERB(claim_list) = {
     .name = "claim list",
     .group = GROUP_CUSTOMERS,
-    .help = "list the domains that tenants have claimed and not yet proven",
+    .help = "list the domains that tenants have claimed but whose ownership is not yet proven",
     .params = claim_list_params,
     .rows = verb_claim_cells,
     .forms = FORMS_ALL,

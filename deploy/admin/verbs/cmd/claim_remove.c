@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param claim_remove_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "the domain that was claimed"},
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "Domain whose claim is to be withdrawn."},
     VERB_CLAIM_TENANT_PARAM,
     {NULL},
 };
@@ -20,7 +20,7 @@ static enum err claim_remove_run(struct verb *v)
 VERB(claim_remove) = {
     .name = "claim remove",
     .group = GROUP_CUSTOMERS,
-    .help = "withdraw a tenant's claim of a domain",
+    .help = "withdraw a tenant's claim to a domain",
     .params = claim_remove_params,
     .missing = "there is no such claim",
     .run = claim_remove_run,

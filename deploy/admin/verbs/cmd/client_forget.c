@@ -24,7 +24,7 @@ static enum err client_forget_run(struct verb *v)
 VERB(client_forget) = {
     .name = "client forget",
     .group = GROUP_RECEIVING,
-    .help = "make an address unknown again; after an hour it can become known good anew",
+    .help = "remove an IP address from the automatic allowlist; it can be added again after an hour",
     .params = verb_client_params,
     .run = client_forget_run,
     .route = "DELETE /v1/clients/{ip}",

@@ -2,16 +2,17 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_cell count_cells[] = {
-    {"what", CELL_TEXT, "the counter"},
-    {"address", CELL_NUMBER, "its value for the address", .before = "\taddress="},
-    {"network", CELL_NUMBER, "and for the address's network", .before = "\tnetwork="},
+    {"what", CELL_TEXT, "Name of the counter, such as connections_per_minute."},
+    {"address", CELL_NUMBER, "Value of the counter for the client's IP address.", .before = "\taddress="},
+    {"network", CELL_NUMBER, "Value of the counter for the network that contains the client's IP address.",
+     .before = "\tnetwork="},
     {NULL},
 };
 
 static const struct verb_cell client_show_fields[] = {
-    {"known_good", CELL_BOOL, "whether the address is allowlisted"},
-    {"until", CELL_TIME, "when that ends"},
-    {"counts", CELL_LIST, "the sums of all frontends", count_cells},
+    {"known_good", CELL_BOOL, "Whether the IP address is on the automatic allowlist."},
+    {"until", CELL_TIME, "Time at which the IP address expires from the allowlist."},
+    {"counts", CELL_LIST, "Abuse protection counters for the client, summed over all frontends.", count_cells},
     {NULL},
 };
 
@@ -64,7 +65,8 @@ static enum err client_show_run(struct verb *v)
 VERB(client_show) = {
     .name = "client show",
     .group = GROUP_RECEIVING,
-    .help = "show whether an address is known good, and what the frontends have counted of it and of its network",
+    .help = "show whether an IP address is on the automatic allowlist, and the frontends' counters for the address and "
+            "its network",
     .params = verb_client_params,
     .fields = client_show_fields,
     .forms = FORMS_ALL,

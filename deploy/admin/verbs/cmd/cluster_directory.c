@@ -12,7 +12,8 @@ static enum err nodes_check(struct verb *v, const struct verb_param *p, const ch
 }
 
 static const struct verb_param cluster_directory_params[] = {
-    {"nodes", PARAM_NUMBER, PARAM_SUBJECT, "the number of nodes with a replica of the directory", .check = nodes_check},
+    {"nodes", PARAM_NUMBER, PARAM_SUBJECT, "Number of nodes that store a replica of the directory.",
+     .check = nodes_check},
     {NULL},
 };
 
@@ -34,8 +35,8 @@ static enum err cluster_directory_run(struct verb *v)
 VERB(cluster_directory) = {
     .name = "cluster directory",
     .group = GROUP_CLUSTER,
-    .help = "set on how many nodes the directory lies, if there are as many (16 at first); it never has fewer replicas "
-            "than other shards",
+    .help = "set how many nodes store a replica of the directory, if the cluster has that many (initially 16); the "
+            "directory never has fewer replicas than other shards",
     .params = cluster_directory_params,
     .run = cluster_directory_run,
     .route = "PUT /v1/cluster/directory",

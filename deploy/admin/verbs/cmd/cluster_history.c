@@ -8,30 +8,37 @@
 #define ANSWER_ARENA_BYTES (4 * 1024 * 1024)
 
 static const struct verb_cell sample_cells[] = {
-    {"time", CELL_TIME_MS, "when the step began"},
-    {"delivered", CELL_NUMBER, "messages stored in mailboxes, one for each recipient"},
-    {"sent", CELL_NUMBER, "messages that other servers have taken, one for each recipient"},
-    {"writes", CELL_NUMBER, "of any kind"},
-    {"reads", CELL_NUMBER, "of accounts' shards"},
+    {"time", CELL_TIME_MS, "Start time of the sampling interval."},
+    {"delivered", CELL_NUMBER,
+     "Number of messages delivered to local mailboxes in the interval, counted once per recipient."},
+    {"sent", CELL_NUMBER,
+     "Number of messages accepted by other mail servers in the interval, counted once per recipient."},
+    {"writes", CELL_NUMBER, "Number of write requests of any kind in the interval."},
+    {"reads", CELL_NUMBER, "Number of read requests to the shards that store accounts in the interval."},
     {"write_p50_us", CELL_NUMBER,
-     "the median time from a write's arrival at its leader to its commit; 0 without writes"},
-    {"write_p99_us", CELL_NUMBER, "the 99th percentile of that"},
-    {"read_p50_us", CELL_NUMBER, "the median time to answer a read; 0 without reads"},
-    {"read_p99_us", CELL_NUMBER, "the 99th percentile of that"},
+     "Median time from the arrival of a write at the shard's leader to its commit, in microseconds. 0 if there were no "
+     "writes."},
+    {"write_p99_us", CELL_NUMBER,
+     "99th percentile of the time from the arrival of a write at the shard's leader to its commit, in microseconds."},
+    {"read_p50_us", CELL_NUMBER, "Median time to answer a read request, in microseconds. 0 if there were no reads."},
+    {"read_p99_us", CELL_NUMBER, "99th percentile of the time to answer a read request, in microseconds."},
     {NULL},
 };
 
 static const struct verb_cell cluster_history_node_cells[] = {
-    {"node", CELL_NUMBER, "its id"},
-    {"answered", CELL_BOOL, "if not, the cluster's sums lack its share"},
-    {"samples", CELL_LIST, "its own; none if it has not answered", sample_cells, .only = FORM_JSON},
+    {"node", CELL_NUMBER, "Id of the storage node."},
+    {"answered", CELL_BOOL, "Whether the node answered. If false, the cluster's totals do not include this node."},
+    {"samples", CELL_LIST, "Samples of this node alone. Empty if the node did not answer.", sample_cells,
+     .only = FORM_JSON},
     {NULL},
 };
 
 static const struct verb_cell cluster_history_fields[] = {
-    {"nodes", CELL_LIST, "the storage nodes", cluster_history_node_cells},
-    {"samples", CELL_LIST, "the cluster's sums, the oldest first; the last step is not over", sample_cells},
-    {"step_ms", CELL_NUMBER, "the length of a step"},
+    {"nodes", CELL_LIST, "Storage nodes of the cluster, each with its own samples.", cluster_history_node_cells},
+    {"samples", CELL_LIST,
+     "Totals for the whole cluster per sampling interval, oldest first. The last interval is still in progress.",
+     sample_cells},
+    {"step_ms", CELL_NUMBER, "Length of a sampling interval, in milliseconds."},
     {NULL},
 };
 
@@ -145,7 +152,7 @@ static enum err cluster_history_run(struct verb *v)
 VERB(cluster_history) = {
     .name = "cluster history",
     .group = GROUP_RUNNING,
-    .help = "show the mail and the latency of each minute of the last hour",
+    .help = "show the mail volume and the request latency for each minute of the last hour",
     .fields = cluster_history_fields,
     .forms = FORMS_ALL,
     .run = cluster_history_run,

@@ -11,7 +11,7 @@ static enum err odd_number_check(struct verb *v, const struct verb_param *p, con
 }
 
 static const struct verb_param cluster_replicas_params[] = {
-    {"replicas", PARAM_NUMBER, PARAM_SUBJECT, "the number of replicas of each shard", .label = "1|3|5",
+    {"replicas", PARAM_NUMBER, PARAM_SUBJECT, "Number of replicas of each shard: 1, 3 or 5.", .label = "1|3|5",
      .check = odd_number_check},
     {NULL},
 };
@@ -30,7 +30,7 @@ static enum err cluster_replicas_run(struct verb *v)
 VERB(cluster_replicas) = {
     .name = "cluster replicas",
     .group = GROUP_CLUSTER,
-    .help = "set how many replicas each shard has, where there are as many nodes (5 at first)",
+    .help = "set how many replicas each shard has, if the cluster has that many nodes (initially 5)",
     .params = cluster_replicas_params,
     .run = cluster_replicas_run,
     .route = "PUT /v1/cluster/replicas",

@@ -7,61 +7,78 @@
 #include "proto/cluster/level.h"
 
 static const struct verb_param cluster_status_params[] = {
-    {"shards", PARAM_FLAG, PARAM_OPTION, "also each shard's leader"},
+    {"shards", PARAM_FLAG, PARAM_OPTION, "Also list the leader of each shard."},
     {NULL},
 };
 
 static const struct verb_cell cluster_status_node_cells[] = {
-    {"node", CELL_NUMBER, "its id", .before = "node "},
-    {"state", CELL_TEXT, "member, draining, down, away, waiting or removed"},
-    {"leads", CELL_NUMBER, "shards that it leads", .before = "\tleads="},
-    {"peer", CELL_TEXT, "its address for other nodes", .before = "\tpeer="},
-    {"rpc", CELL_TEXT, "its address for requests", .before = "\trpc="},
-    {"events", CELL_TEXT, "its address for change hints", .before = "\tevents="},
-    {"disk", CELL_TEXT, "\"full\", if it is", .before = "\tdisk=", .optional = true},
-    {"clock", CELL_TEXT, "how far its clock is off, if it is", .before = "\tclock=", .optional = true},
-    {"damage", CELL_TEXT, "repairing, rebuilding, damaged or disputed, if a replica of it is",
+    {"node", CELL_NUMBER, "Id of the storage node.", .before = "node "},
+    {"state", CELL_TEXT, "State of the node: member, draining, down, away, waiting or removed."},
+    {"leads", CELL_NUMBER, "Number of shards that the node leads.", .before = "\tleads="},
+    {"peer", CELL_TEXT, "Address at which other storage nodes connect to this node.", .before = "\tpeer="},
+    {"rpc", CELL_TEXT, "Address at which the node accepts RPC requests.", .before = "\trpc="},
+    {"events", CELL_TEXT, "Address at which the node notifies frontends of changes to accounts.",
+     .before = "\tevents="},
+    {"disk", CELL_TEXT, "Set to \"full\" if the node's disk is full. Otherwise absent.",
+     .before = "\tdisk=", .optional = true},
+    {"clock", CELL_TEXT, "Offset of the node's clock, such as +2.5s. Present only if the clock is out of sync.",
+     .before = "\tclock=", .optional = true},
+    {"damage", CELL_TEXT,
+     "Condition of the node's worst replica: repairing, rebuilding, damaged or disputed. Absent if all of its replicas "
+     "are healthy.",
      .before = "\tdamage=", .optional = true},
     {NULL},
 };
 
 static const struct verb_cell pin_cells[] = {
-    {"shard", CELL_NUMBER, "that is pinned", .before = "pin\tshard=", .title = "pinned shard"},
-    {"nodes", CELL_NUMBERS, "its voters", .before = "\tnodes=", .optional = true},
-    {"leader", CELL_NUMBER, "the node that should lead it", .before = "\tleader=", .optional = true},
+    {"shard", CELL_NUMBER, "Number of the pinned shard.", .before = "pin\tshard=", .title = "pinned shard"},
+    {"nodes", CELL_NUMBERS, "Ids of the nodes to which the shard's voting replicas are pinned.",
+     .before = "\tnodes=", .optional = true},
+    {"leader", CELL_NUMBER, "Id of the node that should lead the pinned shard.",
+     .before = "\tleader=", .optional = true},
     {NULL},
 };
 
 static const struct verb_cell risk_cells[] = {
-    {"kind", CELL_TEXT, "zone or host", .before = "loss of ", .title = "loss of"},
-    {"name", CELL_TEXT, "empty for all nodes that have none", .before = " "},
-    {"shards", CELL_NUMBER, "that have a majority, and would lose it",
+    {"kind", CELL_TEXT, "Type of failure domain: zone or host.", .before = "loss of ", .title = "loss of"},
+    {"name", CELL_TEXT, "Name of the zone or host. An empty name stands for all nodes that have no such name set.",
+     .before = " "},
+    {"shards", CELL_NUMBER, "Number of shards that have a majority now, but would lose it if this zone or host failed.",
      .before = "\twould_stop=", .title = "would stop"},
     {NULL},
 };
 
 static const struct verb_cell leader_cells[] = {
-    {"shard", CELL_NUMBER, "0 is the directory", .before = "shard "},
-    {"leader", CELL_NUMBER, "0: none is known", .before = "\tleader="},
-    {"term", CELL_NUMBER, "its Raft term", .before = "\tterm="},
+    {"shard", CELL_NUMBER, "Number of the shard. Shard 0 is the directory.", .before = "shard "},
+    {"leader", CELL_NUMBER, "Id of the node that leads the shard. 0 means that no leader is known.",
+     .before = "\tleader="},
+    {"term", CELL_NUMBER, "Current Raft term of the shard.", .before = "\tterm="},
     {NULL},
 };
 
 static const struct verb_cell cluster_status_fields[] = {
-    {"cluster", CELL_TEXT, "its id"},
-    {"node", CELL_NUMBER, "whose view this is", .title = "node that answers"},
-    {"shards", CELL_NUMBER, "with the directory"},
-    {"led", CELL_NUMBER, "shards that have a leader"},
-    {"level", CELL_NUMBER, "says which features all nodes have, during an upgrade"},
-    {"program_level", CELL_NUMBER, "the same for the program of the node that answers"},
-    {"replicas", CELL_NUMBER, "of each shard, where there are as many nodes"},
-    {"restoring", CELL_BOOL, "a restore has not ended, so the cluster serves nobody"},
-    {"nodes", CELL_LIST, "the node table", .cells = cluster_status_node_cells},
-    {"pins", CELL_LIST, "shards that an operator has placed", .cells = pin_cells},
-    {"at_risk", CELL_LIST, "what the loss of each zone and host would stop; absent while that is not known",
+    {"cluster", CELL_TEXT, "Id of the cluster."},
+    {"node", CELL_NUMBER,
+     "Id of the node that answered the request. The result reflects that node's view of the cluster.",
+     .title = "node that answers"},
+    {"shards", CELL_NUMBER, "Number of shards, including the directory."},
+    {"led", CELL_NUMBER, "Number of shards that have a leader."},
+    {"level", CELL_NUMBER,
+     "Feature level of the cluster: the version of formats and operations that all nodes support."},
+    {"program_level", CELL_NUMBER, "Highest feature level that the software on the answering node supports."},
+    {"replicas", CELL_NUMBER,
+     "Configured number of replicas per shard. Shards have fewer replicas if the cluster has fewer nodes."},
+    {"restoring", CELL_BOOL, "Whether a restore is unfinished. If true, the cluster does not serve any clients."},
+    {"nodes", CELL_LIST, "Storage nodes that are registered in the cluster.", .cells = cluster_status_node_cells},
+    {"pins", CELL_LIST, "Shards that an operator has pinned to specific nodes.", .cells = pin_cells},
+    {"at_risk", CELL_LIST,
+     "For each zone and host, the number of shards that would stop if it failed. Absent while this is not known.",
      .cells = risk_cells},
-    {"leaders", CELL_LIST, "with `shards`", .cells = leader_cells},
-    {"io_backends", CELL_LIST, "the running processes that report to the node; absent if the node does not list them",
+    {"leaders", CELL_LIST, "Leader of each shard. Present only if the parameter `shards` is given.",
+     .cells = leader_cells},
+    {"io_backends", CELL_LIST,
+     "I/O backends of the running processes that report to the answering node. Absent if the node does not list these "
+     "processes.",
      .cells = io_backend_cells},
     {NULL},
 };
@@ -215,9 +232,9 @@ static enum err cluster_status_run(struct verb *v)
 VERB(cluster_status) = {
     .name = "cluster status",
     .group = GROUP_CLUSTER,
-    .help = "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader, or a node is "
-            "down or damaged)",
-    .summary = "show nodes and leaders as the asked node sees them",
+    .help = "show the nodes and shard leaders as seen by the node that answers (exit status 1 if a shard has no "
+            "leader, or a node is down or damaged)",
+    .summary = "show the nodes and shard leaders as seen by the node that answers",
     .params = cluster_status_params,
     .fields = cluster_status_fields,
     .forms = FORMS_ALL,

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/tokens/token.h"
 
 static const struct verb_param console_kick_params[] = {
-    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "the session's id, from `console sessions`"},
+    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "Id of the session to end, as listed by `console sessions`."},
     {NULL},
 };
 
@@ -13,7 +13,7 @@ static enum err console_kick_run(struct verb *v)
 VERB(console_kick) = {
     .name = "console kick",
     .group = GROUP_CUSTOMERS,
-    .help = "end a session of the console",
+    .help = "end a console session",
     .params = console_kick_params,
     .missing = "there is no such session",
     .run = console_kick_run,

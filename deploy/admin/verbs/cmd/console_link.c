@@ -9,19 +9,20 @@
 #define VALID_MS_MAX (UINT64_C(7) * 24 * 3600 * 1000)
 
 static const struct verb_param console_link_params[] = {
-    {"role", PARAM_CHOICE, PARAM_OPTION, "the role that the link signs in with", .choices = VERB_ROLES,
-     .otherwise = "operator"},
+    {"role", PARAM_CHOICE, PARAM_OPTION, "Role of the console session that the sign-in link opens.",
+     .choices = VERB_ROLES, .otherwise = "operator"},
     VERB_SCOPE_PARAMS,
-    {"valid", PARAM_DURATION, PARAM_OPTION, "how long the link is valid, up to 7 days", .label = "AGE",
+    {"valid", PARAM_DURATION, PARAM_OPTION, "How long the sign-in link remains valid, at most 7 days.", .label = "AGE",
      .otherwise = "60s"},
-    {"url", PARAM_WORD, PARAM_OPTION, "the console's address, in place of the key api.url", .role = ROLE_OPERATOR},
+    {"url", PARAM_WORD, PARAM_OPTION, "Base URL of the console to use in the link, instead of the configured api.url.",
+     .role = ROLE_OPERATOR},
     {NULL},
 };
 
 static const struct verb_cell console_link_fields[] = {
-    {"url", CELL_TEXT, "opens the console and signs in, once; none if the console has no address"},
-    {"link", CELL_TEXT, "its secret alone"},
-    {"expires", CELL_TIME, "when it ends unused"},
+    {"url", CELL_TEXT, "Single-use URL that opens the console and signs in. Null if no console address is configured."},
+    {"link", CELL_TEXT, "Secret of the sign-in link, without the rest of the URL."},
+    {"expires", CELL_TIME, "Time at which the sign-in link expires if it has not been used."},
     {NULL},
 };
 
@@ -119,8 +120,8 @@ static enum err console_link_run(struct verb *v)
 VERB(console_link) = {
     .name = "console link",
     .group = GROUP_CUSTOMERS,
-    .help = "print a link that signs in to the console, once",
-    .summary = "make a link that signs in to the console, once",
+    .help = "print a single-use sign-in link for the console",
+    .summary = "create a single-use sign-in link for the console",
     .params = console_link_params,
     .fields = console_link_fields,
     .forms = FORMS_ALL,

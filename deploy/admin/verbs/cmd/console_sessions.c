@@ -4,20 +4,22 @@
 #include "deploy/admin/verbs/tokens/rights.h"
 
 static const struct verb_param console_sessions_params[] = {
-    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's sessions"},
+    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "List only this user's sessions."},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell console_sessions_rows[] = {
-    {"id", CELL_TEXT, "by which it is ended"},
-    {"login", CELL_TEXT, "who has signed in, or has made the link"},
-    {"role", CELL_TEXT, "what it may do"},
-    {"scope", CELL_TEXT, "where, if the role has a scope"},
-    {"client", CELL_TEXT, "the IP address from which it began; customers do not get that of a link"},
-    {"created", CELL_TIME, "when it began", .before = "\tcreated="},
-    {"expires", CELL_TIME, "when it ends", .before = "\texpires="},
-    {"current", CELL_BOOL, "it has sent this request", .only = FORM_JSON},
+    {"id", CELL_TEXT, "Id of the session, which is needed to end it."},
+    {"login", CELL_TEXT, "Login that signed in, or that created the sign-in link for the session."},
+    {"role", CELL_TEXT, "Role that determines what the session may do."},
+    {"scope", CELL_TEXT, "Tenant, domain or user to which the session's role is restricted, if any."},
+    {"client", CELL_TEXT,
+     "IP address from which the session was opened. Hidden from customers if the session was opened with a sign-in "
+     "link and is not the current session."},
+    {"created", CELL_TIME, "Time at which the session began.", .before = "\tcreated="},
+    {"expires", CELL_TIME, "Time at which the session expires.", .before = "\texpires="},
+    {"current", CELL_BOOL, "Whether this is the session that sent the current request.", .only = FORM_JSON},
     {NULL},
 };
 

@@ -5,25 +5,28 @@
 #define GROUPS_MAX 20000
 
 static const struct verb_param deleted_list_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     VERB_KEPT_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell group_cells[] = {
-    {"mailbox", CELL_TEXT, "where they were"},
-    {"since", CELL_TIME, "when the first was deleted"},
-    {"until", CELL_TIME, "the second after the last was deleted"},
-    {"messages", CELL_NUMBER, "how many they are"},
-    {"bytes", CELL_BYTES, "their size", .title = "size"},
+    {"mailbox", CELL_TEXT, "Folder from which the messages in this group were deleted."},
+    {"since", CELL_TIME, "Time at which the first message in this group was deleted."},
+    {"until", CELL_TIME, "Time one second after the last message in this group was deleted."},
+    {"messages", CELL_NUMBER, "Number of deleted messages in this group."},
+    {"bytes", CELL_BYTES, "Total size of the deleted messages in this group.", .title = "size"},
     {NULL},
 };
 
 static const struct verb_cell deleted_list_fields[] = {
-    {"retention_ms", CELL_NUMBER, "how long deleted mail is kept; 0: it is not"},
-    {"messages", CELL_NUMBER, "that can be brought back"},
-    {"bytes", CELL_BYTES, "their size", .title = "size"},
-    {"groups", CELL_LIST, "what has left one folder at one time; the latest first", group_cells},
+    {"retention_ms", CELL_NUMBER,
+     "How long deleted mail is retained, in milliseconds. 0 means that deleted mail is not retained."},
+    {"messages", CELL_NUMBER, "Number of deleted messages that can be restored."},
+    {"bytes", CELL_BYTES, "Total size of the deleted messages that can be restored.", .title = "size"},
+    {"groups", CELL_LIST,
+     "Groups of messages that were deleted from the same folder at about the same time, most recent first.",
+     group_cells},
     {NULL},
 };
 
@@ -106,7 +109,8 @@ static enum err deleted_list_run(struct verb *v)
 VERB(deleted_list) = {
     .name = "deleted list",
     .group = GROUP_RUNNING,
-    .help = "count a user's deleted mail that `account undelete` can bring back, by folder and time",
+    .help =
+        "count a user's deleted messages that `account undelete` can restore, grouped by folder and time of deletion",
     .params = deleted_list_params,
     .fields = deleted_list_fields,
     .forms = FORMS_ALL,

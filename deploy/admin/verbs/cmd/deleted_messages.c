@@ -7,20 +7,20 @@
 #include "proto/base/minmax.h"
 
 static const struct verb_param deleted_messages_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     VERB_KEPT_PARAMS,
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell deleted_messages_rows[] = {
-    {"id", CELL_TEXT, "for bringing it back"},
-    {"deleted_at", CELL_TIME, "when it was expunged"},
-    {"mailbox", CELL_TEXT, "where it was"},
-    {"received_at", CELL_TIME, "its internal date"},
-    {"size", CELL_BYTES, "of the message"},
-    {"from", CELL_TEXT, "the beginning of its From field, decoded"},
-    {"subject", CELL_TEXT, "the beginning of its Subject field, decoded"},
+    {"id", CELL_TEXT, "Id of the deleted message, which can be used to restore it."},
+    {"deleted_at", CELL_TIME, "Time at which the message was expunged."},
+    {"mailbox", CELL_TEXT, "Folder from which the message was expunged."},
+    {"received_at", CELL_TIME, "IMAP internal date of the message."},
+    {"size", CELL_BYTES, "Size of the message."},
+    {"from", CELL_TEXT, "Beginning of the message's From header field, decoded."},
+    {"subject", CELL_TEXT, "Beginning of the message's Subject header field, decoded."},
     {NULL},
 };
 

@@ -10,8 +10,9 @@
 
 static const struct verb_param dkim_activate_params[] = {
     VERB_DKIM_DOMAIN_PARAM,
-    {"selector", PARAM_TEXT, PARAM_POSITION | PARAM_UNSCOPED, "this key instead of all pending ones"},
-    {"force", PARAM_FLAG, PARAM_OPTION, "do not check that DNS has the keys"},
+    {"selector", PARAM_TEXT, PARAM_POSITION | PARAM_UNSCOPED,
+     "Selector of the DKIM key to activate. By default, all pending keys are activated."},
+    {"force", PARAM_FLAG, PARAM_OPTION, "Activate the keys without checking that they are published in DNS."},
     {NULL},
 };
 
@@ -87,7 +88,8 @@ static enum err dkim_activate_run(struct verb *v)
 VERB(dkim_activate) = {
     .name = "dkim activate",
     .group = GROUP_START,
-    .help = "let the pending keys, or this one, sign in place of the present ones, if DNS has them (or with --force)",
+    .help = "start signing with the pending DKIM keys, or with the given key, instead of the current keys; the keys "
+            "must be published in DNS unless --force is given",
     .params = dkim_activate_params,
     .rows = verb_dkim_key_cells,
     .forms = FORM_LINES,

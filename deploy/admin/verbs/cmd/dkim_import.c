@@ -20,8 +20,9 @@ static enum err selector_check(struct verb *v, const struct verb_param *p, const
 
 static const struct verb_param dkim_import_params[] = {
     VERB_DKIM_DOMAIN_PARAM,
-    {"selector", PARAM_WORD, PARAM_ARG, "the key's name in DNS", .check = selector_check},
-    {"file", PARAM_INPUT, PARAM_ARG, "the private key", .member = "private_key"},
+    {"selector", PARAM_WORD, PARAM_ARG, "DKIM selector under which the key is published in DNS.",
+     .check = selector_check},
+    {"file", PARAM_INPUT, PARAM_ARG, "DKIM private key to import.", .member = "private_key"},
     {NULL},
 };
 
@@ -58,8 +59,9 @@ static enum err dkim_import_run(struct verb *v)
 VERB(dkim_import) = {
     .name = "dkim import",
     .group = GROUP_START,
-    .help = "take over a private key of another signer (- reads stdin); it signs after `dkim activate`",
-    .summary = "take over a private key of another signer; it signs once it is activated",
+    .help = "import a private key from another DKIM signer (use - for stdin); the key is used for signing after `dkim "
+            "activate`",
+    .summary = "import a private key from another DKIM signer; the key is used for signing once it is activated",
     .params = dkim_import_params,
     .rows = verb_zone_cells,
     .errors = {VERB_DKIM_ERRORS},

@@ -3,7 +3,7 @@
 #include "proto/base/clock.h"
 
 static const struct verb_param dkim_list_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only the keys of this domain"},
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT, "List only the DKIM keys of this domain."},
     {NULL},
 };
 

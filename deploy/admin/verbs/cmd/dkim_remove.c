@@ -3,8 +3,8 @@
 
 static const struct verb_param dkim_remove_params[] = {
     VERB_DKIM_DOMAIN_PARAM,
-    {"selector", PARAM_TEXT, PARAM_ARG | PARAM_UNSCOPED, "the key"},
-    {"force", PARAM_FLAG, PARAM_OPTION, "remove the key even if it is active or retired"},
+    {"selector", PARAM_TEXT, PARAM_ARG | PARAM_UNSCOPED, "Selector of the DKIM key to delete."},
+    {"force", PARAM_FLAG, PARAM_OPTION, "Delete the key even if it is active or retired."},
     {NULL},
 };
 
@@ -38,7 +38,7 @@ static enum err dkim_remove_run(struct verb *v)
 VERB(dkim_remove) = {
     .name = "dkim remove",
     .group = GROUP_START,
-    .help = "delete a DKIM key; --force: also one that signs or is retired",
+    .help = "delete a DKIM key; deleting an active or retired key requires --force",
     .params = dkim_remove_params,
     .errors = {VERB_DKIM_ERRORS},
     .run = dkim_remove_run,

@@ -24,8 +24,9 @@ static enum err dkim_rotate_run(struct verb *v)
 VERB(dkim_rotate) = {
     .name = "dkim rotate",
     .group = GROUP_START,
-    .help = "make new DKIM keys, or the first ones, and print their records; they sign after `dkim activate`",
-    .summary = "make new DKIM keys, or the first ones; they sign once they are activated",
+    .help = "generate new DKIM keys for a domain, and print their DNS records; the keys are used for signing after "
+            "`dkim activate`",
+    .summary = "generate new DKIM keys for a domain; the keys are used for signing once they are activated",
     .params = dkim_rotate_params,
     .rows = verb_zone_cells,
     .errors = {VERB_DKIM_ERRORS},

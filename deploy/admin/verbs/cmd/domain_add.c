@@ -3,9 +3,11 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param domain_add_params[] = {
-    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "the domain, in Unicode or Punycode"},
-    {"no_dkim", PARAM_FLAG, PARAM_OPTION, "make no keys"},
-    {"pending", PARAM_FLAG, PARAM_OPTION, "other customers' mail follows its MX records until DNS proves it"},
+    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "Name of the domain, in Unicode or Punycode."},
+    {"no_dkim", PARAM_FLAG, PARAM_OPTION, "Do not generate DKIM keys for the domain."},
+    {"pending", PARAM_FLAG, PARAM_OPTION,
+     "Add the domain as pending. Until a DNS record proves its ownership, other customers' mail to the domain is "
+     "routed by its MX records."},
     {NULL},
 };
 
@@ -20,7 +22,7 @@ static enum err domain_add_run(struct verb *v)
 VERB(domain_add) = {
     .name = "domain add",
     .group = GROUP_USERS,
-    .help = "accept mail for a domain, and make its DKIM keys; `domain dns` then prints what to publish",
+    .help = "accept mail for a domain, and generate its DKIM keys; `domain dns` then prints the DNS records to publish",
     .params = domain_add_params,
     .run = domain_add_run,
 };

@@ -9,9 +9,9 @@ static enum err alias_domain_check(struct verb *v, const struct verb_param *p, c
 }
 
 static const struct verb_param domain_alias_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the alias domain", .check = alias_domain_check},
-    {"other_domain", PARAM_DOMAIN, PARAM_ARG, "where its mail goes", .excludes = "off"},
-    {"off", PARAM_FLAG, PARAM_OPTION, "make it an ordinary domain again"},
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "Name of the alias domain.", .check = alias_domain_check},
+    {"other_domain", PARAM_DOMAIN, PARAM_ARG, "Domain that receives the alias domain's mail.", .excludes = "off"},
+    {"off", PARAM_FLAG, PARAM_OPTION, "Turn the alias domain back into an ordinary domain."},
     {NULL},
 };
 
@@ -36,7 +36,7 @@ static enum err domain_alias_run(struct verb *v)
 VERB(domain_alias) = {
     .name = "domain alias",
     .group = GROUP_RECEIVING,
-    .help = "let a domain's addresses that nobody has stand for the same names in another domain",
+    .help = "deliver mail for unknown addresses in a domain to the same local parts in another domain",
     .params = domain_alias_params,
     .run = domain_alias_run,
 };

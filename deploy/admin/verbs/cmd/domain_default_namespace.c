@@ -5,7 +5,7 @@
 #include "deploy/admin/verbs/directory/setting.h"
 
 static const struct verb_param domain_default_namespace_params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "Name of the domain."},
     VERB_NAMESPACE_PARAMS,
     {NULL},
 };
@@ -44,7 +44,7 @@ static enum err domain_default_namespace_run(struct verb *v)
 VERB(domain_default_namespace) = {
     .name = "domain default-namespace",
     .group = GROUP_MOVING_IN,
-    .help = "show or set the prefix and the separator that a domain's new users get for their folder names",
+    .help = "show or set the default folder name prefix and hierarchy separator for new users of a domain",
     .params = domain_default_namespace_params,
     .fields = domain_default_namespace_fields,
     .forms = FORMS_ALL,

@@ -10,19 +10,25 @@
 #include "storage/directory/directory.h"
 
 static const struct verb_param domain_default_quota_params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
-    {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the default; 0: none", .member = "quota_bytes"},
-    {"messages", PARAM_NUMBER, PARAM_POSITION, "the limit on the number of messages; 0: none", .needs = "bytes",
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "Name of the domain."},
+    {"bytes", PARAM_BYTES, PARAM_POSITION,
+     "Default storage quota to set for new users of the domain. 0 means unlimited.", .member = "quota_bytes"},
+    {"messages", PARAM_NUMBER, PARAM_POSITION,
+     "Default limit on the number of messages for new users of the domain. 0 means unlimited.", .needs = "bytes",
      .member = "quota_messages"},
-    {"existing", PARAM_FLAG, PARAM_OPTION, "users with no quota, or with the old default, get it too",
+    {"existing", PARAM_FLAG, PARAM_OPTION,
+     "Also apply the new default to existing users who have no quota or who have the previous default.",
      .needs = "bytes"},
     {NULL},
 };
 
 static const struct verb_cell domain_default_quota_fields[] = {
-    {"bytes", CELL_BYTES, "the quota of new users", .zero = "no limit"},
-    {"messages", CELL_NUMBER, "and that of messages", .zero = "no limit"},
-    {"users_changed", CELL_NUMBER, "how many existing users got it", .optional = true},
+    {"bytes", CELL_BYTES, "Default storage quota for new users of the domain. 0 means unlimited.", .zero = "no limit"},
+    {"messages", CELL_NUMBER, "Default limit on the number of messages for new users of the domain. 0 means unlimited.",
+     .zero = "no limit"},
+    {"users_changed", CELL_NUMBER,
+     "Number of existing users whose quota was changed to the new default. Present only with `existing`.",
+     .optional = true},
     {NULL},
 };
 
@@ -99,8 +105,8 @@ static enum err domain_default_quota_run(struct verb *v)
 VERB(domain_default_quota) = {
     .name = "domain default-quota",
     .group = GROUP_USERS,
-    .help = "show or set the quota of a domain's new users; 0: none; --existing: also of users with none or the old "
-            "default",
+    .help = "show or set the default quota for new users of a domain (0 means unlimited); --existing also applies it "
+            "to users who have no quota or the previous default",
     .params = domain_default_quota_params,
     .fields = domain_default_quota_fields,
     .forms = FORMS_ALL,

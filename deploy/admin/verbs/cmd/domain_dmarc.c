@@ -2,15 +2,15 @@
 #include "deploy/admin/verbs/domains/state.h"
 
 static const struct verb_param domain_dmarc_params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
-    {"policy", PARAM_CHOICE, PARAM_POSITION, "the strictest action for mail that fails DMARC",
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "Name of the domain."},
+    {"policy", PARAM_CHOICE, PARAM_POSITION, "Strictest action to apply to incoming mail that fails DMARC.",
      .choices = VERB_DMARC_CHOICES},
     {NULL},
 };
 
 static const struct verb_cell domain_dmarc_fields[] = {
-    {"domain", CELL_TEXT, "its name, as it is stored"},
-    {"dmarc", CELL_TEXT, "mark, quarantine or reject"},
+    {"domain", CELL_TEXT, "Name of the domain, in its stored form."},
+    {"dmarc", CELL_TEXT, "Strictest action applied to incoming mail that fails DMARC: mark, quarantine or reject."},
     {NULL},
 };
 
@@ -30,7 +30,7 @@ static enum err domain_dmarc_run(struct verb *v)
 VERB(domain_dmarc) = {
     .name = "domain dmarc",
     .group = GROUP_RECEIVING,
-    .help = "show or set the most that is done with mail for a domain that fails DMARC",
+    .help = "show or set the strictest action that is applied when incoming mail for a domain fails DMARC",
     .params = domain_dmarc_params,
     .fields = domain_dmarc_fields,
     .forms = FORMS_ALL,

@@ -13,12 +13,12 @@
 
 static const struct verb_param domain_dns_params[] = {
     VERB_DKIM_DOMAIN_PARAM,
-    {"check", PARAM_FLAG, PARAM_OPTION, "compare the records with DNS"},
-    {"mx", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED, "an MX host, in place of the public host name",
-     .role = ROLE_OPERATOR},
-    {"spf", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED, "an SPF term for other servers that send the domain's mail",
-     .role = ROLE_OPERATOR},
-    {"standard_ports", PARAM_FLAG, PARAM_OPTION, "a proxy offers each listener on its standard port",
+    {"check", PARAM_FLAG, PARAM_OPTION, "Compare the required records with those published in DNS."},
+    {"mx", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED,
+     "Host name to use in an MX record instead of the server's public host name.", .role = ROLE_OPERATOR},
+    {"spf", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED,
+     "Additional SPF term that authorises other servers to send the domain's mail.", .role = ROLE_OPERATOR},
+    {"standard_ports", PARAM_FLAG, PARAM_OPTION, "Assume that a proxy exposes each listener on its standard port.",
      .role = ROLE_OPERATOR},
     {NULL},
 };
@@ -255,7 +255,8 @@ static enum err domain_dns_run(struct verb *v)
 VERB(domain_dns) = {
     .name = "domain dns",
     .group = GROUP_START,
-    .help = "print the DNS records that a domain needs; --check compares them with DNS (exit 1: wrong, 3: cannot tell)",
+    .help = "print the DNS records that a domain needs; --check compares them with DNS (exit status 1 if a record is "
+            "wrong or missing, 3 if the check is inconclusive)",
     .summary = "list the DNS records that a domain needs; `check` compares them with DNS",
     .params = domain_dns_params,
     .usage = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",

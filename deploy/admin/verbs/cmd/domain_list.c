@@ -12,25 +12,38 @@
 #define WIDE (FORM_TABLE | FORM_JSON) /* scripts count on the columns of lines */
 
 static const struct verb_param domain_list_params[] = {
-    {"tenant", PARAM_TENANT, PARAM_OPTION, "only this tenant's", .label = "TENANT"},
-    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only those whose name has this", .label = "TEXT"},
+    {"tenant", PARAM_TENANT, PARAM_OPTION, "List only the domains that this tenant owns.", .label = "TENANT"},
+    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "List only the domains whose name contains this text.",
+     .label = "TEXT"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell domain_list_rows[] = {
-    {"domain", CELL_TEXT, "its name, as it is stored"},
-    {"other_spelling", CELL_TEXT, "of an internationalised name", .optional = true, .only = FORMS_TEXT | FORM_DATA},
-    {"alias_of", CELL_TEXT, "the domain whose alias it is", .optional = true, .only = WIDE},
-    {"relayed", CELL_TEXT, "all or listed", .optional = true, .only = WIDE},
-    {"catch_all", CELL_TEXTS, "who gets mail for unknown addresses", .optional = true, .only = WIDE},
-    {"note", CELL_TEXT, "that it is pending, follows its MX, or is stored in both spellings", .optional = true,
-     .only = FORMS_TEXT},
-    {"tenant", CELL_TEXT, "its owner", .optional = true, .only = WIDE},
-    {"users", CELL_NUMBER, "how many it has; no value if they were too many to count", .only = FORM_DATA},
-    {"aliases", CELL_NUMBER, "the same, without users' forwards", .only = FORM_DATA},
-    {"pending", CELL_BOOL, "whether DNS has yet to prove it", .only = FORM_JSON},
-    {"follow_mx", CELL_BOOL, "whether other domains' mail for it follows its MX records", .only = FORM_JSON},
+    {"domain", CELL_TEXT, "Name of the domain, in its stored form."},
+    {"other_spelling", CELL_TEXT, "Alternative spelling (Unicode or Punycode) of an internationalised domain name.",
+     .optional = true, .only = FORMS_TEXT | FORM_DATA},
+    {"alias_of", CELL_TEXT, "Domain of which this domain is an alias, if any.", .optional = true, .only = WIDE},
+    {"relayed", CELL_TEXT,
+     "Which unknown addresses of the domain are relayed to another server: all or listed. Absent if none are relayed.",
+     .optional = true, .only = WIDE},
+    {"catch_all", CELL_TEXTS, "Addresses that receive the mail for unknown addresses in the domain.", .optional = true,
+     .only = WIDE},
+    {"note", CELL_TEXT,
+     "Remark that the domain is pending, is routed by its MX records, or is stored in both its Unicode and Punycode "
+     "spellings.",
+     .optional = true, .only = FORMS_TEXT},
+    {"tenant", CELL_TEXT, "Tenant that owns the domain.", .optional = true, .only = WIDE},
+    {"users", CELL_NUMBER, "Number of users in the domain. Null if there were too many to count.", .only = FORM_DATA},
+    {"aliases", CELL_NUMBER,
+     "Number of aliases in the domain, excluding users' forwards. Null if there were too many to count.",
+     .only = FORM_DATA},
+    {"pending", CELL_BOOL, "Whether the domain is still waiting for a DNS record to prove its ownership.",
+     .only = FORM_JSON},
+    {"follow_mx", CELL_BOOL,
+     "Whether mail from other hosted domains to this domain is routed by its MX records instead of being delivered "
+     "locally.",
+     .only = FORM_JSON},
     {NULL},
 };
 

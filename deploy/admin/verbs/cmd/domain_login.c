@@ -9,20 +9,25 @@
 #define LOGIN_URL PB__SETTING_KIND__SETTING_LOGIN_URL
 
 static const struct verb_param domain_login_params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
-    {"url", PARAM_TEXT, PARAM_OPTION, "the URL that checks passwords", .check = verb_external_url_check},
-    {"token_file", PARAM_INPUT, PARAM_OPTION, "a bearer token to send to the URL", .label = "FILE", .needs = "url",
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "Name of the domain."},
+    {"url", PARAM_TEXT, PARAM_OPTION, "URL of the external service that verifies the passwords of the domain's users.",
+     .check = verb_external_url_check},
+    {"token_file", PARAM_INPUT, PARAM_OPTION, "Bearer token to send to the login URL.", .label = "FILE", .needs = "url",
      .member = "token"},
-    {"ca_file", PARAM_INPUT, PARAM_OPTION, "the CA certificates to trust for it, in place of the system's",
-     .label = "FILE", .needs = "url", .member = "ca"},
-    {"off", PARAM_FLAG, PARAM_OPTION, "check the stored passwords again", .excludes = "url"},
+    {"ca_file", PARAM_INPUT, PARAM_OPTION,
+     "CA certificates to trust for the login URL, instead of the system's CA certificates.", .label = "FILE",
+     .needs = "url", .member = "ca"},
+    {"off", PARAM_FLAG, PARAM_OPTION,
+     "Remove the login URL, so that logins are checked against the locally stored passwords again.", .excludes = "url"},
     {NULL},
 };
 
 static const struct verb_cell domain_login_fields[] = {
-    {"domain", CELL_TEXT, "its name, as it is stored"},
-    {"url", CELL_TEXT, "who checks its passwords; no value: they are stored here"},
-    {"token", CELL_BOOL, "whether a bearer token is sent"},
+    {"domain", CELL_TEXT, "Name of the domain, in its stored form."},
+    {"url", CELL_TEXT,
+     "URL of the external service that verifies the passwords of the domain's users. Null if the locally stored "
+     "passwords are used."},
+    {"token", CELL_BOOL, "Whether a bearer token is sent to the login URL."},
     {NULL},
 };
 
@@ -94,8 +99,8 @@ static enum err domain_login_run(struct verb *v)
 VERB(domain_login) = {
     .name = "domain login",
     .group = GROUP_USERS,
-    .help = "show or set the URL that checks the passwords of a domain's users, such as that of a panel or of "
-            "pillarbox-ldap",
+    .help = "show or set the URL of an external service, such as a control panel or pillarbox-ldap, that verifies the "
+            "passwords of a domain's users",
     .params = domain_login_params,
     .usage = "DOMAIN [--url URL [--token-file FILE] [--ca-file FILE] | --off] [--json]",
     .fields = domain_login_fields,

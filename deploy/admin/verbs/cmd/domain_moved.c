@@ -18,11 +18,14 @@ static const struct verb_param domain_moved_params[] = {
 };
 
 static const struct verb_cell domain_moved_rows[] = {
-    {"domain", CELL_TEXT, "its name, as it is stored"},
-    {"tenant", CELL_TEXT, "its owner"},
-    {"status", CELL_TEXT, "where its MX records lead: elsewhere, nowhere, here, or unknown if DNS has failed"},
-    {"mx", CELL_TEXT, "its most preferred MX host"},
-    {"follow_mx", CELL_BOOL, "whether other domains' mail for it follows its MX records"},
+    {"domain", CELL_TEXT, "Name of the domain, in its stored form."},
+    {"tenant", CELL_TEXT, "Tenant that owns the domain."},
+    {"status", CELL_TEXT,
+     "Where the domain's MX records point: elsewhere, nowhere, here, or unknown if the DNS lookup failed."},
+    {"mx", CELL_TEXT, "Most preferred MX host of the domain."},
+    {"follow_mx", CELL_BOOL,
+     "Whether mail from other hosted domains to this domain is routed by its MX records instead of being delivered "
+     "locally."},
     {NULL},
 };
 
@@ -169,8 +172,10 @@ static enum err domain_moved_run(struct verb *v)
 VERB(domain_moved) = {
     .name = "domain moved",
     .group = GROUP_CUSTOMERS,
-    .help = "list the domains whose MX records do not lead here (exit 1: one still catches mail, 3: cannot tell)",
-    .summary = "list the domains whose MX records do not lead here; `limit` counts the domains that are checked",
+    .help = "list the domains whose MX records do not point to this server (exit status 1 if mail for a domain that "
+            "points elsewhere is still delivered here, 3 if the check is inconclusive)",
+    .summary = "list the domains whose MX records do not point to this server; `limit` applies to the number of "
+               "domains checked",
     .params = domain_moved_params,
     .rows = domain_moved_rows,
     .forms = FORMS_ALL,

@@ -13,27 +13,33 @@
 #include "proto/message/mail_address.h"
 
 static const struct verb_param domain_relay_params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
-    {"all", PARAM_FLAG, PARAM_OPTION, "relay all addresses", .excludes = "off|only|add|remove"},
-    {"off", PARAM_FLAG, PARAM_OPTION, "relay none", .excludes = "only|add|remove"},
-    {"only", PARAM_FLAG, PARAM_OPTION, "relay these alone", .needs = "address|file", .excludes = "add|remove"},
-    {"add", PARAM_FLAG, PARAM_OPTION, "put these on the list", .needs = "address|file", .excludes = "remove"},
-    {"remove", PARAM_FLAG, PARAM_OPTION, "take these off the list", .needs = "address|file"},
-    {"address", PARAM_TEXT, PARAM_POSITION | PARAM_REPEATED, "the addresses to relay, add or remove",
-     .needs = "only|add|remove", .member = "addresses"},
-    {"file", PARAM_INPUT, PARAM_OPTION, "more addresses, one per line", .needs = "only|add|remove"},
-    {"list", PARAM_FLAG, PARAM_OPTION, "give the list as rows, in place of the fields"},
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "Name of the domain."},
+    {"all", PARAM_FLAG, PARAM_OPTION, "Relay mail for all addresses in the domain that are not local users or aliases.",
+     .excludes = "off|only|add|remove"},
+    {"off", PARAM_FLAG, PARAM_OPTION, "Stop relaying mail for the domain.", .excludes = "only|add|remove"},
+    {"only", PARAM_FLAG, PARAM_OPTION, "Relay mail only for the given addresses, replacing the current relay list.",
+     .needs = "address|file", .excludes = "add|remove"},
+    {"add", PARAM_FLAG, PARAM_OPTION, "Add the given addresses to the domain's relay list.", .needs = "address|file",
+     .excludes = "remove"},
+    {"remove", PARAM_FLAG, PARAM_OPTION, "Remove the given addresses from the domain's relay list.",
+     .needs = "address|file"},
+    {"address", PARAM_TEXT, PARAM_POSITION | PARAM_REPEATED,
+     "Addresses to set as the relay list, to add to it, or to remove from it.", .needs = "only|add|remove",
+     .member = "addresses"},
+    {"file", PARAM_INPUT, PARAM_OPTION, "File with additional addresses, one per line.", .needs = "only|add|remove"},
+    {"list", PARAM_FLAG, PARAM_OPTION, "Return the addresses on the relay list instead of a summary."},
     {NULL},
 };
 
 static const struct verb_cell domain_relay_fields[] = {
-    {"relayed", CELL_TEXT, "no, all or listed"},
-    {"addresses", CELL_NUMBER, "how many the list has", .optional = true},
+    {"relayed", CELL_TEXT,
+     "Which unknown addresses of the domain are relayed to another server: no (none), all or listed."},
+    {"addresses", CELL_NUMBER, "Number of addresses on the domain's relay list.", .optional = true},
     {NULL},
 };
 
 static const struct verb_cell domain_relay_rows[] = {
-    {"address", CELL_TEXT, "one that is relayed"},
+    {"address", CELL_TEXT, "Address whose mail is relayed to another server."},
     {NULL},
 };
 
@@ -221,8 +227,8 @@ static enum err domain_relay_run(struct verb *v)
 VERB(domain_relay) = {
     .name = "domain relay",
     .group = GROUP_RECEIVING,
-    .help = "show or set which addresses go on to another server if they are not users or aliases: all, or those of a "
-            "list",
+    .help = "show or set which addresses of a domain are relayed to another server if they are not local users or "
+            "aliases: all addresses, or only those on a list",
     .params = domain_relay_params,
     .usage = "DOMAIN [--all | --off | (--only | --add | --remove) [ADDRESS...] [--file FILE]] [--list] [--json]",
     .rows = domain_relay_rows,

@@ -3,8 +3,8 @@
 #include "deploy/admin/verbs/tenants/ties.h"
 
 static const struct verb_param domain_remove_params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
-    {"recursive", PARAM_FLAG, PARAM_OPTION, "also remove its aliases, and its users with their mail"},
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "Name of the domain to remove."},
+    {"recursive", PARAM_FLAG, PARAM_OPTION, "Also remove the domain's aliases and users, including the users' mail."},
     {NULL},
 };
 
@@ -41,8 +41,8 @@ static enum err domain_remove_run(struct verb *v)
 VERB(domain_remove) = {
     .name = "domain remove",
     .group = GROUP_USERS,
-    .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases, unless "
-            "--recursive)",
+    .help = "stop accepting mail for a domain, and delete its DKIM keys; if the domain still has users or aliases, "
+            "--recursive is required",
     .params = domain_remove_params,
     .missing = VERB_NO_SUCH_DOMAIN,
     .errors = {{ERR_NONEMPTY, "it still has users or aliases"}},

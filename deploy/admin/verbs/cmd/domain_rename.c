@@ -33,18 +33,19 @@
 #define BATCH_MAX 200
 
 static const struct verb_param domain_rename_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the old domain"},
-    {"new_domain", PARAM_NEW_DOMAIN, PARAM_ARG | PARAM_OWNED, "the new one; it may be ours already", .member = "to"},
-    {"no_alias", PARAM_FLAG, PARAM_OPTION, "remove the old domain"},
-    {"pending", PARAM_FLAG, PARAM_OPTION, "add the new domain as pending, until DNS proves it"},
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "Current name of the domain."},
+    {"new_domain", PARAM_NEW_DOMAIN, PARAM_ARG | PARAM_OWNED,
+     "New name of the domain. This may be a domain that is already hosted here.", .member = "to"},
+    {"no_alias", PARAM_FLAG, PARAM_OPTION, "Remove the old domain instead of keeping its addresses as aliases."},
+    {"pending", PARAM_FLAG, PARAM_OPTION, "Add the new domain as pending, until a DNS record proves its ownership."},
     {NULL},
 };
 
 static const struct verb_cell domain_rename_fields[] = {
-    {"from", CELL_TEXT, "the old domain, as it is stored"},
-    {"to", CELL_TEXT, "the new one"},
-    {"users", CELL_NUMBER, "how many were moved"},
-    {"aliases", CELL_NUMBER, "how many were moved"},
+    {"from", CELL_TEXT, "Name of the old domain, in its stored form."},
+    {"to", CELL_TEXT, "Name of the new domain, in its stored form."},
+    {"users", CELL_NUMBER, "Number of users moved to the new domain."},
+    {"aliases", CELL_NUMBER, "Number of aliases moved to the new domain."},
     {NULL},
 };
 
@@ -653,8 +654,8 @@ static enum err domain_rename_run(struct verb *v)
 VERB(domain_rename) = {
     .name = "domain rename",
     .group = GROUP_USERS,
-    .help = "move all users, aliases and settings to another domain; the old addresses stay as aliases, unless "
-            "--no-alias",
+    .help = "move all users, aliases and settings to another domain; the old addresses remain as aliases unless "
+            "--no-alias is given",
     .params = domain_rename_params,
     .fields = domain_rename_fields,
     .missing = VERB_NO_SUCH_DOMAIN,

@@ -13,22 +13,28 @@
 #include "deploy/admin/verbs/tokens/moves.h"
 
 static const struct verb_param domain_set_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the domain, in Unicode or Punycode; only a provider adds one"},
-    {"tenant", PARAM_TENANT, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED, "its owner; only a provider changes it",
-     .label = "TENANT"},
-    {"default_quota", PARAM_BYTES, PARAM_OPTION | PARAM_NULLABLE, "the quota of new users; 0: none", .label = "BYTES",
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT,
+     "Name of the domain, in Unicode or Punycode. Adding a new domain requires the provider role."},
+    {"tenant", PARAM_TENANT, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
+     "Tenant that owns the domain. Changing the owner requires the provider role.", .label = "TENANT"},
+    {"default_quota", PARAM_BYTES, PARAM_OPTION | PARAM_NULLABLE,
+     "Default storage quota for new users of the domain. 0 means unlimited.", .label = "BYTES",
      .member = "default_quota_bytes"},
-    {"dmarc", PARAM_CHOICE, PARAM_OPTION, "the strictest action for mail that fails DMARC",
+    {"dmarc", PARAM_CHOICE, PARAM_OPTION, "Strictest action to apply to incoming mail that fails DMARC.",
      .choices = VERB_DMARC_CHOICES},
     {"alias_of", PARAM_DOMAIN, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
-     "deliver mail for unknown addresses to the same names in this other domain", .label = "DOMAIN"},
+     "Deliver mail for unknown addresses in the domain to the same local parts in this other domain.",
+     .label = "DOMAIN"},
     {"relayed", PARAM_CHOICE, PARAM_OPTION | PARAM_NULLABLE,
-     "which unknown addresses go on to another server; only an operator changes it", .choices = "no|all|listed"},
-    {"no_dkim", PARAM_FLAG, PARAM_OPTION, "make no keys for a new domain"},
+     "Which unknown addresses of the domain are relayed to another server. Changing this requires the operator role.",
+     .choices = "no|all|listed"},
+    {"no_dkim", PARAM_FLAG, PARAM_OPTION, "Do not generate DKIM keys if the domain is new."},
     {"pending", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
-     "a new domain waits until DNS proves it, and one that exists stays as it is; a provider's no declares it proven"},
+     "If true, a new domain is added as pending until a DNS record proves its ownership; an existing domain is not "
+     "affected. A provider can set this to false to declare a pending domain proven."},
     {"follow_mx", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
-     "send other domains' mail for it to its MX hosts, because it has moved away; only a provider changes it"},
+     "Whether mail from other hosted domains to this domain is routed by its MX records, because the domain has moved "
+     "to another server. Changing this requires the provider role."},
     {NULL},
 };
 
@@ -298,7 +304,7 @@ static enum err domain_set_run(struct verb *v)
 VERB(domain_set) = {
     .name = "domain set",
     .group = GROUP_USERS,
-    .help = "add a domain, give it to a tenant, or change its main settings",
+    .help = "add a domain, assign it to a tenant, or change its main settings",
     .params = domain_set_params,
     .fields = verb_domain_cells,
     .forms = FORMS_ALL,

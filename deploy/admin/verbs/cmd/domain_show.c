@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/domains/state.h"
 
 static const struct verb_param domain_show_params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "Name of the domain."},
     {NULL},
 };
 

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 
 static const struct verb_param forward_remove_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     {NULL},
 };
 

@@ -5,10 +5,13 @@
 #define FORWARD_TARGETS_MAX 20
 
 static const struct verb_param forward_set_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     {"target", PARAM_ADDRESS, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
-     "where the user's mail goes; 20 at most", .check = verb_forward_target_check, .member = "targets"},
-    {"keep_copy", PARAM_BOOL, PARAM_OPTION, "whether the user gets it too; a new forward keeps a copy"},
+     "Addresses to which the user's mail is forwarded, at most 20.", .check = verb_forward_target_check,
+     .member = "targets"},
+    {"keep_copy", PARAM_BOOL, PARAM_OPTION,
+     "Whether a copy of forwarded mail is also delivered to the user's own mailbox. A new forward keeps a copy by "
+     "default."},
     {NULL},
 };
 
@@ -76,7 +79,7 @@ static enum err forward_set_run(struct verb *v)
 VERB(forward_set) = {
     .name = "forward set",
     .group = GROUP_USERS,
-    .help = "forward a user's mail to these addresses, in place of the earlier ones",
+    .help = "forward a user's mail to the given addresses, replacing any previous targets",
     .params = forward_set_params,
     .fields = verb_forward_fields,
     .forms = FORMS_ALL,

@@ -5,43 +5,46 @@
 #include "proto/base/minmax.h"
 
 static const struct verb_param health_params[] = {
-    {"ignore_warnings", PARAM_FLAG, PARAM_OPTION, "warnings are shown, and leave the exit status 0",
-     .summary = "has no effect on the findings"},
+    {"ignore_warnings", PARAM_FLAG, PARAM_OPTION,
+     "Exit with status 0 if there are warnings but no critical findings. The warnings are still shown.",
+     .summary = "Has no effect in the API. Warnings are always included in the findings."},
     {NULL},
 };
 
 static const struct verb_cell finding_cells[] = {
-    {"id", CELL_TEXT, "names the check, and never changes"},
-    {"severity", CELL_TEXT, "critical, warning or note"},
+    {"id", CELL_TEXT, "Stable identifier of the health check that produced the finding."},
+    {"severity", CELL_TEXT, "Severity of the finding: critical, warning or note."},
     {"area", CELL_TEXT,
-     "nodes, shards, frontends, disks, damage, zones, backup, archive, certificates, queue, accounts or logins"},
-    {"summary", CELL_TEXT, "what is wrong"},
-    {"affected", CELL_TEXT, "who notices it"},
-    {"action", CELL_TEXT, "what to do"},
-    {"command", CELL_TEXT, "the command to begin with, if there is one"},
-    {"alert", CELL_TEXT, "the Prometheus alert for the same condition, if there is one"},
+     "Part of the service that the finding concerns: nodes, shards, frontends, disks, damage, zones, backup, archive, "
+     "certificates, queue, accounts or logins."},
+    {"summary", CELL_TEXT, "Description of the problem."},
+    {"affected", CELL_TEXT, "Description of who is affected by the problem."},
+    {"action", CELL_TEXT, "Recommended action to resolve the problem."},
+    {"command", CELL_TEXT, "First command to run to address the problem, if there is one."},
+    {"alert", CELL_TEXT, "Name of the Prometheus alert for the same condition, if there is one."},
     {NULL},
 };
 
 static const struct verb_cell process_cells[] = {
-    {"role", CELL_TEXT, "storage, frontend, mx, relay or api"},
-    {"name", CELL_TEXT, "of its machine, or of its pod"},
-    {"node", CELL_NUMBER, "the id of a storage node"},
-    {"host", CELL_TEXT, "of a storage node, as in the node table"},
-    {"zone", CELL_TEXT, "the same"},
-    {"version", CELL_TEXT, "of its program, if it has told it"},
-    {"up", CELL_BOOL, "it has answered, or has reported within the last 15 seconds"},
-    {"address", CELL_TEXT, "one at which it listens, which tells it from others of that name"},
-    {"io_backend", CELL_TEXT, "io_uring or epoll, if the process reports it"},
+    {"role", CELL_TEXT, "Role of the process: storage, frontend, mx, relay or api."},
+    {"name", CELL_TEXT, "Name of the machine or pod on which the process runs."},
+    {"node", CELL_NUMBER, "Id of the storage node. Null for other kinds of process."},
+    {"host", CELL_TEXT, "Host of the storage node, as registered in the cluster. Null for other kinds of process."},
+    {"zone", CELL_TEXT, "Zone of the storage node, as registered in the cluster. Null for other kinds of process."},
+    {"version", CELL_TEXT, "Software version of the process, if the process has reported it."},
+    {"up", CELL_BOOL, "Whether the process answered the health check or has reported within the last 15 seconds."},
+    {"address", CELL_TEXT,
+     "One of the addresses on which the process listens. It distinguishes processes that have the same name."},
+    {"io_backend", CELL_TEXT, "I/O backend of the process, if it reports one: io_uring or epoll."},
     {NULL},
 };
 
 static const struct verb_cell health_fields[] = {
-    {"status", CELL_TEXT, "ok, warning or critical"},
-    {"majority", CELL_BOOL, "the directory and all other shards have a leader"},
-    {"last_backup", CELL_TIME, "up to when the last scheduled backup reaches"},
-    {"findings", CELL_LIST, "the worst first", finding_cells},
-    {"processes", CELL_LIST, "the storage nodes, and the processes that report to them", process_cells},
+    {"status", CELL_TEXT, "Overall status of the service: ok, warning or critical."},
+    {"majority", CELL_BOOL, "Whether every shard, including the directory, has a leader."},
+    {"last_backup", CELL_TIME, "Point in time up to which the last scheduled backup contains the data."},
+    {"findings", CELL_LIST, "Findings of the health checks, most severe first.", finding_cells},
+    {"processes", CELL_LIST, "Storage nodes, and the other processes that report to them.", process_cells},
     {NULL},
 };
 
@@ -174,9 +177,9 @@ static enum err health_run(struct verb *v)
 VERB(health) = {
     .name = "health",
     .group = GROUP_RUNNING,
-    .help = "check the whole service, and say who is affected and what to do (exit status 1: critical, 4: warning, 3: "
-            "no node answers)",
-    .summary = "check the whole service, and say who is affected and what to do",
+    .help = "check the whole service, and report who is affected by each problem and what to do (exit status 1 for "
+            "critical, 4 for warning, 3 if no node answers)",
+    .summary = "check the whole service, and report who is affected by each problem and what to do",
     .params = health_params,
     .fields = health_fields,
     .forms = FORM_JSON,

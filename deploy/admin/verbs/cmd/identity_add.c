@@ -22,7 +22,7 @@ static enum err identity_add_run(struct verb *v)
 VERB(identity_add) = {
     .name = "identity add",
     .group = GROUP_SENDING,
-    .help = "let a user send as another address, or as all of a domain",
+    .help = "allow a user to send as another address, or as any address in a domain",
     .params = verb_identity_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_SETTING_TOO_LARGE},

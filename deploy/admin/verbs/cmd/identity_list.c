@@ -8,14 +8,15 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param identity_list_params[] = {
-    {"user", PARAM_ADDRESS, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "who sends"},
+    {"user", PARAM_ADDRESS, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT,
+     "Address of the user whose sender addresses are to be listed."},
     {NULL},
 };
 
 static const struct verb_cell identity_list_rows[] = {
-    {"user", CELL_TEXT, "who sends"},
-    {"address", CELL_TEXT, "as which address, or as all of which @DOMAIN"},
-    {"kind", CELL_TEXT, "why the user may: account, alias, catch-all or grant"},
+    {"user", CELL_TEXT, "Address of the user who is allowed to send."},
+    {"address", CELL_TEXT, "Sender address that the user may use, or @DOMAIN for any address in that domain."},
+    {"kind", CELL_TEXT, "Reason why the user may use this sender address: account, alias, catch-all or grant."},
     {NULL},
 };
 
@@ -72,8 +73,10 @@ static enum err identity_list_run(struct verb *v)
 VERB(identity_list) = {
     .name = "identity list",
     .group = GROUP_SENDING,
-    .help = "list the addresses that a user may send as: account, aliases and grants; without USER, all grants",
-    .summary = "list the addresses that a user may send as: account, aliases and grants; without a user, all grants",
+    .help = "list the addresses that a user may send as (own address, aliases and grants); without USER, list the "
+            "grants of all users",
+    .summary = "list the addresses that a user may send as (own address, aliases and grants); if no user is given, "
+               "list the grants of all users",
     .params = identity_list_params,
     .rows = identity_list_rows,
     .forms = FORMS_ALL,

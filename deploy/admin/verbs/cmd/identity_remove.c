@@ -20,7 +20,7 @@ static enum err identity_remove_run(struct verb *v)
 VERB(identity_remove) = {
     .name = "identity remove",
     .group = GROUP_SENDING,
-    .help = "take back what `identity add` has granted",
+    .help = "revoke a sender address that `identity add` granted to a user",
     .params = verb_identity_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_SETTING_TOO_LARGE},

@@ -2,9 +2,11 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param identity_set_params[] = {
-    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "who sends", .label = "USER"},
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "Address of the user whose granted sender addresses are to be replaced.",
+     .label = "USER"},
     {"grant", PARAM_ADDRESS, PARAM_POSITION | PARAM_REPEATED | PARAM_CATCH_ALL | PARAM_NULLABLE | PARAM_OWNED,
-     "a sender's address, or @DOMAIN for all of a domain", .label = "ADDRESS|@DOMAIN", .member = "grants"},
+     "Sender address to grant to the user, or @DOMAIN for any address in that domain.", .label = "ADDRESS|@DOMAIN",
+     .member = "grants"},
     {NULL},
 };
 
@@ -16,7 +18,7 @@ static enum err identity_set_run(struct verb *v)
 VERB(identity_set) = {
     .name = "identity set",
     .group = GROUP_SENDING,
-    .help = "replace the addresses that a user is granted to send as; without any, take all back",
+    .help = "replace the sender addresses that are granted to a user; if no address is given, revoke all grants",
     .params = identity_set_params,
     .fields = verb_identity_fields,
     .missing = VERB_NO_USER,

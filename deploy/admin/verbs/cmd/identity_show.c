@@ -2,7 +2,8 @@
 #include "deploy/admin/verbs/users/identity.h"
 
 static const struct verb_param identity_show_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "who sends", .label = "USER"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user whose granted sender addresses are to be shown.",
+     .label = "USER"},
     {NULL},
 };
 
@@ -16,7 +17,7 @@ static enum err identity_show_run(struct verb *v)
 VERB(identity_show) = {
     .name = "identity show",
     .group = GROUP_SENDING,
-    .help = "show the addresses that a user is granted to send as",
+    .help = "show the sender addresses that are granted to a user",
     .params = identity_show_params,
     .fields = verb_identity_fields,
     .forms = FORMS_ALL,

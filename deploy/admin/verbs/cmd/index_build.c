@@ -6,8 +6,8 @@
 #define POLL_MS 50
 
 static const struct verb_param index_build_params[] = {
-    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's mail"},
-    {"wait", PARAM_FLAG, PARAM_OPTION, "wait until the mail is indexed"},
+    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "Index only this user's mail."},
+    {"wait", PARAM_FLAG, PARAM_OPTION, "Wait until the mail has been indexed."},
     {NULL},
 };
 
@@ -68,7 +68,7 @@ static enum err index_build_run(struct verb *v)
 VERB(index_build) = {
     .name = "index build",
     .group = GROUP_USERS,
-    .help = "have each node index now, at full speed, all mail that waits for its full-text index, or one user's",
+    .help = "add all unindexed mail, or one user's, to each node's full-text index now, at full speed",
     .params = index_build_params,
     .run = index_build_run,
     .route = "POST /v1/index/build",

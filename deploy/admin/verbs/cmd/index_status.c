@@ -2,20 +2,21 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param index_status_params[] = {
-    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "count only this user's mail"},
+    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "Count only this user's mail."},
     {NULL},
 };
 
 static const struct verb_cell index_status_rows[] = {
-    {"node", CELL_NUMBER, "its id"},
-    {"state", CELL_TEXT, "off, opening, on, no_room, failed or unknown"},
-    {"users", CELL_NUMBER, "whose mail the node has"},
-    {"users_off", CELL_NUMBER, "of those, with the index turned off"},
-    {"users_small", CELL_NUMBER, "of those, with too little mail for an index"},
-    {"indexed", CELL_NUMBER, "messages in the index"},
-    {"waiting", CELL_NUMBER, "messages that are not in it yet"},
-    {"bytes", CELL_BYTES, "the size of these users' index", .title = "size"},
-    {"file_bytes", CELL_BYTES, "the size of its file", .title = "file"},
+    {"node", CELL_NUMBER, "Id of the storage node."},
+    {"state", CELL_TEXT,
+     "State of the node's full-text index: off, opening, on, no_room (not enough free space), failed or unknown."},
+    {"users", CELL_NUMBER, "Number of users whose mail is stored on the node."},
+    {"users_off", CELL_NUMBER, "Number of users on the node whose full-text index is turned off."},
+    {"users_small", CELL_NUMBER, "Number of users on the node who have too little mail to be indexed."},
+    {"indexed", CELL_NUMBER, "Number of messages in the full-text index."},
+    {"waiting", CELL_NUMBER, "Number of messages that are waiting to be indexed."},
+    {"bytes", CELL_BYTES, "Size of the index data of the users that were counted.", .title = "size"},
+    {"file_bytes", CELL_BYTES, "Size of the node's whole index file.", .title = "file"},
     {NULL},
 };
 
@@ -89,7 +90,8 @@ static enum err index_status_run(struct verb *v)
 VERB(index_status) = {
     .name = "index status",
     .group = GROUP_USERS,
-    .help = "show each node's full-text index, or one user's part of it: messages indexed and waiting, and its size",
+    .help = "show the state of each node's full-text index, or of one user's part of it: the numbers of indexed and "
+            "waiting messages, and the size",
     .params = index_status_params,
     .rows = index_status_rows,
     .forms = FORMS_ALL,

@@ -4,16 +4,21 @@
 #include "proto/base/scope.h"
 
 static const struct verb_cell issuer_list_rows[] = {
-    {"name", CELL_TEXT, "the issuer's name"},
-    {"options", CELL_TEXT, "the other cells, as options of `issuer add`", .only = FORMS_TEXT, .before = " "},
-    {"issuer", CELL_TEXT, "its URL", .only = FORM_JSON},
-    {"audience", CELL_TEXT, "what tokens must have in `aud`", .only = FORM_JSON},
-    {"domains", CELL_TEXTS, "whose users its tokens log in", .only = FORM_JSON},
-    {"claim", CELL_TEXT, "the claim that has the address", .only = FORM_JSON},
-    {"jwks", CELL_TEXT, "the URL of its keys; empty: its OpenID configuration names it", .only = FORM_JSON},
-    {"introspect", CELL_TEXT, "where tokens are checked; empty: here", .only = FORM_JSON},
-    {"client", CELL_TEXT, "the login there", .only = FORM_JSON},
-    {"allow_unverified_email", CELL_BOOL, "`email` counts although the issuer has not verified it", .only = FORM_JSON},
+    {"name", CELL_TEXT, "Name of the OAuth issuer."},
+    {"options", CELL_TEXT, "Settings of the issuer, written as options of `issuer add`.", .only = FORMS_TEXT,
+     .before = " "},
+    {"issuer", CELL_TEXT, "URL of the issuer, as it appears in the `iss` claim of its tokens.", .only = FORM_JSON},
+    {"audience", CELL_TEXT, "Value that tokens must have in their `aud` claim.", .only = FORM_JSON},
+    {"domains", CELL_TEXTS, "Domains whose users may log in with this issuer's tokens.", .only = FORM_JSON},
+    {"claim", CELL_TEXT, "Name of the token claim that contains the user's address.", .only = FORM_JSON},
+    {"jwks", CELL_TEXT,
+     "URL of the issuer's signing keys (JWKS). If empty, the URL is read from the issuer's OpenID configuration.",
+     .only = FORM_JSON},
+    {"introspect", CELL_TEXT,
+     "URL of the issuer's token introspection endpoint. If empty, tokens are validated locally.", .only = FORM_JSON},
+    {"client", CELL_TEXT, "Client id used to authenticate at the introspection endpoint.", .only = FORM_JSON},
+    {"allow_unverified_email", CELL_BOOL,
+     "Whether the `email` claim is accepted even if the issuer has not verified the address.", .only = FORM_JSON},
     {NULL},
 };
 

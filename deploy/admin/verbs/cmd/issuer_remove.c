@@ -6,7 +6,7 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param issuer_remove_params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "the issuer"},
+    {"name", PARAM_WORD, PARAM_SUBJECT, "Name of the OAuth issuer to remove."},
     {NULL},
 };
 
@@ -43,7 +43,7 @@ static enum err issuer_remove_run(struct verb *v)
 VERB(issuer_remove) = {
     .name = "issuer remove",
     .group = GROUP_USERS,
-    .help = "remove an issuer; its tokens log nobody in from then on, and sessions go on",
+    .help = "remove an OAuth issuer; its tokens are no longer accepted for logins, but existing sessions continue",
     .params = issuer_remove_params,
     .missing = "there is no such issuer (see `pillarbox ctl issuer list`)",
     .run = issuer_remove_run,

@@ -3,7 +3,8 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param key_replace_params[] = {
-    {"key", PARAM_WORD, PARAM_SUBJECT, "srs, or acme for the account at the certificate authority"},
+    {"key", PARAM_WORD, PARAM_SUBJECT,
+     "Key to replace: srs for the Sender Rewriting Scheme, or acme for the account at the certificate authority."},
     {NULL},
 };
 
@@ -31,7 +32,8 @@ static enum err key_replace_run(struct verb *v)
 VERB(key_replace) = {
     .name = "key replace",
     .group = GROUP_SENDING,
-    .help = "replace the key `srs` or `acme` after a break-in; bounces to earlier SRS addresses are then refused",
+    .help = "replace the `srs` or `acme` key after a security breach; once the SRS key is replaced, bounces to earlier "
+            "SRS addresses are refused",
     .params = key_replace_params,
     .missing = "the keys are srs and acme, and each exists only once it has been needed",
     .run = key_replace_run,

@@ -1,16 +1,18 @@
 #include "deploy/admin/verbs/sending/limit.h"
 #include "deploy/admin/verbs/verb.h"
 
-#define LIMIT_CELL(name) name, CELL_NUMBER, "0: no limit", .optional = true, .zero = "none", .before = "\t" name "="
+#define LIMIT_CELL(name, what)                                                                                         \
+    name, CELL_NUMBER, what " 0 means unlimited.", .optional = true, .zero = "none", .before = "\t" name "="
 
 static const struct verb_cell limit_list_rows[] = {
-    {"name", CELL_TEXT, "a user, a domain or *"},
-    {"scope", CELL_TEXT, "each or total"},
-    {LIMIT_CELL("messages_hour")},
-    {LIMIT_CELL("messages_day")},
-    {LIMIT_CELL("recipients_hour")},
-    {LIMIT_CELL("recipients_day")},
-    {LIMIT_CELL("failed_percent")},
+    {"name", CELL_TEXT, "User or domain for which the sending limits are set, or * for all users."},
+    {"scope", CELL_TEXT,
+     "How the limits apply: each (to each user separately) or total (to all of the users combined)."},
+    {LIMIT_CELL("messages_hour", "Maximum number of outgoing messages per hour.")},
+    {LIMIT_CELL("messages_day", "Maximum number of outgoing messages per day.")},
+    {LIMIT_CELL("recipients_hour", "Maximum number of recipients of outgoing mail per hour.")},
+    {LIMIT_CELL("recipients_day", "Maximum number of recipients of outgoing mail per day.")},
+    {LIMIT_CELL("failed_percent", "Maximum percentage of a day's recipients for which delivery may fail.")},
     {NULL},
 };
 
@@ -40,7 +42,7 @@ static enum err limit_list_run(struct verb *v)
 VERB(limit_list) = {
     .name = "limit list",
     .group = GROUP_SENDING,
-    .help = "list what `limit set` has set; * stands for all users",
+    .help = "list the sending limits that were set with `limit set`; * stands for all users",
     .rows = limit_list_rows,
     .forms = FORMS_ALL,
     .run = limit_list_run,

@@ -5,11 +5,11 @@
 static const struct verb_param limit_remove_params[] = {
     VERB_LIMIT_SUBJECT_PARAMS,
     VERB_LIMIT_TOTAL_PARAM,
-    {"messages_hour", PARAM_FLAG, PARAM_OPTION, "the limit of messages in an hour"},
-    {"messages_day", PARAM_FLAG, PARAM_OPTION, "the limit of messages in a day"},
-    {"recipients_hour", PARAM_FLAG, PARAM_OPTION, "the limit of recipients in an hour"},
-    {"recipients_day", PARAM_FLAG, PARAM_OPTION, "the limit of recipients in a day"},
-    {"failed_percent", PARAM_FLAG, PARAM_OPTION, "the limit on the share of failed recipients"},
+    {"messages_hour", PARAM_FLAG, PARAM_OPTION, "Remove the limit on messages per hour."},
+    {"messages_day", PARAM_FLAG, PARAM_OPTION, "Remove the limit on messages per day."},
+    {"recipients_hour", PARAM_FLAG, PARAM_OPTION, "Remove the limit on recipients per hour."},
+    {"recipients_day", PARAM_FLAG, PARAM_OPTION, "Remove the limit on recipients per day."},
+    {"failed_percent", PARAM_FLAG, PARAM_OPTION, "Remove the limit on the percentage of failed recipients."},
     {NULL},
 };
 
@@ -31,7 +31,8 @@ static enum err limit_remove_run(struct verb *v)
 VERB(limit_remove) = {
     .name = "limit remove",
     .group = GROUP_SENDING,
-    .help = "undo `limit set` for the limits that are named, or for all five; users inherit them again",
+    .help = "undo `limit set` for the given limits, or for all five if none is given; the inherited limits then apply "
+            "again",
     .params = limit_remove_params,
     .errors = {VERB_SETTING_TOO_LARGE},
     .run = limit_remove_run,

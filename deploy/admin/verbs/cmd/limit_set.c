@@ -22,23 +22,29 @@ static enum err limit_check(struct verb *v, const struct verb_param *p, const ch
 static const struct verb_param limit_set_params[] = {
     VERB_LIMIT_SUBJECT_PARAMS,
     VERB_LIMIT_TOTAL_PARAM,
-    {LIMIT_PARAM("messages_hour", "messages in an hour", UINT32_MAX)},
-    {LIMIT_PARAM("messages_day", "messages in a day", UINT32_MAX)},
-    {LIMIT_PARAM("recipients_hour", "recipients in an hour", UINT32_MAX)},
-    {LIMIT_PARAM("recipients_day", "recipients in a day", UINT32_MAX)},
-    {LIMIT_PARAM("failed_percent", "the share of recipients that may fail", 100)},
+    {LIMIT_PARAM("messages_hour", "Maximum number of outgoing messages per hour. 0 or none means unlimited.",
+                 UINT32_MAX)},
+    {LIMIT_PARAM("messages_day", "Maximum number of outgoing messages per day. 0 or none means unlimited.",
+                 UINT32_MAX)},
+    {LIMIT_PARAM("recipients_hour",
+                 "Maximum number of recipients of outgoing mail per hour. 0 or none means unlimited.", UINT32_MAX)},
+    {LIMIT_PARAM("recipients_day", "Maximum number of recipients of outgoing mail per day. 0 or none means unlimited.",
+                 UINT32_MAX)},
+    {LIMIT_PARAM("failed_percent",
+                 "Maximum percentage of a day's recipients for which delivery may fail. 0 or none means unlimited.",
+                 100)},
     {NULL},
 };
 
-#define SET_CELL(name) name, CELL_NUMBER, "0: no limit; no value: it is inherited"
+#define SET_CELL(name, what) name, CELL_NUMBER, what " 0 means unlimited. Null means that the limit is inherited."
 
 static const struct verb_cell limit_set_fields[] = {
-    {"total", CELL_BOOL, "whether these are of the users together"},
-    {SET_CELL("messages_hour")},
-    {SET_CELL("messages_day")},
-    {SET_CELL("recipients_hour")},
-    {SET_CELL("recipients_day")},
-    {SET_CELL("failed_percent")},
+    {"total", CELL_BOOL, "Whether the limits apply to all of the users combined rather than to each user separately."},
+    {SET_CELL("messages_hour", "Maximum number of outgoing messages per hour.")},
+    {SET_CELL("messages_day", "Maximum number of outgoing messages per day.")},
+    {SET_CELL("recipients_hour", "Maximum number of recipients of outgoing mail per hour.")},
+    {SET_CELL("recipients_day", "Maximum number of recipients of outgoing mail per day.")},
+    {SET_CELL("failed_percent", "Maximum percentage of a day's recipients for which delivery may fail.")},
     {NULL},
 };
 
@@ -75,8 +81,8 @@ static enum err limit_set_run(struct verb *v)
 VERB(limit_set) = {
     .name = "limit set",
     .group = GROUP_SENDING,
-    .help =
-        "limit what each of these users may send to other servers, or with --total all together; none or 0: no limit",
+    .help = "limit how much mail each user may send to other servers or, with --total, how much the users may send "
+            "combined; 0 or none means unlimited",
     .params = limit_set_params,
     .fields = limit_set_fields,
     .errors = {VERB_SETTING_TOO_LARGE},

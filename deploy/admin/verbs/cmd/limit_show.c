@@ -8,23 +8,32 @@ static const struct verb_param limit_show_params[] = {
     {NULL},
 };
 
-#define OWN_CELL(name) name, CELL_NUMBER, "as it is set here; 0: no limit; no value: it is inherited", .only = FORM_JSON
+#define OWN_CELL(name, what)                                                                                           \
+    name, CELL_NUMBER,                                                                                                 \
+        what " This is the value set directly for the requested name. 0 means unlimited. Null means that the limit "   \
+             "is inherited.",                                                                                          \
+        .only = FORM_JSON
 
 static const struct verb_cell default_cells[] = {
-    {"limit", CELL_TEXT, "what is counted"},
-    {"max", CELL_NUMBER, "0: no limit"},
+    {"limit", CELL_TEXT, "Name of the sending limit, such as messages_hour."},
+    {"max", CELL_NUMBER, "Default value of the sending limit. 0 means unlimited."},
     {NULL},
 };
 
 static const struct verb_cell limit_show_fields[] = {
-    {OWN_CELL("messages_hour")},
-    {OWN_CELL("messages_day")},
-    {OWN_CELL("recipients_hour")},
-    {OWN_CELL("recipients_day")},
-    {OWN_CELL("failed_percent")},
-    {"held", CELL_TEXT, "why the user's account is held; empty if it is not"},
-    {"limits", CELL_LIST, "those of each user, then the totals", verb_limit_cells},
-    {"defaults", CELL_LIST, "only in the API: what its configuration has for limits that are not set", default_cells},
+    {OWN_CELL("messages_hour", "Maximum number of outgoing messages per hour.")},
+    {OWN_CELL("messages_day", "Maximum number of outgoing messages per day.")},
+    {OWN_CELL("recipients_hour", "Maximum number of recipients of outgoing mail per hour.")},
+    {OWN_CELL("recipients_day", "Maximum number of recipients of outgoing mail per day.")},
+    {OWN_CELL("failed_percent", "Maximum percentage of a day's recipients for which delivery may fail.")},
+    {"held", CELL_TEXT, "Reason why the user's outgoing mail is on hold. Empty if it is not on hold."},
+    {"limits", CELL_LIST,
+     "Sending limits in effect, with their usage. Per-user limits are listed first, followed by limits on combined "
+     "totals.",
+     verb_limit_cells},
+    {"defaults", CELL_LIST,
+     "Default limits from the API server's configuration, which apply where no limit is set. Present only in the API.",
+     default_cells},
     {NULL},
 };
 
@@ -82,7 +91,7 @@ static enum err limit_show_run(struct verb *v)
 VERB(limit_show) = {
     .name = "limit show",
     .group = GROUP_SENDING,
-    .help = "show the limits that apply, where each is set, and how much of it is used",
+    .help = "show the sending limits that apply, where each limit is set, and how much of it has been used",
     .params = limit_show_params,
     .fields = limit_show_fields,
     .forms = FORM_TABLE | FORM_JSON,

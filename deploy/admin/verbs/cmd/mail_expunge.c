@@ -29,29 +29,30 @@ static enum err past_check(struct verb *v, const struct verb_param *p, const cha
 }
 
 static const struct verb_param mail_expunge_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"before", PARAM_TIME, PARAM_OPTION | PARAM_REQUIRED, "remove messages older than this", .label = "DATE|AGE",
-     .check = past_check},
-    {"mailbox", PARAM_WORD, PARAM_OPTION, "only in this mailbox", .label = "NAME"},
-    {"saved", PARAM_FLAG, PARAM_OPTION, "go by when a message was put into its mailbox"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only count them"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
+    {"before", PARAM_TIME, PARAM_OPTION | PARAM_REQUIRED, "Remove messages that are older than this time.",
+     .label = "DATE|AGE", .check = past_check},
+    {"mailbox", PARAM_WORD, PARAM_OPTION, "Remove messages only from this mailbox.", .label = "NAME"},
+    {"saved", PARAM_FLAG, PARAM_OPTION,
+     "Determine a message's age from the time it was saved to its current mailbox, instead of the time it arrived."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "Count the matching messages without removing them."},
     {NULL},
 };
 
 static const struct verb_cell mailbox_cells[] = {
-    {"mailbox", CELL_TEXT, "its name"},
-    {"messages", CELL_NUMBER, "how many were removed"},
-    {"bytes", CELL_BYTES, "their size", .title = "size"},
-    {"left", CELL_NUMBER, "how many it still has"},
+    {"mailbox", CELL_TEXT, "Name of the mailbox."},
+    {"messages", CELL_NUMBER, "Number of messages removed from the mailbox."},
+    {"bytes", CELL_BYTES, "Total size of the messages removed from the mailbox.", .title = "size"},
+    {"left", CELL_NUMBER, "Number of messages remaining in the mailbox."},
     {NULL},
 };
 
 static const struct verb_cell mail_expunge_fields[] = {
-    {"mailboxes", CELL_LIST, "those that had such messages", mailbox_cells},
-    {"before", CELL_TIME, "the time, as it was understood"},
-    {"total_messages", CELL_NUMBER, "of all mailboxes"},
-    {"total_bytes", CELL_BYTES, "their size", .title = "total size"},
-    {"dry_run", CELL_BOOL, "nothing was removed"},
+    {"mailboxes", CELL_LIST, "Mailboxes that contained matching messages.", mailbox_cells},
+    {"before", CELL_TIME, "Cut-off time, as interpreted from the request."},
+    {"total_messages", CELL_NUMBER, "Number of messages removed from all mailboxes."},
+    {"total_bytes", CELL_BYTES, "Total size of the messages removed from all mailboxes.", .title = "total size"},
+    {"dry_run", CELL_BOOL, "Whether this was a dry run. If true, the messages were counted but not removed."},
     {NULL},
 };
 
@@ -232,8 +233,8 @@ static enum err mail_expunge_run(struct verb *v)
 VERB(mail_expunge) = {
     .name = "mail expunge",
     .group = GROUP_RUNNING,
-    .help = "remove messages that arrived before a time (--saved: that were put into their mailbox before it); "
-            "`account undelete` brings them back within storage.undelete_retention",
+    .help = "remove messages that arrived before a given time or, with --saved, that were saved to their mailbox "
+            "before that time; `account undelete` can restore them within storage.undelete_retention",
     .params = mail_expunge_params,
     .fields = mail_expunge_fields,
     .forms = FORMS_ALL,

@@ -26,11 +26,17 @@ static enum err master_networks_check(struct verb *v, const struct verb_param *p
 }
 
 static const struct verb_param master_add_params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "the master's login", .check = verb_label_check},
-    {"domains", PARAM_WORD, PARAM_OPTION, "the domains whose users it may log in as, with commas; all by default"},
-    {"networks", PARAM_WORD, PARAM_OPTION, "from where it may connect; otherwise from anywhere",
+    {"name", PARAM_WORD, PARAM_SUBJECT, "Login name of the master user.", .check = verb_label_check},
+    {"domains", PARAM_WORD, PARAM_OPTION,
+     "Comma-separated list of the domains whose users the master user may log in as. By default, all domains are "
+     "allowed."},
+    {"networks", PARAM_WORD, PARAM_OPTION,
+     "Comma-separated list of the networks from which the master user may connect. By default, all networks are "
+     "allowed.",
      .check = master_networks_check},
-    {"protocols", PARAM_WORD, PARAM_OPTION, "the allowed protocols: imap, pop3, managesieve, submission",
+    {"protocols", PARAM_WORD, PARAM_OPTION,
+     "Comma-separated list of the protocols that the master user may use, out of imap, pop3, managesieve and "
+     "submission.",
      .label = "LIST", .otherwise = "imap,pop3,managesieve", .check = verb_protocols_check},
     VERB_PASSWORD_PARAM,
     {NULL},
@@ -107,8 +113,8 @@ static enum err master_add_run(struct verb *v)
 VERB(master_add) = {
     .name = "master add",
     .group = GROUP_USERS,
-    .help = "add a master user, who logs in as other users; its password comes from a prompt or stdin",
-    .summary = "add a master user, who logs in as other users",
+    .help = "add a master user, who can log in as other users; the password is read from a prompt or from stdin",
+    .summary = "add a master user, who can log in as other users",
     .params = master_add_params,
     .errors = {{ERR_EXISTS, "there is such a master already; to change it, remove it first"},
                {ERR_LIMIT, "there are 100 masters already"}},

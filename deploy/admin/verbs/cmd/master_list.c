@@ -2,11 +2,14 @@
 #include "deploy/admin/verbs/logins/options.h"
 
 static const struct verb_cell master_list_rows[] = {
-    {"name", CELL_TEXT, "the master's login"},
-    {"all_domains", CELL_BOOL, "it may be any user", .only = FORM_JSON},
-    {"domains", CELL_TEXTS, "otherwise those whose users it may be", .before = "\tdomains=", .between = ","},
-    {"networks", CELL_TEXT, "from where it may connect; empty: from anywhere", .before = "\tnetworks="},
-    {"protocols", CELL_TEXTS, "by which it may log in", .before = "\tprotocols=", .between = ","},
+    {"name", CELL_TEXT, "Login name of the master user."},
+    {"all_domains", CELL_BOOL, "Whether the master user may log in as any user in any domain.", .only = FORM_JSON},
+    {"domains", CELL_TEXTS, "Domains whose users the master user may log in as, if `all_domains` is false.",
+     .before = "\tdomains=", .between = ","},
+    {"networks", CELL_TEXT, "Networks from which the master user may connect. If empty, all networks are allowed.",
+     .before = "\tnetworks="},
+    {"protocols", CELL_TEXTS, "Protocols with which the master user may log in.",
+     .before = "\tprotocols=", .between = ","},
     {NULL},
 };
 

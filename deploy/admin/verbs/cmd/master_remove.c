@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/logins/masters.h"
 
 static const struct verb_param master_remove_params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "the master"},
+    {"name", PARAM_WORD, PARAM_SUBJECT, "Login name of the master user to remove."},
     {NULL},
 };
 

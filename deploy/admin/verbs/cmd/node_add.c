@@ -20,19 +20,25 @@ static enum err address_check(struct verb *v, const struct verb_param *p, const 
 }
 
 static const struct verb_param node_add_params[] = {
-    {"peer_address", PARAM_TEXT, PARAM_SUBJECT, "the node's cluster.peer_address", .check = address_check},
-    {"rpc", PARAM_TEXT, PARAM_OPTION, "its address for requests", .label = "A", .otherwise = "",
+    {"peer_address", PARAM_TEXT, PARAM_SUBJECT,
+     "Address at which other storage nodes connect to the new node. It must match that node's cluster.peer_address.",
      .check = address_check},
-    {"events", PARAM_TEXT, PARAM_OPTION, "its address for change hints", .label = "A", .otherwise = "",
+    {"rpc", PARAM_TEXT, PARAM_OPTION, "Address at which the node accepts RPC requests.", .label = "A", .otherwise = "",
      .check = address_check},
-    {"zone", PARAM_TEXT, PARAM_OPTION, "its rack or building", .label = "Z", .otherwise = ""},
-    {"replace", PARAM_FLAG, PARAM_OPTION, "it takes the place of the node that had this address", .excludes = "once"},
-    {"once", PARAM_FLAG, PARAM_OPTION, "it is no error if a node has this address"},
+    {"events", PARAM_TEXT, PARAM_OPTION, "Address at which the node notifies frontends of changes to accounts.",
+     .label = "A", .otherwise = "", .check = address_check},
+    {"zone", PARAM_TEXT, PARAM_OPTION, "Zone of the node, such as its rack or building.", .label = "Z",
+     .otherwise = ""},
+    {"replace", PARAM_FLAG, PARAM_OPTION,
+     "Replace the existing node that has this peer address, for example after its data directory was lost.",
+     .excludes = "once"},
+    {"once", PARAM_FLAG, PARAM_OPTION,
+     "Succeed without changing anything if a node with this peer address already exists."},
     {NULL},
 };
 
 static const struct verb_cell node_add_fields[] = {
-    {"node", CELL_NUMBER, "its id"},
+    {"node", CELL_NUMBER, "Id assigned to the new node."},
     {NULL},
 };
 
@@ -88,9 +94,9 @@ static enum err node_add_run(struct verb *v)
 VERB(node_add) = {
     .name = "node add",
     .group = GROUP_CLUSTER,
-    .help = "let the node with this cluster.peer_address join; prints its id. --replace: its data directory was lost; "
-            "--once: no error if it has been added",
-    .summary = "let the node with this cluster.peer_address join, and give it an id",
+    .help = "allow the node that has this cluster.peer_address to join the cluster, and print its id; use --replace if "
+            "its data directory was lost, or --once to succeed if it was already added",
+    .summary = "allow the node that has this cluster.peer_address to join the cluster, and assign it an id",
     .params = node_add_params,
     .fields = node_add_fields,
     .run = node_add_run,

@@ -6,9 +6,9 @@
 #define POLLS_MIN (VERB_DRAIN_HEARD_MS / POLL_MS) /* the first ones do not count */
 
 static const struct verb_param node_drain_params[] = {
-    {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
-    {"undo", PARAM_FLAG, PARAM_OPTION, "let it take replicas again"},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the drain"},
+    {"node", PARAM_NUMBER, PARAM_SUBJECT, "Id of the storage node to drain.", .check = verb_node_check},
+    {"undo", PARAM_FLAG, PARAM_OPTION, "Cancel the drain, so that the node can store replicas again."},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "Start the drain and return without waiting for it to finish."},
     {NULL},
 };
 
@@ -46,7 +46,8 @@ static enum err node_drain_run(struct verb *v)
 VERB(node_drain) = {
     .name = "node drain",
     .group = GROUP_CLUSTER,
-    .help = "let other nodes take over all that a node holds, and wait for it; mail goes on",
+    .help =
+        "move all of a node's replicas to other nodes, and wait until that is done; mail service is not interrupted",
     .params = node_drain_params,
     .run = node_drain_run,
     .route = "POST /v1/nodes/{node}/drain",

@@ -3,15 +3,18 @@
 #include "storage/directory/nodes.h"
 
 static const struct verb_cell node_list_rows[] = {
-    {"node", CELL_NUMBER, "its id"},
-    {"state", CELL_TEXT, "member, draining, down, away, waiting or removed"},
-    {"peer", CELL_TEXT, "its address for other nodes", .before = "\tpeer="},
-    {"rpc", CELL_TEXT, "its address for requests", .before = "\trpc="},
-    {"events", CELL_TEXT, "its address for change hints", .before = "\tevents="},
-    {"zone", CELL_TEXT, "its rack or building", .before = "\tzone="},
-    {"disk", CELL_TEXT, "\"full\", if it is", .before = "\tdisk=", .optional = true},
-    {"clock", CELL_TEXT, "how far its clock is off, if it is", .before = "\tclock=", .optional = true},
-    {"host", CELL_TEXT, "the machine that it runs on", .before = "\thost=", .optional = true},
+    {"node", CELL_NUMBER, "Id of the storage node."},
+    {"state", CELL_TEXT, "State of the node: member, draining, down, away, waiting or removed."},
+    {"peer", CELL_TEXT, "Address at which other storage nodes connect to this node.", .before = "\tpeer="},
+    {"rpc", CELL_TEXT, "Address at which the node accepts RPC requests.", .before = "\trpc="},
+    {"events", CELL_TEXT, "Address at which the node notifies frontends of changes to accounts.",
+     .before = "\tevents="},
+    {"zone", CELL_TEXT, "Zone of the node, such as its rack or building.", .before = "\tzone="},
+    {"disk", CELL_TEXT, "Set to \"full\" if the node's disk is full. Otherwise absent.",
+     .before = "\tdisk=", .optional = true},
+    {"clock", CELL_TEXT, "Offset of the node's clock, such as +2.5s. Present only if the clock is out of sync.",
+     .before = "\tclock=", .optional = true},
+    {"host", CELL_TEXT, "Name of the machine on which the node runs.", .before = "\thost=", .optional = true},
     {NULL},
 };
 
@@ -32,7 +35,7 @@ static enum err node_list_run(struct verb *v)
 VERB(node_list) = {
     .name = "node list",
     .group = GROUP_CLUSTER,
-    .help = "list the nodes of the cluster, as the asked node knows them",
+    .help = "list the nodes of the cluster, as seen by the node that answers",
     .rows = node_list_rows,
     .forms = FORMS_ALL,
     .run = node_list_run,

@@ -1,8 +1,8 @@
 #include "deploy/admin/verbs/cluster/nodes.h"
 
 static const struct verb_param node_remove_params[] = {
-    {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
-    {"force", PARAM_FLAG, PARAM_OPTION, "remove the node even if it has replicas"},
+    {"node", PARAM_NUMBER, PARAM_SUBJECT, "Id of the storage node to remove.", .check = verb_node_check},
+    {"force", PARAM_FLAG, PARAM_OPTION, "Remove the node even if it still has replicas."},
     {NULL},
 };
 
@@ -25,7 +25,8 @@ static enum err node_remove_run(struct verb *v)
 VERB(node_remove) = {
     .name = "node remove",
     .group = GROUP_CLUSTER,
-    .help = "take a drained node out of the cluster for good; --force: a node that is lost, with its replicas",
+    .help =
+        "permanently remove a drained node from the cluster; use --force to remove a lost node that still has replicas",
     .params = node_remove_params,
     .run = node_remove_run,
     .route = "DELETE /v1/nodes/{node}",

@@ -1,9 +1,10 @@
 #include "deploy/admin/verbs/cluster/nodes.h"
 
 static const struct verb_param node_zone_params[] = {
-    {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
-    {"zone", PARAM_WORD, PARAM_ARG, "its rack or building", .excludes = "unset"},
-    {"unset", PARAM_FLAG, PARAM_OPTION, "use the node's own cluster.zone again"},
+    {"node", PARAM_NUMBER, PARAM_SUBJECT, "Id of the storage node.", .check = verb_node_check},
+    {"zone", PARAM_WORD, PARAM_ARG, "Zone to assign to the node, such as its rack or building.", .excludes = "unset"},
+    {"unset", PARAM_FLAG, PARAM_OPTION,
+     "Remove the assigned zone, so that the node's own cluster.zone setting applies again."},
     {NULL},
 };
 
@@ -20,8 +21,8 @@ static enum err node_zone_run(struct verb *v)
 VERB(node_zone) = {
     .name = "node zone",
     .group = GROUP_CLUSTER,
-    .help = "say in which zone (rack, building) a node is, in place of its cluster.zone; a shard's replicas are spread "
-            "over the zones",
+    .help = "set the zone (rack or building) of a node, overriding its cluster.zone; each shard's replicas are spread "
+            "across the zones",
     .params = node_zone_params,
     .run = node_zone_run,
     .route = "PUT /v1/nodes/{node}/zone",

@@ -4,18 +4,20 @@
 #include "frontend/auth/credentials_app.h"
 
 static const struct verb_param password_add_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a name for the device or program that uses the password",
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
+    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED,
+     "Name for the application password, such as that of the device or program that will use it.",
      .check = verb_label_check},
-    {"protocols", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the protocols that accept the password", .label = "LIST",
+    {"protocols", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
+     "Comma-separated list of the protocols for which the application password is valid.", .label = "LIST",
      .otherwise = "imap,pop3,managesieve,submission", .check = verb_protocols_check},
-    {"expires", PARAM_TIME, PARAM_OPTION, "when the password expires and its sessions end", .label = "TIME|AGE",
-     .check = verb_expires_check},
+    {"expires", PARAM_TIME, PARAM_OPTION, "Time at which the application password expires and its sessions end.",
+     .label = "TIME|AGE", .check = verb_expires_check},
     {NULL},
 };
 
 static const struct verb_cell password_add_fields[] = {
-    {"password", CELL_TEXT, "it is not shown again"},
+    {"password", CELL_TEXT, "Generated application password. It cannot be retrieved again later."},
     {NULL},
 };
 
@@ -46,8 +48,8 @@ static enum err password_add_run(struct verb *v)
 VERB(password_add) = {
     .name = "password add",
     .group = GROUP_USERS,
-    .help = "make an application password for a user, and print it once",
-    .summary = "make an application password for a user; only this answer has it",
+    .help = "create an application password for a user, and print it; it cannot be retrieved later",
+    .summary = "create an application password for a user; the password is returned only in this response",
     .params = password_add_params,
     .fields = password_add_fields,
     .missing = VERB_NO_USER,

@@ -3,16 +3,18 @@
 #include "proto/base/clock.h"
 
 static const struct verb_param password_list_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     {NULL},
 };
 
 static const struct verb_cell password_list_rows[] = {
-    {"name", CELL_TEXT, "of the device or program"},
-    {"protocols", CELL_TEXTS, "where it counts", .before = "\tprotocols=", .between = ","},
-    {"created", CELL_TIME, "when it was made", .before = "\tcreated="},
-    {"expires", CELL_TIME, "when it ends, if ever", .before = "\texpires="},
-    {"expired", CELL_BOOL, "whether that is over", .before = "\texpired="},
+    {"name", CELL_TEXT, "Name of the application password, which identifies the device or program that uses it."},
+    {"protocols", CELL_TEXTS, "Protocols for which the application password is valid.",
+     .before = "\tprotocols=", .between = ","},
+    {"created", CELL_TIME, "Time at which the application password was created.", .before = "\tcreated="},
+    {"expires", CELL_TIME, "Time at which the application password expires. Null if it never expires.",
+     .before = "\texpires="},
+    {"expired", CELL_BOOL, "Whether the application password has expired.", .before = "\texpired="},
     {NULL},
 };
 

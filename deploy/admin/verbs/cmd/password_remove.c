@@ -2,8 +2,9 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param password_remove_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the password's name, from `password list`"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
+    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED,
+     "Name of the application password to remove, as listed by `password list`."},
     {NULL},
 };
 

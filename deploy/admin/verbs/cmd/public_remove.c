@@ -5,7 +5,8 @@
 #include "deploy/admin/zone/zone_public.h"
 
 static const struct verb_param public_remove_params[] = {
-    {"source", PARAM_CHOICE, PARAM_SUBJECT, "remove the operator's values, or those that frontends have stored",
+    {"source", PARAM_CHOICE, PARAM_SUBJECT,
+     "Which public settings to remove: those set by the operator, or those stored by the frontends.",
      .choices = PUBLIC_BY_OPERATOR "|" PUBLIC_BY_FRONTENDS},
     {NULL},
 };
@@ -29,7 +30,8 @@ static enum err public_remove_run(struct verb *v)
 VERB(public_remove) = {
     .name = "public remove",
     .group = GROUP_START,
-    .help = "forget what `public set` has set, or what frontends have written from their keys public.*",
+    .help = "remove the values that were set with `public set`, or those that the frontends stored from their public.* "
+            "configuration keys",
     .params = public_remove_params,
     .run = public_remove_run,
     .route = "DELETE /v1/public/{source}",

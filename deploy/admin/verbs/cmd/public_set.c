@@ -8,13 +8,20 @@
 #define WHY_BYTES_MAX 4096
 
 static const struct verb_param public_set_params[] = {
-    {"hostname", PARAM_TEXT, PARAM_OPTION, "the public host name, like the key public.hostname", .label = "HOST"},
-    {"ports", PARAM_TEXT, PARAM_OPTION, "the ports that clients use, like the key public.ports", .label = "LIST"},
-    {"spf", PARAM_TEXT, PARAM_OPTION, "the terms for SPF records, like the key public.spf", .label = "TERMS"},
-    {"mx", PARAM_TEXT, PARAM_OPTION, "the hosts for MX records, like the key public.mx", .label = "HOSTS"},
-    {"https", PARAM_TEXT, PARAM_OPTION, "as public.https", .label = "on|off"},
-    {"mta_sts", PARAM_TEXT, PARAM_OPTION, "the mode of the MTA-STS policy, like the key public.mta_sts",
-     .label = "MODE"},
+    {"hostname", PARAM_TEXT, PARAM_OPTION,
+     "Public host name of the service, in the same format as the configuration key public.hostname.", .label = "HOST"},
+    {"ports", PARAM_TEXT, PARAM_OPTION,
+     "Ports to which mail clients connect, in the same format as the configuration key public.ports.", .label = "LIST"},
+    {"spf", PARAM_TEXT, PARAM_OPTION,
+     "Terms to include in SPF records, in the same format as the configuration key public.spf.", .label = "TERMS"},
+    {"mx", PARAM_TEXT, PARAM_OPTION,
+     "Host names to use in MX records, in the same format as the configuration key public.mx.", .label = "HOSTS"},
+    {"https", PARAM_TEXT, PARAM_OPTION,
+     "Whether port 443 of the public host name reaches this service: on or off, as for the configuration key "
+     "public.https.",
+     .label = "on|off"},
+    {"mta_sts", PARAM_TEXT, PARAM_OPTION,
+     "Mode of the MTA-STS policy, in the same format as the configuration key public.mta_sts.", .label = "MODE"},
     {NULL},
 };
 
@@ -68,7 +75,8 @@ static enum err public_set_run(struct verb *v)
 VERB(public_set) = {
     .name = "public set",
     .group = GROUP_START,
-    .help = "set what `domain dns` and mail programs get, written as the keys public.*; \"\" unsets one",
+    .help = "set the public host name, ports and other values that `domain dns` and mail clients use, in the format of "
+            "the public.* configuration keys; an empty string unsets a value",
     .params = public_set_params,
     .errors = {{ERR_LIMIT, "the values may have 8 KiB together"}},
     .run = public_set_run,

@@ -7,9 +7,9 @@
 #define WHY_BYTES_MAX 4096
 
 static const struct verb_cell public_show_rows[] = {
-    {"key", CELL_TEXT, "of the configuration"},
-    {"value", CELL_TEXT, "the one that counts"},
-    {"source", CELL_TEXT, "operator, frontends or configuration"},
+    {"key", CELL_TEXT, "Name of the configuration key, such as public.hostname."},
+    {"value", CELL_TEXT, "Value of the setting that is in effect."},
+    {"source", CELL_TEXT, "Origin of the value in effect: operator, frontends or configuration."},
     {NULL},
 };
 
@@ -45,7 +45,8 @@ static enum err public_show_run(struct verb *v)
 VERB(public_show) = {
     .name = "public show",
     .group = GROUP_START,
-    .help = "show the host name, ports and other values that `domain dns` and mail programs get, and who has set them",
+    .help = "show the public host name, ports and other values that `domain dns` and mail clients use, and where each "
+            "value was set",
     .rows = public_show_rows,
     .forms = FORMS_ALL,
     .run = public_show_run,

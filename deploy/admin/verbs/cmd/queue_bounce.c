@@ -9,7 +9,7 @@ static enum err queue_bounce_run(struct verb *v)
 VERB(queue_bounce) = {
     .name = "queue bounce",
     .group = GROUP_SENDING,
-    .help = "return queued mail to its senders (filters: see `queue list`)",
+    .help = "return queued mail to its senders (see `queue list` for the filters)",
     .params = verb_queue_change_params,
     .usage = VERB_QUEUE_CHANGE_USAGE,
     .fields = verb_queue_change_fields,

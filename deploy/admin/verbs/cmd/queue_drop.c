@@ -10,7 +10,7 @@ static enum err queue_drop_run(struct verb *v)
 VERB(queue_drop) = {
     .name = "queue drop",
     .group = GROUP_SENDING,
-    .help = "delete queued mail, and tell nobody (filters: see `queue list`)",
+    .help = "delete queued mail without notifying its senders (see `queue list` for the filters)",
     .params = verb_queue_change_params,
     .usage = VERB_QUEUE_CHANGE_USAGE,
     .fields = verb_queue_change_fields,

@@ -3,9 +3,14 @@
 #include "storage/queue/queue_scope.h"
 
 static const struct verb_cell queue_history_fields[] = {
-    {"since", CELL_TIME_MS, "earlier mail may be missing; none: nothing has been recorded yet"},
-    {"refusals_since", CELL_TIME_MS, "the same for refusals, which have a history of their own"},
-    {"header_from_since", CELL_TIME_MS, "earlier mail may not be found by its From field"},
+    {"since", CELL_TIME_MS,
+     "Time from which the mail trace is complete. Earlier mail may be missing from it. Null if nothing has been "
+     "recorded yet."},
+    {"refusals_since", CELL_TIME_MS,
+     "Time from which the trace of refused mail is complete. Refusals are stored separately from other mail, and "
+     "earlier ones may be missing."},
+    {"header_from_since", CELL_TIME_MS,
+     "Time from which traced mail can be searched by its From header field. A search may miss earlier mail."},
     {NULL},
 };
 
@@ -72,7 +77,7 @@ static enum err queue_history_run(struct verb *v)
 VERB(queue_history) = {
     .name = "queue history",
     .group = GROUP_RUNNING,
-    .help = "show how far back the trace reaches",
+    .help = "show the period that the mail trace covers",
     .fields = queue_history_fields,
     .forms = FORMS_ALL,
     .run = queue_history_run,

@@ -4,7 +4,8 @@
 
 static const struct verb_param queue_hold_params[] = {
     VERB_QUEUE_CHANGE_PARAMS,
-    {"account", PARAM_USER, PARAM_OPTION, "all of this user's mail, also what is sent later",
+    {"account", PARAM_USER, PARAM_OPTION,
+     "Hold all outgoing mail of this user, including mail that is submitted later.",
      .excludes = "id|from|to|domain|site|state|older|accepted_before|tenant|all"},
     {NULL},
 };
@@ -40,8 +41,8 @@ static enum err queue_hold_run(struct verb *v)
 VERB(queue_hold) = {
     .name = "queue hold",
     .group = GROUP_SENDING,
-    .help = "keep queued mail from leaving; with --account, or only --tenant, also all that is sent later (filters: "
-            "see `queue list`)",
+    .help = "put queued mail on hold so that it is not sent; with --account, or with --tenant as the only filter, also "
+            "hold mail that is submitted later (see `queue list` for the filters)",
     .params = queue_hold_params,
     .usage = "((ID | FILTER... | --all) [--json] | --account USER) [--reason TEXT]",
     .fields = verb_queue_change_fields,

@@ -3,16 +3,16 @@
 #include "storage/queue/queue_filter.h"
 
 static const struct verb_param queue_inspect_params[] = {
-    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "the message's id", .check = verb_queue_id_check},
+    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "Queue id of the held message.", .check = verb_queue_id_check},
     {NULL},
 };
 
 static const struct verb_cell queue_inspect_fields[] = {
-    {"id", CELL_TEXT, "the message's id"},
-    {"user", CELL_TEXT, "the user who sent it, or the address that forwards it"},
-    {"from", CELL_TEXT, "the envelope sender; empty for the null reverse-path"},
-    {"client", CELL_TEXT, "the SMTP client's IP address; no value if it was not recorded"},
-    {"subject", CELL_TEXT, "the first 500 bytes of the decoded subject"},
+    {"id", CELL_TEXT, "Queue id of the message."},
+    {"user", CELL_TEXT, "User who sent the message, or the address that forwarded it."},
+    {"from", CELL_TEXT, "Envelope sender of the message. Empty for the null reverse-path."},
+    {"client", CELL_TEXT, "IP address of the SMTP client that submitted the message. Null if it was not recorded."},
+    {"subject", CELL_TEXT, "First 500 bytes of the message's decoded subject."},
     {NULL},
 };
 
@@ -68,7 +68,7 @@ static enum err queue_inspect_run(struct verb *v)
 VERB(queue_inspect) = {
     .name = "queue inspect",
     .group = GROUP_SENDING,
-    .help = "show the subject and the client address of a held message; the audit log records that you have seen them",
+    .help = "show the subject and the client address of a held message; this access is recorded in the audit log",
     .params = queue_inspect_params,
     .fields = queue_inspect_fields,
     .forms = FORMS_ALL,

@@ -11,13 +11,17 @@
 #define NAMES_MAX 10
 
 static const struct verb_param queue_reclaim_params[] = {
-    {"host", PARAM_WORD, PARAM_SUBJECT, "the name of the relay's machine, or its relay.pod_name"},
+    {"host", PARAM_WORD, PARAM_SUBJECT,
+     "Name of the machine on which the failed relay ran, or the relay's relay.pod_name."},
     {NULL},
 };
 
 static const struct verb_cell queue_reclaim_fields[] = {
-    {"dead", CELL_NUMBER, "the host's relays whose leases end, with those of its earlier processes"},
-    {"heard", CELL_NUMBER, "its relays that a node still hears; they keep their mail"},
+    {"dead", CELL_NUMBER,
+     "Number of unresponsive relays on the host whose mail is reassigned to other relays. This includes earlier relay "
+     "processes on that host."},
+    {"heard", CELL_NUMBER,
+     "Number of relays on the host that are still in contact with a storage node. Their mail is not reassigned."},
     {NULL},
 };
 
@@ -156,8 +160,8 @@ static enum err queue_reclaim_run(struct verb *v)
 VERB(queue_reclaim) = {
     .name = "queue reclaim",
     .group = GROUP_SENDING,
-    .help = "give the mail of a relay that you know to be dead to other relays, without waiting for relay.lease; if it "
-            "is only cut off, mail can arrive twice",
+    .help = "reassign the mail of a relay that you know has failed to other relays, without waiting for relay.lease; "
+            "if the relay is only disconnected, mail can be delivered twice",
     .params = queue_reclaim_params,
     .fields = queue_reclaim_fields,
     .run = queue_reclaim_run,

@@ -9,11 +9,10 @@ static enum err queue_release_run(struct verb *v)
 VERB(queue_release) = {
     .name = "queue release",
     .group = GROUP_SENDING,
-    .help = "let held mail leave; with only --from USER, --from DOMAIN or --all also release held accounts, and with "
-            "only --tenant the tenant (filters: "
-            "see `queue list`)",
-    .summary =
-        "let held mail leave; with only `from` or `all`, also release held accounts, and with only `tenant` the tenant",
+    .help = "release held mail for delivery; if the only filter is --from USER, --from DOMAIN or --all, also release "
+            "the held accounts; if it is --tenant, also release the tenant (see `queue list` for the filters)",
+    .summary = "release held mail for delivery; if the only filter is `from` or `all`, also release the held accounts; "
+               "if it is `tenant`, also release the tenant",
     .params = verb_queue_change_params,
     .usage = VERB_QUEUE_CHANGE_USAGE,
     .fields = verb_queue_change_fields,

@@ -9,7 +9,7 @@ static enum err queue_retry_run(struct verb *v)
 VERB(queue_retry) = {
     .name = "queue retry",
     .group = GROUP_SENDING,
-    .help = "try waiting mail now (filters: see `queue list`)",
+    .help = "retry delivery of waiting mail now (see `queue list` for the filters)",
     .params = verb_queue_change_params,
     .usage = VERB_QUEUE_CHANGE_USAGE,
     .fields = verb_queue_change_fields,

@@ -97,7 +97,8 @@ static enum err queue_show_run(struct verb *v)
 VERB(queue_show) = {
     .name = "queue show",
     .group = GROUP_SENDING,
-    .help = "show queued mail in full: envelope, last reply, next attempt, expiry (filters: see `queue list`)",
+    .help = "show the details of queued mail: envelope, last reply, next attempt and expiry (see `queue list` for the "
+            "filters)",
     .params = verb_queue_filter_params,
     .usage = "(ID | FILTER...) [--json]",
     .rows = verb_queue_item_cells,

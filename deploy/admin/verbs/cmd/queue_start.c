@@ -21,7 +21,7 @@ static enum err queue_start_run(struct verb *v)
 VERB(queue_start) = {
     .name = "queue start",
     .group = GROUP_SENDING,
-    .help = "send again after `queue stop`, a restore or a recovery; held mail stays held",
+    .help = "resume sending mail after `queue stop`, a restore or a recovery; held mail remains on hold",
     .run = queue_start_run,
     .route = "POST /v1/queue/start",
     .role = ROLE_PROVIDER,

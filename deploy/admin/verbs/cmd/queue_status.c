@@ -13,49 +13,62 @@
 #define DESTINATIONS_GIVEN 100
 
 static const struct verb_cell held_cells[] = {
-    {"user", CELL_TEXT, "whose account it is", .title = "held account"},
-    {"since", CELL_TIME_MS, "when it was held"},
-    {"reason", CELL_TEXT, "why"},
-    {"recipients", CELL_NUMBER, "of its queued mail"},
+    {"user", CELL_TEXT, "Address of the user whose outgoing mail is on hold.", .title = "held account"},
+    {"since", CELL_TIME_MS, "Time at which the account was put on hold."},
+    {"reason", CELL_TEXT, "Reason why the account was put on hold."},
+    {"recipients", CELL_NUMBER, "Number of recipients of the account's queued mail."},
     {NULL},
 };
 
 static const struct verb_cell stopped_cells[] = {
-    {"shard", CELL_NUMBER, "its number", .title = "stopped shard"},
-    {"reason", CELL_TEXT, "why"},
+    {"shard", CELL_NUMBER, "Number of the shard whose outgoing queue is stopped.", .title = "stopped shard"},
+    {"reason", CELL_TEXT, "Reason why the shard's outgoing queue was stopped."},
     {NULL},
 };
 
 static const struct verb_cell missing_cells[] = {
-    {"shard", CELL_NUMBER, "its number"},
+    {"shard", CELL_NUMBER, "Number of the shard that did not answer."},
     {NULL},
 };
 
 static const struct verb_cell destination_cells[] = {
-    {"domain", CELL_TEXT, "of the recipients; empty for notices about our own users"},
-    {"state", CELL_TEXT, "ready, waiting, sending, held or notice"},
-    {"reason", CELL_TEXT, "the hold or the last reply of one of its parcels; may be empty"},
-    {"recipients", CELL_NUMBER, "in that domain and state"},
-    {"oldest", CELL_TIME_MS, "when their oldest message was accepted"},
+    {"domain", CELL_TEXT, "Domain of the queued recipients. Empty for delivery notifications about local users."},
+    {"state", CELL_TEXT, "Queue state of these recipients: ready, waiting, sending, held or notice."},
+    {"reason", CELL_TEXT,
+     "Reason for the hold, or the last delivery reply, of one of the messages queued for this destination. May be "
+     "empty."},
+    {"recipients", CELL_NUMBER, "Number of queued recipients in this domain and state."},
+    {"oldest", CELL_TIME_MS, "Time at which the oldest message for this domain and state was accepted."},
     {NULL},
 };
 
 static const struct verb_cell queue_status_fields[] = {
-    {"held_accounts", CELL_LIST, "those whose mail does not leave", held_cells},
-    {"held_tenants", CELL_LIST, "the tenants that are on hold", verb_queue_held_tenant_cells},
-    {"stopped_shards", CELL_LIST, "those that send nothing; none for a customer", stopped_cells},
-    {"destinations", CELL_LIST, "the 100 with the most recipients", destination_cells, .only = FORM_JSON},
-    {"ready", CELL_NUMBER, "recipients that are due"},
-    {"waiting", CELL_NUMBER, "those that wait for their next attempt"},
-    {"sending", CELL_NUMBER, "those that a relay is trying"},
-    {"held", CELL_NUMBER, "those that are held"},
-    {"notice", CELL_NUMBER, "those whose sender is still to get a DSN"},
-    {"oldest", CELL_TIME_MS, "when the oldest message of these five states was accepted"},
-    {"handoff", CELL_NUMBER, "recipients that are due, and whose shard has not taken their copy yet"},
-    {"scheduled", CELL_NUMBER, "our own users whose copy waits for the time that its sender has chosen"},
-    {"quota", CELL_NUMBER, "those whose copy waits for room in their mailbox"},
-    {"oldest_handoff", CELL_TIME_MS, "since when the oldest in the state handoff is due", .only = FORM_JSON},
-    {"missing_shards", CELL_LIST, "those that did not answer, and whose mail is not counted; none for a customer",
+    {"held_accounts", CELL_LIST, "Accounts whose outgoing mail is on hold.", held_cells},
+    {"held_tenants", CELL_LIST, "Tenants whose outgoing mail is on hold.", verb_queue_held_tenant_cells},
+    {"stopped_shards", CELL_LIST, "Shards whose outgoing queue is stopped. Always empty for a customer.",
+     stopped_cells},
+    {"destinations", CELL_LIST,
+     "Queued recipients grouped by domain and state. Only the 100 largest groups are listed.", destination_cells,
+     .only = FORM_JSON},
+    {"ready", CELL_NUMBER, "Number of queued recipients that are due for a delivery attempt."},
+    {"waiting", CELL_NUMBER, "Number of queued recipients that are waiting for their next delivery attempt."},
+    {"sending", CELL_NUMBER, "Number of queued recipients to which a relay is currently attempting delivery."},
+    {"held", CELL_NUMBER, "Number of queued recipients whose mail is on hold."},
+    {"notice", CELL_NUMBER,
+     "Number of recipients for which a delivery status notification (DSN) has yet to be sent to the sender."},
+    {"oldest", CELL_TIME_MS,
+     "Time at which the oldest message in the state ready, waiting, sending, held or notice was accepted."},
+    {"handoff", CELL_NUMBER,
+     "Number of local recipients whose copy of a message is due for delivery, but has not yet been accepted by the "
+     "recipient's shard."},
+    {"scheduled", CELL_NUMBER,
+     "Number of local recipients whose copy of a message is waiting for the delivery time that the sender scheduled."},
+    {"quota", CELL_NUMBER,
+     "Number of local recipients whose copy of a message is waiting because their mailbox is over quota."},
+    {"oldest_handoff", CELL_TIME_MS, "Time at which the oldest message in the state handoff became due for delivery.",
+     .only = FORM_JSON},
+    {"missing_shards", CELL_LIST,
+     "Shards that did not answer. Their mail is not included in the counts. Always empty for a customer.",
      missing_cells, .only = FORM_JSON},
     {NULL},
 };
@@ -288,7 +301,7 @@ static enum err queue_status_run(struct verb *v)
 VERB(queue_status) = {
     .name = "queue status",
     .group = GROUP_SENDING,
-    .help = "count the queued recipients by state, and name held accounts, held tenants and stopped shards",
+    .help = "count the queued recipients by state, and list the held accounts, held tenants and stopped shards",
     .fields = queue_status_fields,
     .forms = FORM_TABLE | FORM_JSON,
     .run = queue_status_run,

@@ -2,7 +2,8 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param queue_stop_params[] = {
-    {"reason", PARAM_WORD, PARAM_OPTION, "one line, which `queue status` shows", .label = "TEXT",
+    {"reason", PARAM_WORD, PARAM_OPTION,
+     "Reason for stopping the queue, as one line of text. It is shown by `queue status`.", .label = "TEXT",
      .otherwise = "stopped by the operator", .check = verb_queue_reason_check},
     {NULL},
 };
@@ -21,7 +22,8 @@ static enum err queue_stop_run(struct verb *v)
 VERB(queue_stop) = {
     .name = "queue stop",
     .group = GROUP_SENDING,
-    .help = "send nothing until `queue start`; mail is still accepted, and attempts that have begun go on",
+    .help =
+        "stop sending mail until `queue start`; mail is still accepted, and delivery attempts that have begun continue",
     .params = queue_stop_params,
     .run = queue_stop_run,
     .route = "POST /v1/queue/stop",

@@ -3,9 +3,9 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 
 static const struct verb_param recovery_add_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    VERB_LINK_TO_PARAM(PARAM_ARG, "another address of this person"),
-    {"password", PARAM_SECRET, 0, "the user's; only the API asks for it", .label = "Password"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
+    VERB_LINK_TO_PARAM(PARAM_ARG, "Another email address of the same person, to be used as the recovery address."),
+    {"password", PARAM_SECRET, 0, "Current password of the user. Required only in the API.", .label = "Password"},
     VERB_LANGUAGE_PARAM,
     {NULL},
 };
@@ -33,8 +33,8 @@ static enum err recovery_add_run(struct verb *v)
 VERB(recovery_add) = {
     .name = "recovery add",
     .group = GROUP_USERS,
-    .help =
-        "mail a link to a second address; once confirmed, it is the one through which a forgotten password is reset",
+    .help = "send a confirmation link to a user's new recovery address; once confirmed, that address can be used to "
+            "reset a forgotten password",
     .params = recovery_add_params,
     .missing = VERB_NO_USER,
     .run = recovery_add_run,

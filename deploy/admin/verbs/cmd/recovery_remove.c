@@ -2,8 +2,10 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 
 static const struct verb_param recovery_remove_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"password", PARAM_SECRET, 0, "the user's; administrators need it only for their own mailbox", .label = "Password"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
+    {"password", PARAM_SECRET, 0,
+     "Current password of the user. Administrators need it only to remove their own recovery address.",
+     .label = "Password"},
     VERB_LANGUAGE_PARAM,
     {NULL},
 };
@@ -27,7 +29,8 @@ static enum err recovery_remove_run(struct verb *v)
 VERB(recovery_remove) = {
     .name = "recovery remove",
     .group = GROUP_USERS,
-    .help = "remove a user's recovery address, and end the invitation and all other links that set the password",
+    .help = "remove a user's recovery address, and revoke the user's invitation and all other links that can set the "
+            "password",
     .params = recovery_remove_params,
     .missing = VERB_NO_USER,
     .run = recovery_remove_run,

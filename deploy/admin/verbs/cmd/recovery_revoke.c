@@ -4,14 +4,14 @@
 #include "proto/base/clock.h"
 
 static const struct verb_param recovery_revoke_params[] = {
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "list the links, and change nothing"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "List the links that would be revoked, without revoking them."},
     {NULL},
 };
 
 static const struct verb_cell recovery_revoke_rows[] = {
-    {"user", CELL_TEXT, "the user for whom the link was created"},
-    {"kind", CELL_TEXT, "invitation, reset or confirmation"},
-    {"expires", CELL_TIME, "when the link would have expired"},
+    {"user", CELL_TEXT, "Address of the user for whom the link was created."},
+    {"kind", CELL_TEXT, "Type of the link: invitation, reset or confirmation."},
+    {"expires", CELL_TIME, "Time at which the link would have expired."},
     {NULL},
 };
 
@@ -79,7 +79,8 @@ static enum err recovery_revoke_run(struct verb *v)
 VERB(recovery_revoke) = {
     .name = "recovery revoke",
     .group = GROUP_USERS,
-    .help = "end and list all users' invitations, reset links and confirmation links; recovery addresses stay",
+    .help =
+        "revoke and list the invitations, reset links and confirmation links of all users; recovery addresses are kept",
     .params = recovery_revoke_params,
     .rows = recovery_revoke_rows,
     .forms = FORMS_ALL,

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/recovery/mail.h"
 
 static const struct verb_param recovery_send_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     VERB_LANGUAGE_PARAM,
     {NULL},
 };
@@ -24,8 +24,8 @@ static enum err recovery_send_run(struct verb *v)
 VERB(recovery_send) = {
     .name = "recovery send",
     .group = GROUP_USERS,
-    .help = "mail a link for a new password to a user's recovery address; for an administrator without a second "
-            "factor, print it",
+    .help = "send a password reset link to a user's recovery address; for an administrator without a second factor, "
+            "print the link instead",
     .params = recovery_send_params,
     .missing = VERB_NO_USER,
     .run = recovery_send_run,

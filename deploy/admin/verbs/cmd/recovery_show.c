@@ -4,24 +4,32 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param recovery_show_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     {NULL},
 };
 
 static const struct verb_cell recovery_show_fields[] = {
-    {"available", CELL_BOOL, "whether links can set this password; not if it is off, or another server checks it"},
-    {"recovery_address", CELL_TEXT, "the one that was confirmed, if any"},
-    {"lapsed", CELL_BOOL, "it must be added again, since it has another holder, or the user has other rights"},
-    {"unconfirmed", CELL_TEXT, "an address whose link has not been used yet"},
-    {"invited_until", CELL_TIME, "when the open invitation ends, if there is one"},
-    {"can_add", CELL_BOOL, "whether a recovery address can be added, which also needs api.url and level 10",
+    {"available", CELL_BOOL,
+     "Whether the user's password can be set through an invitation or reset link. False if the password is turned off "
+     "or is verified by another server."},
+    {"recovery_address", CELL_TEXT, "Confirmed recovery address of the user, if any."},
+    {"lapsed", CELL_BOOL,
+     "Whether the recovery address is no longer valid and must be added again, because it now belongs to a different "
+     "owner or the user's administrative rights have changed."},
+    {"unconfirmed", CELL_TEXT, "Recovery address that was added, but whose confirmation link has not been used yet."},
+    {"invited_until", CELL_TIME, "Time at which the user's open invitation expires, if there is one."},
+    {"can_add", CELL_BOOL,
+     "Whether a recovery address can be added for the user. This requires that `available` is true, api.url is set, "
+     "and the cluster's feature level is at least 10.",
      .only = FORM_JSON},
     {"needs_second_factor", CELL_BOOL,
-     "the user is an administrator, and gets no invitation or reset link by mail until a second factor is set up",
+     "Whether the user is an administrator without a second factor. No invitation or reset link is mailed to such a "
+     "user.",
      .only = FORM_JSON},
     {"invitation", CELL_TEXT, VERB_INVITATION_HELP},
-    {"invited_to", CELL_TEXT, "the address to which that invitation was mailed"},
-    {"invitation_failure", CELL_TEXT, "why that mail was not delivered, usually the other server's reply"},
+    {"invited_to", CELL_TEXT, "Address to which the user's latest invitation was sent."},
+    {"invitation_failure", CELL_TEXT,
+     "Reason why the user's latest invitation could not be delivered, usually the reply of the receiving server."},
     {NULL},
 };
 

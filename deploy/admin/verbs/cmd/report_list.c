@@ -3,16 +3,18 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param report_list_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the reports for this domain"},
+    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "List only the reports for this domain."},
     {NULL},
 };
 
 static const struct verb_cell report_list_rows[] = {
-    {"day", CELL_TEXT, "in UTC"},
-    {"kind", CELL_TEXT, "dmarc or tls"},
-    {"domain", CELL_TEXT, "the one that gets it"},
-    {"count", CELL_NUMBER, "messages or sessions"},
-    {"omitted", CELL_NUMBER, "messages that are left out"},
+    {"day", CELL_TEXT, "Day that the report covers, in UTC."},
+    {"kind", CELL_TEXT, "Type of the report: dmarc or tls."},
+    {"domain", CELL_TEXT, "Domain to which the report will be sent."},
+    {"count", CELL_NUMBER,
+     "Number of messages (for a DMARC report) or sessions (for a TLS report) that the report covers."},
+    {"omitted", CELL_NUMBER,
+     "Number of messages that are omitted from the report because it has reached its maximum number of rows."},
     {NULL},
 };
 
@@ -47,8 +49,8 @@ static enum err report_list_run(struct verb *v)
 VERB(report_list) = {
     .name = "report list",
     .group = GROUP_RECEIVING,
-    .help = "list the DMARC and TLS reports that are not sent yet: day, kind, domain, messages or sessions, messages "
-            "left out",
+    .help = "list the DMARC and TLS reports that have not been sent yet, with their day, type, domain, number of "
+            "messages or sessions, and number of omitted messages",
     .params = report_list_params,
     .rows = report_list_rows,
     .forms = FORMS_ALL,

@@ -24,9 +24,9 @@ static enum err day_check(struct verb *v, const struct verb_param *p, const char
 }
 
 static const struct verb_param report_print_params[] = {
-    {"day", PARAM_TIME, PARAM_ARG, "the report's day, in UTC", .check = day_check},
-    {"kind", PARAM_CHOICE, PARAM_ARG, "the kind of report", .label = "(dmarc | tls)", .choices = "dmarc|tls"},
-    {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_STRICT, "the domain that gets the report"},
+    {"day", PARAM_TIME, PARAM_ARG, "Day that the report covers, in UTC, such as 2026-11-30.", .check = day_check},
+    {"kind", PARAM_CHOICE, PARAM_ARG, "Type of the report.", .label = "(dmarc | tls)", .choices = "dmarc|tls"},
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_STRICT, "Domain to which the report will be sent."},
     {NULL},
 };
 
@@ -64,7 +64,7 @@ static enum err report_print_run(struct verb *v)
 VERB(report_print) = {
     .name = "report print",
     .group = GROUP_RECEIVING,
-    .help = "print a report that is not sent yet, as XML or JSON",
+    .help = "print a DMARC or TLS report that has not been sent yet, as XML or JSON",
     .params = report_print_params,
     .missing = "no such report waits; one that was sent is not kept",
     .run = report_print_run,

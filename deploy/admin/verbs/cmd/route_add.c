@@ -25,23 +25,32 @@ static enum err route_add_limit_check(struct verb *v, const struct verb_param *p
 }
 
 static const struct verb_param route_add_params[] = {
-    {"name", PARAM_TEXT, PARAM_SUBJECT, "routes are looked at in the order of their names"},
-    {"from", PARAM_TEXT, PARAM_OPTION, "match mail from these senders or domains", .otherwise = ""},
-    {"to", PARAM_TEXT, PARAM_OPTION, "match mail to these domains", .otherwise = ""},
-    {"site", PARAM_TEXT, PARAM_OPTION, "match mail for these MX hosts", .otherwise = ""},
-    {"direct", PARAM_FLAG, PARAM_OPTION, "the mail goes to the MX hosts"},
-    {"smarthost", PARAM_TEXT, PARAM_OPTION, "send the mail through these servers", .otherwise = ""},
-    {"tls", PARAM_TEXT, PARAM_OPTION, "TLS to the smarthosts: verify, require, may or off", .otherwise = "verify"},
-    {"user", PARAM_TEXT, PARAM_OPTION, "the login name at the smarthosts", .otherwise = ""},
-    {"password_file", PARAM_INPUT, PARAM_OPTION, "its password", .otherwise = ""},
-    {"source", PARAM_TEXT, PARAM_OPTION, "send from these IP addresses", .otherwise = ""},
-    {"helo", PARAM_TEXT, PARAM_OPTION, "the name in EHLO", .otherwise = ""},
-    {"connections", PARAM_NUMBER, PARAM_OPTION, "the concurrency limit", .min = 1, .max = 1000,
-     .check = route_add_limit_check},
-    {"messages_minute", PARAM_NUMBER, PARAM_OPTION, "the rate limit", .min = 1, .max = 10000000,
-     .check = route_add_limit_check},
-    {"dkim", PARAM_TEXT, PARAM_OPTION, "the signatures that it gets: both, rsa or none", .otherwise = ""},
-    {"replace", PARAM_FLAG, PARAM_OPTION, "replace an existing route of this name"},
+    {"name", PARAM_TEXT, PARAM_SUBJECT, "Name of the route. Routes are evaluated in the order of their names."},
+    {"from", PARAM_TEXT, PARAM_OPTION,
+     "Apply the route only to mail from these senders or domains, given as a comma-separated list.", .otherwise = ""},
+    {"to", PARAM_TEXT, PARAM_OPTION,
+     "Apply the route only to mail for these recipient domains, given as a comma-separated list.", .otherwise = ""},
+    {"site", PARAM_TEXT, PARAM_OPTION,
+     "Apply the route only to mail for domains that have these MX hosts, given as a comma-separated list.",
+     .otherwise = ""},
+    {"direct", PARAM_FLAG, PARAM_OPTION, "Send matching mail directly to the MX hosts of the recipient's domain."},
+    {"smarthost", PARAM_TEXT, PARAM_OPTION,
+     "Send matching mail through these smarthosts, given as a comma-separated list.", .otherwise = ""},
+    {"tls", PARAM_TEXT, PARAM_OPTION, "TLS mode for connections to the smarthosts: verify, require, may or off.",
+     .otherwise = "verify"},
+    {"user", PARAM_TEXT, PARAM_OPTION, "Login name with which to authenticate at the smarthosts.", .otherwise = ""},
+    {"password_file", PARAM_INPUT, PARAM_OPTION, "Password with which to authenticate at the smarthosts.",
+     .otherwise = ""},
+    {"source", PARAM_TEXT, PARAM_OPTION,
+     "Send matching mail from these local IP addresses, given as a comma-separated list.", .otherwise = ""},
+    {"helo", PARAM_TEXT, PARAM_OPTION, "Host name to announce in the EHLO command.", .otherwise = ""},
+    {"connections", PARAM_NUMBER, PARAM_OPTION, "Maximum number of concurrent connections per destination.", .min = 1,
+     .max = 1000, .check = route_add_limit_check},
+    {"messages_minute", PARAM_NUMBER, PARAM_OPTION, "Maximum number of messages per minute per destination.", .min = 1,
+     .max = 10000000, .check = route_add_limit_check},
+    {"dkim", PARAM_TEXT, PARAM_OPTION,
+     "DKIM signatures that matching mail is sent with: both (RSA and Ed25519), rsa or none.", .otherwise = ""},
+    {"replace", PARAM_FLAG, PARAM_OPTION, "Replace an existing route that has the same name."},
     {NULL},
 };
 
@@ -235,9 +244,9 @@ static enum err route_add_run(struct verb *v)
 VERB(route_add) = {
     .name = "route add",
     .group = GROUP_SENDING,
-    .help = "say how mail leaves that fits --from, --to and --site; lists have commas, and *.DOMAIN stands for the "
-            "names below it; way, source, limits and signatures each come from the first route, by name, that fits and "
-            "has them",
+    .help = "add a route for outgoing mail that matches --from, --to and --site; lists are comma-separated, and "
+            "*.DOMAIN matches all subdomains; the next hop, source, limits and signatures are each set by the first "
+            "matching route, in name order, that specifies them",
     .params = route_add_params,
     .usage = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
              "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "

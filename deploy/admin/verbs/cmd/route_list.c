@@ -3,25 +3,32 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_cell smarthost_cells[] = {
-    {"server", CELL_TEXT, "as `smarthost` of a new route takes it"},
-    {"tls", CELL_TEXT, "verify, require, may or off"},
-    {"user", CELL_TEXT, "the login; empty without one"},
+    {"server", CELL_TEXT, "Address of the smarthost, in the format of the `smarthost` parameter for adding a route."},
+    {"tls", CELL_TEXT, "TLS mode for connections to the smarthost: verify, require, may or off."},
+    {"user", CELL_TEXT, "Login name used to authenticate at the smarthost. Empty if no authentication is used."},
     {NULL},
 };
 
 static const struct verb_cell route_list_rows[] = {
-    {"name", CELL_TEXT, "the route's name"},
-    {"options", CELL_TEXT, "the other cells, as options of `route add`", .only = FORMS_TEXT, .before = " "},
-    {"from", CELL_TEXTS, "the senders that it is for", .only = FORM_JSON},
-    {"to", CELL_TEXTS, "the recipients' domains", .only = FORM_JSON},
-    {"site", CELL_TEXTS, "the MX hosts", .only = FORM_JSON},
-    {"smarthosts", CELL_LIST, "where the mail goes", smarthost_cells, .only = FORM_JSON},
-    {"sources", CELL_TEXTS, "the IP addresses that it leaves from", .only = FORM_JSON},
-    {"helo", CELL_TEXT, "the name in EHLO", .only = FORM_JSON},
-    {"direct", CELL_BOOL, "whether it goes to the MX hosts", .only = FORM_JSON},
-    {"connections", CELL_NUMBER, "the concurrency limit; 0: not set", .only = FORM_JSON},
-    {"messages_minute", CELL_NUMBER, "the rate limit; 0: not set", .only = FORM_JSON},
-    {"dkim", CELL_TEXT, "both, rsa or none", .only = FORM_JSON, .optional = true},
+    {"name", CELL_TEXT, "Name of the route."},
+    {"options", CELL_TEXT, "Settings of the route, written as options of `route add`.", .only = FORMS_TEXT,
+     .before = " "},
+    {"from", CELL_TEXTS, "Senders or sender domains that the route matches.", .only = FORM_JSON},
+    {"to", CELL_TEXTS, "Recipient domains that the route matches.", .only = FORM_JSON},
+    {"site", CELL_TEXTS, "MX hosts that the route matches.", .only = FORM_JSON},
+    {"smarthosts", CELL_LIST, "Smarthosts through which matching mail is sent.", smarthost_cells, .only = FORM_JSON},
+    {"sources", CELL_TEXTS, "Local IP addresses from which matching mail is sent.", .only = FORM_JSON},
+    {"helo", CELL_TEXT, "Host name announced in the EHLO command.", .only = FORM_JSON},
+    {"direct", CELL_BOOL, "Whether matching mail is sent directly to the MX hosts of the recipient's domain.",
+     .only = FORM_JSON},
+    {"connections", CELL_NUMBER,
+     "Maximum number of concurrent connections per destination. 0 means that this route does not set the limit.",
+     .only = FORM_JSON},
+    {"messages_minute", CELL_NUMBER,
+     "Maximum number of messages per minute per destination. 0 means that this route does not set the limit.",
+     .only = FORM_JSON},
+    {"dkim", CELL_TEXT, "DKIM signatures that matching mail is sent with: both (RSA and Ed25519), rsa or none.",
+     .only = FORM_JSON, .optional = true},
     {NULL},
 };
 
@@ -55,7 +62,7 @@ static enum err route_list_run(struct verb *v)
 VERB(route_list) = {
     .name = "route list",
     .group = GROUP_SENDING,
-    .help = "list the routes in the order in which they are looked at, without passwords",
+    .help = "list the routes in the order in which they are evaluated, without passwords",
     .rows = route_list_rows,
     .forms = FORMS_ALL,
     .run = route_list_run,

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param route_remove_params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "the route"},
+    {"name", PARAM_WORD, PARAM_SUBJECT, "Name of the route to remove."},
     {NULL},
 };
 
@@ -24,7 +24,7 @@ static enum err route_remove_run(struct verb *v)
 VERB(route_remove) = {
     .name = "route remove",
     .group = GROUP_SENDING,
-    .help = "remove a route; queued mail follows the other routes from its next attempt on",
+    .help = "remove a route; queued mail uses the remaining routes from its next delivery attempt",
     .params = route_remove_params,
     .missing = "there is no such route (see `pillarbox ctl route list`)",
     .run = route_remove_run,

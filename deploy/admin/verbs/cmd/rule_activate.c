@@ -2,8 +2,10 @@
 #include "deploy/admin/verbs/sieve/rules.h"
 
 static const struct verb_param rule_activate_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"instead_of", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the active script, which stops running and is kept",
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
+    {"instead_of", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
+     "Name of the currently active Sieve script, which is deactivated in favour of the rules. The script is not "
+     "deleted.",
      .label = "SCRIPT"},
     {NULL},
 };
@@ -35,7 +37,8 @@ static enum err rule_activate_run(struct verb *v)
 VERB(rule_activate) = {
     .name = "rule activate",
     .group = GROUP_USERS,
-    .help = "let a user's rules run; another active script gives way only if it is named",
+    .help = "activate a user's rules; if another Sieve script is active, you must name it with --instead-of to "
+            "deactivate it",
     .params = rule_activate_params,
     .fields = verb_rules_fields,
     .missing = "the user has no rules (see `pillarbox ctl rule set`)",

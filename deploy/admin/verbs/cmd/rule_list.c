@@ -2,7 +2,7 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param rule_list_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     {NULL},
 };
 
@@ -18,7 +18,7 @@ static enum err rule_list_run(struct verb *v)
 VERB(rule_list) = {
     .name = "rule list",
     .group = GROUP_USERS,
-    .help = "list a user's rules for incoming mail, and say whether they run",
+    .help = "list a user's rules for incoming mail, and show whether they are active",
     .params = rule_list_params,
     .fields = verb_rules_fields,
     .forms = FORMS_ALL,

@@ -2,8 +2,8 @@
 #include "deploy/admin/verbs/sieve/rules.h"
 
 static const struct verb_param rule_remove_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the rule's name"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
+    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "Name of the rule to remove."},
     {NULL},
 };
 
