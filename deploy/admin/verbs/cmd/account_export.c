@@ -14,7 +14,7 @@ static enum err format_check(struct verb *v, const struct verb_param *p, const c
 {
     enum import_format format;
     if (import_format_find(text, &format) != OK || format == IMPORT_ALIASES) {
-        return verb_misuse(v, p->name, "it is one of %s", p->choices);
+        return verb_misuse(v, p->name, "the format must be one of %s", p->choices);
     }
     *out = format;
     return OK;
@@ -57,7 +57,8 @@ static enum err line_put(struct verb *v, struct export_job *x, const char *addre
 {
     if (made == ERR_UNSUPPORTED) {
         x->n_unfit++;
-        verb_warn(v, "%s is left out: this format cannot hold it or a target", verb_safe(&v->arena, address));
+        verb_warn(v, "%s is left out because this format cannot represent the address or one of its targets",
+                  verb_safe(&v->arena, address));
     } else {
         TRY(made);
         TRY(verb_write(v, buf_slice(&x->line)));
@@ -165,13 +166,13 @@ static enum import_format format_choose(const struct verb *v)
 static void left_out_warn(struct verb *v, unsigned left_out)
 {
     if ((left_out & PROPERTIES_SENDERS) != 0) {
-        verb_warn(v, "users' lists of senders are written only by --format jsonl");
+        verb_warn(v, "users' lists of senders were not exported; only --format jsonl includes them");
     }
     if ((left_out & PROPERTY_BIT(PROPERTY_VACATION)) != 0) {
-        verb_warn(v, "users' vacation replies are written only by --format jsonl");
+        verb_warn(v, "users' vacation replies were not exported; only --format jsonl includes them");
     }
     PROPERTY_FOREACH (p, left_out & ~PROPERTIES_MERGED) {
-        verb_warn(v, "%s is not in a passwd-file; --format csv, tsv and jsonl write it", p->name);
+        verb_warn(v, "%s is not in a passwd-file; use --format csv, tsv or jsonl to export this property", p->name);
     }
 }
 
@@ -183,15 +184,17 @@ static enum err account_export_run(struct verb *v)
     struct export_job x = {.format = format_choose(v), .domain = verb_text_or(v, "domain", "")};
     buf_init(&x.line, LINE_BYTES_MAX);
     if (strchr(file, '.') != NULL && strchr(file, '/') == NULL && verb_domain_find(v, file, &stored) == OK) {
-        return verb_refuse(v, "file", "%s is a domain: say --domain %s, or ./%s for a file of that name", file, file,
-                           file);
+        return verb_refuse(v, "file",
+                           "%s is a domain; use --domain %s to export it, or ./%s to write a file of that name", file,
+                           file, file);
     }
     x.progress = verb_progress_begin(v, "users written", 0);
     enum err e = export_write(v, &x);
     verb_progress_end(&x.progress);
     TRY(e);
     if (x.n_aliases_left > 0) {
-        verb_warn(v, "aliases are not in a passwd-file; --format virtual writes these %zu", x.n_aliases_left);
+        verb_warn(v, "aliases are not in a passwd-file; use --format virtual to export the %zu that were left out",
+                  x.n_aliases_left);
     }
     left_out_warn(v, x.settings & ~export_properties(x.format));
     if (x.n_unfit > 0) {

@@ -89,7 +89,8 @@ static const struct verb_param account_import_params[] = {
      "any mailbox.",
      .needs = "update", .excludes = "disable_missing|prune"},
     {"force", PARAM_FLAG, PARAM_OPTION,
-     "Import even if more than 5 % of the existing users, imported aliases or user ids are missing from the file.",
+     "Import even if the file omits more than 5 % of the existing users or of the imported aliases, or changes the id "
+     "or address of more than 5 % of the users.",
      .needs = "disable_missing|prune|prune_aliases"},
     {"trust_ids", PARAM_FLAG, PARAM_OPTION,
      "Identify users by the ids in the file, even if the ids look like the row numbers of a staff list.",
@@ -322,7 +323,7 @@ static enum err file_take(struct verb *v, struct import_set *set)
         e = import_read(set, &file);
     }
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, "file", "the file has more than 1 GiB: split it");
+        return verb_fail(v, e, "file", "the file is larger than 1 GiB; split it into smaller files");
     }
     return verb_fail_why(v, e, &why);
 }
@@ -389,11 +390,10 @@ static enum err missing_check(struct verb *v, const struct verb_import_counts *c
                          c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
     }
     if (is_too_many(c->ids_changed, c->users)) {
-        return verb_fail(
-            v, ERR_LIMIT, "file",
-            "nothing was written; the file changes the id or the address of %zu of its domains' %zu users, "
-            "which is more than %d %% (--force renames their mailboxes)",
-            c->ids_changed, c->users, MISSING_PERCENT_MAX);
+        return verb_fail(v, ERR_LIMIT, "file",
+                         "nothing was written; the file changes the id or the address of %zu of its domains' %zu "
+                         "users, which is more than %d %% (--force renames their mailboxes)",
+                         c->ids_changed, c->users, MISSING_PERCENT_MAX);
     }
     return OK;
 }
@@ -469,9 +469,10 @@ static enum err import_source_confirm(struct verb *v, const struct verb_import *
     }
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, job->source, &source));
     if (source == NULL) {
-        return verb_fail_on(v, ERR_NOTFOUND, "source", job->source,
-                            "the accounts are imported, but their source was removed meanwhile; their logins fail "
-                            "and their mail waits until `pillarbox ctl source add` makes it again");
+        return verb_fail_on(
+            v, ERR_NOTFOUND, "source", job->source,
+            "the accounts were imported, but their source was removed meanwhile; their logins will fail and their mail "
+            "will wait until you recreate the source with `pillarbox ctl source add`");
     }
     return OK;
 }
@@ -588,8 +589,8 @@ static enum err account_import_run(struct verb *v)
         return e;
     }
     if (e != OK) {
-        return verb_fail(v, e, NULL, "stopped at about %zu %s: %s; the same command adds the rest", job.progress.done,
-                         job.progress.what, err_text(e));
+        return verb_fail(v, e, NULL, "stopped at about %zu %s: %s; run the same command again to import the rest",
+                         job.progress.done, job.progress.what, err_text(e));
     }
     TRY(import_source_confirm(v, &job));
     return import_end(v, &job, summary);

@@ -206,7 +206,9 @@ static enum err account_move(struct verb *v)
     }
     if (now.v != w.to) {
         return verb_fail_on(v, ERR_UNAVAILABLE, NULL, w.name,
-                            "given up; it lives on in shard %u (the log of the node that leads that says more)", now.v);
+                            "the move was given up, and the account remains in shard %u; see the log of that shard's "
+                            "leader for the reason",
+                            now.v);
     }
     VERB_FIELDS(v, {"shard", .number = now.v});
     verb_say(v, "%s: in shard %u", w.name, now.v);
@@ -219,7 +221,7 @@ static enum err account_move_run(struct verb *v)
         return verb_report(v, moves_list(v), "--status");
     }
     if (verb_form(v) == FORM_JSON) {
-        return verb_misuse(v, "status", "only the status is given as JSON");
+        return verb_misuse(v, "status", "JSON output is available only with --status");
     }
     return account_move(v);
 }
@@ -235,8 +237,9 @@ VERB(account_move) = {
     .fields = account_move_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
-    .errors = {{ERR_LIMIT, "too many accounts leave that shard now, 64; try again when some have"},
-               {ERR_EXISTS, "it is moving already (see `pillarbox ctl account move --status`)"}},
+    .errors = {{ERR_LIMIT, "64 accounts are already being moved out of this account's shard, which is the limit; try "
+                           "again when some of those moves have finished"},
+               {ERR_EXISTS, "the account is moving already (see `pillarbox ctl account move --status`)"}},
     .run = account_move_run,
     .route = "POST /v1/account-moves",
     .traits = VERB_LONG,

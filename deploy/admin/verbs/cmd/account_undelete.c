@@ -18,7 +18,8 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
     struct name_path path;
     (void)out;
     if (name_split(slice_str(text), &path) == ERR_INVAL) {
-        return verb_refuse(v, p->name, "a folder's name is UTF-8, without control characters or empty parts");
+        return verb_refuse(
+            v, p->name, "the folder name must be valid UTF-8, and must not contain control characters or empty levels");
     }
     return OK;
 }
@@ -121,7 +122,9 @@ static enum err chosen_take(struct undelete *u)
     for (size_t i = 0; i < ids.n; i++) {
         struct verb_kept_key key;
         if (verb_kept_id_parse(ids.list[i], &key) != OK) {
-            return verb_refuse(u->verb, "id", "one of them is no id of a deleted message");
+            return verb_refuse(
+                u->verb, "id",
+                "one of the given ids is not a valid id of a deleted message (see `pillarbox ctl deleted messages`)");
         }
         first_ms = u64_min(first_ms, key.ms);
         last_ms = u64_max(last_ms, key.ms);
@@ -192,14 +195,16 @@ static enum err bring_back_all(struct undelete *u)
     size_t n;
     const struct verb_kept_key *all = keys_sort(&u->found, &n);
     uint64_t done = 0;
-    u->progress = verb_progress_begin(u->verb, "messages brought back", n);
+    u->progress = verb_progress_begin(u->verb, "messages restored", n);
     enum err e = bring_back_groups(u, all, n, &done);
     verb_progress_end(&u->progress);
     VERB_FIELDS(u->verb, {"found", .number = n}, {"restored", .number = done});
     verb_end(u->verb);
     verb_say(u->verb, "%" PRIu64 " of %zu messages are back", done, n);
     if (e == ERR_QUOTA && verb_form(u->verb) == FORM_DATA) {
-        return verb_fail(u->verb, e, NULL, "the mailbox has no room for them; %" PRIu64 " of %zu messages are back",
+        return verb_fail(u->verb, e, NULL,
+                         "the mailbox quota is too small to restore all messages; %" PRIu64
+                         " of %zu messages were restored",
                          done, n);
     }
     TRY(e);
@@ -225,10 +230,11 @@ static enum err account_undelete_run(struct verb *v)
     buf_init(&u.chosen, FOUND_BYTES_MAX);
     buf_init(&u.found, FOUND_BYTES_MAX);
     if (!list && verb_form(v) == FORM_JSON) {
-        return verb_misuse(v, "list", "only the list is given as JSON");
+        return verb_misuse(v, "list", "JSON output is available only with --list");
     }
     if (list && v->caller->principal != NULL) {
-        return verb_refuse(v, "list", "the API lists them at /deleted/messages");
+        return verb_refuse(v, "list",
+                           "--list is not available in the API; use GET /v1/users/{address}/deleted/messages instead");
     }
     TRY(verb_kept_open(v, &u.walk));
     if (list) {

@@ -46,12 +46,12 @@ static enum err grant_write(struct verb *v, const Pb__Token *old, Pb__Token *t)
     verb_token_audit(v, t->mailbox, old, t);
     enum err e = verb_rights_give(v, t, &unused);
     if (e == ERR_INVAL) {
-        return verb_fail(v, e, "scope", "an administrator's address must lie in the scope");
+        return verb_fail(v, e, "scope", "the administrator's address must be within the scope of the role");
     }
     TRY(e);
     ended_links_delete(v, t->mailbox);
     if (invited && !invitation_is_open(v, t->mailbox)) {
-        verb_warn(v, "the new role has ended the user's open invitation: invite the user again");
+        verb_warn(v, "the role change has cancelled the user's open invitation; invite the user again");
     }
     return OK;
 }
@@ -90,7 +90,7 @@ VERB(admin_set) = {
     .params = admin_set_params,
     .fields = admin_set_fields,
     .missing = VERB_NO_USER,
-    .errors = {{ERR_LIMIT, "a scope has up to 100 administrators; remove one first"}},
+    .errors = {{ERR_LIMIT, "a scope can have at most 100 administrators; remove one first"}},
     .run = admin_set_run,
     .route = "PUT /v1/administrators/{address}",
     .role = ROLE_DOMAIN,

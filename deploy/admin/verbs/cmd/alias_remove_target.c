@@ -25,8 +25,8 @@ static enum err remove_target_edit(struct verb *v, const struct verb_targets *ol
     TRY(verb_alias_removable(v, old));
     TRY(verb_targets_minus(v, &given, old, &unknown));
     if (unknown.n > 0) {
-        return verb_fail_on(v, ERR_NOTFOUND, "target", verb_text(v, "address"), "%s is none of its targets",
-                            unknown.list[0]);
+        return verb_fail_on(v, ERR_NOTFOUND, "target", verb_text(v, "address"),
+                            "%s is not a target of this alias or forward", unknown.list[0]);
     }
     TRY(verb_targets_minus(v, old, &given, made));
     *out_left = made->n;

@@ -145,7 +145,7 @@ static enum err document_take(struct verb *v, struct verb_state *io)
     buf_init(&text, DOCUMENT_BYTES_MAX);
     enum err e = verb_read(v, "file", &text, &why);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, "file", "the document has more than 64 MiB");
+        return verb_fail(v, e, "file", "the document must not be larger than 64 MiB");
     }
     TRY(verb_fail_why(v, e, &why));
     TRY(verb_state_parse(v, buf_slice(&text), io));

@@ -65,9 +65,9 @@ static enum err owner_read(struct verb *v, struct status *io)
     const Pb__ReadArchiveOrderResult *r;
     const enum err e = verb_archive_order(v, (struct shard_id){0}, order, OWNER_WAIT_MS, &r);
     if (e == ERR_TIMEOUT) {
-        io->problem = "the claim could not be read in time: a bucket is slow or down";
+        io->problem = "the claim could not be read in time because a bucket is slow or down";
     } else if (e == ERR_UNSUPPORTED) {
-        io->problem = "the directory's leader has no archive.url";
+        io->problem = "archive.url is not set on the node that leads the directory";
     } else {
         TRY(e);
         struct slice reasons = slice_str(r->reasons);
@@ -121,11 +121,11 @@ static void copies_warn(struct verb *v, const Pb__ReadArchiveStatusResult *t)
         verb_warn(v, "archived attachments cannot be read, since archive.url is not set");
     }
     if (t->lost > 0) {
-        verb_warn(v, "some packs have no sound copy; `pillarbox ctl archive verify` names them");
+        verb_warn(v, "some packs have no intact copy; run `pillarbox ctl archive verify` to list them");
     }
     if (t->single > 0) {
-        verb_warn(v, "some packs have only one copy, and backups do not hold their attachments. With a claimed "
-                     "bucket in archive.second_url, `pillarbox ctl archive verify` copies them");
+        verb_warn(v, "some packs have only one copy, and backups do not contain their attachments; to create second "
+                     "copies, set archive.second_url, claim that bucket, and run `pillarbox ctl archive verify`");
     }
 }
 
@@ -133,12 +133,12 @@ static void backups_advise(struct verb *v, const struct status *s)
 {
     char since[32];
     if (s->totals.dead > 0 && s->backups_are_unknown) {
-        verb_advise(v, "No dead pack is deleted until `backup rotate` has run again.");
+        verb_advise(v, "Unused packs will not be deleted until `backup rotate` has run again.");
     } else if (s->totals.dead > 0 && s->oldest_backup_s != 0) {
         local_time_format((int64_t)s->oldest_backup_s, since);
         verb_advise(v,
-                    "Packs that have died since %s are kept for the chains of `backup rotate`. `pillarbox ctl backup "
-                    "locations` lists their locations.",
+                    "Packs that became unused after %s are kept because the backups of `backup rotate` may need them. "
+                    "`pillarbox ctl backup locations` lists where those backups are stored.",
                     since);
     }
 }

@@ -10,7 +10,9 @@ static enum err brand_name_check(struct verb *v, const struct verb_param *p, con
 {
     (void)out;
     if (!brand_name_valid(slice_str(text))) {
-        return verb_fail(v, ERR_INVAL, p->name, "a name has up to 80 bytes, no controls, and no spaces at its ends");
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            "the brand name must be at most 80 bytes long, without control characters or leading or trailing spaces");
     }
     return OK;
 }
@@ -19,7 +21,7 @@ static enum err brand_color_check(struct verb *v, const struct verb_param *p, co
 {
     (void)out;
     if (!brand_color_valid(slice_str(text))) {
-        return verb_fail(v, ERR_INVAL, p->name, "a colour is written like #0a7d55");
+        return verb_fail(v, ERR_INVAL, p->name, "the colour must be in hexadecimal notation, such as #0a7d55");
     }
     return OK;
 }
@@ -28,8 +30,9 @@ static enum err brand_url_check(struct verb *v, const struct verb_param *p, cons
 {
     (void)out;
     if (!brand_url_valid(slice_str(text))) {
-        return verb_fail(v, ERR_INVAL, p->name,
-                         "a link begins with https:// or http://, and has up to 240 characters of ASCII");
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            "the URL must begin with https:// or http://, and must consist of at most 240 ASCII characters");
     }
     return OK;
 }
@@ -60,10 +63,11 @@ static enum err logo_read(struct verb *v, struct buf *out)
         e = b64_decode(out, slice_trim(buf_slice(&input)));
     }
     if (e == ERR_LIMIT || out->len > BRAND_LOGO_BYTES_MAX) {
-        return verb_fail(v, ERR_INVAL, "logo", "a logo has up to 60 KiB; the console scales a larger one down");
+        return verb_fail(v, ERR_INVAL, "logo",
+                         "the logo must not be larger than 60 KiB; the console can scale a larger image down for you");
     }
     if (e == ERR_INVAL || (e == OK && brand_logo_type(buf_slice(out)) == NULL)) {
-        return verb_fail(v, ERR_INVAL, "logo", "a logo is a PNG or JPEG file");
+        return verb_fail(v, ERR_INVAL, "logo", "the logo must be a PNG or JPEG file");
     }
     return verb_fail_why(v, e, &why);
 }

@@ -66,7 +66,10 @@ static enum err pause_find(struct verb *v, struct certificate_list_listing *l)
     if (account != NULL && account->acme_account->paused_until_s > l->now_s) {
         l->earliest_s = account->acme_account->paused_until_s;
         local_time_format(l->earliest_s, until);
-        verb_warn_plain(v, "all orders pause until %s, since the authority has failed or limits us", until);
+        verb_warn_plain(v,
+                        "all certificate orders are paused until %s, because the certificate authority has failed or "
+                        "is rate-limiting this cluster",
+                        until);
     }
     return OK;
 }
@@ -92,7 +95,7 @@ static enum err certificate_list_run(struct verb *v)
         return domain_name_rows(v, &l);
     }
     if (verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, NULL, "all certificates need the role provider");
+        return verb_fail(v, ERR_PERM, NULL, "listing the certificates of all domains requires the role provider");
     }
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_ACME_HOST, name_rows, &l));
     return verb_setting_list(v, PB__SETTING_KIND__SETTING_ACME_DOMAIN, name_rows, &l);

@@ -61,7 +61,7 @@ static enum err taken_fail(struct verb *v, const struct claiming *c)
 {
     verb_code(v, "domain_taken");
     return verb_fail_on(v, ERR_EXISTS, "domain", c->domain,
-                        "it is hosted here for somebody else; your provider can move it");
+                        "the domain is already hosted here for another owner; ask your provider to transfer it");
 }
 
 /* ERR_EXISTS: the domain stays with its holder, also if DNS has the records of both. */
@@ -93,8 +93,10 @@ static enum err pending_take(struct verb *v, struct claiming *c)
     TRY(yielding_check(v, c, &held.hosted));
     c->state.granted = verb_yield(v, &held.hosted, c->tenant.id, why) == OK;
     if (!c->state.granted) {
-        verb_warn_on(v, c->domain, "it is proven, and not yet free (%s); try again later",
-                     verb_is_scoped(v) ? "somebody else had ordered it" : why);
+        verb_warn_on(
+            v, c->domain,
+            "ownership of the domain is proven, but the domain has not been released yet (%s); try again later",
+            verb_is_scoped(v) ? "another customer had ordered it" : why);
     }
     return OK;
 }

@@ -6,7 +6,8 @@
 static enum err nodes_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (slice_u64(slice_str(text), out) != OK || *out == 0 || *out > DIR_DIRECTORY_REPLICAS_MAX) {
-        return verb_fail(v, ERR_INVAL, p->name, "the directory lies on 1 to %d nodes", DIR_DIRECTORY_REPLICAS_MAX);
+        return verb_fail(v, ERR_INVAL, p->name, "the directory must be stored on 1 to %d nodes",
+                         DIR_DIRECTORY_REPLICAS_MAX);
     }
     return OK;
 }

@@ -76,7 +76,7 @@ static enum err link_make(struct verb *v, Pb__Token *link, struct token_secret *
     const uint64_t valid_ms = verb_number(v, "valid");
     TRY(verb_rights_take(v, link));
     if (valid_ms == 0 || valid_ms > VALID_MS_MAX) {
-        return verb_refuse(v, "valid", "a link is valid for up to 7 days");
+        return verb_refuse(v, "valid", "a sign-in link must be valid for more than 0 seconds and at most 7 days");
     }
     const int64_t expires_s = (int64_t)((clock_wall_ms(clock_system()) + valid_ms + 999) / 1000);
     link->kind = PB__TOKEN_KIND__TOKEN_LINK;
@@ -99,7 +99,8 @@ static enum err console_link_run(struct verb *v)
     const char *url = NULL;
     TRY(link_base_find(v, &base));
     if (base == NULL && verb_form(v) == FORM_LINES) {
-        return verb_fail(v, ERR_INVAL, "url", "the console has no address: set api.url or api.listen, or give --url");
+        return verb_fail(v, ERR_INVAL, "url",
+                         "the console has no address configured; set api.url or api.listen, or use --url");
     }
     TRY(link_make(v, &link, &secret));
     if (base != NULL) {

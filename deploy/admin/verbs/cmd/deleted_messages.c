@@ -58,7 +58,7 @@ static enum err deleted_messages_run(struct verb *v)
     struct verb_kept_key key = {.ms = 0};
     char next[VERB_KEPT_ID_BYTES];
     if (verb_given(v, "after") && verb_kept_id_parse(verb_text(v, "after"), &key) != OK) {
-        return verb_refuse(v, "after", "this is no cursor of this list");
+        return verb_refuse(v, "after", "the cursor given in --after is not valid for this list");
     }
     TRY(verb_kept_open(v, &walk));
     TRY(reader_check(v));

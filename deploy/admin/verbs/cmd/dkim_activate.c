@@ -61,7 +61,8 @@ static enum err activate_keys(struct verb *v, struct verb_dkim *d, void *user)
         }
     }
     if (dkim_ring_count(&d->ring, DKIM_SIGNING, d->now_s) == 0) {
-        return verb_fail_on(v, ERR_NOTFOUND, NULL, d->stored, "no key is pending (see `pillarbox ctl dkim rotate`)");
+        return verb_fail_on(v, ERR_NOTFOUND, NULL, d->stored,
+                            "the domain has no pending DKIM key to activate (see `pillarbox ctl dkim rotate`)");
     }
     return OK;
 }

@@ -13,7 +13,8 @@ static enum err selector_check(struct verb *v, const struct verb_param *p, const
     (void)out;
     if (!dkim_selector_valid(text) || strcasestr(text, "._domainkey") != NULL) {
         return verb_fail(v, ERR_INVAL, p->name,
-                         "the selector is what stands before ._domainkey: up to 63 letters, digits, '-', '_' and '.'");
+                         "the selector must be only the part before ._domainkey, and must consist of at most 63 "
+                         "letters, digits, '-', '_' and '.'");
     }
     return OK;
 }

@@ -19,7 +19,7 @@ static enum err hosted_find(struct verb *v, const char *param, const char **out)
 {
     const char *domain = verb_text(v, param);
     return verb_missing(v, verb_domain_find(v, domain, out), domain,
-                        "the domain is not ours yet (see `pillarbox ctl domain add`)");
+                        "the domain is not hosted here yet (see `pillarbox ctl domain add`)");
 }
 
 static enum err domain_alias_run(struct verb *v)

@@ -32,7 +32,8 @@ static enum err params_read(struct verb *v, struct zone_facts *f, struct buf *sp
     f->standard_ports = verb_given(v, "standard_ports");
     for (size_t i = 0; i < hosts.n; i++) {
         if (i == ZONE_MX_MAX || zone_host_parse(hosts.list[i], &v->arena, &f->mx[f->n_mx++]) != OK) {
-            return EXPLAIN(why, ERR_INVAL, "--mx takes a full host name, up to %d times", ZONE_MX_MAX);
+            return EXPLAIN(why, ERR_INVAL,
+                           "--mx must be a fully qualified host name, and can be given at most %d times", ZONE_MX_MAX);
         }
     }
     for (size_t i = 0; i < terms.n; i++) {
@@ -86,10 +87,11 @@ static enum err gather_host(struct verb *v, const struct config *config, const s
         if (f->for_customer) {
             return EXPLAIN(why, ERR_INVAL, "the server has no public host name yet; ask your provider");
         }
-        return EXPLAIN(why, ERR_INVAL,
-                       "hostname is '%s', which DNS cannot point to: give the frontends' --config FILE, or --set "
-                       "hostname=NAME, or store it with `pillarbox ctl public set --hostname NAME`",
-                       name);
+        return EXPLAIN(
+            why, ERR_INVAL,
+            "hostname is '%s', which cannot be used in DNS records; pass the frontends' configuration with --config "
+            "FILE, use --set hostname=NAME, or store the name with `pillarbox ctl public set --hostname NAME`",
+            name);
     }
     return OK;
 }
@@ -130,8 +132,9 @@ static enum err relayed_note(struct verb *v, const char *domain)
     TRY(verb_relayed_get(v, domain, &how));
     if (how != VERB_RELAYED_NO) {
         verb_advise(v,
-                    "%s is relayed. If the other server sends its mail too, give its addresses with --spf. If that "
-                    "is the first MX host, keep its record, with a lower number than ours.",
+                    "%s is relayed to another server. If that server also sends mail for the domain, add its IP "
+                    "addresses with --spf. If it is the primary MX host, keep its MX record, with a lower preference "
+                    "number than this server's.",
                     domain);
     }
     return OK;

@@ -143,8 +143,8 @@ static enum err mx_survey_end(struct verb *v, const struct mx_survey *s)
         return verb_fail_as(v, VERB_UNDECIDED, ERR_UNAVAILABLE);
     }
     return verb_fail(v, ERR_INVAL, NULL,
-                     "our users' mail for a domain whose MX is elsewhere is still delivered here (see `pillarbox ctl "
-                     "domain set DOMAIN --follow-mx`)");
+                     "some domains have MX records that point elsewhere, but local users' mail to them is still "
+                     "delivered here (see `pillarbox ctl domain set DOMAIN --follow-mx`)");
 }
 
 static enum err domain_moved_run(struct verb *v)

@@ -77,7 +77,8 @@ static enum err names_choose(struct verb *v, struct relaying *r, struct verb_set
             continue;
         }
         if (parts.local.n == 0) {
-            return verb_fail_on(v, ERR_PERM, "address", r->domain, "the list names the whole domain, which is --all");
+            return verb_fail_on(v, ERR_PERM, "address", r->domain,
+                                "the relay list cannot contain the whole domain; use --all to relay all addresses");
         }
         addresses.list[i][parts.local.n] = '\0';
         addresses.list[n++] = addresses.list[i];
@@ -86,7 +87,7 @@ static enum err names_choose(struct verb *v, struct relaying *r, struct verb_set
         return verb_fail_on(v, ERR_PERM, "address", r->domain, "no address of this domain was given");
     }
     if (n < addresses.n) {
-        verb_warn(v, "addresses of other domains are left out: %zu", addresses.n - n);
+        verb_warn(v, "addresses left out because they belong to other domains: %zu", addresses.n - n);
     }
     r->names = verb_set_of(addresses.list, n);
     return OK;
@@ -96,7 +97,8 @@ static enum err names_read(struct verb *v, struct relaying *r, struct import_set
 {
     struct verb_set addresses;
     if (r->action->edit != verb_relayed_replace && r->old != VERB_RELAYED_LISTED) {
-        return verb_fail_on(v, ERR_PERM, r->action->param, r->domain, "the domain has no list: begin one with --only");
+        return verb_fail_on(v, ERR_PERM, r->action->param, r->domain,
+                            "the domain has no list of relayed addresses; create one with --only");
     }
     TRY(verb_items_read(v, "address", import_item_relayed, set, &addresses));
     return names_choose(v, r, addresses);
@@ -122,8 +124,8 @@ static enum err routing_advise(struct verb *v, struct relaying *r)
     TRY(verb_alias_get_domain(v, r->domain, &rest));
     if (!r->routed) {
         verb_advise(v,
-                    "No route names %s, so its mail leaves like all other: by the smarthost, or to the MX hosts that "
-                    "are better than this one. See `pillarbox ctl route add`.",
+                    "No route matches %s by name, so its mail is sent like any other outgoing mail: through the "
+                    "smarthost, or to the MX hosts that are preferred over this server. See `pillarbox ctl route add`.",
                     r->domain);
     }
     if (r->action->how == VERB_RELAYED_ALL && rest.n > 0) {
@@ -207,7 +209,7 @@ static enum err relaying_set(struct verb *v, struct relaying *r)
     }
     enum err e = relaying_change(v, r);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, "address", "a domain's list may have about 4 MB of names");
+        return verb_fail(v, e, "address", "the domain's list of relayed addresses cannot be larger than about 4 MB");
     }
     return e;
 }

@@ -45,7 +45,7 @@ VERB(domain_remove) = {
             "--recursive is required",
     .params = domain_remove_params,
     .missing = VERB_NO_SUCH_DOMAIN,
-    .errors = {{ERR_NONEMPTY, "it still has users or aliases"}},
+    .errors = {{ERR_NONEMPTY, "the domain still has users or aliases; remove them first, or use --recursive"}},
     .run = domain_remove_run,
     .route = "DELETE /v1/domains/{domain}",
     .role = ROLE_TENANT,

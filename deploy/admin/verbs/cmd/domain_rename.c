@@ -119,7 +119,7 @@ static bool counterpart_is_free(struct verb *v, const struct counterpart *t, con
 static void conflict_say(struct verb *v, struct renaming *r, const char *name)
 {
     r->conflicts++;
-    verb_warn(v, "%s is taken", name);
+    verb_warn(v, "%s is taken by an existing user or alias", name);
 }
 
 static enum err user_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -225,7 +225,9 @@ static enum err names_check(struct verb *v, struct renaming *r)
     }
     if (r->conflicts > 0) {
         verb_code(v, "address_taken");
-        return verb_fail(v, ERR_EXISTS, "new_domain", "nothing was changed; rename or remove those addresses first");
+        return verb_fail(v, ERR_EXISTS, "new_domain",
+                         "nothing was changed because some addresses already exist in the new domain; rename or remove "
+                         "those addresses first");
     }
     if (!limited) {
         return OK;
@@ -596,8 +598,10 @@ static enum err spelled_once(struct verb *v, const char *stored)
         TRY_ALLOC(found);
         TRY(verb_domain_find(v, found, &found));
         if (strcmp(found, stored) != 0) {
-            return verb_fail(v, ERR_EXISTS, "domain", "%s is stored in two spellings; merge them first",
-                             verb_text(v, "domain"));
+            return verb_fail(
+                v, ERR_EXISTS, "domain",
+                "%s is stored in two spellings, Unicode and Punycode, as separate domains; merge them first",
+                verb_text(v, "domain"));
         }
     }
     return OK;
@@ -644,8 +648,8 @@ static enum err domain_rename_run(struct verb *v)
              r.old_domain, r.names.keep_old ? "still gets mail, by aliases" : "was removed", r.new_domain);
     if (!r.names.keep_old) {
         verb_warn(v,
-                  "Sieve scripts and IMAP subscriptions that name %s are not changed, so they do not work; users must "
-                  "name %s there",
+                  "Sieve scripts and IMAP subscriptions that name %s were not updated and no longer work; users must "
+                  "change them to %s",
                   r.old_domain, r.new_domain);
     }
     return OK;
@@ -659,7 +663,7 @@ VERB(domain_rename) = {
     .params = domain_rename_params,
     .fields = domain_rename_fields,
     .missing = VERB_NO_SUCH_DOMAIN,
-    .errors = {{ERR_STALE, "one of the two domains has got another owner meanwhile"}},
+    .errors = {{ERR_STALE, "the owner of one of the two domains changed during the rename"}},
     .run = domain_rename_run,
     .route = "POST /v1/domains/{domain}/rename",
     .role = ROLE_TENANT,

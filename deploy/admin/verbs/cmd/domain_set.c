@@ -99,7 +99,9 @@ static enum err relayed_plan(struct verb *v, struct domain_change *c)
         return verb_fail(v, ERR_PERM, "relayed", "this needs the role operator");
     }
     if (c->now.relayed == VERB_RELAYED_LISTED) {
-        return verb_fail(v, ERR_INVAL, "relayed", "a list begins with its addresses (see `domain relay --only`)");
+        return verb_fail(
+            v, ERR_INVAL, "relayed",
+            "relaying cannot be set to listed without a list of addresses; create the list with `domain relay --only`");
     }
     return verb_require(v, FEATURE_RECIPIENTS);
 }
@@ -136,7 +138,8 @@ static enum err alias_of_plan(struct verb *v, struct domain_change *c)
     }
     if (t->from != 0 && t->from != t->to && target->tenant != t->to) {
         verb_code(v, "alias_domain");
-        return verb_fail_on(v, ERR_EXISTS, "alias_of", t->domain, "it would be an alias of another owner's domain");
+        return verb_fail_on(v, ERR_EXISTS, "alias_of", t->domain,
+                            "the domain cannot be an alias of another owner's domain");
     }
     snprintf(c->now.alias_of, sizeof(c->now.alias_of), "%s", target->name);
     if (strcmp(c->now.alias_of, c->old.alias_of) == 0) {
@@ -155,7 +158,8 @@ static enum err pending_plan(struct verb *v, struct domain_change *c)
     }
     c->proves = verb_given(v, "pending") && t->pending;
     if (c->proves && verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, "pending", "this needs the role provider; DNS proves the domain for a tenant");
+        return verb_fail(v, ERR_PERM, "pending",
+                         "this needs the role provider; a tenant must prove ownership of the domain with a DNS record");
     }
     return OK;
 }

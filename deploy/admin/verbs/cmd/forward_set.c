@@ -25,7 +25,7 @@ static enum err targets_take(struct verb *v, const char *user, const struct verb
     const struct verb_texts given = verb_texts(v, "target");
     *out = (struct verb_targets){.n = 0};
     if (given.n > FORWARD_TARGETS_MAX) {
-        return verb_fail(v, ERR_INVAL, "target", "a forward has %d targets at most", FORWARD_TARGETS_MAX);
+        return verb_fail(v, ERR_INVAL, "target", "a forward can have at most %d targets", FORWARD_TARGETS_MAX);
     }
     for (size_t i = 0; i < given.n; i++) {
         if (verb_name_same(v, given.list[i], user)) {

@@ -23,12 +23,16 @@ static enum err node_request(struct verb *v, const struct verb_index *x, const s
     req.account = x->account.v;
     TRY(verb_index_report(v, node, verb_index_call(v, node, rpc_index_build(&req, &r))));
     if (r->state == PB__INDEX_STATE__INDEX_NO_ROOM) {
-        return verb_fail(v, ERR_FULL, NULL,
-                         "node %" PRIu64 ": there is no room for its index (see index.no_room in its log)", node->id);
+        return verb_fail(
+            v, ERR_FULL, NULL,
+            "node %" PRIu64
+            ": there is not enough free space for the full-text index (see index.no_room in the node's log)",
+            node->id);
     }
     if (r->state == PB__INDEX_STATE__INDEX_FAILED) {
         return verb_fail(v, ERR_HERE(ERR_IO), NULL,
-                         "node %" PRIu64 ": its index has failed (see index.failed in its log)", node->id);
+                         "node %" PRIu64 ": the full-text index has failed (see index.failed in the node's log)",
+                         node->id);
     }
     *out_building = r->building;
     return OK;

@@ -19,7 +19,7 @@ static enum err issuer_text_check(struct verb *v, const struct verb_param *p, co
     char option[64];
     *out_number = 0;
     if (text[0] == '\0' || strlen(text) > TEXT_BYTES_MAX || !verb_printable(text)) {
-        return verb_fail(v, ERR_INVAL, p->name, "%s takes 1 to 1,024 bytes, without control characters",
+        return verb_fail(v, ERR_INVAL, p->name, "%s must be 1 to 1,024 bytes long, without control characters",
                          verb_option_name(p->name, option));
     }
     return OK;
@@ -78,7 +78,9 @@ static enum err issuer_name_read(struct verb *v, char **out)
     TRY_ALLOC(name);
     if (strlen(name) > ISSUER_NAME_BYTES_MAX || name[0] == '-' || strchr(name, '.') != NULL ||
         !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
-        return verb_fail(v, ERR_INVAL, "name", "a name has up to 63 letters, digits, '-' and '_'");
+        return verb_fail(
+            v, ERR_INVAL, "name",
+            "the issuer's name must consist of at most 63 letters, digits, '-' and '_', and must not begin with '-'");
     }
     for (char *p = name; *p != '\0'; p++) {
         *p = (char)ascii_lower((uint8_t)*p);
@@ -97,7 +99,8 @@ static enum err issuer_domains_parse(struct verb *v, struct verb_set *out)
         const char *domain = arena_slice_str(&v->arena, piece_take(&rest, ','));
         TRY_ALLOC(domain);
         if (domain[0] == '\0') {
-            return verb_fail(v, ERR_INVAL, "domains", "--domains takes domains, with commas between them");
+            return verb_fail(v, ERR_INVAL, "domains",
+                             "--domains must be a comma-separated list of domains, without empty entries");
         }
         const char *typed = verb_safe(&v->arena, domain);
         TRY(verb_missing(v, verb_domain_find(v, domain, &domain), typed, VERB_NO_SUCH_DOMAIN));
@@ -129,7 +132,7 @@ static enum err new_issuer_read(struct verb *v, struct new_issuer *n)
 static enum err issuer_name_check(struct verb *v, const Pb__Setting *stored)
 {
     if (stored != NULL && stored->version != 0 && !verb_given(v, "replace")) {
-        return verb_fail(v, ERR_EXISTS, "name", "there is an issuer of this name; --replace changes it");
+        return verb_fail(v, ERR_EXISTS, "name", "an issuer with this name already exists; use --replace to change it");
     }
     return OK;
 }
@@ -143,7 +146,8 @@ static enum err domain_is_free_check(struct verb *v, const struct new_issuer *n,
     }
     TRY(verb_setting_get(v, ISSUER, domain->domain_issuer->name, &other));
     if (other != NULL && strcmp(other->issuer->url, domain->domain_issuer->url) == 0) {
-        return verb_fail(v, ERR_EXISTS, "domains", "%s has the issuer %s, and a domain has only one", domain->name,
+        return verb_fail(v, ERR_EXISTS, "domains",
+                         "%s already has the issuer %s, and a domain can have only one issuer", domain->name,
                          other->name);
     }
     return OK;
@@ -213,7 +217,7 @@ VERB(issuer_add) = {
     .usage = "NAME --issuer URL --audience TEXT --domains DOMAINS [--claim NAME] [--allow-unverified-email] "
              "[--jwks URL] [--introspect URL --client ID --password-file FILE] [--ca-file FILE] [--replace]",
     .missing = VERB_NO_SUCH_DOMAIN,
-    .errors = {{ERR_LIMIT, "there can be 10,000 issuers"}},
+    .errors = {{ERR_LIMIT, "a cluster can have at most 10,000 issuers"}},
     .run = issuer_add_run,
     .route = "POST /v1/issuers",
 };

@@ -35,6 +35,6 @@ VERB(key_replace) = {
     .help = "replace the `srs` or `acme` key after a security breach; once the SRS key is replaced, bounces to earlier "
             "SRS addresses are refused",
     .params = key_replace_params,
-    .missing = "the keys are srs and acme, and each exists only once it has been needed",
+    .missing = "the key must be srs or acme, and each of these keys exists only after its first use",
     .run = key_replace_run,
 };

@@ -10,7 +10,7 @@ static enum err limit_check(struct verb *v, const struct verb_param *p, const ch
 {
     char option[64];
     if (strcmp(text, "none") != 0 && (slice_u64(slice_str(text), out) != OK || *out > p->max)) {
-        return verb_refuse(v, p->name, "%s takes a number up to %" PRIu64 ", or none",
+        return verb_refuse(v, p->name, "%s must be a number up to %" PRIu64 ", or none",
                            verb_option_name(p->name, option), p->max);
     }
     return OK;
@@ -70,7 +70,7 @@ static enum err limit_set_run(struct verb *v)
         any = any || edit.named[kind];
     }
     if (!any) {
-        return verb_misuse(v, NULL, "it needs a limit");
+        return verb_misuse(v, NULL, "at least one limit must be given");
     }
     TRY(verb_limit_change(v, &edit, &now));
     verb_limit_cells_fill(&now, result + 1);

@@ -23,7 +23,7 @@ static enum err past_check(struct verb *v, const struct verb_param *p, const cha
 {
     TRY(verb_type_check(v, p, text, out_ms));
     if (text[strspn(text, "0 ")] == '\0' || *out_ms > clock_wall_ms(clock_system())) {
-        return verb_refuse(v, p->name, "'%s' is no time in the past; 0d means all mail up to now", text);
+        return verb_refuse(v, p->name, "'%s' is not a time in the past; use 0d to remove all mail up to now", text);
     }
     return OK;
 }
@@ -206,10 +206,11 @@ static void kept_check(struct verb *v, const struct expunge *x)
     const Pb__ReadAccountResult *r;
     if (x->dry_run) {
         if (keeps_nothing(v)) {
-            verb_warn(v, "it will be gone for good: storage.undelete_retention is 0");
+            verb_warn(v, "the messages would be deleted permanently, because storage.undelete_retention is 0");
         }
     } else if (verb_account_read(v, x->shard, x->account, &r) == OK && r->kept_messages < x->total.messages) {
-        verb_warn(v, "it is gone for good: storage.undelete_retention is 0, or the disk is nearly full");
+        verb_warn(v, "the messages were deleted permanently, because storage.undelete_retention is 0 or the disk is "
+                     "nearly full");
     }
 }
 
@@ -222,7 +223,8 @@ static enum err mail_expunge_run(struct verb *v)
     TRY(user_find(v, address, &x));
     verb_list(v, "mailboxes");
     enum err e = verb_mailboxes(v, x.shard, x.account, verb_text(v, "mailbox"), mailbox_sweep, &x);
-    TRY(verb_missing(v, e, address, "there is no such mailbox, or not any more (see `pillarbox ctl user show`)"));
+    TRY(verb_missing(v, e, address,
+                     "there is no such mailbox, or it has just been removed (see `pillarbox ctl user show`)"));
     VERB_FIELDS(v, {"before", .seconds = x.before_s}, {"total_messages", .number = x.total.messages},
                 {"total_bytes", .number = x.total.bytes}, {"dry_run", .flag = x.dry_run});
     verb_end(v);

@@ -19,7 +19,7 @@ static enum err master_networks_check(struct verb *v, const struct verb_param *p
     (void)out;
     if (networks_parse(text, &networks, &why) != OK || networks.n == 0) {
         return verb_refuse(v, p->name,
-                           "--networks: expected up to %d of the form 192.0.2.0/24, with commas between them",
+                           "--networks must be a comma-separated list of at most %d networks, such as 192.0.2.0/24",
                            NETWORKS_MAX);
     }
     return OK;
@@ -56,7 +56,7 @@ static enum err master_domains_find(struct verb *v, const char *text, struct ver
             return ERR_NOMEM;
         }
         if (domain[0] == '\0') {
-            return verb_refuse(v, "domains", "--domains: one of them is empty");
+            return verb_refuse(v, "domains", "--domains must not contain an empty entry");
         }
         TRY(verb_missing(v, verb_domain_find(v, domain, &domain), domain, VERB_NO_SUCH_DOMAIN));
         found.list[found.n] = (char *)(uintptr_t)domain;
@@ -71,7 +71,9 @@ static enum err master_password_ask(struct verb *v, Pb__Master *io)
     Pb__Credentials made = PB__CREDENTIALS__INIT;
     TRY(verb_credentials(v, &made));
     if (made.argon2id.len == 0) {
-        return verb_fail(v, ERR_INVAL, "password", "a master needs the password itself, or Pillarbox's own hash of it");
+        return verb_fail(v, ERR_INVAL, "password",
+                         "a master user's password must be given in plain text or as Pillarbox's own hash; other hash "
+                         "schemes are not accepted");
     }
     io->argon2id = made.argon2id;
     return OK;
@@ -103,8 +105,10 @@ static enum err master_add_run(struct verb *v)
     for (size_t i = 0; i < m.domains.n; i++) {
         enum err e = verb_master_grant(v, m.master.id, m.domains.list[i]);
         if (e != OK) {
-            return verb_fail_on(v, e, NULL, name, "it has not got %s: %s; remove it, and add it again",
-                                m.domains.list[i], err_text(e));
+            return verb_fail_on(
+                v, e, NULL, name,
+                "the master user was created, but could not be granted access to %s: %s; remove it, and add it again",
+                m.domains.list[i], err_text(e));
         }
     }
     return OK;
@@ -116,8 +120,8 @@ VERB(master_add) = {
     .help = "add a master user, who can log in as other users; the password is read from a prompt or from stdin",
     .summary = "add a master user, who can log in as other users",
     .params = master_add_params,
-    .errors = {{ERR_EXISTS, "there is such a master already; to change it, remove it first"},
-               {ERR_LIMIT, "there are 100 masters already"}},
+    .errors = {{ERR_EXISTS, "a master user with this name already exists; to change it, remove it first"},
+               {ERR_LIMIT, "there are 100 master users already, which is the limit; remove one first"}},
     .run = master_add_run,
     .route = "POST /v1/masters",
 };

@@ -15,7 +15,7 @@ static enum err address_check(struct verb *v, const struct verb_param *p, const 
         return OK;
     }
     return verb_fail_on(v, ERR_INVAL, p->name, is_option ? arena_printf(&v->arena, "--%s", p->name) : NULL,
-                        "'%s': the address of a node is tcp://HOST:PORT, as its cluster.peer_address",
+                        "'%s': the address of a node must have the form tcp://HOST:PORT, like its cluster.peer_address",
                         verb_safe(&v->arena, text));
 }
 
@@ -46,7 +46,7 @@ static enum err limit_fail(struct verb *v, const Pb__OpNodeSet *op)
 {
     if (size_max(size_max(strlen(op->peer), strlen(op->zone)), size_max(strlen(op->rpc), strlen(op->events))) >
         DIR_NODE_ADDRESS_BYTES_MAX) {
-        return verb_fail(v, ERR_LIMIT, NULL, "the limit for an address or a zone is %d bytes",
+        return verb_fail(v, ERR_LIMIT, NULL, "a node's address or zone must not be longer than %d bytes",
                          DIR_NODE_ADDRESS_BYTES_MAX);
     }
     if (verb_require(v, FEATURE_MANY_NODES) == ERR_UNSUPPORTED) {
@@ -75,11 +75,12 @@ static enum err node_add_run(struct verb *v)
         return OK;
     }
     if (e == ERR_EXISTS) {
-        return verb_fail(v, e, "peer_address", "a node has %s already; if its data directory is lost: --replace",
+        return verb_fail(v, e, "peer_address",
+                         "a node with the address %s already exists; if its data directory is lost, use --replace",
                          op.peer);
     }
     if (e == ERR_NOTFOUND && op.replace) {
-        return verb_fail_on(v, e, "peer_address", "--replace", "no node has %s", op.peer);
+        return verb_fail_on(v, e, "peer_address", "--replace", "no node has the address %s", op.peer);
     }
     if (e == ERR_LIMIT) {
         return limit_fail(v, &op);

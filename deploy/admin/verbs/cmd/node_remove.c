@@ -14,9 +14,10 @@ static enum err node_remove_run(struct verb *v)
         TRY(verb_node_holds(v, verb_number(v, "node"), &shards));
     }
     if (shards > 0) {
-        return verb_fail(v, ERR_PERM, "node",
-                         "node %s has replicas of %u shards: `node drain` it first, or --force if it is lost",
-                         verb_text(v, "node"), shards);
+        return verb_fail(
+            v, ERR_PERM, "node",
+            "node %s still has replicas of %u shards; run `node drain` first, or use --force if the node is lost",
+            verb_text(v, "node"), shards);
     }
     op.remove = true;
     return verb_node_set(v, &op);

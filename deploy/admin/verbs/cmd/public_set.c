@@ -62,7 +62,7 @@ static enum err public_set_run(struct verb *v)
     Pb__PublicProfile given = PB__PUBLIC_PROFILE__INIT;
     SCOPED_BUF(why, WHY_BYTES_MAX);
     if (v->n_args == 0) {
-        return verb_misuse(v, NULL, "it needs a value");
+        return verb_misuse(v, NULL, "at least one value must be given");
     }
     profile_change(v, &given);
     enum err e = zone_public_check(&given, &why);
@@ -78,7 +78,7 @@ VERB(public_set) = {
     .help = "set the public host name, ports and other values that `domain dns` and mail clients use, in the format of "
             "the public.* configuration keys; an empty string unsets a value",
     .params = public_set_params,
-    .errors = {{ERR_LIMIT, "the values may have 8 KiB together"}},
+    .errors = {{ERR_LIMIT, "the public settings must not be larger than 8 KiB in total"}},
     .run = public_set_run,
     .route = "PATCH /v1/public",
 };

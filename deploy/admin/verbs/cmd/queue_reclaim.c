@@ -44,7 +44,7 @@ static enum err node_report(struct verb *v, uint64_t node, enum err e)
         return OK;
     }
     return verb_fail(v, e, NULL, "node %" PRIu64 ": %s", node,
-                     e == ERR_UNSUPPORTED ? "it runs an older version, or the node that ctl talks to does"
+                     e == ERR_UNSUPPORTED ? "this node, or the node that ctl is connected to, runs an older version"
                                           : err_text(e));
 }
 
@@ -87,12 +87,12 @@ static enum err host_unknown(struct verb *v)
     for (size_t i = 0, n = 0; i < known->n_relays && n < NAMES_MAX; i++) {
         const Pb__QueueRelay *r = known->relays[i];
         if (!r->heard && r->host != NULL && !is_named_before(known, i)) {
-            names = arena_printf(&v->arena, "%s%s%s", names, n++ == 0 ? "; relays have fallen silent on " : ", ",
+            names = arena_printf(&v->arena, "%s%s%s", names, n++ == 0 ? "; relays have stopped responding on " : ", ",
                                  verb_safe(&v->arena, r->host->name));
         }
         TRY_ALLOC(names);
     }
-    return verb_fail(v, ERR_NOTFOUND, "host", "no relay has called from '%s'%s",
+    return verb_fail(v, ERR_NOTFOUND, "host", "no relay has connected from the host '%s'%s",
                      verb_safe(&v->arena, verb_text(v, "host")), names);
 }
 
@@ -144,15 +144,15 @@ static enum err queue_reclaim_run(struct verb *v)
     }
     if (req.n_dead == 0) {
         return verb_fail(v, ERR_LOCKED, "host",
-                         "its relays are still heard, and keep their mail; if they have just died, repeat this in 30 "
-                         "seconds");
+                         "the host's relays are still in contact with the cluster, so their mail was not reassigned; "
+                         "if they have just failed, repeat this in 30 seconds");
     }
     TRY(nodes_tell(v, &nodes, req));
     VERB_FIELDS(v, {"dead", .number = req.n_dead}, {"heard", .number = all.n - req.n_dead});
     verb_say(v, "the mail of the host's silent relays goes to other relays in two seconds");
     if (all.n > req.n_dead) {
-        verb_warn(v, "some of its relays are still heard, and keep their mail; if they have just died, repeat this in "
-                     "30 seconds");
+        verb_warn(v, "some of the host's relays are still in contact with the cluster, so their mail was not "
+                     "reassigned; if they have just failed, repeat this in 30 seconds");
     }
     return OK;
 }

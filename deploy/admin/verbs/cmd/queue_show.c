@@ -85,7 +85,7 @@ static enum err queue_show_run(struct verb *v)
 {
     size_t n;
     if (v->n_args == 0) {
-        return verb_misuse(v, "id", "it needs an id or a filter");
+        return verb_misuse(v, "id", "a message id or a filter must be given");
     }
     TRY(verb_queue_items(v, (verb_form(v) & FORMS_TEXT) != 0 ? queue_show_parcel_say : NULL, &n));
     if (n == 0) {

@@ -13,7 +13,9 @@ static enum err queue_start_run(struct verb *v)
     const Pb__ReadMapResult *map;
     TRY(verb_map(v, &map));
     if (verb_failover(map) == PB__FAILOVER_STATE__FAILOVER_DRILL) {
-        return verb_fail(v, ERR_PERM, NULL, "the cluster is a standby site in a drill, which sends nothing");
+        return verb_fail(v, ERR_PERM, NULL,
+                         "cannot start the queue while the cluster is a standby site in a drill, because a drill must "
+                         "not send mail");
     }
     return verb_queue_shards(v, start_shard, NULL);
 }

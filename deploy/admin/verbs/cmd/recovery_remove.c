@@ -19,7 +19,8 @@ static enum err recovery_remove_run(struct verb *v)
     if (!verb_has_role(v, ROLE_DOMAIN) || (own != NULL && !own->by_link && strcmp(own->mailbox, u.user.name) == 0)) {
         TRY(verb_password_confirm(v, "password", u.user.name));
     }
-    TRY(verb_missing(v, verb_recovery_remove(v, &u), u.user.name, "the user has no recovery address and no link"));
+    TRY(verb_missing(v, verb_recovery_remove(v, &u), u.user.name,
+                     "the user has no recovery address, and no invitation or other open link"));
     if (u.has.confirmed != NULL) {
         verb_recovery_mail_notice(v, &u, "removed", u.has.confirmed->address);
     }

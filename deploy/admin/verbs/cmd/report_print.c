@@ -18,7 +18,7 @@ static enum err day_check(struct verb *v, const struct verb_param *p, const char
     SCOPED_BUF(why, WHY_BYTES);
     snprintf(midnight, sizeof(midnight), "%sT00:00:00Z", text);
     if (strlen(text) >= REPORT_DAY_BYTES || local_time_parse(midnight, 0, out_ms, &why) != OK) {
-        return verb_refuse(v, p->name, "a day is written as 2026-11-30");
+        return verb_refuse(v, p->name, "the day must have the form YYYY-MM-DD, such as 2026-11-30");
     }
     return OK;
 }
@@ -66,6 +66,6 @@ VERB(report_print) = {
     .group = GROUP_RECEIVING,
     .help = "print a DMARC or TLS report that has not been sent yet, as XML or JSON",
     .params = report_print_params,
-    .missing = "no such report waits; one that was sent is not kept",
+    .missing = "no such report is waiting to be sent; reports are not kept after they are sent",
     .run = report_print_run,
 };

@@ -18,7 +18,7 @@ static enum err route_add_limit_check(struct verb *v, const struct verb_param *p
 {
     char option[64];
     if (slice_u64(slice_str(text), out) != OK || *out < p->min || *out > p->max) {
-        return verb_fail(v, ERR_INVAL, p->name, "%s takes a number from 1 to %" PRIu64,
+        return verb_fail(v, ERR_INVAL, p->name, "%s must be a number from 1 to %" PRIu64,
                          verb_option_name(p->name, option), p->max);
     }
     return OK;
@@ -113,7 +113,7 @@ static enum err item_read(struct verb *v, const struct list_param *p, struct sli
     SCOPED_BUF(text, 512);
     enum err e = p->item(item, &v->arena, &text);
     if (e != OK) {
-        return verb_fail(v, e, p->name, "--%s takes %s, not '%.*s'", p->name, p->takes, (int)item.n,
+        return verb_fail(v, e, p->name, "each entry of --%s must be %s, not '%.*s'", p->name, p->takes, (int)item.n,
                          (const char *)item.p);
     }
     char *copy = arena_slice_str(&v->arena, buf_slice(&text));
@@ -139,7 +139,7 @@ static enum err lists_read(struct verb *v, Pb__Route *r)
         {"from", "USER@DOMAIN, DOMAIN or *.DOMAIN", sender_item, &r->from, &r->n_from},
         {"to", "DOMAIN or *.DOMAIN", domain_item, &r->to, &r->n_to},
         {"site", "an MX host or *.DOMAIN", host_item, &r->site, &r->n_site},
-        {"source", "IP addresses", address_item, &r->sources, &r->n_sources},
+        {"source", "an IP address", address_item, &r->sources, &r->n_sources},
     };
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         TRY(list_read(v, &lists[i]));
@@ -169,7 +169,7 @@ static enum err route_read(struct verb *v, Pb__Route *r)
     for (const struct verb_arg *arg = v->args; arg < v->args + v->n_args; arg++) {
         /* A script's empty --to must not make a route for all mail. */
         if (arg->text != NULL && (arg->text[0] == '\0' || !verb_printable(arg->text))) {
-            return verb_fail(v, ERR_INVAL, arg->name, "an argument is empty, or has control characters");
+            return verb_fail(v, ERR_INVAL, arg->name, "arguments must not be empty or contain control characters");
         }
     }
     r->direct = verb_given(v, "direct");
@@ -189,25 +189,26 @@ static const char *route_problem(const char *name, const Pb__Route *r)
     bool limits = route_decides(r, ROUTE_TOPIC_SITE_LIMITS) || route_decides(r, ROUTE_TOPIC_DOMAIN_LIMITS);
     if (strlen(name) > ROUTE_ADD_NAME_BYTES_MAX || strchr(name, '.') != NULL ||
         !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
-        return "a name has up to 63 letters, digits, '-' and '_'";
+        return "the route's name must consist of at most 63 letters, digits, '-' and '_'";
     }
     if (r->helo[0] != '\0' && !domain_name_valid(slice_str(r->helo), DOMAIN_DNS)) {
-        return "--helo takes a host name";
+        return "--helo must be a host name";
     }
     enum route_dkim dkim;
     if (route_decides(r, ROUTE_TOPIC_DKIM) && route_dkim_parse(r->dkim, &dkim) != OK) {
-        return "--dkim takes both, rsa or none";
+        return "--dkim must be both, rsa or none";
     }
     if (r->direct && r->n_smarthosts > 0) {
-        return "mail goes either --direct or to a --smarthost";
+        return "--direct and --smarthost cannot be used together";
     }
     if (limits && r->n_from > 0 && r->n_sources == 0) {
-        return "senders share a site's limits unless they have their own --source or --smarthost (see `pillarbox ctl "
-               "limit`)";
+        return "a route with --from can set connection or rate limits only if it has its own --source or --smarthost, "
+               "because senders otherwise share the destination's limits (see `pillarbox ctl limit`)";
     }
     if (!limits && !route_decides(r, ROUTE_TOPIC_TRANSPORT) && !route_decides(r, ROUTE_TOPIC_SOURCE) &&
         !route_decides(r, ROUTE_TOPIC_DKIM)) {
-        return "it needs --smarthost, --direct, --source, --helo, --dkim or a limit";
+        return "the route must have at least one of --smarthost, --direct, --source, --helo, --dkim, --connections and "
+               "--messages-minute";
     }
     return NULL;
 }
@@ -215,7 +216,7 @@ static const char *route_problem(const char *name, const Pb__Route *r)
 static enum err route_put(struct verb *v, Pb__OpSettingSet *op, void *route)
 {
     if (op->setting->version != 0 && !verb_given(v, "replace")) {
-        return verb_fail(v, ERR_EXISTS, "name", "there is a route of this name; --replace changes it");
+        return verb_fail(v, ERR_EXISTS, "name", "a route with this name already exists; use --replace to change it");
     }
     verb_audit(v, op->setting->name, verb_route_options(v, op->setting->route), verb_route_options(v, route));
     op->setting->route = route;
@@ -228,7 +229,7 @@ static enum err route_add_run(struct verb *v)
     const char *name = verb_text(v, "name");
     TRY(route_read(v, &route));
     if (name[0] == '-') {
-        return verb_misuse(v, "name", "it does not begin with a dash");
+        return verb_misuse(v, "name", "the route's name must not begin with a dash");
     }
     const char *problem = route_problem(name, &route);
     if (problem != NULL) {
@@ -236,7 +237,7 @@ static enum err route_add_run(struct verb *v)
     }
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, name, route_put, &route);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, NULL, "there can be 1,000 routes, of 64 KiB each");
+        return verb_fail(v, e, NULL, "a cluster can have at most 1,000 routes, each of at most 64 KiB");
     }
     return e;
 }

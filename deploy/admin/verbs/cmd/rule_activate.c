@@ -20,8 +20,10 @@ static enum err rule_activate_edit(struct verb_sieve *s, struct verb_rules *io)
     }
     if (other != NULL && strcmp(other, verb_text_or(v, "instead_of", "")) != 0) {
         verb_code(v, "script_active");
-        return verb_fail(v, ERR_NONEMPTY, "instead_of", "the script \"%s\" is active; name it with --instead-of",
-                         verb_safe(&v->arena, other));
+        return verb_fail(
+            v, ERR_NONEMPTY, "instead_of",
+            "the Sieve script \"%s\" is active; to deactivate it in favour of the rules, name it with --instead-of",
+            verb_safe(&v->arena, other));
     }
     s->before = other != NULL ? arena_printf(&v->arena, "active=%s", other) : "";
     s->after = arena_printf(&v->arena, "active=%s", io->own->name);

@@ -80,7 +80,7 @@ static enum err forward_check(struct verb_sieve *s, const char *target)
     SCOPED(config_fini) struct config config = {0};
     TRY(verb_config(v, &config));
     if (config.sieve_redirects_max == 0) {
-        return verb_fail(v, ERR_PERM, "forward", "this server lets no rule forward mail");
+        return verb_fail(v, ERR_PERM, "forward", "this server does not allow rules to forward mail");
     }
     if (verb_name_same(v, target, s->owner)) {
         return verb_fail(v, ERR_INVAL, "forward", "%s is the user's own address", s->owner);
@@ -139,7 +139,7 @@ static size_t rule_move(struct rules *rules, size_t from, size_t to)
 static enum err rule_append(struct verb *v, struct verb_rules *io)
 {
     if (io->rules.n == RULES_MAX) {
-        return verb_fail(v, ERR_LIMIT, NULL, "a user may have %d rules", RULES_MAX);
+        return verb_fail(v, ERR_LIMIT, NULL, "a user can have at most %d rules", RULES_MAX);
     }
     io->activate = io->rules.n == 0 && io->active == NULL;
     io->rules.list[io->rules.n++] = (struct rule){.parts[RULE_ENABLED] = RULE_YES};
