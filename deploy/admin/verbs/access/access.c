@@ -61,7 +61,7 @@ enum err verb_in_scope(struct verb *v, const char *name, bool *out)
 static enum err outside_fail(struct verb *v, const char *param, bool owned)
 {
     if (owned) {
-        return verb_fail(v, ERR_PERM, param, "the name is not one of yours");
+        return verb_fail(v, ERR_PERM, param, "this address or domain is not one of yours");
     }
     return verb_fail(v, ERR_NOTFOUND, param, "not found");
 }
@@ -147,7 +147,7 @@ static enum err change_require(struct verb *v)
     }
     if (who->read_only) {
         verb_code(v, "read_only");
-        return verb_fail(v, ERR_PERM, NULL, "you may only read");
+        return verb_fail(v, ERR_PERM, NULL, "you have read-only access, and cannot make changes");
     }
     if (who->suspended) {
         verb_code(v, "suspended");

@@ -248,7 +248,7 @@ static enum err walk_after_take(struct verb *v, const char *after, struct name_w
 {
     struct dir_name name;
     if (after[0] != '\0' && dir_name_parse_alias(&v->arena, slice_str(after), &name) != OK) {
-        return verb_refuse(v, "after", "a page begins after an address");
+        return verb_refuse(v, "after", "the cursor must be an address; use the one that the previous page returned");
     }
     snprintf(w->after, sizeof(w->after), "%s", after);
     return OK;

@@ -358,12 +358,13 @@ static enum err copy_explain(struct verb *v, enum err e, const char *folder)
     } else if (e == ERR_LIMIT) {
         why = "the colleague would have too many folders or keywords";
     } else if (e == ERR_STALE || e == ERR_LOCKED || e == ERR_NOTFOUND) {
-        why = "it or its copy is being changed";
+        why = "the folder or its copy is being changed";
         e = ERR_LOCKED;
     }
-    return verb_fail(v, e, NULL,
-                     "the folder '%s' is not copied yet: %s; no mail is removed, and a repeat copies the rest",
-                     verb_safe(&v->arena, folder), why);
+    return verb_fail(
+        v, e, NULL,
+        "the folder '%s' is not copied yet: %s; no mail was removed, and repeating the request copies the rest",
+        verb_safe(&v->arena, folder), why);
 }
 
 static enum err folder_visit(struct verb *v, const Pb__MailboxInfo *m, void *run)

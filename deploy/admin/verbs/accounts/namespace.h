@@ -5,15 +5,17 @@
 #include "proto/mail/namespace.h"
 
 #define VERB_NAMESPACE_PARAMS                                                                                          \
-    {"prefix", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "INBOX. or INBOX/, or '' for none", .label = "TEXT"},        \
+    {"prefix", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,                                                              \
+     "Namespace prefix of the folder names: `INBOX.`, `INBOX/`, or an empty string for no prefix.", .label = "TEXT"},  \
     {                                                                                                                  \
-        "separator", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "/ or .", .label = "CHAR"                              \
+        "separator", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "Hierarchy separator in folder names: `/` or `.`.",    \
+            .label = "CHAR"                                                                                            \
     }
 
 #define VERB_NAMESPACE_CELLS                                                                                           \
-    {"prefix", CELL_TEXT, "what clients write before a folder's name; empty if nothing"},                              \
+    {"prefix", CELL_TEXT, "Namespace prefix that clients write before each folder name. Empty if there is none."},     \
     {                                                                                                                  \
-        "separator", CELL_TEXT, "what they write between its levels"                                                   \
+        "separator", CELL_TEXT, "Hierarchy separator that clients write between the levels of a folder name."          \
     }
 
 /* Changes *io by those parameters, or reports why they are wrong. A prefix brings its separator along, and a separator

@@ -52,7 +52,7 @@ enum err verb_share_user(struct verb *v, const char *address, struct account_ref
     TRY(verb_user_find(v, address, &user));
     *out = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
     if (snprintf(out->name, sizeof(out->name), "%s", user->name) >= (int)sizeof(out->name)) {
-        return verb_fail_on(v, ERR_LIMIT, NULL, address, "the address is too long for a user who shares");
+        return verb_fail_on(v, ERR_LIMIT, NULL, address, "the address is too long to be used with shared folders");
     }
     return OK;
 }
@@ -151,25 +151,28 @@ static enum err share_explain(struct verb *v, const struct account_ref *owner, c
     const char *domain = mail_address_domain(owner->name);
     const bool anyone = strcmp(change->identifier, GRANTEE_ANYONE_NAME) == 0;
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
-        return verb_fail_on(v, e, NULL, owner->name, "it has no folder '%s' (see `pillarbox ctl user show`)",
+        return verb_fail_on(v, e, NULL, owner->name, "the user has no folder '%s' (see `pillarbox ctl user show`)",
                             verb_safe(&v->arena, change->folder));
     }
     if (e == ERR_NOPARENT) {
         return verb_fail_on(v, e, NULL, change->identifier, "only users of %s can be given rights", domain);
     }
     if (e == ERR_EXISTS) {
-        return verb_fail_on(v, e, NULL, owner->name, "the owner always has all rights");
+        return verb_fail_on(v, e, NULL, owner->name,
+                            "cannot change the rights of the folder's owner; the owner always has all rights");
     }
     if (e == ERR_PERM) {
-        return verb_fail_on(v, e, NULL, owner->name, "its rename is not finished; repeat that command first");
+        return verb_fail_on(v, e, NULL, owner->name, "this user's rename is not finished; repeat the rename first");
     }
     if (e == ERR_LOCKED) {
-        return verb_fail_on(v, e, NULL, domain, "sharing with anyone is forbidden (see `pillarbox ctl share anyone`)");
+        return verb_fail_on(v, e, NULL, domain,
+                            "sharing with anyone is forbidden in this domain (see `pillarbox ctl share anyone`)");
     }
     if (e == ERR_LIMIT) {
-        return verb_fail_on(v, e, NULL, owner->name, "%sit would have more than %u grantees or %u rights%s",
-                            anyone ? "too many users share with anyone (see `pillarbox ctl share anyone`), or " : "",
-                            RIGHTS_GRANTEES_MAX, RIGHTS_ROWS_MAX, anyone ? "" : ", or too many share with the grantee");
+        return verb_fail_on(
+            v, e, NULL, owner->name, "%sthe user's folders would have more than %u grantees or %u rights%s",
+            anyone ? "too many users share with anyone (see `pillarbox ctl share anyone`), or " : "",
+            RIGHTS_GRANTEES_MAX, RIGHTS_ROWS_MAX, anyone ? "" : ", or too many users share folders with the grantee");
     }
     return verb_report(v, e, owner->name);
 }
@@ -211,7 +214,9 @@ enum err verb_share_announce(struct verb *v, const struct account_ref *owner)
     const char *domain = mail_address_domain(owner->name);
     enum err e = shares_announce(v->backend, owner, &v->arena);
     if (e == ERR_LIMIT || e == ERR_LOCKED) {
-        verb_warn_on(v, owner->name, "what it shares with anyone is not listed (see `pillarbox ctl share anyone %s`)",
+        verb_warn_on(v, owner->name,
+                     "the folders that this user shares with `anyone` are not listed for other users (see `pillarbox "
+                     "ctl share anyone %s`)",
                      domain);
         return OK;
     }
@@ -303,23 +308,24 @@ void verb_unshared_warn(struct verb *v, const char *address, const struct verb_u
         snprintf(rest, sizeof(rest), " and %zu more", u->n - u->named);
     }
     if (verb_is_scoped(v)) {
-        verb_warn_on(v, address, "the rights of anyone were meant for its old domain, and are removed [%s%s]", u->text,
+        verb_warn_on(v, address,
+                     "the rights of anyone were removed, because they applied to the user's old domain [%s%s]", u->text,
                      rest);
         return;
     }
     verb_warn_on(v, address,
-                 "the rights of anyone were meant for its old domain, and are removed [%s%s]; `pillarbox ctl share add "
-                 "%s anyone FOLDER` shares with the users of %s",
+                 "the rights of anyone were removed, because they applied to the user's old domain [%s%s]; `pillarbox "
+                 "ctl share add %s anyone FOLDER` shares with the users of %s",
                  u->text, rest, address, mail_address_domain(address));
 }
 
 /* --- lists --- */
 
 const struct verb_cell verb_share_cells[] = {
-    {"owner", CELL_TEXT, "whose folder it is"},
-    {"folder", CELL_TEXT, "its full name; empty for the rights that new folders at the top get"},
-    {"grantee", CELL_TEXT, "a user, or anyone"},
-    {"rights", CELL_TEXT, "as the letters of RFC 4314"},
+    {"owner", CELL_TEXT, "Email address of the user who owns the folder."},
+    {"folder", CELL_TEXT, "Full name of the shared folder. Empty for the rights that new top-level folders inherit."},
+    {"grantee", CELL_TEXT, "Who has the rights: a user, or `anyone` for all users of the owner's domain."},
+    {"rights", CELL_TEXT, "Access rights, written as the letters of RFC 4314."},
     {NULL},
 };
 

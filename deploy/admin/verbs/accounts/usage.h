@@ -22,14 +22,14 @@ const char *verb_quota_shown(const struct verb *v, uint64_t quota);
 /* The cells that verb_usage_give fills. */
 /* clang-format off */
 #define VERB_USAGE_CELLS \
-    {"user", CELL_TEXT, "the user's address"}, \
-    {"used_bytes", CELL_BYTES, "the size of the user's mail", .title = "used"}, \
-    {"quota_bytes", CELL_BYTES, "its limit; 0: none", .title = "quota"}, \
-    {"used_messages", CELL_NUMBER, "the number of messages", .title = "messages"}, \
-    {"quota_messages", CELL_NUMBER, "its limit; 0: none", .title = "message quota"}, \
-    {"percent", CELL_NUMBER, "of the quota that is nearer to its end"}, \
-    {"kept_bytes", CELL_BYTES, "of expunged mail that can be brought back", .title = "kept"}, \
-    {"kept_messages", CELL_NUMBER, "the same in messages"}
+    {"user", CELL_TEXT, "Email address of the user."}, \
+    {"used_bytes", CELL_BYTES, "Total size of the user's mail.", .title = "used"}, \
+    {"quota_bytes", CELL_BYTES, "Maximum total size of the user's mail. 0 means unlimited.", .title = "quota"}, \
+    {"used_messages", CELL_NUMBER, "Number of messages that the user stores.", .title = "messages"}, \
+    {"quota_messages", CELL_NUMBER, "Maximum number of messages that the user may store. 0 means unlimited.", .title = "message quota"}, \
+    {"percent", CELL_NUMBER, "Percentage of the quota in use. If both size and message count are limited, this is the higher of the two percentages."}, \
+    {"kept_bytes", CELL_BYTES, "Total size of the user's expunged mail that can still be restored.", .title = "kept"}, \
+    {"kept_messages", CELL_NUMBER, "Number of the user's expunged messages that can still be restored."}
 /* clang-format on */
 /* give: verb_row or verb_fields. */
 void verb_usage_give(struct verb *v, const char *user, const struct verb_usage *u,

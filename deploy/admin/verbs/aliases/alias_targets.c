@@ -14,18 +14,22 @@
 #define WARNINGS_MAX 20              /* about the targets of a large list */
 
 const struct verb_param verb_alias_targets_params[] = {
-    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL, "the alias, or @DOMAIN for a catch-all"},
-    {"target", PARAM_ADDRESS, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "where its mail goes", .member = "targets"},
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL,
+     "Address of the alias, or @DOMAIN for a catch-all."},
+    {"target", PARAM_ADDRESS, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED,
+     "Target addresses, to which the alias's mail is delivered.", .member = "targets"},
     {"forward", PARAM_FLAG, PARAM_OPTION,
-     "the address may be a user's; without this a slip would divert that user's mail"},
+     "Allow the address to be that of a user, whose mail is then forwarded. Without this option such an address is "
+     "refused, so that a typing mistake cannot divert a user's mail."},
     {NULL},
 };
 
 const struct verb_cell verb_alias_targets_fields[] = {
-    {"alias", CELL_TEXT, "its address, as it is stored"},
-    {"targets", CELL_TEXTS, "where its mail goes now"},
-    {"old_targets", CELL_TEXTS, "those that it had before"},
-    {"no_copy_kept", CELL_BOOL, "it is the forward of a user who gets none of the mail"},
+    {"alias", CELL_TEXT, "Address of the alias, in the spelling in which it is stored."},
+    {"targets", CELL_TEXTS, "Target addresses of the alias after the change."},
+    {"old_targets", CELL_TEXTS, "Target addresses of the alias before the change."},
+    {"no_copy_kept", CELL_BOOL,
+     "Whether the alias is a user's forward that keeps no copy, so that the user receives none of the mail."},
     {NULL},
 };
 
@@ -109,7 +113,7 @@ static enum err look_at(struct verb *v, struct change *ch, char *target)
     const Pb__ReadResolveResult *r;
     if (ch->account == 0 && names(v, &target, 1, ch->address)) {
         ch->loop = true;
-        verb_warn(v, "%s is the alias itself", target);
+        verb_warn(v, "the target %s is the alias itself", target);
         return OK;
     }
     TRY(target_resolve(v, target, &r));
@@ -125,11 +129,14 @@ static enum err look_at(struct verb *v, struct change *ch, char *target)
     ch->keeps =
         ch->keeps || names(v, &target, 1, ch->address) || reaches(r, ch->account) || reaches(followed, ch->account);
     if (loop) {
-        verb_warn(v, "%s leads back to the alias: a loop, which mail does not follow", target);
+        verb_warn(v, "%s leads back to the alias; mail is not delivered along this loop", target);
     } else if (problem != NULL) { /* an earlier release has stored it */
-        verb_warn(v, "%s is no address to which mail can be sent: no copy goes there", target);
+        verb_warn(v, "%s is not an address to which mail can be sent, so it receives no copy", target);
     } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
-        verb_warn(v, "%s is nobody's address yet: no mail goes there until there is a user or an alias", target);
+        verb_warn(
+            v,
+            "%s is nobody's address yet, so it receives no mail until a user or an alias with that address is created",
+            target);
     }
     return OK;
 }
@@ -202,7 +209,8 @@ static enum err change_edit(struct verb *v, const struct verb_targets *old, stru
     ch->made = *made;
     TRY(targets_check(v, ch));
     if (ch->loop && !ch->anybody) {
-        return verb_fail_on(v, ERR_INVAL, "target", ch->address, "nobody would get its mail");
+        return verb_fail_on(v, ERR_INVAL, "target", ch->address,
+                            "the targets only lead back to the alias, so nobody would get its mail");
     }
     return OK;
 }
@@ -214,10 +222,12 @@ static enum err change_make(struct verb *v, const char *address, struct change *
     if (ch->account != 0 && !verb_given(v, "forward")) {
         verb_code(v, "address_taken");
         if (verb_form(v) == FORM_DATA) {
-            return verb_fail(v, ERR_EXISTS, "address", "%s is a user; only a forward can have that address", address);
+            return verb_fail(v, ERR_EXISTS, "address",
+                             "%s is a user, so it cannot be an alias; set a forward for the user instead", address);
         }
         return verb_fail(v, ERR_EXISTS, "address",
-                         "%s already exists as a user; with --forward that user's mail goes to the targets", address);
+                         "%s already exists as a user; to forward that user's mail to the targets, add --forward",
+                         address);
     }
     return verb_alias_change(v, ch->address, change_edit, ch);
 }
@@ -247,7 +257,7 @@ enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const
                          "%s is a user, and users can forward only when all storage nodes have been upgraded", address);
     }
     if (e == ERR_LIMIT) { /* A user has got the address since the limits were checked. */
-        return verb_fail_on(v, e, "target", address, "a forward has %d targets at most", DIR_TARGETS_MAX);
+        return verb_fail_on(v, e, "target", address, "a forward can have at most %d targets", DIR_TARGETS_MAX);
     }
     TRY(e);
     size_warn(v, &ch);
@@ -276,7 +286,7 @@ enum err verb_alias_removable(struct verb *v, const struct verb_targets *old)
         return ERR_NOTFOUND;
     }
     if (verb_targets_domain(old) != NULL && !verb_has_role(v, ROLE_TENANT)) {
-        return verb_fail(v, ERR_PERM, "address", "it is an alias domain; to change that needs the role tenant");
+        return verb_fail(v, ERR_PERM, "address", "this is an alias domain, and changing it needs the role tenant");
     }
     return verb_precondition(v, true, verb_version_of_texts(0, old->list, old->n));
 }

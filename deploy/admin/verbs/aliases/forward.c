@@ -5,8 +5,8 @@
 #include "proto/message/mail_address.h"
 
 const struct verb_cell verb_forward_fields[] = {
-    {"targets", CELL_TEXTS, "where the user's mail goes, as it was written"},
-    {"keep_copy", CELL_BOOL, "whether the user gets it too"},
+    {"targets", CELL_TEXTS, "Addresses to which the user's mail is forwarded, exactly as they were entered."},
+    {"keep_copy", CELL_BOOL, "Whether the user also keeps a copy of forwarded mail."},
     {NULL},
 };
 

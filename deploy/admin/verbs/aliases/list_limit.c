@@ -104,12 +104,12 @@ static enum err flat_size_check(struct verb *v, bool has_large_lists, struct ver
         return OK;
     }
     if (io->is_forward) {
-        io->refusal = arena_printf(&v->arena, "a forward has %zu targets at most", max);
+        io->refusal = arena_printf(&v->arena, "a forward can have at most %zu targets", max);
     } else if (has_large_lists) {
-        io->refusal = arena_printf(&v->arena, "an alias has %zu targets at most", max);
+        io->refusal = arena_printf(&v->arena, "an alias can have at most %zu targets", max);
     } else {
-        io->refusal = arena_printf(&v->arena,
-                                   "an alias has %zu targets at most, until all storage nodes have been upgraded", max);
+        io->refusal = arena_printf(
+            &v->arena, "an alias can have at most %zu targets until all storage nodes have been upgraded", max);
     }
     TRY_ALLOC(io->refusal);
     return OK;

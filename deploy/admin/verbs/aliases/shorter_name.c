@@ -14,7 +14,7 @@ bool verb_freed_address_warn(struct verb *v, const char *address)
         return false;
     }
     address = verb_safe(&v->arena, address);
-    verb_warn(v, "mail for %s goes to %.*s from now on, since it is that name with a detail", address,
+    verb_warn(v, "mail for %s goes to %.*s from now on, because the address is a subaddress of that name", address,
               (int)r->name_bytes, address);
     return true;
 }
@@ -62,6 +62,6 @@ void verb_taken_address_warn(struct verb *v, const char *address)
         return;
     }
     address = verb_safe(&v->arena, address);
-    verb_warn(v, "mail for %s does not go to %.*s, although it is that name with a detail", address,
+    verb_warn(v, "mail for %s does not go to %.*s, although the address looks like a subaddress of that name", address,
               (int)shorter->name_bytes, address);
 }

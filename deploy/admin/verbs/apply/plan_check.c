@@ -20,7 +20,8 @@ static enum err second_order_fail(struct verb *v, const struct verb_plan *p, con
         verb_code(v, end.code);
         return verb_step_fail(v, s, e, "", end.why);
     }
-    return verb_step_fail(v, s, ERR_EXISTS, "", "somebody else has ordered it; the tenant can claim it");
+    return verb_step_fail(v, s, ERR_EXISTS, "",
+                          "someone else has already ordered this domain; the tenant can claim it");
 }
 
 /* A customer is told the same of a domain that is another's and of one that is nobody's. */
@@ -28,7 +29,8 @@ static enum err new_domain_check(struct verb *v, const struct verb_plan *p, cons
 {
     const Pb__HostedDomain *owner;
     if (verb_is_scoped(v)) {
-        return verb_step_fail(v, s, ERR_NOTFOUND, "", "it is not one of yours; a new domain must be claimed first");
+        return verb_step_fail(v, s, ERR_NOTFOUND, "",
+                              "the domain is not one of yours; a new domain must be claimed first");
     }
     enum err e = verb_domain_owner(v, s->name, &owner);
     if (e == OK &&
@@ -36,7 +38,8 @@ static enum err new_domain_check(struct verb *v, const struct verb_plan *p, cons
         return second_order_fail(v, p, s);
     }
     if (e == OK) {
-        return verb_step_fail(v, s, ERR_EXISTS, "", "it exists, and is not this tenant's; set its `tenant` first");
+        return verb_step_fail(v, s, ERR_EXISTS, "",
+                              "the domain exists, and is not this tenant's; set its `tenant` first");
     }
     if (e == ERR_NOTFOUND) {
         return OK;
@@ -48,7 +51,8 @@ static enum err wanted_domain_check(struct verb *v, const struct verb_plan *p, c
 {
     const json_t *tenant = json_object_get(s->wanted, "tenant");
     if (tenant != NULL && !slice_eq_str(slice_str(json_string_value(tenant)), verb_state_tenant(&p->wanted))) {
-        return verb_step_fail(v, s, ERR_INVAL, "tenant", "it is the document's tenant, or is left out");
+        return verb_step_fail(v, s, ERR_INVAL, "tenant",
+                              "the domain's tenant must be the document's tenant, or be omitted");
     }
     if (s->present == NULL) {
         return new_domain_check(v, p, s);
@@ -65,17 +69,17 @@ static const char *address_conflict(const struct verb_plan *p, const struct appl
     const bool user = verb_plan_leaves(p, STATE_USER, s->name);
     const json_t *present_alias = json_object_get(p->present.entries[STATE_ALIAS], s->name);
     if (!verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(s->name))) {
-        return "its domain is not one of this tenant's";
+        return "the address is not in one of this tenant's domains";
     }
     if (s->kind == STATE_USER && s->present == NULL && present_alias != NULL && !verb_state_is_forward(present_alias) &&
         verb_plan_leaves(p, STATE_ALIAS, s->name)) {
-        return "it is an alias";
+        return "the address is an alias, so it cannot become a user";
     }
     if (s->kind == STATE_ALIAS && user && !verb_state_is_forward(s->wanted)) {
-        return "it is a user; with `forward` that user's mail goes to the targets";
+        return "the address is a user; to forward that user's mail to the targets, set `forward`";
     }
     if (s->kind == STATE_ALIAS && !user && verb_state_is_forward(s->present)) {
-        return "it is the forward of a user who is pruned, and goes with that user";
+        return "this alias is the forward of a user who is pruned, and would be removed with that user";
     }
     if (s->kind == STATE_IDENTITY && !user) {
         return "there is no such user";
@@ -201,7 +205,8 @@ static enum err quota_count(struct verb *v, const struct verb_plan *p, const str
     }
     if (s->wanted != NULL && after == 0 && (before != 0 || s->present == NULL) && limit_after(p, "quota_bytes") != 0) {
         verb_code(v, "quota_limit");
-        return verb_step_fail(v, s, ERR_LIMIT, "quota_bytes", "each user needs a quota, since their sum is limited");
+        return verb_step_fail(v, s, ERR_LIMIT, "quota_bytes",
+                              "each user needs a quota, because the tenant's total quota is limited");
     }
     if (after > before) {
         io->more = saturated_sum(io->more, after - before);

@@ -72,11 +72,11 @@ static enum err document_entry_take(struct verb *v, enum state_kind kind, size_t
     const char *folded;
     arena_reset(&v->arena);
     if (name == NULL || verb_state_fold(v, kind, name, &folded) != OK) {
-        return verb_fail(v, ERR_INVAL, NULL, "entry %zu of `%s` is no object with a valid `%s`", i + 1, k->list,
+        return verb_fail(v, ERR_INVAL, NULL, "entry %zu of `%s` must be an object with a valid `%s`", i + 1, k->list,
                          k->key);
     }
     if (json_object_get(entries, folded) != NULL) {
-        return verb_fail(v, ERR_INVAL, NULL, "`%s` has %s twice", k->list, verb_safe(&v->arena, folded));
+        return verb_fail(v, ERR_INVAL, NULL, "`%s` contains %s twice", k->list, verb_safe(&v->arena, folded));
     }
     if (json_object_set_nocheck(entries, folded, entry) != 0) {
         return ERR_NOMEM;
@@ -93,7 +93,7 @@ static enum err document_list_take(struct verb *v, enum state_kind kind, json_t 
         return OK;
     }
     if (!json_is_array(list)) {
-        return verb_fail(v, ERR_INVAL, NULL, "`%s` is a list", member);
+        return verb_fail(v, ERR_INVAL, NULL, "`%s` must be a list", member);
     }
     io->entries[kind] = json_object();
     for (size_t i = 0; i < json_array_size(list); i++) {
@@ -113,12 +113,12 @@ enum err verb_state_parse(struct verb *v, struct slice text, struct verb_state *
         document = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     }
     if (document == NULL) {
-        return verb_fail(v, ERR_INVAL, NULL, "the document is no valid JSON, or repeats a member: line %d, column %d",
+        return verb_fail(v, ERR_INVAL, NULL, "the document is not valid JSON, or repeats a member: line %d, column %d",
                          error.line, error.column);
     }
     const char *tenant = json_string_value(json_object_get(document, "tenant"));
     if (tenant == NULL) {
-        return verb_fail(v, ERR_INVAL, NULL, "the document is an object, with the tenant's name in `tenant`");
+        return verb_fail(v, ERR_INVAL, NULL, "the document must be an object with the tenant's name in `tenant`");
     }
     for (enum state_kind kind = STATE_DOMAIN; kind < STATE_KINDS; kind++) {
         TRY(document_list_take(v, kind, document, io));

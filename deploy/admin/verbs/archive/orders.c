@@ -193,7 +193,7 @@ static enum err shards_await(struct verb *v, struct watch *w)
     TRY(shards_poll(v, w, &progress));
     while (w->n_ended < n) {
         if (w->running.settling && !has_advised && mono_ms() >= began_ms + SETTLING_QUIET_MS) {
-            verb_advise(v, "Waiting for archive.settle, after which the packs are read back. The nodes go on if you "
+            verb_advise(v, "Waiting for archive.settle, after which the packs are read back. The nodes continue if you "
                            "interrupt this command.");
             has_advised = true;
         }

@@ -103,7 +103,7 @@ static void read_lines_store(struct verb *v, enum method method)
     const bool failed = verb_require(v, FEATURE_AUDIT) == OK && backend_call(v->backend, &req, &v->arena, &reply) != OK;
     verb_audit_forget(v->audit);
     if (failed && method != METHOD_SCRUB && !is_closed_by_failover(v)) {
-        verb_warn(v, "the directory has not confirmed the audit line; the node's log has it");
+        verb_warn(v, "the directory has not confirmed the audit line; the line is recorded in the node's log");
     }
 }
 
@@ -131,8 +131,8 @@ static enum err client_open(struct verb *v)
     if (e != OK) {
         verb_warn_plain(v, "%.*s%s", (int)why.len, (const char *)buf_slice(&why).p,
                         e != ERR_TLS ? ""
-                                     : ": --set cluster.certificate=FILE --set cluster.key=FILE --set "
-                                       "cluster.node_ca=FILE, or --config with them");
+                                     : "; use --set cluster.certificate=FILE --set cluster.key=FILE --set "
+                                       "cluster.node_ca=FILE, or a --config file that sets these keys");
     }
     return e;
 }

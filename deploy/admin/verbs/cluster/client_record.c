@@ -3,7 +3,7 @@
 #include "proto/base/clock.h"
 
 const struct verb_param verb_client_params[] = {
-    {"ip", PARAM_TEXT, PARAM_SUBJECT, "the client's IPv4 or IPv6 address"},
+    {"ip", PARAM_TEXT, PARAM_SUBJECT, "IPv4 or IPv6 address of the client."},
     {NULL},
 };
 

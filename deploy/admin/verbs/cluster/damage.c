@@ -32,7 +32,7 @@ enum err verb_scrub_report(struct verb *v, uint64_t node, enum err e)
         return OK;
     }
     if (e == ERR_UNSUPPORTED) {
-        why = "it runs an older version, which has no scrub, or the node that ctl talks to does";
+        why = "either this node or the node that ctl is connected to runs an older version, which has no scrub";
     } else if (e == ERR_UNAVAILABLE) {
         why = "it does not answer";
     }

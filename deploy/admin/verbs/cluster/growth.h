@@ -34,10 +34,12 @@ MUST_CHECK enum err verb_splits_await(struct verb *v, const struct dir_split *sp
 static_assert(SHARDS_MAX == 16384 && DIR_SPLITS_MAX == 512 && DIR_SPLITS_OLD_MAX == 64, "the texts name them");
 #define VERB_GROWTH_ERRORS                                                                                             \
     {                                                                                                                  \
-        {ERR_LIMIT, "a cluster has at most 16384 shards, and 512 splits at a time (64 below level 11)"},               \
+        {ERR_LIMIT,                                                                                                    \
+         "a cluster can have at most 16384 shards, and run at most 512 splits at a time (64 below level 11)"},         \
             {ERR_EXISTS, "a split is under way (see `pillarbox ctl shard split --status`)"},                           \
-            {ERR_STALE, "it was stopped before all accounts had moved"},                                               \
+            {ERR_STALE, "the split was stopped before all accounts had moved"},                                        \
         {                                                                                                              \
-            ERR_TIMEOUT, "timed out; what was begun goes on (see `pillarbox ctl shard split --status`)"                \
+            ERR_TIMEOUT, "timed out while waiting; the operation continues in the background (see `pillarbox ctl "     \
+                         "shard split --status`)"                                                                      \
         }                                                                                                              \
     }

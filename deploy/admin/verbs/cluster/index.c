@@ -27,9 +27,10 @@ enum err verb_index_call(struct verb *v, const struct verb_node *node, struct me
 enum err verb_index_report(struct verb *v, const struct verb_node *node, enum err e)
 {
     static const struct verb_error reasons[] = {
-        {ERR_UNSUPPORTED, "it runs an older version, which has no index, or the node that ctl talks to does"},
+        {ERR_UNSUPPORTED,
+         "either this node or the node that ctl is connected to runs an older version, which has no index"},
         {ERR_UNAVAILABLE, "it does not answer"},
-        {ERR_STALE, "it was restarted meanwhile, and has forgotten the request; repeat the command"},
+        {ERR_STALE, "the node was restarted meanwhile, and has lost the request; repeat the command"},
         {ERR_NONEMPTY, "some mail could not be indexed (see index.skipped in its log)"},
     };
     const char *why = err_text(e);

@@ -19,47 +19,56 @@ enum err verb_scrub_nodes(struct verb *v, struct verb_node_list *out)
             return OK;
         }
     }
-    return verb_fail(v, ERR_NOTFOUND, "node", "node %" PRIu64 " is no member (see `pillarbox ctl node list`)", only);
+    return verb_fail(v, ERR_NOTFOUND, "node",
+                     "node %" PRIu64 " is not a member of the cluster (see `pillarbox ctl node list`)", only);
 }
 
 static const struct verb_cell node_cells[] = {
-    {"node", CELL_NUMBER, "its id", .before = "node "},
-    {"state", CELL_TEXT, "running, idle or unknown"},
-    {"read_bytes", CELL_BYTES, "by the pass that runs, or else by the last one", .before = "\tread=", .title = "read"},
-    {"used_bytes", CELL_BYTES, "of its store; a pass reads somewhat less", .before = "\tstore=", .title = "store"},
-    {"last", CELL_TIME_MS, "when the last pass was complete", .before = "\tlast="},
-    {"next", CELL_TIME_MS, "when the next one is due", .before = "\tnext="},
-    {"found", CELL_NUMBER, "damage since the node's start, by the scrub or by any other read", .before = "\tfound="},
-    {"repaired", CELL_NUMBER, "rows and bodies, since then", .before = "\trepaired="},
-    {"rebuilt", CELL_NUMBER, "replicas that were copied anew, since then", .before = "\trebuilt="},
-    {"unrepaired", CELL_NUMBER, "rows and bodies of which no good copy is at hand", .before = "\tunrepaired="},
-    {"checksums", CELL_BOOL, "all its rows have checksums", .before = "\tchecksums="},
+    {"node", CELL_NUMBER, "ID of the node.", .before = "node "},
+    {"state", CELL_TEXT, "State of the node's scrub: running, idle or unknown."},
+    {"read_bytes", CELL_BYTES, "Amount of data read by the running scrub pass, or by the last pass if none is running.",
+     .before = "\tread=", .title = "read"},
+    {"used_bytes", CELL_BYTES, "Space in use in the node's store. A scrub pass reads somewhat less than this.",
+     .before = "\tstore=", .title = "store"},
+    {"last", CELL_TIME_MS, "Time at which the last scrub pass finished.", .before = "\tlast="},
+    {"next", CELL_TIME_MS, "Time at which the next scrub pass is due.", .before = "\tnext="},
+    {"found", CELL_NUMBER, "Number of damaged items found since the node started, by the scrub or by any other read.",
+     .before = "\tfound="},
+    {"repaired", CELL_NUMBER, "Number of rows and message bodies repaired since the node started.",
+     .before = "\trepaired="},
+    {"rebuilt", CELL_NUMBER, "Number of replicas rebuilt from another node's copy since the node started.",
+     .before = "\trebuilt="},
+    {"unrepaired", CELL_NUMBER, "Number of damaged rows and message bodies for which no good copy is available.",
+     .before = "\tunrepaired="},
+    {"checksums", CELL_BOOL, "Whether all rows in the node's store have checksums.", .before = "\tchecksums="},
     {NULL},
 };
 
 static const struct verb_cell replica_cells[] = {
-    {"node", CELL_NUMBER, "that has the replica", .before = "replica\tnode="},
-    {"shard", CELL_NUMBER, "0 is the directory", .before = "\tshard="},
-    {"health", CELL_TEXT, "repairing, rebuilding, damaged or disputed"},
+    {"node", CELL_NUMBER, "ID of the node that holds the replica.", .before = "replica\tnode="},
+    {"shard", CELL_NUMBER, "Shard number. Shard 0 is the directory.", .before = "\tshard="},
+    {"health", CELL_TEXT, "Health of the replica: repairing, rebuilding, damaged or disputed."},
     {NULL},
 };
 
 static const struct verb_cell damage_cells[] = {
-    {"node", CELL_NUMBER, "that has the damage", .before = "damage\tnode="},
-    {"shard", CELL_NUMBER, "that it is in", .before = "\tshard="},
-    {"state", CELL_TEXT, "repairing, waiting (for a node that may have a good copy) or lost"},
-    {"place", CELL_TEXT, "the body's log index and ordinal, or the row's key"},
-    {"concerns", CELL_TEXT, "what it belongs to, in words", .optional = true},
-    {"user", CELL_TEXT, "whose it is", .optional = true, .only = FORM_JSON},
-    {"folder", CELL_TEXT, "that it is in", .optional = true, .only = FORM_JSON},
-    {"uid", CELL_NUMBER, "of the message there", .optional = true, .only = FORM_JSON},
+    {"node", CELL_NUMBER, "ID of the node that holds the damaged data.", .before = "damage\tnode="},
+    {"shard", CELL_NUMBER, "Number of the shard that contains the damaged data.", .before = "\tshard="},
+    {"state", CELL_TEXT,
+     "State of the damaged data: repairing, waiting (for a node that may have a good copy) or lost."},
+    {"place", CELL_TEXT, "Location of the damage: the log index and ordinal of a message body, or the key of a row."},
+    {"concerns", CELL_TEXT, "Description of what the damaged data belongs to.", .optional = true},
+    {"user", CELL_TEXT, "Address of the user who owns the damaged data.", .optional = true, .only = FORM_JSON},
+    {"folder", CELL_TEXT, "Folder that contains the damaged data.", .optional = true, .only = FORM_JSON},
+    {"uid", CELL_NUMBER, "UID of the damaged message in its folder.", .optional = true, .only = FORM_JSON},
     {NULL},
 };
 
 const struct verb_cell verb_scrub_cells[] = {
-    {"nodes", CELL_LIST, "each node's scrub", .cells = node_cells},
-    {"replicas", CELL_LIST, "that are not sound", .cells = replica_cells},
-    {"damage", CELL_LIST, "that is not repaired: a row for each thing that it concerns", .cells = damage_cells},
+    {"nodes", CELL_LIST, "Scrub status of each node.", .cells = node_cells},
+    {"replicas", CELL_LIST, "Replicas that are damaged, disputed or being repaired.", .cells = replica_cells},
+    {"damage", CELL_LIST, "Damage that has not been repaired, with one row for each affected item.",
+     .cells = damage_cells},
     {NULL},
 };
 
@@ -129,7 +138,7 @@ static enum err damage_rows(struct verb *v, uint64_t node)
     TRY(verb_damage_list(v, node, &damage, &n));
     enum err e = verb_damage_names(v, damage, n, &names, &n_names);
     if (e != OK) {
-        verb_warn(v, "node %" PRIu64 ": some of its damage cannot be named: %s", node, err_text(e));
+        verb_warn(v, "node %" PRIu64 ": cannot determine whose mail some of the damage affects: %s", node, err_text(e));
     }
     for (size_t i = 0; i < n; i++) {
         bool named = false;

@@ -5,7 +5,8 @@
 
 #define VERB_SCRUB_NODE_PARAM                                                                                          \
     {                                                                                                                  \
-        "node", PARAM_NUMBER, PARAM_POSITION, "only this node", .check = verb_node_check                               \
+        "node", PARAM_NUMBER, PARAM_POSITION, "ID of a single node. If omitted, the command applies to all nodes.",    \
+            .check = verb_node_check                                                                                   \
     }
 
 /* All members, or the one that the parameter "node" names. Reports its failure. */

@@ -19,7 +19,8 @@ enum err verb_shard_check(struct verb *v, const struct verb_param *p, const char
         return verb_fail_plain(v, e, NULL, "shard %s: %s", text, err_text(e));
     }
     if (slice_u64(slice_str(text), out) != OK || *out > last) {
-        return verb_fail_plain(v, ERR_INVAL, p->name, "%s: shards are 0 (the directory) to %u", text, last);
+        return verb_fail_plain(v, ERR_INVAL, p->name, "%s: no such shard; shards are 0 (the directory) to %u", text,
+                               last);
     }
     return OK;
 }
@@ -29,7 +30,8 @@ enum err verb_account_shard_check(struct verb *v, const struct verb_param *p, co
     uint32_t last = 0;
     TRY(verb_report(v, verb_shards(v, &last), NULL));
     if (slice_u64(slice_str(text), out) != OK || *out == 0 || *out > last) {
-        return verb_fail(v, ERR_INVAL, p->name, "%s: accounts live in shards 1 to %u", text, last);
+        return verb_fail(v, ERR_INVAL, p->name, "%s: no such shard for accounts; accounts live in shards 1 to %u", text,
+                         last);
     }
     return OK;
 }
@@ -87,23 +89,27 @@ static const char *server_damage(const struct group *g, const Pb__ShardServer *s
 }
 
 static const struct verb_cell server_cells[] = {
-    {"node", CELL_NUMBER, "the node that has it"},
-    {"voter", CELL_BOOL, "otherwise it is a standby"},
-    {"behind", CELL_NUMBER, "log entries that it lacks"},
-    {"down", CELL_BOOL, "it does not answer the leader"},
-    {"damage", CELL_TEXT, "repairing, rebuilding, damaged or disputed, if it is", .optional = true},
+    {"node", CELL_NUMBER, "ID of the node that holds the replica."},
+    {"voter", CELL_BOOL, "Whether the replica is a voter. If false, it is a standby."},
+    {"behind", CELL_NUMBER, "Number of log entries by which the replica lags behind the leader."},
+    {"down", CELL_BOOL, "Whether the replica's node does not answer the leader."},
+    {"damage", CELL_TEXT,
+     "Damage state of the replica: repairing, rebuilding, damaged or disputed. Absent if the replica is healthy.",
+     .optional = true},
     {NULL},
 };
 
 const struct verb_cell verb_shard_cells[] = {
-    {"shard", CELL_NUMBER, "0 is the directory"},
-    {"leader", CELL_NUMBER, "the node that leads it", .before = "\tleader="},
-    {"term", CELL_NUMBER, "its Raft term", .before = "\tterm="},
-    {"log", CELL_TEXT, "the first and the last index of the leader's log", .before = "\tlog=", .only = FORMS_TEXT},
-    {"state", CELL_TEXT, "settled, changing or degraded", .only = FORMS_TEXT},
-    {"replicas", CELL_TEXTS, "`servers` in words", .between = "\t", .optional = true, .only = FORMS_TEXT},
-    {"settled", CELL_BOOL, "no change of its group is under way", .only = FORM_JSON},
-    {"servers", CELL_LIST, "its replicas", .cells = server_cells},
+    {"shard", CELL_NUMBER, "Shard number. Shard 0 is the directory."},
+    {"leader", CELL_NUMBER, "ID of the node that leads the shard.", .before = "\tleader="},
+    {"term", CELL_NUMBER, "Current Raft term of the shard.", .before = "\tterm="},
+    {"log", CELL_TEXT, "First and last index of the leader's Raft log.", .before = "\tlog=", .only = FORMS_TEXT},
+    {"state", CELL_TEXT, "State of the shard's Raft group: settled, changing or degraded.", .only = FORMS_TEXT},
+    {"replicas", CELL_TEXTS, "Replicas of the shard, each as a short text with its node, role and state.",
+     .between = "\t", .optional = true, .only = FORMS_TEXT},
+    {"settled", CELL_BOOL, "Whether the shard's Raft membership is stable, with no change in progress.",
+     .only = FORM_JSON},
+    {"servers", CELL_LIST, "Replicas of the shard.", .cells = server_cells},
     {NULL},
 };
 

@@ -9,9 +9,9 @@
 
 static const struct verb_param scrub_start_params[] = {
     VERB_SCRUB_NODE_PARAM,
-    {"wait", PARAM_FLAG, PARAM_OPTION, "wait until the scrub ends, and show its status"},
+    {"wait", PARAM_FLAG, PARAM_OPTION, "Wait until the scrub has finished, and then show its status."},
     {"no_archive", PARAM_FLAG, PARAM_OPTION,
-     "do not download and check the archive's packs; the scrub of one node never does"},
+     "Do not download and verify the archive's packs. A scrub of a single node never verifies them."},
     {NULL},
 };
 
@@ -49,7 +49,7 @@ static enum err pass_await(struct verb *v, uint64_t node, uint64_t started_ms, b
         TRY(status_poll(v, node, &r));
     }
     if (r->last == NULL || r->last->started_ms < started_ms) {
-        return verb_fail(v, ERR_STALE, NULL, "node %" PRIu64 ": its pass was stopped", node);
+        return verb_fail(v, ERR_STALE, NULL, "node %" PRIu64 ": its scrub pass was stopped before it finished", node);
     }
     *io_found = *io_found || r->last->found > 0;
     return OK;
@@ -121,7 +121,7 @@ static void archive_scrub_begin(struct verb *v)
     }
     const enum err e = packs_check_begin(v);
     if (e != OK) {
-        verb_warn(v, "not all of the archive is checked: %s", err_text(e));
+        verb_warn(v, "cannot start checking all of the archive: %s", err_text(e));
         return;
     }
     verb_advise(v, "The nodes also download and check the archive's packs. `pillarbox ctl health` shows what they "
@@ -150,8 +150,8 @@ static enum err scrub_start_run(struct verb *v)
 VERB(scrub_start) = {
     .name = "scrub start",
     .group = GROUP_RUNNING,
-    .help = "have each node read and check all that it stores, at storage.scrub_rate; what is damaged is repaired from "
-            "other replicas",
+    .help = "start a scrub, in which each node reads and verifies all its data at storage.scrub_rate; damaged data is "
+            "repaired from other replicas",
     .params = scrub_start_params,
     .fields = verb_scrub_cells,
     .forms = FORMS_TEXT,

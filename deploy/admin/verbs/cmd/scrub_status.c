@@ -15,9 +15,9 @@ static enum err scrub_status_run(struct verb *v)
 VERB(scrub_status) = {
     .name = "scrub status",
     .group = GROUP_RUNNING,
-    .help = "show each node's scrub, the damage that was found, and whose mail it concerns (exit status 1 while some "
-            "is not repaired)",
-    .summary = "show each node's scrub, the damage that was found, and whose mail it concerns",
+    .help = "show the state of each node's scrub, the damage that was found, and whose mail is affected (exit status 1 "
+            "while any damage is unrepaired)",
+    .summary = "show the state of each node's scrub, the damage that was found, and whose mail is affected",
     .params = scrub_status_params,
     .fields = verb_scrub_cells,
     .forms = FORMS_ALL,

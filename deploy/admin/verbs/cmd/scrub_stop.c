@@ -33,7 +33,7 @@ static enum err scrub_stop_run(struct verb *v)
 VERB(scrub_stop) = {
     .name = "scrub stop",
     .group = GROUP_RUNNING,
-    .help = "end the passes of the scrub that are under way; the next ones begin after storage.scrub_interval",
+    .help = "stop the scrub passes that are running; the next passes start after storage.scrub_interval",
     .params = scrub_stop_params,
     .run = scrub_stop_run,
     .route = "POST /v1/scrub/stop",

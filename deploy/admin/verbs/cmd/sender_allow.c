@@ -9,7 +9,8 @@ static enum err sender_allow_run(struct verb *v)
 VERB(sender_allow) = {
     .name = "sender allow",
     .group = GROUP_RECEIVING,
-    .help = "keep these senders' authenticated mail out of a user's Junk; --file: those of a file (-: stdin)",
+    .help = "allow senders for a user, so that their authenticated mail is not filed into Junk; --file reads the "
+            "senders from a file, or from stdin with -",
     .params = verb_senders_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_SENDERS_TOO_LARGE},

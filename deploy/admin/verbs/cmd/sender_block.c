@@ -9,7 +9,8 @@ static enum err sender_block_run(struct verb *v)
 VERB(sender_block) = {
     .name = "sender block",
     .group = GROUP_RECEIVING,
-    .help = "refuse these senders' mail for a user, or put it into Junk; --file: those of a file (-: stdin)",
+    .help = "block senders for a user, so that their mail is refused or filed into Junk; --file reads the senders from "
+            "a file, or from stdin with -",
     .params = verb_senders_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_SENDERS_TOO_LARGE},

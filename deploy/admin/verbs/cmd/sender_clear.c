@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param sender_clear_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {NULL},
 };
 

@@ -3,14 +3,14 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param sender_list_params[] = {
-    {"user", PARAM_ADDRESS, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only this user's lists"},
+    {"user", PARAM_ADDRESS, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "List only the entries of this user."},
     {NULL},
 };
 
 static const struct verb_cell sender_list_rows[] = {
-    {"user", CELL_TEXT, "whose list it is on"},
-    {"sender", CELL_TEXT, "an address, or @DOMAIN"},
-    {"list", CELL_TEXT, "blocked or allowed"},
+    {"user", CELL_TEXT, "Email address of the user whose list contains the sender."},
+    {"sender", CELL_TEXT, "Address of the sender, or @DOMAIN for all senders of a domain."},
+    {"list", CELL_TEXT, "The list that contains the sender: blocked or allowed."},
     {NULL},
 };
 
@@ -46,7 +46,7 @@ static enum err sender_list_run(struct verb *v)
 VERB(sender_list) = {
     .name = "sender list",
     .group = GROUP_RECEIVING,
-    .help = "list the senders that a user, or each user, has blocked and allowed",
+    .help = "list the blocked and allowed senders of one user, or of all users",
     .params = sender_list_params,
     .rows = sender_list_rows,
     .forms = FORMS_ALL,

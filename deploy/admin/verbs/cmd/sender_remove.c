@@ -6,7 +6,9 @@ static enum err remove_edit(struct verb *v, const struct verb_senders *given, st
     const struct verb_set *entries = &given->blocked;
     for (size_t i = 0; i < entries->n; i++) {
         if (!verb_set_has(&io->blocked, entries->list[i]) && !verb_set_has(&io->allowed, entries->list[i])) {
-            return verb_fail(v, ERR_NOTFOUND, "sender", "%s is on neither list; nothing was changed", entries->list[i]);
+            return verb_fail(v, ERR_NOTFOUND, "sender",
+                             "%s is on neither list of senders (blocked or allowed); nothing was changed",
+                             entries->list[i]);
         }
     }
     TRY(verb_set_remove(v, &io->blocked, entries));
@@ -21,7 +23,7 @@ static enum err sender_remove_run(struct verb *v)
 VERB(sender_remove) = {
     .name = "sender remove",
     .group = GROUP_RECEIVING,
-    .help = "take senders off a user's lists of blocked and allowed ones",
+    .help = "remove senders from a user's lists of blocked and allowed senders",
     .params = verb_senders_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_SENDERS_TOO_LARGE},

@@ -8,9 +8,13 @@
 #define LIST_USE (PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED)
 
 static const struct verb_param sender_set_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"blocked", PARAM_TEXT, LIST_USE, "the whole list of blocked senders", .label = "ADDRESS|@DOMAIN"},
-    {"allowed", PARAM_TEXT, LIST_USE, "the whole list of allowed senders", .label = "ADDRESS|@DOMAIN"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    {"blocked", PARAM_TEXT, LIST_USE,
+     "Complete list of blocked senders, which replaces the current list. Each entry is an address or @DOMAIN.",
+     .label = "ADDRESS|@DOMAIN"},
+    {"allowed", PARAM_TEXT, LIST_USE,
+     "Complete list of allowed senders, which replaces the current list. Each entry is an address or @DOMAIN.",
+     .label = "ADDRESS|@DOMAIN"},
     {NULL},
 };
 
@@ -53,7 +57,9 @@ static enum err sender_set_run(struct verb *v)
     TRY(sender_list_take(v, "allowed", &set, &lists.allowed));
     for (size_t i = 0; i < lists.allowed.n; i++) {
         if (verb_set_has(&lists.blocked, lists.allowed.list[i])) {
-            return verb_fail(v, ERR_INVAL, "allowed", "%s is on both lists", lists.allowed.list[i]);
+            return verb_fail(v, ERR_INVAL, "allowed",
+                             "%s is on both lists, but a sender cannot be both blocked and allowed",
+                             lists.allowed.list[i]);
         }
     }
     TRY(verb_account_find(v, verb_text(v, "address"), &account));
@@ -66,7 +72,7 @@ static enum err sender_set_run(struct verb *v)
 VERB(sender_set) = {
     .name = "sender set",
     .group = GROUP_RECEIVING,
-    .help = "replace a user's list of blocked senders, that of allowed ones, or both",
+    .help = "replace a user's list of blocked senders, list of allowed senders, or both",
     .params = sender_set_params,
     .fields = verb_senders_fields,
     .forms = FORMS_ALL,

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param sender_show_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {NULL},
 };
 

@@ -3,9 +3,11 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_cell service_list_rows[] = {
-    {"service", CELL_TEXT, "a protocol, named as in the keys of its listeners, or relay for the sending of mail"},
-    {"state", CELL_TEXT, "up, down, retired or unknown"},
-    {"processes", CELL_NUMBER, "the number of ready processes that serve it"},
+    {"service", CELL_TEXT,
+     "Name of the service: a protocol, named as in the configuration keys of its listeners, or relay for outgoing "
+     "mail."},
+    {"state", CELL_TEXT, "State of the service: up, down, retired or unknown."},
+    {"processes", CELL_NUMBER, "Number of ready processes that provide the service."},
     {NULL},
 };
 

@@ -15,7 +15,7 @@ static enum err service_name_check(struct verb *v, const struct verb_param *p, c
 }
 
 static const struct verb_param service_retire_params[] = {
-    {"services", PARAM_WORD, PARAM_ARG | PARAM_REPEATED, "the names of the services, such as pop3 and pop3s",
+    {"services", PARAM_WORD, PARAM_ARG | PARAM_REPEATED, "Names of the services to retire, such as pop3 and pop3s.",
      .label = "SERVICE", .check = service_name_check},
     {NULL},
 };
@@ -47,7 +47,8 @@ static enum err service_retire_run(struct verb *v)
 VERB(service_retire) = {
     .name = "service retire",
     .group = GROUP_RUNNING,
-    .help = "declare that a protocol is turned off on purpose, so that health and the alerts stop expecting it",
+    .help = "declare that a protocol is turned off on purpose, so that health checks and alerts no longer report it as "
+            "down",
     .params = service_retire_params,
     .run = service_retire_run,
     .route = "POST /v1/services/retire",

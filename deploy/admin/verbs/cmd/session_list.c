@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param session_list_params[] = {
-    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's sessions"},
+    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "List only the sessions of this user."},
     {NULL},
 };
 
@@ -39,7 +39,7 @@ static enum err session_list_run(struct verb *v)
 VERB(session_list) = {
     .name = "session list",
     .group = GROUP_USERS,
-    .help = "show who is logged in on all frontends: protocol, client, TLS, since when, which frontend",
+    .help = "list the logged-in sessions on all frontends, with protocol, client, TLS, start time and frontend",
     .params = session_list_params,
     .rows = verb_session_cells,
     .forms = FORMS_ALL,

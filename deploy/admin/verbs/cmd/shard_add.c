@@ -5,14 +5,15 @@
 #include "proto/mail/queue.h"
 
 static const struct verb_param shard_add_params[] = {
-    {"count", PARAM_NUMBER, PARAM_POSITION, "how many are added", .otherwise = "1", .min = 1, .excludes = "total"},
-    {"total", PARAM_NUMBER, PARAM_OPTION, "how many the cluster is to have", .label = "COUNT", .min = 1},
+    {"count", PARAM_NUMBER, PARAM_POSITION, "Number of shards to add.", .otherwise = "1", .min = 1,
+     .excludes = "total"},
+    {"total", PARAM_NUMBER, PARAM_OPTION, "Add shards until the cluster has this many.", .label = "COUNT", .min = 1},
     {NULL},
 };
 
 static const struct verb_cell shard_add_fields[] = {
-    {"shards", CELL_NUMBER, "that the cluster has, without the directory"},
-    {"added", CELL_NUMBER, "those of them that are new"},
+    {"shards", CELL_NUMBER, "Number of shards that the cluster now has, not counting the directory."},
+    {"added", CELL_NUMBER, "Number of shards that were added."},
     {NULL},
 };
 
@@ -45,7 +46,8 @@ static enum err shard_add_run(struct verb *v)
     TRY(verb_shards_add(v, op, &before, &total));
     TRY(queue_stop_follows(v, before, total));
     if (op.total != 0 && op.total < before) {
-        return verb_fail(v, ERR_INVAL, "total", "the cluster has %u shards, and their number never falls", before);
+        return verb_fail(v, ERR_INVAL, "total", "the cluster has %u shards, and the number of shards cannot be reduced",
+                         before);
     }
     VERB_FIELDS(v, {"shards", .number = total}, {"added", .number = total - before});
     verb_say(v, "%u shards, %u of them new", total, total - before);
@@ -55,7 +57,7 @@ static enum err shard_add_run(struct verb *v)
 VERB(shard_add) = {
     .name = "shard add",
     .group = GROUP_CLUSTER,
-    .help = "add one empty shard or several, and wait until they serve; `shard spread` moves accounts there",
+    .help = "add one or more empty shards, and wait until they are in service; `shard spread` moves accounts to them",
     .params = shard_add_params,
     .fields = shard_add_fields,
     .errors = VERB_GROWTH_ERRORS,

@@ -8,10 +8,12 @@
 #define RATE_MIN (64 * 1024)
 
 static const struct verb_param shard_check_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
-    {"node", PARAM_NUMBER, PARAM_POSITION, "whose replica is checked; by default the leader", .check = verb_node_check},
-    {"rate", PARAM_BYTES, PARAM_OPTION, "read at most this much per second; the default is 64MiB", .label = "BYTES"},
-    {"stop", PARAM_FLAG, PARAM_OPTION, "cancel the check that is running"},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
+    {"node", PARAM_NUMBER, PARAM_POSITION,
+     "ID of the node whose replica is checked. The default is the shard's leader.", .check = verb_node_check},
+    {"rate", PARAM_BYTES, PARAM_OPTION, "Maximum amount of data to read per second. The default is 64MiB.",
+     .label = "BYTES"},
+    {"stop", PARAM_FLAG, PARAM_OPTION, "Cancel the check that is running."},
     {NULL},
 };
 
@@ -89,9 +91,11 @@ static enum err check_poll(struct verb *v, uint64_t node, const struct verb_prog
         arena_reset(&v->arena);
         TRY(verb_scrub_report(v, node, verb_scrub(v, node, &status, io)));
         if ((*io)->check == NULL || (*io)->check->started_ms != started_ms) {
-            return verb_fail(v, ERR_STALE, NULL,
-                             "node %" PRIu64 " has restarted or begun another check; its log has the result, if any",
-                             node);
+            return verb_fail(
+                v, ERR_STALE, NULL,
+                "node %" PRIu64
+                " has restarted or begun another check; if this check finished, its result is in the node's log",
+                node);
         }
     }
     return OK;
@@ -125,9 +129,10 @@ static const char *check_failure_text(const Pb__ShardCheck *c)
 {
     static const char *const texts[] = {
         [PB__SHARD_CHECK__STATE__STOPPED] = "it was stopped",
-        [PB__SHARD_CHECK__STATE__REPLACED] = "the replica was moved or copied anew; run the check again",
-        [PB__SHARD_CHECK__STATE__OUTRUN] = "too many rows have changed meanwhile; run it again when no accounts are "
-                                           "being moved or imported, or with a higher --rate",
+        [PB__SHARD_CHECK__STATE__REPLACED] =
+            "the replica was moved or copied again during the check; run the check again",
+        [PB__SHARD_CHECK__STATE__OUTRUN] = "too many rows have changed during the check; run it again when no accounts "
+                                           "are being moved or imported, or with a higher --rate",
         [PB__SHARD_CHECK__STATE__DAMAGED] = "a row has a wrong checksum; run `pillarbox ctl scrub start --wait` to "
                                             "repair such rows, and then run the check again",
         [PB__SHARD_CHECK__STATE__RESTORING] = "the shard is being restored, so its state was not checked",
@@ -195,9 +200,9 @@ static enum err shard_check_run(struct verb *v)
 VERB(shard_check) = {
     .name = "shard check",
     .group = GROUP_RUNNING,
-    .help = "verify one replica of a shard while it serves: checksums, references, counters, indexes (exit status 1 if "
-            "something is wrong)",
-    .summary = "verify one replica of a shard while it serves",
+    .help = "verify the checksums, references, counters and indexes of one replica of a shard while it stays in "
+            "service (exit status 1 if a problem is found)",
+    .summary = "verify one replica of a shard while it stays in service",
     .params = shard_check_params,
     .run = shard_check_run,
     .traits = VERB_LONG,

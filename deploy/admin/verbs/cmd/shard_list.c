@@ -1,12 +1,16 @@
 #include "deploy/admin/verbs/cluster/balance.h"
 
 static const struct verb_cell shard_list_rows[] = {
-    {"shard", CELL_NUMBER, "0 is the directory"},
-    {"bytes", CELL_BYTES, "of one replica", .before = "\tbytes=", .title = "size"},
-    {"requests_per_minute", CELL_NUMBER, "its load", .before = "\trequests/min=", .title = "requests/min"},
-    {"leader", CELL_NUMBER, "the node that leads it", .before = "\tleader="},
-    {"planned", CELL_NUMBERS, "the nodes that should have it", .before = "\tplanned="},
-    {"pinned", CELL_BOOL, "an operator has placed it", .before = "\tpinned="},
+    {"shard", CELL_NUMBER, "Shard number. Shard 0 is the directory."},
+    {"bytes", CELL_BYTES, "Size of one replica of the shard.", .before = "\tbytes=", .title = "size"},
+    {"requests_per_minute", CELL_NUMBER, "Load on the shard, in requests per minute.",
+     .before = "\trequests/min=", .title = "requests/min"},
+    {"leader", CELL_NUMBER, "ID of the node that leads the shard.", .before = "\tleader="},
+    {"planned", CELL_NUMBERS,
+     "IDs of the nodes that should hold a replica of the shard, according to the placement plan.",
+     .before = "\tplanned="},
+    {"pinned", CELL_BOOL, "Whether an operator has pinned the shard, which overrides automatic placement.",
+     .before = "\tpinned="},
     {NULL},
 };
 
@@ -42,7 +46,7 @@ static enum err shard_list_run(struct verb *v)
 VERB(shard_list) = {
     .name = "shard list",
     .group = GROUP_CLUSTER,
-    .help = "list each shard's size, load and leader, the nodes that it is planned on, and whether it is pinned",
+    .help = "list each shard's size, load, leader and planned nodes, and whether it is pinned",
     .rows = shard_list_rows,
     .forms = FORMS_ALL,
     .run = shard_list_run,

@@ -6,10 +6,11 @@
 #define VOTERS_MAX 16
 
 static const struct verb_param shard_move_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "the shard; 0 is the directory", .check = verb_shard_check},
-    {"from_node", PARAM_NUMBER, PARAM_ARG, "a voter of the shard", .check = verb_node_check},
-    {"to_node", PARAM_NUMBER, PARAM_ARG, "the node that takes its place", .check = verb_node_check},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the move"},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
+    {"from_node", PARAM_NUMBER, PARAM_ARG,
+     "ID of the node to move the replica from. The node must be a voter of the shard.", .check = verb_node_check},
+    {"to_node", PARAM_NUMBER, PARAM_ARG, "ID of the node to move the replica to.", .check = verb_node_check},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "Start the move, and return without waiting for it to finish."},
     {NULL},
 };
 
@@ -58,10 +59,10 @@ static enum err shard_move_run(struct verb *v)
     const Pb__ReadShardResult *s = NULL;
     TRY(verb_report(v, odd_group_read(v, shard, &s), verb_text(v, "shard")));
     if (!verb_shard_has_voter(s, from)) {
-        return node_fail(v, "from_node", "is no voter", shard);
+        return node_fail(v, "from_node", "is not a voter", shard);
     }
     if (verb_shard_has_voter(s, to)) {
-        return node_fail(v, "to_node", "is a voter already", shard);
+        return node_fail(v, "to_node", "is already a voter", shard);
     }
     TRY(group_pin(v, s, from, to));
     if (verb_given(v, "no_wait")) {
@@ -73,8 +74,10 @@ static enum err shard_move_run(struct verb *v)
 VERB(shard_move) = {
     .name = "shard move",
     .group = GROUP_CLUSTER,
-    .help = "let TO-NODE take FROM-NODE's place in a shard's group, and pin the group so; mail goes on",
-    .summary = "let `to_node` take the place of `from_node` in a shard's group, and pin the group so; mail goes on",
+    .help = "move a shard's replica from FROM-NODE to TO-NODE, and pin the shard to its new nodes; mail service "
+            "continues during the move",
+    .summary = "move a shard's replica from `from_node` to `to_node`, and pin the shard to its new nodes; mail service "
+               "continues during the move",
     .params = shard_move_params,
     .rows = verb_shard_cells,
     .forms = FORM_LINES,

@@ -4,9 +4,9 @@
 #include "deploy/admin/verbs/cluster/shards.h"
 
 static const struct verb_param shard_repair_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
-    {"from", PARAM_NUMBER, PARAM_OPTION | PARAM_REQUIRED, "the node whose replica is right", .label = "NODE",
-     .check = verb_node_check},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
+    {"from", PARAM_NUMBER, PARAM_OPTION | PARAM_REQUIRED, "ID of the node that has the correct replica.",
+     .label = "NODE", .check = verb_node_check},
     {NULL},
 };
 
@@ -32,7 +32,10 @@ static enum err replica_replace(struct verb *v, const struct verb_node *node, co
         return ERR_NOTFOUND;
     }
     if (node->down) {
-        verb_warn(v, "node %" PRIu64 " is down; a replica that it has is compared when it is back", node->id);
+        verb_warn(v,
+                  "node %" PRIu64
+                  " is down; if it has a replica of the shard, that replica is compared when the node is back",
+                  node->id);
         return ERR_NOTFOUND;
     }
     const char *what = arena_printf(&v->arena, "shard=%u rebuilt_from=%" PRIu64, req->shard, req->from);
@@ -62,7 +65,9 @@ static enum err shard_repair_run(struct verb *v)
         }
     }
     if (others == 0) {
-        return verb_fail(v, ERR_NOTFOUND, "shard", "no other node that is up has a replica of shard %u", req.shard);
+        return verb_fail(v, ERR_NOTFOUND, "shard",
+                         "no other node that is up has a replica of shard %u, so there is nothing to repair",
+                         req.shard);
     }
     return failed;
 }
@@ -70,8 +75,8 @@ static enum err shard_repair_run(struct verb *v)
 VERB(shard_repair) = {
     .name = "shard repair",
     .group = GROUP_RUNNING,
-    .help = "replace all other replicas of a shard by copies of one, when they differ and no majority agrees; what "
-            "only they have is lost",
+    .help = "replace all other replicas of a shard with copies of one replica, for use when they differ and no "
+            "majority agrees; data that only the other replicas have is lost",
     .params = shard_repair_params,
     .run = shard_repair_run,
     .route = "POST /v1/shards/{shard}/repair",

@@ -19,54 +19,62 @@ static enum err size_check(struct verb *v, const struct verb_param *p, const cha
 {
     TRY(verb_type_check(v, p, text, out_bytes));
     if (*out_bytes < SIZE_BYTES_MIN) {
-        return verb_fail(v, ERR_INVAL, p->name, "--size is at least 64 KiB; --stop turns splitting off");
+        return verb_fail(v, ERR_INVAL, p->name,
+                         "--size must be at least 64 KiB; to turn automatic splitting off, use --stop");
     }
     return OK;
 }
 
 static const struct verb_param shard_split_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "the one to split", .excludes = "status|size|stop|resume",
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Number of the shard to split.", .excludes = "status|size|stop|resume",
      .check = split_shard_check},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the split", .needs = "shard"},
-    {"status", PARAM_FLAG, PARAM_OPTION, "show the settings, and what goes on", .excludes = "size|stop|resume"},
-    {"size", PARAM_BYTES, PARAM_OPTION, "the size at which a shard is split", .label = "BYTES", .check = size_check},
-    {"stop", PARAM_FLAG, PARAM_OPTION, "end the splits that go on, and begin none", .excludes = "resume"},
-    {"resume", PARAM_FLAG, PARAM_OPTION, "let splits begin again"},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "Start the split, and return without waiting for it to finish.",
+     .needs = "shard"},
+    {"status", PARAM_FLAG, PARAM_OPTION, "Show the settings for automatic splits, and the splits in progress.",
+     .excludes = "size|stop|resume"},
+    {"size", PARAM_BYTES, PARAM_OPTION, "Set the size at which a shard is split automatically.", .label = "BYTES",
+     .check = size_check},
+    {"stop", PARAM_FLAG, PARAM_OPTION, "Stop the splits in progress, and turn automatic splitting off.",
+     .excludes = "resume"},
+    {"resume", PARAM_FLAG, PARAM_OPTION, "Turn automatic splitting on again."},
     {NULL},
 };
 
 static const struct verb_cell adding_cells[] = {
-    {"shard", CELL_NUMBER, "that does not serve yet", .title = "added shard"},
-    {"voters", CELL_NUMBERS, "its first nodes", .before = "\tvoters="},
-    {"state", CELL_TEXT, "what it waits for"},
+    {"shard", CELL_NUMBER, "Number of the new shard, which is not in service yet.", .title = "added shard"},
+    {"voters", CELL_NUMBERS, "IDs of the nodes that are the new shard's initial voters.", .before = "\tvoters="},
+    {"state", CELL_TEXT, "What the new shard is waiting for before it can enter service."},
     {NULL},
 };
 
 static const struct verb_cell split_cells[] = {
-    {"from", CELL_NUMBER, "the shard that gives accounts", .title = "split shard"},
-    {"to", CELL_NUMBER, "the shard that gets them", .before = "\tto="},
-    {"accounts_left", CELL_NUMBER, "that have not moved yet", .before = "\taccounts_left="},
+    {"from", CELL_NUMBER, "Number of the shard that the accounts move from.", .title = "split shard"},
+    {"to", CELL_NUMBER, "Number of the shard that the accounts move to.", .before = "\tto="},
+    {"accounts_left", CELL_NUMBER, "Number of accounts that the split has not moved yet.",
+     .before = "\taccounts_left="},
     {NULL},
 };
 
 static const struct verb_cell large_cells[] = {
-    {"shard", CELL_NUMBER, "that is too large", .title = "large shard"},
-    {"bytes", CELL_BYTES, "its size", .before = "\tbytes="},
-    {"accounts", CELL_NUMBER, "that it has", .before = "\taccounts="},
-    {"state", CELL_TEXT, "what follows from that"},
-    {"left_behind", CELL_NUMBERS, "the ids of up to 100 accounts that splits no longer try to move", .only = FORM_JSON},
+    {"shard", CELL_NUMBER, "Number of the shard that exceeds the split size.", .title = "large shard"},
+    {"bytes", CELL_BYTES, "Size of the shard.", .before = "\tbytes="},
+    {"accounts", CELL_NUMBER, "Number of accounts in the shard.", .before = "\taccounts="},
+    {"state", CELL_TEXT, "How the cluster treats the oversized shard, as a short text."},
+    {"left_behind", CELL_NUMBERS, "IDs of up to 100 accounts that splits no longer try to move.", .only = FORM_JSON},
     {NULL},
 };
 
 static const struct verb_cell shard_split_fields[] = {
-    {"to", CELL_NUMBER, "the new shard, of a split that this run began; all others are of `status`", .only = FORM_DATA},
-    {"shards", CELL_NUMBER, "that serve, without the directory"},
-    {"wanted", CELL_NUMBER, "with those that are being added"},
-    {"size", CELL_BYTES, "at which a shard is split"},
-    {"stopped", CELL_BOOL, "no split begins by itself"},
-    {"adding", CELL_LIST, "shards that are being added", .cells = adding_cells},
-    {"splits", CELL_LIST, "that go on", .cells = split_cells},
-    {"large", CELL_LIST, "shards above the size", .cells = large_cells},
+    {"to", CELL_NUMBER,
+     "Number of the new shard, if this request started a split. All other fields are returned only with `status`.",
+     .only = FORM_DATA},
+    {"shards", CELL_NUMBER, "Number of shards in service, not counting the directory."},
+    {"wanted", CELL_NUMBER, "Number of shards, including the ones that are still being added."},
+    {"size", CELL_BYTES, "Size at which a shard is split automatically."},
+    {"stopped", CELL_BOOL, "Whether automatic splitting is turned off."},
+    {"adding", CELL_LIST, "Shards that are being added.", .cells = adding_cells},
+    {"splits", CELL_LIST, "Splits in progress.", .cells = split_cells},
+    {"large", CELL_LIST, "Shards that exceed the split size.", .cells = large_cells},
     {NULL},
 };
 
@@ -166,9 +174,10 @@ static enum err half_find(struct verb *v, struct shard_id shard, struct dir_spli
     TRY(verb_shard_size(v, shard, &req, &size));
     if (size->n_lasts != 1 || size->lasts[0] == 0) {
         return verb_fail_on(v, ERR_NOTFOUND, "shard", verb_text(v, "shard"),
-                            size->accounts < 2 ? "it has fewer than two accounts, and an account cannot be split"
-                                               : "its largest account stays, and moves of the others have failed too "
-                                                 "often (see `pillarbox ctl account move`)");
+                            size->accounts < 2
+                                ? "the shard cannot be split, because it has fewer than two accounts"
+                                : "the shard cannot be split: its largest account stays in place, and moves of its "
+                                  "other accounts have failed too often (see `pillarbox ctl account move`)");
     }
     *out = (struct dir_split){.from = shard, .first = 1, .last = size->lasts[0], .stays = size->largest};
     return OK;
@@ -196,7 +205,7 @@ static enum err shard_split_run(struct verb *v)
 {
     struct verb_shard_growth g;
     if (verb_form(v) == FORM_JSON && !verb_given(v, "status")) {
-        return verb_misuse(v, "status", "only the status is given as JSON");
+        return verb_misuse(v, "status", "JSON output is available only with --status");
     }
     TRY(verb_growth_read(v, &g));
     if (verb_given(v, "status")) {
@@ -211,8 +220,8 @@ static enum err shard_split_run(struct verb *v)
 VERB(shard_split) = {
     .name = "shard split",
     .group = GROUP_CLUSTER,
-    .help = "move half of a shard to a new one; or show, stop or set the size of the splits that the cluster makes by "
-            "itself",
+    .help = "move half of a shard to a new shard; or show, stop or resume automatic splits, or set the size that "
+            "triggers them",
     .params = shard_split_params,
     .usage = "SHARD [--no-wait] | --status [--json] | [--size BYTES] [--stop | --resume]",
     .fields = shard_split_fields,

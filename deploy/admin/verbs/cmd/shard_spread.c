@@ -7,13 +7,13 @@
 #define PARTS_MAX 4096 /* of ReadShardSize */
 
 static const struct verb_param shard_spread_params[] = {
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the moves"},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "Start the account moves, and return without waiting for them to finish."},
     {NULL},
 };
 
 static const struct verb_cell shard_spread_rows[] = {
-    {"from", CELL_NUMBER, "a shard that gives accounts"},
-    {"to", CELL_NUMBER, "the shard that gets them"},
+    {"from", CELL_NUMBER, "Number of the shard that the accounts move from."},
+    {"to", CELL_NUMBER, "Number of the shard that the accounts move to."},
     {NULL},
 };
 
@@ -155,7 +155,7 @@ static enum err shard_spread_run(struct verb *v)
 VERB(shard_spread) = {
     .name = "shard spread",
     .group = GROUP_CLUSTER,
-    .help = "move accounts until all shards are about equally large, as after `shard add`",
+    .help = "move accounts until all shards are about the same size, for example after `shard add`",
     .params = shard_spread_params,
     .rows = shard_spread_rows,
     .errors = VERB_GROWTH_ERRORS,

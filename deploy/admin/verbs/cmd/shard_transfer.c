@@ -2,9 +2,11 @@
 #include "deploy/admin/verbs/cluster/shards.h"
 
 static const struct verb_param shard_transfer_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
-    {"node", PARAM_NUMBER, PARAM_ARG, "a voter of the shard", .check = verb_node_check},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the transfer"},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
+    {"node", PARAM_NUMBER, PARAM_ARG,
+     "ID of the node that is to lead the shard. The node must be a voter of the shard.", .check = verb_node_check},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION,
+     "Start the leadership transfer, and return without waiting for it to finish."},
     {NULL},
 };
 
@@ -35,7 +37,7 @@ static enum err shard_transfer_run(struct verb *v)
 VERB(shard_transfer) = {
     .name = "shard transfer",
     .group = GROUP_CLUSTER,
-    .help = "let a voter lead a shard, now and whenever it is up",
+    .help = "transfer a shard's leadership to one of its voters, which then leads whenever it is up",
     .params = shard_transfer_params,
     .rows = verb_shard_cells,
     .forms = FORM_LINES,

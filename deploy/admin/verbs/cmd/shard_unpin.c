@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/cluster/shards.h"
 
 static const struct verb_param shard_unpin_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
     {NULL},
 };
 

@@ -2,11 +2,12 @@
 #include "deploy/admin/verbs/users/readers.h"
 
 static const struct verb_param share_add_params[] = {
-    {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},
-    {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a user of the owner's domain, or anyone for all of them"},
-    {"folder", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "its full name", .excludes = "all"},
-    {"all", PARAM_FLAG, PARAM_OPTION, "all folders, also those that are made later"},
-    {"recursive", PARAM_FLAG, PARAM_OPTION, "also the folders below it", .needs = "folder"},
+    {"owner", PARAM_USER, PARAM_SUBJECT, "Email address of the user who owns the folder.", .member = "address"},
+    {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED,
+     "Who receives the rights: a user of the owner's domain, or the word `anyone` for all users of that domain."},
+    {"folder", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "Full name of the folder to share.", .excludes = "all"},
+    {"all", PARAM_FLAG, PARAM_OPTION, "Share all folders, including folders that are created later."},
+    {"recursive", PARAM_FLAG, PARAM_OPTION, "Also share the folder's subfolders.", .needs = "folder"},
     VERB_RIGHTS_PARAM,
     {NULL},
 };
@@ -30,7 +31,8 @@ static enum err share_add_run(struct verb *v)
 VERB(share_add) = {
     .name = "share add",
     .group = GROUP_USERS,
-    .help = "give a user, or anyone of the domain, rights on another's folder, in place of earlier ones; default: read",
+    .help = "grant rights on a user's folder to another user, or to everyone in the domain, replacing their earlier "
+            "rights; the default is read",
     .params = share_add_params,
     .run = share_add_run,
     .route = "PUT /v1/users/{address}/shares/{grantee}",

@@ -8,16 +8,22 @@
 #define SHARING PB__SETTING_KIND__SETTING_SHARING
 
 static const struct verb_param share_anyone_params[] = {
-    {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only in this domain"},
-    {"max", PARAM_NUMBER, PARAM_OPTION, "how many users of a domain may share with anyone; 0 forbids it", .label = "N",
-     .max = SHARE_ANYONE_MAX},
-    {"default", PARAM_FLAG, PARAM_OPTION, "go back to the default maximum", .excludes = "max"},
+    {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT,
+     "Domain whose limit is shown or set. If omitted, the limit applies to every domain that has none of its own."},
+    {"max", PARAM_NUMBER, PARAM_OPTION,
+     "Maximum number of users in a domain who may share folders with `anyone`, that is, with the whole domain. 0 "
+     "forbids such sharing.",
+     .label = "N", .max = SHARE_ANYONE_MAX},
+    {"default", PARAM_FLAG, PARAM_OPTION, "Reset the limit to its default.", .excludes = "max"},
     {NULL},
 };
 
 static const struct verb_cell share_anyone_fields[] = {
-    {"max", CELL_NUMBER, "how many users may share with anyone", .zero = "forbidden"},
-    {"owners", CELL_TEXTS, "those of the domain who do", .optional = true},
+    {"max", CELL_NUMBER,
+     "Maximum number of users in a domain who may share folders with the whole domain. 0 means that such sharing is "
+     "forbidden.",
+     .zero = "forbidden"},
+    {"owners", CELL_TEXTS, "Users who currently share folders with the whole domain.", .optional = true},
     {NULL},
 };
 
@@ -91,9 +97,9 @@ static enum err share_anyone_run(struct verb *v)
 VERB(share_anyone) = {
     .name = "share anyone",
     .group = GROUP_USERS,
-    .help = "show or limit how many users of a domain may share with all the others; without DOMAIN, of each domain "
-            "that has no limit of its own",
-    .summary = "limit how many users of a domain may share with all the others",
+    .help = "show or limit how many users may share folders with their whole domain; without DOMAIN, this applies to "
+            "every domain that has no limit of its own",
+    .summary = "limit how many users may share folders with their whole domain",
     .params = share_anyone_params,
     .fields = share_anyone_fields,
     .forms = FORMS_ALL,

@@ -1,7 +1,8 @@
 #include "deploy/admin/verbs/accounts/share.h"
 
 static const struct verb_param share_list_params[] = {
-    {"user", PARAM_USER, PARAM_SUBJECT, "an owner or a grantee", .member = "address"},
+    {"user", PARAM_USER, PARAM_SUBJECT, "Email address of the user whose granted and received rights are listed.",
+     .member = "address"},
     {NULL},
 };
 
@@ -25,7 +26,8 @@ static enum err share_list_run(struct verb *v)
 VERB(share_list) = {
     .name = "share list",
     .group = GROUP_USERS,
-    .help = "list the rights that a user has given, and then those that others have given the user or anyone",
+    .help = "list the folder rights that a user has granted, and then the rights that others have granted to the user "
+            "or to `anyone`",
     .params = share_list_params,
     .rows = verb_share_cells,
     .forms = FORMS_ALL,

@@ -2,11 +2,14 @@
 #include "deploy/admin/verbs/users/readers.h"
 
 static const struct verb_param share_remove_params[] = {
-    {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},
-    {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a user, or anyone"},
-    {"folder", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "only this folder"},
-    {"recursive", PARAM_FLAG, PARAM_OPTION, "also the folders below it", .needs = "folder"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only check, and warn of mail that nobody would read"},
+    {"owner", PARAM_USER, PARAM_SUBJECT, "Email address of the user who owns the folder.", .member = "address"},
+    {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED,
+     "Who loses the rights: a user, or the word `anyone` for the rights of the whole domain."},
+    {"folder", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED,
+     "Revoke the rights only on this folder. If omitted, they are revoked on all folders."},
+    {"recursive", PARAM_FLAG, PARAM_OPTION, "Also revoke the rights on the folder's subfolders.", .needs = "folder"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION,
+     "Change nothing. Only check the request, and warn if it would leave a mailbox that nobody can read."},
     {NULL},
 };
 
@@ -32,8 +35,8 @@ static enum err share_remove_run(struct verb *v)
 VERB(share_remove) = {
     .name = "share remove",
     .group = GROUP_USERS,
-    .help = "take a grantee's rights away, also in running sessions; without FOLDER, on all of the owner's folders",
-    .summary = "take a grantee's rights away, also in running sessions; without `folder`, on all folders",
+    .help = "revoke a grantee's rights, including in open sessions; without FOLDER, on all of the owner's folders",
+    .summary = "revoke a grantee's rights, including in open sessions; without `folder`, on all of the owner's folders",
     .params = share_remove_params,
     .run = share_remove_run,
     .route = "DELETE /v1/users/{address}/shares/{grantee}",

@@ -4,8 +4,10 @@
 
 static const struct verb_param sieve_activate_params[] = {
     VERB_SIEVE_USER_PARAM,
-    {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION, "the script; without it, the only one"},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have heard of it"},
+    {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION,
+     "Name of the script to activate. It can be omitted if the user has only one script."},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION,
+     "Return at once, without waiting until the change has reached all frontends."},
     {NULL},
 };
 
@@ -16,8 +18,9 @@ static enum err sieve_activate_run(struct verb *v)
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
     TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
     if (s.global) {
-        return verb_sieve_fail(&s, ERR_INVAL,
-                               "global scripts are not activated: those named before and after run by themselves");
+        return verb_sieve_fail(
+            &s, ERR_INVAL,
+            "global scripts cannot be activated; the scripts named `before` and `after` run automatically");
     }
     TRY(verb_sieve_choose(&s, verb_text(v, "name"), &all, &name));
     return verb_sieve_report(&s, name, verb_scripts_activate(&s, &all, name, !verb_given(v, "no_wait")));
@@ -26,7 +29,8 @@ static enum err sieve_activate_run(struct verb *v)
 VERB(sieve_activate) = {
     .name = "sieve activate",
     .group = GROUP_USERS,
-    .help = "choose the Sieve script that runs for a user's mail; for a user's first script that takes up to 5 s",
+    .help = "choose the Sieve script that filters a user's mail; a user's first script can take up to 5 seconds to "
+            "take effect",
     .params = sieve_activate_params,
     .run = sieve_activate_run,
 };

@@ -13,8 +13,9 @@ static enum err sieve_deactivate_run(struct verb *v)
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
     TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
     if (s.global) {
-        return verb_sieve_fail(&s, ERR_INVAL,
-                               "a global script runs until it is deleted (see `pillarbox ctl sieve delete`)");
+        return verb_sieve_fail(
+            &s, ERR_INVAL,
+            "a global script cannot be deactivated; it runs until it is deleted (see `pillarbox ctl sieve delete`)");
     }
     TRY(verb_scripts_list(&s, &all));
     return verb_sieve_report(&s, "", verb_scripts_activate(&s, &all, "", true));
@@ -23,7 +24,7 @@ static enum err sieve_deactivate_run(struct verb *v)
 VERB(sieve_deactivate) = {
     .name = "sieve deactivate",
     .group = GROUP_USERS,
-    .help = "let none of a user's Sieve scripts run; they are kept",
+    .help = "deactivate a user's active Sieve script; all scripts remain stored",
     .params = sieve_deactivate_params,
     .run = sieve_deactivate_run,
 };

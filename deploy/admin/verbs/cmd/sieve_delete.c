@@ -4,8 +4,9 @@
 
 static const struct verb_param sieve_delete_params[] = {
     VERB_SIEVE_OWNER_PARAM,
-    {"name", PARAM_TEXT, PARAM_ARG | PARAM_OPTION | PARAM_UNSCOPED, "the script"},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have dropped a global script"},
+    {"name", PARAM_TEXT, PARAM_ARG | PARAM_OPTION | PARAM_UNSCOPED, "Name of the Sieve script."},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION,
+     "When deleting a global script, return without waiting until all frontends have stopped using it."},
     {NULL},
 };
 
@@ -44,7 +45,7 @@ static enum err sieve_delete_run(struct verb *v)
 VERB(sieve_delete) = {
     .name = "sieve delete",
     .group = GROUP_USERS,
-    .help = "delete a Sieve script: a global one, or one of a user that is not active",
+    .help = "delete a global Sieve script, or a user's script that is not active",
     .params = sieve_delete_params,
     .run = sieve_delete_run,
     .route = "DELETE /v1/users/{address}/scripts/{name}",

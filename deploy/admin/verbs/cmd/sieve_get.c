@@ -6,14 +6,14 @@
 static const struct verb_param sieve_get_params[] = {
     VERB_SIEVE_OWNER_PARAM,
     {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION | PARAM_UNSCOPED,
-     "the script; without it, the active or the only one"},
+     "Name of the Sieve script. The default is the active script, or the only script if there is just one."},
     {NULL},
 };
 
 static const struct verb_cell sieve_get_fields[] = {
-    {"name", CELL_TEXT, "the script's name"},
-    {"text", CELL_TEXT, "as it was put"},
-    {"active", CELL_BOOL, "whether it runs at each delivery"},
+    {"name", CELL_TEXT, "Name of the Sieve script."},
+    {"text", CELL_TEXT, "Source text of the script, exactly as it was uploaded."},
+    {"active", CELL_BOOL, "Whether the script is active, so that it runs at each delivery."},
     {NULL},
 };
 
@@ -48,8 +48,8 @@ static enum err sieve_get_run(struct verb *v)
 VERB(sieve_get) = {
     .name = "sieve get",
     .group = GROUP_USERS,
-    .help = "print a Sieve script as it was put; without a name the active one, or the only one",
-    .summary = "get a Sieve script as it was put",
+    .help = "print a Sieve script exactly as it was uploaded; the default is the active script, or the only script",
+    .summary = "get a Sieve script exactly as it was uploaded",
     .params = sieve_get_params,
     .fields = sieve_get_fields,
     .run = sieve_get_run,

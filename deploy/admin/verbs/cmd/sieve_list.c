@@ -8,9 +8,9 @@ static const struct verb_param sieve_list_params[] = {
 };
 
 static const struct verb_cell sieve_list_rows[] = {
-    {"name", CELL_TEXT, "the script's name"},
-    {"bytes", CELL_BYTES, "the size of its text"},
-    {"active", CELL_BOOL, "whether it runs at each delivery", .title = "state"},
+    {"name", CELL_TEXT, "Name of the Sieve script."},
+    {"bytes", CELL_BYTES, "Size of the script's source text."},
+    {"active", CELL_BOOL, "Whether the script is active, so that it runs at each delivery.", .title = "state"},
     {NULL},
 };
 
@@ -31,7 +31,7 @@ static enum err sieve_list_run(struct verb *v)
 VERB(sieve_list) = {
     .name = "sieve list",
     .group = GROUP_USERS,
-    .help = "list a user's Sieve scripts, or the global ones of a domain or of the cluster",
+    .help = "list a user's Sieve scripts, or the global scripts of a domain or of the cluster",
     .params = sieve_list_params,
     .rows = sieve_list_rows,
     .forms = FORMS_ALL,

@@ -7,20 +7,24 @@
 
 static const struct verb_param sieve_put_params[] = {
     VERB_SIEVE_OWNER_PARAM,
-    {"file", PARAM_INPUT, PARAM_POSITION, "the script", .otherwise = "-", .member = "text"},
+    {"file", PARAM_INPUT, PARAM_POSITION, "The Sieve script to store.", .otherwise = "-", .member = "text"},
     {"name", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
-     "its name; without it the file's, else the active script's, else main", .summary = "its name"},
-    {"activate", PARAM_FLAG, PARAM_OPTION, "let it run for the user's mail"},
-    {"active", PARAM_BOOL, PARAM_OPTION, "whether it runs for the user's mail; without it that stays as it is",
+     "Name under which the script is stored. The default is taken from the file name. Without a file, it is the name "
+     "of the active script, or `main` if none is active.",
+     .summary = "Name of the Sieve script."},
+    {"activate", PARAM_FLAG, PARAM_OPTION, "Activate the script, so that it filters the user's mail."},
+    {"active", PARAM_BOOL, PARAM_OPTION,
+     "Whether the script is active and filters the user's mail. If omitted, the script keeps its current state.",
      .excludes = "activate"},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have heard of it"},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION,
+     "Return at once, without waiting until the change has reached all frontends."},
     {NULL},
 };
 
 static const struct verb_cell sieve_put_fields[] = {
-    {"name", CELL_TEXT, "under which it is stored"},
-    {"text", CELL_TEXT, "as it was put", .optional = true},
-    {"active", CELL_BOOL, "whether it runs at each delivery"},
+    {"name", CELL_TEXT, "Name under which the script is stored."},
+    {"text", CELL_TEXT, "Source text of the script, exactly as it was uploaded.", .optional = true},
+    {"active", CELL_BOOL, "Whether the script is active, so that it runs at each delivery."},
     {NULL},
 };
 
@@ -45,7 +49,8 @@ static enum err global_put(struct verb_sieve *s, const char *name, struct slice 
     const bool runs = verb_sieve_global_runs(name);
     if (verb_given(s->verb, "active") || (verb_given(s->verb, "activate") && !runs)) {
         return verb_sieve_fail(s, ERR_INVAL,
-                               "a global script runs by its name: give it --name before, or --name after");
+                               "a global script cannot be activated; to run it at each delivery, store it with --name "
+                               "before or --name after");
     }
     TRY(verb_sieve_global_set(s, name, &text));
     if (!verb_given(s->verb, "no_wait")) {
@@ -127,11 +132,12 @@ static enum err sieve_put_run(struct verb *v)
     TRY(verb_scripts_list(&s, &all));
     const char *name = name_choose(&s, &all);
     if (!script_name_is_valid(slice_str(name)) && verb_sieve_by_api(v)) {
-        return verb_fail(v, ERR_INVAL, "name", "a name has up to 512 bytes of UTF-8, without control characters");
+        return verb_fail(v, ERR_INVAL, "name",
+                         "a script name must be 1 to 512 bytes of UTF-8, without control characters");
     }
     if (!script_name_is_valid(slice_str(name))) {
         return verb_sieve_fail(&s, ERR_INVAL,
-                               "give the script a --name: up to 512 bytes of UTF-8, without control characters");
+                               "give the script a --name of up to 512 bytes of UTF-8, without control characters");
     }
     if (s.global) {
         return verb_sieve_report(&s, name, global_put(&s, name, buf_slice(&file.text)));

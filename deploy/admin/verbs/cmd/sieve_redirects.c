@@ -2,7 +2,7 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param sieve_redirects_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {NULL},
 };
 
@@ -26,7 +26,7 @@ static enum err sieve_redirects_run(struct verb *v)
 VERB(sieve_redirects) = {
     .name = "sieve redirects",
     .group = GROUP_USERS,
-    .help = "show where a user's active script, and scripts that IMAPSIEVE runs, can send mail",
+    .help = "show where a user's active Sieve script and IMAPSIEVE scripts can send mail",
     .params = sieve_redirects_params,
     .rows = verb_running_script_cells,
     .forms = FORMS_ALL,

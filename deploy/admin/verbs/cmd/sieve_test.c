@@ -12,11 +12,12 @@
 
 static const struct verb_param sieve_test_params[] = {
     VERB_SIEVE_OWNER_PARAM,
-    {"file", PARAM_INPUT, PARAM_POSITION, "the message", .otherwise = "-"},
-    {"script", PARAM_INPUT, PARAM_OPTION, "runs in place of the user's active script", .label = "FILE"},
-    {"from", PARAM_TEXT, PARAM_OPTION, "the envelope's sender; without it the message's", .label = "ADDRESS"},
-    {"to", PARAM_TEXT, PARAM_OPTION, "the envelope's recipient; without it the owner", .label = "ADDRESS"},
-    {"junk", PARAM_FLAG, PARAM_OPTION, "as if the message had been found to be spam"},
+    {"file", PARAM_INPUT, PARAM_POSITION, "The message to test the scripts with.", .otherwise = "-"},
+    {"script", PARAM_INPUT, PARAM_OPTION, "A script to run instead of the user's active script.", .label = "FILE"},
+    {"from", PARAM_TEXT, PARAM_OPTION, "Envelope sender. The default is taken from the message.", .label = "ADDRESS"},
+    {"to", PARAM_TEXT, PARAM_OPTION, "Envelope recipient. The default is the owner of the scripts.",
+     .label = "ADDRESS"},
+    {"junk", PARAM_FLAG, PARAM_OPTION, "Run the scripts as if the message had been classified as spam."},
     {NULL},
 };
 
@@ -116,7 +117,7 @@ static enum err trial_run(struct verb *v, struct trial *t)
     TRY(verb_sieve_result_give(v, &job, &result));
     verb_end(v);
     if (result.failed != NULL) {
-        return verb_sieve_fail(&t->sieve, ERR_INVAL, "a script has a problem with this message, so it would be kept");
+        return verb_sieve_fail(&t->sieve, ERR_INVAL, "a script failed on this message, so the message would be kept");
     }
     return OK;
 }
@@ -149,7 +150,7 @@ static enum err sieve_test_run(struct verb *v)
     SCOPED(trial_fini) struct trial t = {.file = verb_script_file_make(), .place.bytes_max = UINT64_MAX};
     spooled_init(&t.mail, &t.place);
     if (script != NULL && strcmp(script, "-") == 0 && strcmp(verb_text(v, "file"), "-") == 0) {
-        return verb_misuse(v, "script", "one input cannot bring both the message and the script");
+        return verb_misuse(v, "script", "the message and the script cannot both be read from stdin");
     }
     TRY(verb_sieve_open(v, verb_text(v, "owner"), &t.sieve));
     if (script != NULL) {
@@ -163,7 +164,7 @@ static enum err sieve_test_run(struct verb *v)
 VERB(sieve_test) = {
     .name = "sieve test",
     .group = GROUP_USERS,
-    .help = "say what the Sieve scripts would do with the message in FILE or on stdin, and why; nothing is changed",
+    .help = "show what the Sieve scripts would do with the message in FILE or on stdin, and why; nothing is changed",
     .params = sieve_test_params,
     .fields = verb_sieve_test_fields,
     .forms = FORMS_ALL,

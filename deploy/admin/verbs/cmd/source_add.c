@@ -23,43 +23,65 @@
 #define REASON_BYTES_MAX 8192
 
 static const struct verb_param source_add_params[] = {
-    {"name", PARAM_TEXT, PARAM_SUBJECT, "the source's name, for `account import --source`",
-     .summary = "the source's name, for `source` of an import"},
-    {"imap", PARAM_TEXT, PARAM_OPTION, "its IMAP server", .label = "HOST:PORT"},
-    {"pop3", PARAM_TEXT, PARAM_OPTION, "its POP3 server", .label = "HOST:PORT"},
-    {"managesieve", PARAM_TEXT, PARAM_OPTION, "its ManageSieve server", .label = "HOST:PORT"},
-    {"lmtp", PARAM_TEXT, PARAM_OPTION, "where it takes the mail of remote accounts", .label = "HOST:PORT"},
-    {"tls", PARAM_CHOICE, PARAM_OPTION, "what is required of their TLS", .otherwise = "verify",
-     .choices = VERB_SOURCE_TLS_WORDS},
-    {"ca_file", PARAM_INPUT, PARAM_OPTION, "the certificates to trust instead of the system's", .label = "FILE"},
-    {"user", PARAM_TEXT, PARAM_OPTION, "its master user", .label = "MASTER", .otherwise = "", .needs = "password_file"},
-    {"password_file", PARAM_INPUT, PARAM_OPTION, "that user's password", .label = "FILE", .needs = "user"},
+    {"name", PARAM_TEXT, PARAM_SUBJECT, "Name of the source, for use with `account import --source`.",
+     .summary = "Name of the source, for use in the `source` parameter of an import."},
+    {"imap", PARAM_TEXT, PARAM_OPTION, "Host and port of the source's IMAP server.", .label = "HOST:PORT"},
+    {"pop3", PARAM_TEXT, PARAM_OPTION, "Host and port of the source's POP3 server.", .label = "HOST:PORT"},
+    {"managesieve", PARAM_TEXT, PARAM_OPTION, "Host and port of the source's ManageSieve server.",
+     .label = "HOST:PORT"},
+    {"lmtp", PARAM_TEXT, PARAM_OPTION,
+     "Host and port of the source's LMTP server, which receives the mail for accounts that have not been switched yet.",
+     .label = "HOST:PORT"},
+    {"tls", PARAM_CHOICE, PARAM_OPTION,
+     "TLS policy for connections to the source. `verify` requires a valid certificate, `require` accepts any "
+     "certificate, `may` uses TLS if it is offered, and `off` never uses TLS.",
+     .otherwise = "verify", .choices = VERB_SOURCE_TLS_WORDS},
+    {"ca_file", PARAM_INPUT, PARAM_OPTION,
+     "CA certificates to trust for the source, instead of the system's CA certificates.", .label = "FILE"},
+    {"user", PARAM_TEXT, PARAM_OPTION, "Name of the master user, who can log in to any account at the source.",
+     .label = "MASTER", .otherwise = "", .needs = "password_file"},
+    {"password_file", PARAM_INPUT, PARAM_OPTION, "Password of the source's master user.", .label = "FILE",
+     .needs = "user"},
     {"login_format", PARAM_TEXT, PARAM_OPTION,
-     "the one name with which that user logs in for an account, with %m, %u, %n and %d", .label = "FORMAT",
-     .otherwise = "", .needs = "user", .excludes = "token_url"},
-    {"token_url", PARAM_TEXT, PARAM_OPTION, "where that user, an OAuth client, gets a token for XOAUTH2",
-     .label = "URL", .otherwise = "", .needs = "user"},
-    {"token_scope", PARAM_TEXT, PARAM_OPTION, "the scope of that token", .label = "SCOPE", .otherwise = "",
-     .needs = "token_url"},
-    {"try", PARAM_TEXT, PARAM_OPTION, "log in once for this user, as a test", .label = "USER", .needs = "user"},
-    {"connections", PARAM_NUMBER, PARAM_OPTION, "how many accounts may be read at once", .label = "N", .min = 1,
+     "Format of the single login name with which the master user logs in to an account. %m is the master user, %u the "
+     "account's login name, %n its local part, and %d its domain.",
+     .label = "FORMAT", .otherwise = "", .needs = "user", .excludes = "token_url"},
+    {"token_url", PARAM_TEXT, PARAM_OPTION,
+     "URL from which the master user, acting as an OAuth client, obtains a token for XOAUTH2.", .label = "URL",
+     .otherwise = "", .needs = "user"},
+    {"token_scope", PARAM_TEXT, PARAM_OPTION, "OAuth scope to request for the master user's token.", .label = "SCOPE",
+     .otherwise = "", .needs = "token_url"},
+    {"try", PARAM_TEXT, PARAM_OPTION, "Test the master user's login once, with the account of this user.",
+     .label = "USER", .needs = "user"},
+    {"connections", PARAM_NUMBER, PARAM_OPTION,
+     "Maximum number of accounts that may be read from the source at the same time.", .label = "N", .min = 1,
      .max = 1000},
-    {"estimated_sizes", PARAM_FLAG, PARAM_OPTION, "the sizes that its IMAP server tells are estimates"},
-    {"skip_folders", PARAM_TEXT, PARAM_OPTION, "folders that hold no mail, such as Calendar", .label = "NAME,...",
+    {"estimated_sizes", PARAM_FLAG, PARAM_OPTION,
+     "Treat the message sizes that the source's IMAP server reports as estimates."},
+    {"skip_folders", PARAM_TEXT, PARAM_OPTION,
+     "Comma-separated names of folders to skip because they hold no mail, such as Calendar.", .label = "NAME,...",
      .otherwise = ""},
-    {"maildir", PARAM_TEXT, PARAM_OPTION, "an account's Maildir, with %d, %n and %u", .label = "PATH", .otherwise = ""},
-    {"layout", PARAM_CHOICE, PARAM_OPTION, "the layout of folders in the Maildir", .otherwise = "maildir++",
+    {"maildir", PARAM_TEXT, PARAM_OPTION,
+     "Path of each account's Maildir. %d stands for the account's domain, %n for its local part, and %u for its whole "
+     "name.",
+     .label = "PATH", .otherwise = ""},
+    {"layout", PARAM_CHOICE, PARAM_OPTION, "Layout of the folders in the source's Maildirs.", .otherwise = "maildir++",
      .choices = VERB_SOURCE_LAYOUT_WORDS},
-    {"scripts", PARAM_TEXT, PARAM_OPTION, "the directory of its Sieve scripts", .label = "PATH", .otherwise = ""},
-    {"active_script", PARAM_TEXT, PARAM_OPTION, "the link to the active one", .label = "PATH", .otherwise = ""},
-    {"prefix", PARAM_TEXT, PARAM_OPTION, "what clients see in front of each folder", .label = "TEXT", .otherwise = ""},
-    {"separator", PARAM_TEXT, PARAM_OPTION, "the separator that clients see in folder names", .label = "CHAR",
-     .otherwise = "."},
-    {"uidl_format", PARAM_TEXT, PARAM_OPTION, "Dovecot's pop3_uidl_format", .label = "FORMAT",
+    {"scripts", PARAM_TEXT, PARAM_OPTION,
+     "Path of the directory that contains an account's Sieve scripts at the source.", .label = "PATH", .otherwise = ""},
+    {"active_script", PARAM_TEXT, PARAM_OPTION,
+     "Path of the symbolic link to an account's active Sieve script at the source.", .label = "PATH", .otherwise = ""},
+    {"prefix", PARAM_TEXT, PARAM_OPTION, "Namespace prefix that the source's clients see in front of each folder name.",
+     .label = "TEXT", .otherwise = ""},
+    {"separator", PARAM_TEXT, PARAM_OPTION, "Hierarchy separator that the source's clients see in folder names.",
+     .label = "CHAR", .otherwise = "."},
+    {"uidl_format", PARAM_TEXT, PARAM_OPTION,
+     "Format of POP3 UIDLs at the source, as in Dovecot's pop3_uidl_format setting.", .label = "FORMAT",
      .otherwise = "%08Xu%08Xv"},
-    {"uses", PARAM_TEXT, PARAM_OPTION, "more special uses, such as junk=spam", .label = "USE=NAME,...",
-     .otherwise = ""},
-    {"replace", PARAM_FLAG, PARAM_OPTION, "replace an existing source of this name"},
+    {"uses", PARAM_TEXT, PARAM_OPTION,
+     "Additional special-use folders at the source, as comma-separated USE=NAME pairs such as junk=spam.",
+     .label = "USE=NAME,...", .otherwise = ""},
+    {"replace", PARAM_FLAG, PARAM_OPTION, "Replace an existing source that has the same name."},
     {NULL},
 };
 
@@ -79,11 +101,11 @@ static enum err source_arguments_check(struct verb *v)
         }
     }
     if (name[0] == '-') {
-        return verb_misuse(v, "name", "it does not begin with a dash");
+        return verb_misuse(v, "name", "the name must not begin with a dash");
     }
     if (strlen(name) > VERB_SOURCE_NAME_BYTES_MAX || strchr(name, '.') != NULL ||
         !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
-        return verb_fail(v, ERR_INVAL, "name", "a name has up to 63 letters, digits, '-' and '_'");
+        return verb_fail(v, ERR_INVAL, "name", "a source's name must consist of up to 63 letters, digits, '-' and '_'");
     }
     if (!verb_given(v, "imap") && !verb_given(v, "maildir")) {
         return verb_fail(v, ERR_INVAL, NULL, "a source needs --imap or --maildir");
@@ -113,11 +135,13 @@ static enum err server_option_read(struct verb *v, const struct server_option *o
         port = o->tls_port;
     }
     if (endpoint_parse(text, port, &endpoint) != OK) { /* not quoted: it may be a URL with a password */
-        return verb_fail(v, ERR_INVAL, o->name, "--%s takes HOST, HOST:PORT or [IPv6]:PORT", o->name);
+        return verb_fail(v, ERR_INVAL, o->name, "--%s must have the form HOST, HOST:PORT or [IPv6]:PORT", o->name);
     }
     server.implicit_tls = server.implicit_tls || endpoint.port == o->tls_port;
     if (server.implicit_tls && tls == PB__SOURCE__TLS__OFF) {
-        return verb_fail(v, ERR_INVAL, o->name, "this --%s speaks only TLS, which --tls turns off", o->name);
+        return verb_fail(v, ERR_INVAL, o->name,
+                         "the server in --%s accepts only TLS connections, so it cannot be used with --tls off",
+                         o->name);
     }
     server.host = arena_slice_str(&v->arena, endpoint.host);
     server.port = endpoint.port;
@@ -144,7 +168,7 @@ static enum err authorities_try(struct slice pem, struct buf *why)
     struct tls_clients *clients;
     struct tls_client *client;
     if (pem.n == 0) {
-        return EXPLAIN(why, ERR_INVAL, "the file of --ca-file is empty");
+        return EXPLAIN(why, ERR_INVAL, "the file given as --ca-file is empty");
     }
     TRY(tls_clients_open(NULL, &clients));
     enum err e = tls_clients_get(clients, pem, &client, why);
@@ -175,7 +199,8 @@ static enum err master_login_read(struct verb *v, Pb__Source *s)
     s->token_url = option_text(v, "token_url");
     s->token_scope = option_text(v, "token_scope");
     if (s->token_url[0] != '\0' && external_url_parse(s->token_url, &url) != OK) { /* not quoted, as a server's */
-        return verb_fail(v, ERR_INVAL, "token_url", "--token-url takes a URL with HTTPS, or with HTTP on this machine");
+        return verb_fail(v, ERR_INVAL, "token_url",
+                         "--token-url must be an https:// URL, or an http:// URL on this machine");
     }
     if (s->login_format[0] == '\0') {
         return OK;
@@ -191,7 +216,8 @@ static enum err skipped_folders_read(struct verb *v, Pb__Source *s)
     while (rest.n > 0) {
         const struct slice name = piece_take(&rest, ',');
         if (name.n == 0 || slice_ieq_str(name, "INBOX")) {
-            return verb_fail(v, ERR_INVAL, "skip_folders", "--skip-folders takes names of folders other than INBOX");
+            return verb_fail(v, ERR_INVAL, "skip_folders",
+                             "--skip-folders must list folder names, and must not include INBOX or an empty name");
         }
         s->skip_folders[s->n_skip_folders] = arena_slice_str(&v->arena, name);
         if (s->skip_folders[s->n_skip_folders++] == NULL) {
@@ -238,7 +264,8 @@ static enum err use_read(struct verb *v, struct slice item, Pb__SourceUse **out)
     use.special_use = folders_use_of(piece_take(&name, '='));
     if (use.special_use == SPECIAL_USE_NONE || name.n == 0) {
         return verb_fail(v, ERR_INVAL, "uses",
-                         "--uses takes USE=NAME with all, archive, drafts, flagged, junk, sent or trash, not '%.*s'",
+                         "--uses takes USE=NAME, where USE is all, archive, drafts, flagged, junk, sent or trash; "
+                         "'%.*s' is not of that form",
                          (int)item.n, (const char *)item.p);
     }
     use.name = arena_slice_str(&v->arena, name);
@@ -295,18 +322,19 @@ static void options_warn(struct verb *v, const Pb__Source *s)
         verb_warn(v, "--maildir has neither %%n nor %%u, so several accounts would get the same mail");
     }
     if ((s->imap == NULL || s->user[0] == '\0') && s->layout == PB__SOURCE__LAYOUT__FS && !verb_given(v, "separator")) {
-        verb_warn(v, "with LAYOUT=fs Dovecot announces the separator '/' unless it has another set, but the default "
-                     "here is '.'; give --separator");
+        verb_warn(v, "with LAYOUT=fs Dovecot announces the separator '/' unless it is configured otherwise, but the "
+                     "default here is '.'; specify --separator");
     }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] == '\0') {
         verb_warn(v, "without --user, mail can be imported only with the users' own passwords (--passwords)");
     }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] != '\0') {
-        verb_warn(
-            v, "without --user, a run without --passwords reads only --maildir, which must be the server's own files");
+        verb_warn(v, "without --user, an import without --passwords reads only --maildir, which must then be the "
+                     "source server's own files");
     }
     if (s->login_format[0] != '\0' && strstr(s->login_format, "%u") == NULL && strstr(s->login_format, "%d") == NULL) {
-        verb_warn(v, "--login-format has neither %%u nor %%d, so namesakes in several domains would get the same mail");
+        verb_warn(v, "--login-format has neither %%u nor %%d, so users with the same local part in different domains "
+                     "would get the same mail");
     }
     if (s->imap != NULL && s->pop3 == NULL) {
         verb_warn(v, "without --pop3 the UIDLs are not kept, and POP3 clients fetch all mail again");
@@ -357,7 +385,7 @@ static enum err servers_probe(struct verb *v, const Pb__Source *s)
 static enum err source_put(struct verb *v, Pb__OpSettingSet *op, void *source)
 {
     if (op->setting->version != 0 && !verb_given(v, "replace")) {
-        return verb_fail(v, ERR_EXISTS, "name", "there is a source of this name; --replace changes it");
+        return verb_fail(v, ERR_EXISTS, "name", "a source with this name already exists; use --replace to change it");
     }
     verb_audit(v, op->setting->name, verb_source_options(v, op->setting->source), verb_source_options(v, source));
     op->setting->source = source;
@@ -379,8 +407,8 @@ static enum err source_add_run(struct verb *v)
 VERB(source_add) = {
     .name = "source add",
     .group = GROUP_MOVING_IN,
-    .help = "describe an old server from which accounts move in, by its servers, its Maildirs or both, and try the "
-            "servers; one that does not answer gives a warning",
+    .help = "register an old server to migrate accounts from, by its network services, its Maildirs or both, and test "
+            "the services; a service that does not answer causes a warning",
     .params = source_add_params,
     .usage = "NAME [--imap HOST:PORT] [--pop3 HOST:PORT] [--managesieve HOST:PORT] [--lmtp HOST:PORT] "
              "[--tls verify|require|may|off] [--ca-file FILE] [--user MASTER --password-file FILE "
@@ -388,7 +416,7 @@ VERB(source_add) = {
              "[--skip-folders NAME,...] "
              "[--connections N] [--maildir PATH] [--layout maildir++|fs] [--scripts PATH] [--active-script PATH] "
              "[--prefix TEXT] [--separator CHAR] [--uidl-format FORMAT] [--uses USE=NAME,...] [--replace]",
-    .errors = {{ERR_LIMIT, "there can be 1,000 sources, of 64 KiB each"}},
+    .errors = {{ERR_LIMIT, "there can be at most 1,000 sources, each with at most 64 KiB of settings"}},
     .run = source_add_run,
     .route = "POST /v1/sources",
     .traits = VERB_LONG,

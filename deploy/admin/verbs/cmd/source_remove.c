@@ -10,7 +10,7 @@
 #define PACKED_SOURCE_BYTES_MAX (128 * 1024) /* more than any setting has */
 
 static const struct verb_param source_remove_params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "the source"},
+    {"name", PARAM_WORD, PARAM_SUBJECT, "Name of the source to remove."},
     {NULL},
 };
 
@@ -47,11 +47,10 @@ static enum err source_unused_check(struct verb *v, struct source_users *users)
 {
     TRY(verb_users_walk(v, "", source_user_count, users));
     if (users->n > 0) {
-        return verb_fail_on(
-            v, ERR_NONEMPTY, "name", users->source,
-            "it still has accounts that are remote or held: %zu, such as %s (see `pillarbox ctl account "
-            "switch`)",
-            users->n, verb_safe(&v->arena, users->first));
+        return verb_fail_on(v, ERR_NONEMPTY, "name", users->source,
+                            "the source still has accounts that are remote or held: %zu, such as %s; switch them first "
+                            "(see `pillarbox ctl account switch`)",
+                            users->n, verb_safe(&v->arena, users->first));
     }
     return OK;
 }
@@ -85,7 +84,7 @@ static enum err source_remove_run(struct verb *v)
     const enum err e = source_unused_check(v, &users);
     if (e != OK &&
         verb_setting_change(v, PB__SETTING_KIND__SETTING_SOURCE, users.source, source_put_back, &packed) != OK) {
-        verb_warn(v, "the source is removed and cannot be put back; `pillarbox ctl source add` makes it again");
+        verb_warn(v, "the source was removed and could not be restored; add it again with `pillarbox ctl source add`");
     }
     return e;
 }
@@ -93,7 +92,7 @@ static enum err source_remove_run(struct verb *v)
 VERB(source_remove) = {
     .name = "source remove",
     .group = GROUP_MOVING_IN,
-    .help = "forget an old server, once all its accounts are switched",
+    .help = "remove a source (an old server) once all its accounts have been switched",
     .params = source_remove_params,
     .missing = VERB_NO_SOURCE,
     .errors = {{ERR_INVAL, VERB_NO_SOURCE}},

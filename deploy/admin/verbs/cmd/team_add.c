@@ -23,27 +23,29 @@ static enum err team_add_folder_check(struct verb *v, const struct verb_param *p
     struct name_path path;
     *out = 0;
     if (name_split(slice_str(text), &path) != OK) {
-        return verb_fail(v, ERR_INVAL, p->name, "'%s' cannot be a folder's name", verb_safe(&v->arena, text));
+        return verb_fail(v, ERR_INVAL, p->name, "'%s' is not a valid folder name", verb_safe(&v->arena, text));
     }
     return OK;
 }
 
 static const struct verb_param team_add_params[] = {
-    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the team's address"},
-    {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "a user of the same domain",
-     .member = "members"},
-    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED, "a folder to create besides the usual ones",
-     .label = "NAME", .check = team_add_folder_check, .member = "folders"},
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "Email address of the team."},
+    {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED,
+     "Users to add as members. Each must be in the same domain as the team.", .member = "members"},
+    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED,
+     "Folders to create in the team's mailbox, in addition to the standard folders.", .label = "NAME",
+     .check = team_add_folder_check, .member = "folders"},
     VERB_RIGHTS_PARAM,
-    {"no_send", PARAM_FLAG, PARAM_OPTION, "these members may not send as the team"},
-    {"only_new", PARAM_FLAG, PARAM_OPTION, "fail if the address has a mailbox, whose mail the members would get"},
+    {"no_send", PARAM_FLAG, PARAM_OPTION, "Do not allow these members to send mail from the team's address."},
+    {"only_new", PARAM_FLAG, PARAM_OPTION,
+     "Fail if the address already has a mailbox, so that the members do not gain access to existing mail."},
     {NULL},
 };
 
 static const struct verb_cell team_add_fields[] = {
-    {"team", CELL_TEXT, "its address"},
-    {"created", CELL_BOOL, "whether the account is new"},
-    {"members", CELL_TEXTS, "those that were named"},
+    {"team", CELL_TEXT, "Email address of the team."},
+    {"created", CELL_BOOL, "Whether this request created the team's account."},
+    {"members", CELL_TEXTS, "Addresses of the members that the request named."},
     {NULL},
 };
 
@@ -59,7 +61,7 @@ static enum err members_find(struct verb *v, const char *team, struct verb_texts
         TRY(verb_share_grantee(v, "member", team, members.list[i], &name));
         if (strcmp(name, GRANTEE_ANYONE_NAME) == 0 || verb_name_same(v, name, team) ||
             (strcmp(mail_address_domain(name), domain) != 0 && strcmp(mail_address_domain(name), other) != 0)) {
-            return verb_fail_on(v, ERR_INVAL, "member", name, "a member is another user of %s", domain);
+            return verb_fail_on(v, ERR_INVAL, "member", name, "a member must be another user of %s", domain);
         }
         members.list[i] = (char *)(uintptr_t)name;
     }
@@ -132,7 +134,7 @@ static enum err account_ensure(struct verb *v, char *team, struct verb_texts mem
         e = verb_account_read(v, shard, account, &row);
     }
     if (e == OK && verb_given(v, "only_new")) {
-        return verb_fail_on(v, ERR_EXISTS, "address", team, "it has a mailbox already");
+        return verb_fail_on(v, ERR_EXISTS, "address", team, "this address has a mailbox already");
     }
     if (e != ERR_NOTFOUND) {
         return e;
@@ -197,12 +199,12 @@ static enum err team_add_run(struct verb *v)
 VERB(team_add) = {
     .name = "team add",
     .group = GROUP_USERS,
-    .help = "make a mailbox that its members share and may send as, or add members and folders to one; default "
-            "rights: write",
+    .help = "create a team mailbox that its members share and may send as, or add members and folders to an existing "
+            "team; the default rights are write",
     .params = team_add_params,
     .fields = team_add_fields,
     .missing = VERB_NO_DOMAIN,
-    .errors = {{ERR_EXISTS, "it is an alias; remove that first (see `pillarbox ctl alias remove`)"}},
+    .errors = {{ERR_EXISTS, "the address is an alias; remove the alias first (see `pillarbox ctl alias remove`)"}},
     .run = team_add_run,
     .route = "POST /v1/teams/{address}/members",
     .role = ROLE_DOMAIN,

@@ -12,8 +12,8 @@ static const struct verb_param team_list_params[] = {
 };
 
 static const struct verb_cell team_list_rows[] = {
-    {"team", CELL_TEXT, "its address"},
-    {"members", CELL_TEXTS, "the users who have all its folders"},
+    {"team", CELL_TEXT, "Email address of the team."},
+    {"members", CELL_TEXTS, "Members of the team, that is, the users who have rights on all of its folders."},
     {NULL},
 };
 
@@ -59,7 +59,7 @@ static enum err team_list_run(struct verb *v)
 VERB(team_list) = {
     .name = "team list",
     .group = GROUP_USERS,
-    .help = "list teams' mailboxes, with their members",
+    .help = "list team mailboxes and their members",
     .params = team_list_params,
     .rows = team_list_rows,
     .forms = FORMS_ALL,

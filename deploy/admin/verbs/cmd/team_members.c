@@ -2,14 +2,14 @@
 #include "deploy/admin/verbs/users/team.h"
 
 static const struct verb_param team_members_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the team's address"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the team."},
     {NULL},
 };
 
 static const struct verb_cell team_members_rows[] = {
-    {"member", CELL_TEXT, "a user who has all the team's folders"},
-    {"rights", CELL_TEXT, "as the letters of RFC 4314"},
-    {"sends", CELL_BOOL, "whether the member is granted to send as the team", .before = "\tsends="},
+    {"member", CELL_TEXT, "Email address of the member, a user who has rights on all of the team's folders."},
+    {"rights", CELL_TEXT, "Access rights, written as the letters of RFC 4314."},
+    {"sends", CELL_BOOL, "Whether the member may send mail from the team's address.", .before = "\tsends="},
     {NULL},
 };
 
@@ -39,7 +39,7 @@ static enum err team_members_run(struct verb *v)
 VERB(team_members) = {
     .name = "team members",
     .group = GROUP_USERS,
-    .help = "list a team's members, their rights, and who may send as it",
+    .help = "list a team's members, their rights, and whether they may send as the team",
     .params = team_members_params,
     .rows = team_members_rows,
     .forms = FORMS_ALL,

@@ -4,9 +4,10 @@
 #include "deploy/admin/verbs/users/team.h"
 
 static const struct verb_param team_remove_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the team's address"},
-    {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "a user who leaves it"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only check, and warn of mail that nobody would read"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the team."},
+    {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "Member to remove from the team."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION,
+     "Change nothing. Only check the request, and warn if it would leave a mailbox that nobody can read."},
     {NULL},
 };
 
@@ -73,7 +74,8 @@ static enum err team_remove_run(struct verb *v)
 VERB(team_remove) = {
     .name = "team remove",
     .group = GROUP_USERS,
-    .help = "take members out of a team: they lose its folders and may not send as it; the mailbox stays",
+    .help = "remove members from a team; they lose access to its folders and can no longer send as the team, but the "
+            "mailbox is kept",
     .params = team_remove_params,
     .run = team_remove_run,
     .route = "DELETE /v1/teams/{address}/members/{member}",

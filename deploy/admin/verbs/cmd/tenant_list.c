@@ -6,8 +6,9 @@
 
 static const struct verb_param tenant_list_params[] = {
     {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
-     "only those with this text in their name, external id or a domain", .label = "TEXT"},
-    {"external_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "only those with this external id", .label = "ID"},
+     "List only tenants whose name, external ID or one of whose domains contains this text.", .label = "TEXT"},
+    {"external_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "List only tenants with this external ID.",
+     .label = "ID"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
@@ -70,7 +71,7 @@ static enum err tenant_list_run(struct verb *v)
 VERB(tenant_list) = {
     .name = "tenant list",
     .group = GROUP_CUSTOMERS,
-    .help = "list tenants with what they have, and their limits",
+    .help = "list tenants with their resource counts and limits",
     .params = tenant_list_params,
     .rows = verb_tenant_cells,
     .forms = FORMS_ALL,

@@ -22,31 +22,34 @@ static enum err tenant_records_day_check(struct verb *v, const struct verb_param
     if (day_parse(slice_str(text), out)) {
         return OK;
     }
-    return verb_refuse(v, p->name, "a day is written like 2030-01-31");
+    return verb_refuse(v, p->name, "a day must be written like 2030-01-31");
 }
 
 static const struct verb_param tenant_records_params[] = {
-    {"tenant", PARAM_TENANT, PARAM_OPTIONAL_SUBJECT, "only the tenant that has this name now"},
-    {"tenant_id", PARAM_NUMBER, PARAM_OPTION, "only the tenant with this id, also if it was removed", .label = "ID",
-     .min = 1, .excludes = "tenant", .role = ROLE_PROVIDER},
-    {"from", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the first day, in UTC, such as 2030-01-01", .label = "DAY",
-     .check = tenant_records_day_check},
-    {"to", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the last day", .label = "DAY",
+    {"tenant", PARAM_TENANT, PARAM_OPTIONAL_SUBJECT,
+     "List only the records of the tenant that currently has this name."},
+    {"tenant_id", PARAM_NUMBER, PARAM_OPTION,
+     "List only the records of the tenant with this ID, even if the tenant has been removed.", .label = "ID", .min = 1,
+     .excludes = "tenant", .role = ROLE_PROVIDER},
+    {"from", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "First day to list, in UTC, such as 2030-01-01.",
+     .label = "DAY", .check = tenant_records_day_check},
+    {"to", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Last day to list, in UTC.", .label = "DAY",
      .check = tenant_records_day_check},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell tenant_records_rows[] = {
-    {"day", CELL_TEXT, "in UTC"},
-    {"tenant_id", CELL_NUMBER, "is never given to another tenant"},
-    {"tenant", CELL_TEXT, "its name, which a later tenant may have too"},
-    {"external_id", CELL_TEXT, "what a billing system calls it"},
-    {"mailboxes", CELL_NUMBER, "the most users that it had at one time"},
-    {"bytes", CELL_BYTES, "the greatest size of their mail that was measured; none without a measurement",
+    {"day", CELL_TEXT, "Day that the record covers, in UTC."},
+    {"tenant_id", CELL_NUMBER, "ID of the tenant. An ID is never reused for another tenant."},
+    {"tenant", CELL_TEXT, "Name of the tenant. A later tenant may have the same name."},
+    {"external_id", CELL_TEXT, "Identifier of the tenant in an external system, such as a billing system."},
+    {"mailboxes", CELL_NUMBER, "Highest number of users that the tenant had at one time during the day."},
+    {"bytes", CELL_BYTES,
+     "Largest measured total size of the tenant's mail during the day. Has no value if no measurement was taken.",
      .title = "size"},
-    {"mail_in", CELL_NUMBER, "messages that were delivered to its users"},
-    {"mail_out", CELL_NUMBER, "messages that its users have submitted"},
+    {"mail_in", CELL_NUMBER, "Number of messages delivered to the tenant's users during the day."},
+    {"mail_out", CELL_NUMBER, "Number of messages submitted by the tenant's users during the day."},
     {NULL},
 };
 
@@ -72,11 +75,11 @@ static enum err days_choose(struct verb *v, Pb__ReadUsageRecords *req)
     uint64_t day = verb_number(v, "from");
     req->last_day = verb_given(v, "to") ? (uint32_t)verb_number(v, "to") : UINT32_MAX;
     if (day > req->last_day) {
-        return verb_refuse(v, "to", "the last day is before the first");
+        return verb_refuse(v, "to", "the last day must not be before the first day");
     }
     if (after.n > 0 && (dot == after.n || !day_parse(slice_sub(after, 0, dot), &day) ||
                         slice_u64(slice_sub(after, dot + 1, after.n), &req->after_tenant) != OK)) {
-        return verb_refuse(v, "after", "this is not where a page has ended");
+        return verb_refuse(v, "after", "the cursor is not valid; use the one that the previous page returned");
     }
     req->first_day = (uint32_t)day;
     return OK;
@@ -126,7 +129,8 @@ static enum err tenant_records_run(struct verb *v)
 VERB(tenant_records) = {
     .name = "tenant records",
     .group = GROUP_CUSTOMERS,
-    .help = "list each tenant's mailboxes, size and mail for each day of the last 13 months",
+    .help = "list daily usage records for the last 13 months: each tenant's mailboxes, stored size, and messages in "
+            "and out",
     .params = tenant_records_params,
     .rows = tenant_records_rows,
     .forms = FORMS_ALL,

@@ -4,8 +4,8 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param tenant_remove_params[] = {
-    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},
-    {"recursive", PARAM_FLAG, PARAM_OPTION, "also remove its domains, with all users and their mail"},
+    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "Name of the tenant."},
+    {"recursive", PARAM_FLAG, PARAM_OPTION, "Also remove the tenant's domains, with all their users and mail."},
     {NULL},
 };
 
@@ -62,10 +62,10 @@ static enum err tenant_remove_run(struct verb *v)
 VERB(tenant_remove) = {
     .name = "tenant remove",
     .group = GROUP_CUSTOMERS,
-    .help = "remove a tenant, and end its tokens; --recursive: also its domains, users and mail",
+    .help = "remove a tenant and revoke its tokens; --recursive also removes its domains, users and mail",
     .params = tenant_remove_params,
     .missing = VERB_NO_TENANT,
-    .errors = {{ERR_NONEMPTY, "it still has domains; `recursive` removes them with all users and their mail"}},
+    .errors = {{ERR_NONEMPTY, "the tenant still has domains; `recursive` removes them with all users and their mail"}},
     .run = tenant_remove_run,
     .route = "DELETE /v1/tenants/{tenant}",
     .role = ROLE_PROVIDER,

@@ -9,7 +9,8 @@ static enum err tenant_name_check(struct verb *v, const struct verb_param *p, co
     (void)out;
     if (!dir_tenant_name_valid(slice_str(text))) {
         return verb_fail(v, ERR_INVAL, p->name,
-                         "a tenant's name has up to 63 of a-z, 0-9, '.', '_' and '-', and begins with a-z or 0-9");
+                         "a tenant's name must consist of up to 63 characters from a-z, 0-9, '.', '_' and '-', and "
+                         "must begin with a-z or 0-9");
     }
     return OK;
 }
@@ -20,7 +21,8 @@ static enum err external_id_check(struct verb *v, const struct verb_param *p, co
     (void)out;
     if (!dir_external_id_valid(slice_str(text)) || !verb_printable(text) ||
         utf8_valid_bytes(slice_str(text), &stop) != strlen(text)) {
-        return verb_fail(v, ERR_INVAL, p->name, "an external id has up to 128 bytes of UTF-8, and no controls");
+        return verb_fail(v, ERR_INVAL, p->name,
+                         "an external id must be at most 128 bytes of UTF-8, without control characters");
     }
     return OK;
 }
@@ -28,18 +30,21 @@ static enum err external_id_check(struct verb *v, const struct verb_param *p, co
 #define LIMIT_USE (PARAM_OPTION | PARAM_NULLABLE)
 
 static const struct verb_param tenant_set_params[] = {
-    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name", .check = tenant_name_check},
-    {"suspended", PARAM_BOOL, PARAM_OPTION, "refuse its users' logins and its changes; mail still arrives"},
-    {"external_id", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE, "what a billing system calls it", .label = "ID",
+    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "Name of the tenant.", .check = tenant_name_check},
+    {"suspended", PARAM_BOOL, PARAM_OPTION,
+     "Whether the tenant is suspended. A suspended tenant cannot make changes and its users cannot log in, but their "
+     "mail is still delivered."},
+    {"external_id", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE,
+     "Identifier of the tenant in an external system, such as a billing system.", .label = "ID",
      .check = external_id_check},
-    {"domains", PARAM_NUMBER, LIMIT_USE, "the most domains; 0: no limit", .label = "N", .max = INT64_MAX,
-     .member = "limits.domains"},
-    {"users", PARAM_NUMBER, LIMIT_USE, "the most users; 0: no limit", .label = "N", .max = INT64_MAX,
-     .member = "limits.users"},
-    {"aliases", PARAM_NUMBER, LIMIT_USE, "the most aliases; 0: no limit", .label = "N", .max = INT64_MAX,
-     .member = "limits.aliases"},
-    {"quota", PARAM_BYTES, LIMIT_USE, "the most that its users' quotas may add up to; 0: no limit", .label = "BYTES",
-     .member = "limits.quota_bytes"},
+    {"domains", PARAM_NUMBER, LIMIT_USE, "Maximum number of domains that the tenant may have. 0 means unlimited.",
+     .label = "N", .max = INT64_MAX, .member = "limits.domains"},
+    {"users", PARAM_NUMBER, LIMIT_USE, "Maximum number of users that the tenant may have. 0 means unlimited.",
+     .label = "N", .max = INT64_MAX, .member = "limits.users"},
+    {"aliases", PARAM_NUMBER, LIMIT_USE, "Maximum number of aliases that the tenant may have. 0 means unlimited.",
+     .label = "N", .max = INT64_MAX, .member = "limits.aliases"},
+    {"quota", PARAM_BYTES, LIMIT_USE, "Maximum sum of the quotas of the tenant's users. 0 means unlimited.",
+     .label = "BYTES", .member = "limits.quota_bytes"},
     {NULL},
 };
 
@@ -69,7 +74,8 @@ static enum err tenant_edit(struct verb *v, Pb__Tenant *io)
 static void excess_warn(struct verb *v, const char *what, uint64_t count, uint64_t limit)
 {
     if (limit != 0 && count > limit) {
-        verb_warn_on(v, verb_text(v, "tenant"), "it is above its limit of %s, and keeps what it has", what);
+        verb_warn_on(v, verb_text(v, "tenant"),
+                     "the tenant is above its limit of %s; nothing that it already has is removed", what);
     }
 }
 
@@ -88,7 +94,9 @@ static enum err tenant_set_run(struct verb *v)
     excess_warn(v, "aliases", t->counts->aliases, t->limits->aliases);
     excess_warn(v, "quota", t->counts->quota_bytes, t->limits->quota_bytes);
     if (t->limits->quota_bytes != 0 && t->counts->unlimited_users > 0) {
-        verb_warn_on(v, t->name, "some of its users have no quota, so the limit does not bound their mail");
+        verb_warn_on(
+            v, t->name,
+            "some of the tenant's users have no quota, so the tenant's quota limit does not restrict their mail");
     }
     verb_version(v, t->version);
     verb_tenant_give(v, t, verb_fields);
@@ -98,7 +106,7 @@ static enum err tenant_set_run(struct verb *v)
 VERB(tenant_set) = {
     .name = "tenant set",
     .group = GROUP_CUSTOMERS,
-    .help = "make a tenant, change its limits, or suspend it",
+    .help = "create a tenant, change its limits, or suspend it",
     .params = tenant_set_params,
     .fields = verb_tenant_cells,
     .forms = FORMS_ALL,

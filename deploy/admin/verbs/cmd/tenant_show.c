@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param tenant_show_params[] = {
-    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},
+    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "Name of the tenant."},
     {NULL},
 };
 
@@ -18,7 +18,7 @@ static enum err tenant_show_run(struct verb *v)
 VERB(tenant_show) = {
     .name = "tenant show",
     .group = GROUP_CUSTOMERS,
-    .help = "show a tenant's limits, and what it has",
+    .help = "show a tenant's limits and resource counts",
     .params = tenant_show_params,
     .fields = verb_tenant_cells,
     .forms = FORMS_ALL,

@@ -5,7 +5,7 @@
 #define DOCUMENT_BYTES_MAX ((size_t)1 << 30)
 
 static const struct verb_param tenant_state_params[] = {
-    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "the tenant"},
+    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "Name of the tenant."},
     {NULL},
 };
 
@@ -62,8 +62,10 @@ static enum err tenant_state_run(struct verb *v)
 VERB(tenant_state) = {
     .name = "tenant state",
     .group = GROUP_CUSTOMERS,
-    .help = "print a tenant with its domains, users, aliases and identities, as `apply` takes them; without passwords",
-    .summary = "get a tenant with its domains, users, aliases and identities, as /v1/apply takes them; no passwords",
+    .help = "print a tenant with its domains, users, aliases and identities, in the format that `apply` accepts; "
+            "passwords are omitted",
+    .summary = "get a tenant with its domains, users, aliases and identities, in the format that /v1/apply accepts; "
+               "passwords are omitted",
     .params = tenant_state_params,
     .missing = VERB_NO_TENANT,
     .run = tenant_state_run,

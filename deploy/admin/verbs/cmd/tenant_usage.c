@@ -2,19 +2,19 @@
 #include "deploy/admin/verbs/tenants/accounts.h"
 
 static const struct verb_param tenant_usage_params[] = {
-    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "its name"},
+    {"tenant", PARAM_TENANT, PARAM_SUBJECT, "Name of the tenant."},
     {NULL},
 };
 
 static const struct verb_cell tenant_usage_fields[] = {
-    {"tenant", CELL_TEXT, "its name"},
-    {"domains", CELL_NUMBER, "how many it has"},
-    {"users", CELL_NUMBER, "how many it has"},
-    {"aliases", CELL_NUMBER, "how many it has, without users' forwards"},
-    {"quota_bytes", CELL_BYTES, "the sum of its users' quotas"},
-    {"unlimited_users", CELL_NUMBER, "its users without a quota"},
-    {"used_bytes", CELL_BYTES, "the size of its users' mail"},
-    {"used_messages", CELL_NUMBER, "the number of their messages"},
+    {"tenant", CELL_TEXT, "Name of the tenant."},
+    {"domains", CELL_NUMBER, "Number of domains that the tenant owns."},
+    {"users", CELL_NUMBER, "Number of users in the tenant's domains."},
+    {"aliases", CELL_NUMBER, "Number of aliases in the tenant's domains, not counting users' forwards."},
+    {"quota_bytes", CELL_BYTES, "Sum of the quotas of the tenant's users."},
+    {"unlimited_users", CELL_NUMBER, "Number of the tenant's users who have no quota."},
+    {"used_bytes", CELL_BYTES, "Total size of the mail of the tenant's users."},
+    {"used_messages", CELL_NUMBER, "Total number of messages that the tenant's users store."},
     {NULL},
 };
 
@@ -57,7 +57,7 @@ static enum err tenant_usage_run(struct verb *v)
 VERB(tenant_usage) = {
     .name = "tenant usage",
     .group = GROUP_CUSTOMERS,
-    .help = "add up what a tenant has, with the mail of all its users",
+    .help = "show a tenant's total usage, including the mail of all its users",
     .params = tenant_usage_params,
     .fields = tenant_usage_fields,
     .forms = FORMS_ALL,

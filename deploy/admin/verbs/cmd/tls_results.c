@@ -4,17 +4,17 @@
 #include "proto/schema/tls_report.pb-c.h"
 
 static const struct verb_param tls_results_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "only the results for this domain"},
+    {"domain", PARAM_DOMAIN, PARAM_POSITION | PARAM_STRICT, "List only the results for this recipient domain."},
     {NULL},
 };
 
 static const struct verb_cell tls_results_rows[] = {
-    {"day", CELL_TEXT, "in UTC"},
-    {"domain", CELL_TEXT, "of the recipients"},
-    {"policy", CELL_TEXT, "its policy type (RFC 8460)"},
-    {"result", CELL_TEXT, "success, or the result type of a failure"},
-    {"sessions", CELL_NUMBER, "how many ended so"},
-    {"host", CELL_TEXT, "the MX host"},
+    {"day", CELL_TEXT, "Day on which the TLS sessions took place, in UTC."},
+    {"domain", CELL_TEXT, "Recipient domain that the mail was sent to."},
+    {"policy", CELL_TEXT, "Type of the domain's TLS policy, as defined in RFC 8460."},
+    {"result", CELL_TEXT, "Outcome of the TLS sessions: success, or the RFC 8460 result type of the failure."},
+    {"sessions", CELL_NUMBER, "Number of TLS sessions that had this result."},
+    {"host", CELL_TEXT, "Name of the MX host that was contacted."},
     {NULL},
 };
 
@@ -49,8 +49,8 @@ static enum err tls_results_run(struct verb *v)
 VERB(tls_results) = {
     .name = "tls results",
     .group = GROUP_SENDING,
-    .help = "show how TLS went with the domains that ask for reports (TLS-RPT): day, domain, policy, result, sessions, "
-            "host",
+    .help = "show the results of outgoing TLS sessions with domains that request reports (TLS-RPT): day, domain, "
+            "policy, result, sessions, host",
     .params = tls_results_params,
     .rows = tls_results_rows,
     .forms = FORMS_ALL,

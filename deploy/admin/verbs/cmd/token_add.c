@@ -4,20 +4,24 @@
 #include "deploy/admin/verbs/tokens/rights.h"
 
 static const struct verb_param token_add_params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "what the audit log calls it", .check = verb_label_check},
-    {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "what it may do", .choices = VERB_ROLES},
+    {"name", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "Name of the token, which identifies it in the audit log.",
+     .check = verb_label_check},
+    {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "Role of the token, which determines what it may do.",
+     .choices = VERB_ROLES},
     VERB_SCOPE_PARAMS,
-    {"expires", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "when the token expires; by default when its creator does",
-     .label = "TIME|AGE", .check = verb_expires_check},
+    {"expires", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE,
+     "When the token expires. By default it expires together with the credentials that create it.", .label = "TIME|AGE",
+     .check = verb_expires_check},
     {"networks", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED | PARAM_NULLABLE,
-     "the networks that may use the token; by default those of its creator", .label = "NETWORK"},
+     "Networks from which the token may be used. The default is the networks of the credentials that create it.",
+     .label = "NETWORK"},
     {NULL},
 };
 
 static const struct verb_cell token_add_fields[] = {
-    {"id", CELL_TEXT, "by which it is removed"},
-    {"name", CELL_TEXT, "what the audit log calls it"},
-    {"token", CELL_TEXT, "it is not shown again"},
+    {"id", CELL_TEXT, "ID of the token, which is needed to revoke it."},
+    {"name", CELL_TEXT, "Name of the token, which identifies it in the audit log."},
+    {"token", CELL_TEXT, "The secret token. It is returned only once, and cannot be retrieved later."},
     VERB_RIGHTS_CELLS,
     {NULL},
 };
@@ -48,12 +52,12 @@ static enum err token_add_run(struct verb *v)
 VERB(token_add) = {
     .name = "token add",
     .group = GROUP_CUSTOMERS,
-    .help = "make a token for the HTTP API, and print it once",
-    .summary = "make a token for this API; only this answer has it",
+    .help = "create a token for the HTTP API, and print it once",
+    .summary = "create a token for this API; the token is returned only in this response",
     .params = token_add_params,
     .fields = token_add_fields,
     .forms = FORMS_ALL,
-    .errors = {{ERR_LIMIT, "a scope has up to 100 tokens, and a user 20; remove one first"}},
+    .errors = {{ERR_LIMIT, "a scope can have at most 100 tokens, and a user at most 20; remove one first"}},
     .run = token_add_run,
     .route = "POST /v1/tokens",
     .role = ROLE_DOMAIN,

@@ -8,8 +8,8 @@ static const struct verb_param token_list_params[] = {
 };
 
 static const struct verb_cell token_list_rows[] = {
-    {"id", CELL_TEXT, "by which it is removed"},
-    {"name", CELL_TEXT, "what the audit log calls it"},
+    {"id", CELL_TEXT, "ID of the token, which is needed to revoke it."},
+    {"name", CELL_TEXT, "Name of the token, which identifies it in the audit log."},
     VERB_RIGHTS_CELLS,
     {NULL},
 };

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/tokens/token.h"
 
 static const struct verb_param token_remove_params[] = {
-    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "the token's id, from `token list`"},
+    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "ID of the token, as shown by `token list`."},
     {NULL},
 };
 
@@ -13,7 +13,7 @@ static enum err token_remove_run(struct verb *v)
 VERB(token_remove) = {
     .name = "token remove",
     .group = GROUP_CUSTOMERS,
-    .help = "revoke a token at once, with the links and sessions that it has made",
+    .help = "revoke a token at once, together with the sign-in links and sessions that were created with it",
     .params = token_remove_params,
     .missing = "there is no such token",
     .run = token_remove_run,

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/tokens/totp.h"
 
 static const struct verb_param totp_remove_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {NULL},
 };
 
@@ -17,7 +17,8 @@ static enum err totp_remove_run(struct verb *v)
 VERB(totp_remove) = {
     .name = "totp remove",
     .group = GROUP_CUSTOMERS,
-    .help = "let a user who has lost the authenticator sign in to the console with the password alone",
+    .help = "remove a user's second factor, so that a user who has lost the authenticator can sign in to the console "
+            "with the password alone",
     .params = totp_remove_params,
     .missing = "the user has no authenticator",
     .run = totp_remove_run,

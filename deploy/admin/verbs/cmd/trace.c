@@ -8,24 +8,28 @@
 static enum err subject_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (text[0] == '-') {
-        return verb_misuse(v, p->name, "it does not begin with a dash");
+        return verb_misuse(v, p->name, "the id or address must not begin with a dash");
     }
     return verb_type_check(v, p, text, out);
 }
 
 /* A customer may search for any name, since storage gives only the events of its scope. */
 static const struct verb_param trace_params[] = {
-    {"subject", PARAM_WORD, PARAM_OPTIONAL_SUBJECT | PARAM_UNSCOPED, "a message's id, or a sender or recipient",
-     .label = "ID|ADDRESS", .check = subject_check},
-    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "its sender, in the envelope or in the From field",
-     .label = "ADDRESS|DOMAIN", .check = verb_queue_from_check},
-    {"to", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "a recipient", .label = "ADDRESS|DOMAIN",
+    {"subject", PARAM_WORD, PARAM_OPTIONAL_SUBJECT | PARAM_UNSCOPED,
+     "ID of the message to trace, or the address of a sender or recipient.", .label = "ID|ADDRESS",
+     .check = subject_check},
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
+     "Show only mail from this address or domain, in the envelope or in the From field.", .label = "ADDRESS|DOMAIN",
      .check = verb_queue_from_check},
-    {"message_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the value of its Message-ID field", .label = "TEXT"},
-    {"since", PARAM_TIME, PARAM_OPTION, "only events from this time on", .label = "TIME"},
-    {"until", PARAM_TIME, PARAM_OPTION, "only events up to this time", .label = "TIME"},
-    {"plain", PARAM_FLAG, PARAM_OPTION, "print the events in plain words; JSON always has them",
-     .summary = "has no effect: each event has its `sentence`"},
+    {"to", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "Show only mail to this address or domain.",
+     .label = "ADDRESS|DOMAIN", .check = verb_queue_from_check},
+    {"message_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Show only mail whose Message-ID field has this value.",
+     .label = "TEXT"},
+    {"since", PARAM_TIME, PARAM_OPTION, "Show only events at or after this time.", .label = "TIME"},
+    {"until", PARAM_TIME, PARAM_OPTION, "Show only events up to this time.", .label = "TIME"},
+    {"plain", PARAM_FLAG, PARAM_OPTION,
+     "Print each event as a plain sentence. JSON output always includes the sentences.",
+     .summary = "Has no effect in the API, where each event always includes its `sentence`."},
     VERB_PAGE_PARAMS,
     {NULL},
 };
@@ -68,7 +72,7 @@ static enum err trace_run(struct verb *v)
     const bool filtered = v->n_args > (size_t)verb_given(v, "subject") + verb_given(v, "plain");
     size_t n;
     if (!paged && !filtered && !verb_given(v, "subject")) {
-        return verb_misuse(v, "subject", "it needs an id, an address or a filter");
+        return verb_misuse(v, "subject", "specify a message id, an address or a filter");
     }
     if (paged || filtered) { /* an older node would skip what it does not know */
         TRY(verb_require(v, FEATURE_TRACE));
@@ -79,9 +83,9 @@ static enum err trace_run(struct verb *v)
     }
     TRY(verb_trace_all(v, &req, &n));
     if (n == 0 && !v->incomplete) {
-        return verb_missing(
-            v, ERR_NOTFOUND, verb_subject(v),
-            "the history has no such mail within relay.history and relay.history_size; the log has all mail");
+        return verb_missing(v, ERR_NOTFOUND, verb_subject(v),
+                            "the history has no such mail; it is limited by relay.history and relay.history_size, so "
+                            "look for older mail in the log");
     }
     return OK;
 }
@@ -89,7 +93,8 @@ static enum err trace_run(struct verb *v)
 VERB(trace) = {
     .name = "trace",
     .group = GROUP_RUNNING,
-    .help = "say what became of a message, or of all mail from and to an address; with --limit the newest come first",
+    .help = "show what happened to a message, or to all mail from and to an address; with --limit, the newest events "
+            "come first",
     .params = trace_params,
     .rows = verb_trace_cells,
     .forms = FORM_TABLE | FORM_JSON,
@@ -97,5 +102,5 @@ VERB(trace) = {
     .route = "GET /v1/trace",
     .role = ROLE_USER,
     .traits = VERB_PARTIAL,
-    .summary = "say what became of a message, or of all mail from and to an address; the newest events come first",
+    .summary = "show what happened to a message, or to all mail from and to an address; the newest events come first",
 };

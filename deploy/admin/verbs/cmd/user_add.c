@@ -15,10 +15,10 @@ static enum err quota_check(struct verb *v, const struct verb_param *p, const ch
 }
 
 static const struct verb_param user_add_params[] = {
-    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
-    {"quota", PARAM_BYTES, PARAM_OPTION, "the user's quota, instead of the domain's default", .label = "BYTES",
-     .check = quota_check},
-    {"name", VERB_PARAM_OF_TEXT, .help = "what the person is called, such as Ann Smith"},
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "Email address of the user, which is also the login name."},
+    {"quota", PARAM_BYTES, PARAM_OPTION, "Storage quota of the user. If omitted, the domain's default quota applies.",
+     .label = "BYTES", .check = quota_check},
+    {"name", VERB_PARAM_OF_TEXT, .help = "Display name of the user, such as Ann Smith."},
     VERB_PASSWORD_PARAM,
     {NULL},
 };
@@ -43,7 +43,8 @@ static enum err user_add_run(struct verb *v)
 VERB(user_add) = {
     .name = "user add",
     .group = GROUP_USERS,
-    .help = "make an account; the password comes from a prompt or stdin; without --quota it gets its domain's default",
+    .help = "create a user; the password is read from a prompt or stdin; without --quota, the domain's default quota "
+            "applies",
     .params = user_add_params,
     .missing = VERB_NO_DOMAIN,
     .run = user_add_run,

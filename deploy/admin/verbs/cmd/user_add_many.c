@@ -6,15 +6,15 @@
 #include "deploy/admin/verbs/users/credentials.h"
 
 static const struct verb_param user_add_many_params[] = {
-    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "the domain of the users"},
-    {"count", PARAM_NUMBER, PARAM_ARG, "the number of users", .min = 1, .max = 1000000},
+    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "Domain in which the users are created."},
+    {"count", PARAM_NUMBER, PARAM_ARG, "Number of users to create.", .min = 1, .max = 1000000},
     VERB_PASSWORD_PARAM,
     {NULL},
 };
 
 static const struct verb_cell user_add_many_fields[] = {
-    {"first", CELL_TEXT, "the first user's address"},
-    {"last", CELL_TEXT, "the last one's"},
+    {"first", CELL_TEXT, "Address of the first user that was created."},
+    {"last", CELL_TEXT, "Address of the last user that was created."},
     {NULL},
 };
 
@@ -69,7 +69,7 @@ static enum err user_add_many_run(struct verb *v)
 VERB(user_add_many) = {
     .name = "user add-many",
     .group = GROUP_USERS,
-    .help = "make u0001..uCOUNT with one password from stdin, for load tests",
+    .help = "create the users u0001 to uCOUNT for load tests, all with the same password from stdin",
     .params = user_add_many_params,
     .fields = user_add_many_fields,
     .missing = VERB_NO_DOMAIN,

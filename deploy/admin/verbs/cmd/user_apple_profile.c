@@ -5,7 +5,7 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param user_apple_profile_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {NULL},
 };
 
@@ -20,7 +20,9 @@ static enum err user_apple_profile_run(struct verb *v)
     TRY(verb_public_settings(v, &settings));
     if (!autoconfig_is_complete(&settings)) {
         verb_code(v, "no_mail_ports");
-        return verb_fail(v, ERR_NOTFOUND, NULL, "the server has no public ports for both reading and sending mail");
+        return verb_fail(
+            v, ERR_NOTFOUND, NULL,
+            "cannot create a profile: the server has no public ports for reading mail, or none for sending it");
     }
     TRY(verb_brand_of_domain(v, user->name, &brand));
     settings.provider = brand->name;
@@ -32,8 +34,10 @@ static enum err user_apple_profile_run(struct verb *v)
 VERB(user_apple_profile) = {
     .name = "user apple-profile",
     .group = GROUP_USERS,
-    .help = "print a profile that sets up a user's account on an iPhone, iPad or Mac; it has no password",
-    .summary = "get a profile that sets up a user's account on an iPhone, iPad or Mac; it has no password",
+    .help = "print a configuration profile that sets up a user's account on an iPhone, iPad or Mac; it does not "
+            "contain the password",
+    .summary = "get a configuration profile that sets up a user's account on an iPhone, iPad or Mac; it does not "
+               "contain the password",
     .params = user_apple_profile_params,
     .missing = VERB_NO_USER,
     .run = user_apple_profile_run,

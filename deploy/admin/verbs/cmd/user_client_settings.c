@@ -2,22 +2,22 @@
 #include "deploy/admin/verbs/domains/public.h"
 
 static const struct verb_param user_client_settings_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {NULL},
 };
 
 static const struct verb_cell servers[] = {
-    {"protocol", CELL_TEXT, "imap, pop3, smtp or managesieve"},
-    {"host", CELL_TEXT, "the server's name"},
-    {"port", CELL_NUMBER, "its port"},
-    {"security", CELL_TEXT, "tls from the first octet, or starttls"},
+    {"protocol", CELL_TEXT, "Protocol of the server: imap, pop3, smtp or managesieve."},
+    {"host", CELL_TEXT, "Host name of the server."},
+    {"port", CELL_NUMBER, "Port number of the server."},
+    {"security", CELL_TEXT, "How the connection is encrypted: tls (implicit TLS) or starttls."},
     {NULL},
 };
 
 static const struct verb_cell user_client_settings_fields[] = {
-    {"user", CELL_TEXT, "the user's address"},
-    {"username", CELL_TEXT, "the name to log in with"},
-    {"servers", CELL_LIST, "the preferred ones first", .cells = servers},
+    {"user", CELL_TEXT, "Email address of the user."},
+    {"username", CELL_TEXT, "User name to enter in the mail client."},
+    {"servers", CELL_LIST, "Servers that the mail client can connect to, in order of preference.", .cells = servers},
     {NULL},
 };
 
@@ -41,7 +41,7 @@ static enum err user_client_settings_run(struct verb *v)
 VERB(user_client_settings) = {
     .name = "user client-settings",
     .group = GROUP_USERS,
-    .help = "show what a user enters in a mail program",
+    .help = "show the settings that a user must enter in a mail client",
     .params = user_client_settings_params,
     .fields = user_client_settings_fields,
     .forms = FORMS_ALL,

@@ -5,8 +5,9 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param user_disable_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only check, and warn of mail that nobody would read"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION,
+     "Change nothing. Only check the request, and warn if it would leave a mailbox that nobody can read."},
     {NULL},
 };
 
@@ -27,7 +28,7 @@ static enum err user_disable_run(struct verb *v)
 VERB(user_disable) = {
     .name = "user disable",
     .group = GROUP_USERS,
-    .help = "refuse a user's logins and end the user's sessions; mail goes on arriving",
+    .help = "refuse a user's logins and end the user's sessions; mail is still delivered",
     .params = user_disable_params,
     .run = user_disable_run,
     .route = "POST /v1/users/{address}/disable",

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param user_enable_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {NULL},
 };
 

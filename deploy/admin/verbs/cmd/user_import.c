@@ -4,9 +4,10 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param user_import_params[] = {
-    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
-    {"scheme", PARAM_TEXT, PARAM_OPTION, "the scheme of a hash without a prefix", .label = "NAME"},
-    {"hash", PARAM_SECRET, 0, "of the user's password", .label = "Password hash"},
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "Email address of the user, which is also the login name."},
+    {"scheme", PARAM_TEXT, PARAM_OPTION, "Password scheme to assume if the hash has no prefix that names one.",
+     .label = "NAME"},
+    {"hash", PARAM_SECRET, 0, "Hash of the user's password.", .label = "Password hash"},
     {NULL},
 };
 
@@ -23,7 +24,7 @@ static enum err user_import_run(struct verb *v)
 VERB(user_import) = {
     .name = "user import",
     .group = GROUP_MOVING_IN,
-    .help = "make an account from a password hash on stdin (crypt(3), Argon2, Dovecot's {SCHEME}s)",
+    .help = "create a user from a password hash on stdin (crypt(3), Argon2, or one of Dovecot's {SCHEME} formats)",
     .params = user_import_params,
     .missing = VERB_NO_DOMAIN,
     .run = user_import_run,

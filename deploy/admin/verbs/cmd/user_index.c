@@ -5,14 +5,16 @@
 #include "deploy/admin/verbs/accounts/account.h"
 
 static const struct verb_param user_index_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"state", PARAM_CHOICE, PARAM_POSITION, "turn the user's text index on or off", .choices = "on|off"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    {"state", PARAM_CHOICE, PARAM_POSITION,
+     "Turn the full-text index of the user's mail on or off. If omitted, the setting is only shown.",
+     .choices = "on|off"},
     {NULL},
 };
 
 static const struct verb_cell user_index_fields[] = {
-    {"user", CELL_TEXT, "the user's address"},
-    {"text_index", CELL_BOOL, "whether the user's mail is indexed"},
+    {"user", CELL_TEXT, "Email address of the user."},
+    {"text_index", CELL_BOOL, "Whether the user's mail has a full-text index."},
     {NULL},
 };
 
@@ -51,7 +53,8 @@ static enum err user_index_run(struct verb *v)
 VERB(user_index) = {
     .name = "user index",
     .group = GROUP_USERS,
-    .help = "show or set whether the nodes keep a full-text index of a user's mail; searches find the same without it",
+    .help = "show or set whether the nodes keep a full-text index of a user's mail; searches return the same results "
+            "without it",
     .params = user_index_params,
     .fields = user_index_fields,
     .forms = FORMS_ALL,

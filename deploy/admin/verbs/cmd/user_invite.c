@@ -4,16 +4,19 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 
 static const struct verb_param user_invite_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    VERB_LINK_TO_PARAM(PARAM_OPTION | PARAM_NULLABLE, "another address of this person, to which the link is mailed"),
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    VERB_LINK_TO_PARAM(PARAM_OPTION | PARAM_NULLABLE,
+                       "Another email address of the same person, to which the invitation link is mailed."),
     VERB_LANGUAGE_PARAM,
     {NULL},
 };
 
 static const struct verb_cell user_invite_fields[] = {
-    {"url", CELL_TEXT, "where the user chooses a password, once"},
-    {"expires", CELL_TIME, "when it ends unused"},
-    {"mailed", CELL_BOOL, "whether the link was mailed to `to`; false for an administrator without a second factor",
+    {"url", CELL_TEXT, "Single-use link at which the user chooses a password."},
+    {"expires", CELL_TIME, "Time at which the link expires if it has not been used."},
+    {"mailed", CELL_BOOL,
+     "Whether the link was mailed to the address in `to`. It is never mailed if the user is an administrator without a "
+     "second factor.",
      .only = FORM_JSON},
     {NULL},
 };
@@ -47,7 +50,7 @@ static enum err user_invite_run(struct verb *v)
 VERB(user_invite) = {
     .name = "user invite",
     .group = GROUP_USERS,
-    .help = "make a link with which a user chooses a password; it replaces an earlier invitation",
+    .help = "create a link with which a user chooses a password; it replaces any earlier invitation",
     .params = user_invite_params,
     .fields = user_invite_fields,
     .forms = FORMS_ALL,

@@ -19,46 +19,52 @@ static enum err user_leave_folder_check(struct verb *v, const struct verb_param 
     (void)out;
     if (name_split(slice_str(text), &path) != OK || path.n != 1 || name_is_inbox(&path) || dot_level_is_in(text) ||
         special_use_of_name(slice_str(text)) != SPECIAL_USE_NONE) {
-        return verb_refuse(v, p->name, "the folder needs a name without /, and none such as INBOX or Trash");
+        return verb_refuse(
+            v, p->name,
+            "the folder name must not contain /, and must not be that of a special folder such as INBOX or Trash");
     }
     return OK;
 }
 
 static const struct verb_param user_leave_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the person who leaves"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user who is leaving."},
     {"forward", PARAM_ADDRESS, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
-     "where new mail goes; without it, the forward ends", .label = "ADDRESS"},
+     "Addresses to which the user's new mail is forwarded. If omitted, any existing forward is removed.",
+     .label = "ADDRESS"},
     {"reply", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
-     "what senders are told; without it, the vacation reply ends", .label = "TEXT"},
+     "Text of the automatic reply to senders. If omitted, any existing vacation reply is turned off.", .label = "TEXT"},
     {"folders_to", PARAM_USER, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
-     "the colleague who gets a copy of all folders", .label = "ADDRESS"},
-    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the colleague's folder for them; by default the address",
+     "Address of a colleague who receives a copy of all of the user's folders.", .label = "ADDRESS"},
+    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
+     "Folder in the colleague's mailbox under which the copies are stored. The default is the leaving user's address.",
      .label = "NAME", .needs = "folders_to", .check = user_leave_folder_check},
-    {"remove", PARAM_FLAG, PARAM_OPTION, "then remove the mailbox; a forward stays as an alias"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only check, and show what would be done"},
+    {"remove", PARAM_FLAG, PARAM_OPTION,
+     "Remove the mailbox after all other steps. If a forward is set, it is kept as an alias."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "Change nothing. Only check the request, and show what would be done."},
     {NULL},
 };
 
 static const struct verb_cell team_cells[] = {
-    {"team", CELL_TEXT, "the address of a team, or of a user who has shared folders"},
+    {"team", CELL_TEXT, "Address of a team, or of a user who has shared folders with the leaving user."},
     {NULL},
 };
 
 static const struct verb_cell user_leave_fields[] = {
-    {"user", CELL_TEXT, "the address, as it is stored"},
-    {"dry_run", CELL_BOOL, "whether all was left as it is"},
-    {"teams", CELL_LIST, "in which the user loses all rights", team_cells},
-    {"aliases", CELL_LIST, "and forwards that name the user", verb_membership_cells},
-    {"rules", CELL_LIST, "colleagues' rules and scripts that redirect mail to the user; they are not changed",
+    {"user", CELL_TEXT, "Email address of the user, in the spelling in which it is stored."},
+    {"dry_run", CELL_BOOL, "Whether this was a dry run, which changed nothing."},
+    {"teams", CELL_LIST, "Teams and shared mailboxes in which the user loses all rights.", team_cells},
+    {"aliases", CELL_LIST, "Aliases and forwards that have the user as a target.", verb_membership_cells},
+    {"rules", CELL_LIST, "Colleagues' rules and scripts that redirect mail to the user. They are not changed.",
      verb_leave_rule_cells},
-    {"folder", CELL_TEXT, "of the colleague, below which the copies lie"},
-    {"folders", CELL_NUMBER, "that were compared"},
-    {"messages", CELL_NUMBER, "in them"},
-    {"copied_messages", CELL_NUMBER, "those that the colleague did not have yet"},
-    {"copied_bytes", CELL_BYTES, "their size"},
-    {"removed", CELL_BOOL, "whether the mailbox is removed"},
-    {"deleted_messages", CELL_NUMBER, "the messages that the removal deletes without copying them"},
-    {"deleted_bytes", CELL_BYTES, "the size of the deleted messages"},
+    {"folder", CELL_TEXT, "Folder in the colleague's mailbox under which the copies are stored."},
+    {"folders", CELL_NUMBER, "Number of the user's folders that were compared with the colleague's copies."},
+    {"messages", CELL_NUMBER, "Number of messages in the folders that were compared with the colleague's copies."},
+    {"copied_messages", CELL_NUMBER,
+     "Number of messages that the colleague did not have yet, and that are therefore copied."},
+    {"copied_bytes", CELL_BYTES, "Total size of the messages that are copied to the colleague."},
+    {"removed", CELL_BOOL, "Whether the user's mailbox is removed."},
+    {"deleted_messages", CELL_NUMBER, "Number of messages that are deleted with the mailbox without being copied."},
+    {"deleted_bytes", CELL_BYTES, "Total size of the messages that are deleted with the mailbox without being copied."},
     {NULL},
 };
 
@@ -127,9 +133,8 @@ static enum err user_leave_run(struct verb *v)
 VERB(user_leave) = {
     .name = "user leave",
     .group = GROUP_USERS,
-    .help =
-        "shut out a person who leaves: take the user off lists and teams, forward and answer new mail, and copy the "
-        "folders to a colleague",
+    .help = "offboard a user who is leaving: block logins, remove the user from lists and teams, forward and answer "
+            "new mail, and copy the folders to a colleague",
     .params = user_leave_params,
     .fields = user_leave_fields,
     .forms = FORMS_ALL,

@@ -11,22 +11,23 @@ static enum err login_name_check(struct verb *v, const struct verb_param *p, con
 {
     (void)out;
     if (!login_name_valid(slice_str(text))) {
-        return verb_refuse(v, p->name, "'%s' is no login name: " LOGIN_NAME_RULE, verb_safe(&v->arena, text));
+        return verb_refuse(v, p->name, "'%s' is not a valid login name: " LOGIN_NAME_RULE, verb_safe(&v->arena, text));
     }
     return OK;
 }
 
 static const struct verb_param user_login_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", PARAM_WORD, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE, "login names that replace the present ones",
-     .check = login_name_check, .member = "login_names"},
-    {"off", PARAM_FLAG, PARAM_OPTION, "remove all", .excludes = "name"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    {"name", PARAM_WORD, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE,
+     "Additional login names for the user. They replace the current ones.", .check = login_name_check,
+     .member = "login_names"},
+    {"off", PARAM_FLAG, PARAM_OPTION, "Remove all of the user's additional login names.", .excludes = "name"},
     {NULL},
 };
 
 static const struct verb_cell user_login_fields[] = {
-    {"user", CELL_TEXT, "the user's address"},
-    {"login_names", CELL_TEXTS, "under which the user also logs in"},
+    {"user", CELL_TEXT, "Email address of the user."},
+    {"login_names", CELL_TEXTS, "Additional names that the user can log in with."},
     {NULL},
 };
 
@@ -72,7 +73,7 @@ static enum err source_name_warn(struct verb *v, const Pb__ResolvedTarget *user,
 static enum err login_names_check(struct verb *v, const Pb__ResolvedTarget *user, struct verb_texts names)
 {
     if (names.n > LOGIN_NAMES_MAX) {
-        return verb_refuse(v, "name", "a user has up to %d login names", LOGIN_NAMES_MAX);
+        return verb_refuse(v, "name", "a user can have at most %d login names", LOGIN_NAMES_MAX);
     }
     TRY(verb_require(v, FEATURE_LOGIN_NAMES));
     for (size_t i = 0; i < names.n; i++) {
@@ -104,7 +105,7 @@ static enum err user_login_run(struct verb *v)
 VERB(user_login) = {
     .name = "user login",
     .group = GROUP_USERS,
-    .help = "show or set further names under which a user logs in; they receive no mail",
+    .help = "show or set additional names that a user can log in with; these names do not receive mail",
     .params = user_login_params,
     .fields = user_login_fields,
     .forms = FORMS_ALL,

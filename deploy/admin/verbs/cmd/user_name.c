@@ -2,13 +2,13 @@
 #include "deploy/admin/verbs/users/properties.h"
 
 static const struct verb_param user_name_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", VERB_PARAM_OF_TEXT, .help = "the new name; the empty text removes it"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    {"name", VERB_PARAM_OF_TEXT, .help = "New display name of the user. An empty string removes the name."},
     {NULL},
 };
 
 static const struct verb_cell user_name_fields[] = {
-    {"name", CELL_TEXT, "what the person is called"},
+    {"name", CELL_TEXT, "Display name of the user."},
     {NULL},
 };
 
@@ -33,7 +33,7 @@ static enum err user_name_run(struct verb *v)
 VERB(user_name) = {
     .name = "user name",
     .group = GROUP_USERS,
-    .help = "show or set what a person is called; users may change their own name",
+    .help = "show or set a user's display name; users may change their own",
     .params = user_name_params,
     .fields = user_name_fields,
     .forms = FORMS_ALL,

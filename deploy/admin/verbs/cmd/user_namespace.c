@@ -6,7 +6,7 @@
 #define NAMED_MAX 10
 
 static const struct verb_param user_namespace_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     VERB_NAMESPACE_PARAMS,
     {NULL},
 };
@@ -43,7 +43,7 @@ static void slashed_folders_warn(struct verb *v, struct shard_id shard, struct a
         return; /* a change is made, and does not fail for its warning */
     }
     if (s.n > NAMED_MAX) {
-        verb_warn(v, "%zu folders have such a name", s.n);
+        verb_warn(v, "in total, %zu folders have a name that clients see with a '/'", s.n);
     }
 }
 
@@ -72,7 +72,7 @@ VERB(user_namespace) = {
     .params = user_namespace_params,
     .fields = user_namespace_fields,
     .forms = FORMS_ALL,
-    .errors = {{ERR_NONEMPTY, "a folder was made below INBOX meanwhile; try again"}},
+    .errors = {{ERR_NONEMPTY, "a folder was created below INBOX during the change; try again"}},
     .run = user_namespace_run,
     .route = "PUT /v1/users/{address}/namespace",
     .role = ROLE_DOMAIN,

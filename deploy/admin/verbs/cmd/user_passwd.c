@@ -5,9 +5,11 @@
 #include "deploy/admin/verbs/users/credentials.h"
 
 static const struct verb_param user_passwd_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"none", PARAM_FLAG, PARAM_OPTION, "leave only application passwords and tokens", .role = ROLE_DOMAIN},
-    {"old_password", PARAM_SECRET, 0, "the present password; only the API asks for it", .label = "Old password"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    {"none", PARAM_FLAG, PARAM_OPTION,
+     "Turn the user's password off, so that only application passwords and tokens work.", .role = ROLE_DOMAIN},
+    {"old_password", PARAM_SECRET, 0, "The user's current password. Only the API requires it.",
+     .label = "Old password"},
     VERB_PASSWORD_PARAM,
     {NULL},
 };
@@ -54,8 +56,8 @@ static enum err user_passwd_run(struct verb *v)
 VERB(user_passwd) = {
     .name = "user passwd",
     .group = GROUP_USERS,
-    .help = "set a password from a prompt or stdin; sessions under the old one end",
-    .summary = "set a password; sessions under the old one end",
+    .help = "set a user's password from a prompt or stdin; sessions that used the old password are closed",
+    .summary = "set a user's password; sessions that used the old password are closed",
     .params = user_passwd_params,
     .missing = VERB_NO_USER,
     .run = user_passwd_run,

@@ -5,9 +5,10 @@
 #include "deploy/admin/verbs/users/change.h"
 
 static const struct verb_param user_quota_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the quota; 0: none"},
-    {"messages", PARAM_NUMBER, PARAM_POSITION, "the limit on the number of messages; 0: none", .needs = "bytes"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    {"bytes", PARAM_BYTES, PARAM_POSITION, "New limit on the total size of the user's mail. 0 means unlimited."},
+    {"messages", PARAM_NUMBER, PARAM_POSITION, "Maximum number of messages that the user may store. 0 means unlimited.",
+     .needs = "bytes"},
     {NULL},
 };
 
@@ -46,7 +47,8 @@ static enum err user_quota_run(struct verb *v)
 VERB(user_quota) = {
     .name = "user quota",
     .group = GROUP_USERS,
-    .help = "show or set an account's quota in bytes (or 5GiB) and messages; 0: none",
+    .help =
+        "show or set a user's quota, as a size (in bytes, or such as 5GiB) and a number of messages; 0 means unlimited",
     .params = user_quota_params,
     .fields = user_quota_fields,
     .forms = FORM_TABLE | FORM_JSON,

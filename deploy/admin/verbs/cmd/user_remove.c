@@ -15,18 +15,23 @@
 
 /* The check of the address refuses "", which verb_removed_list takes for all. */
 static const struct verb_param user_remove_params[] = {
-    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
-    {"erase", PARAM_FLAG, PARAM_OPTION, "keep no account that has had this address"},
-    {"from_aliases", PARAM_FLAG, PARAM_OPTION, "also take the address off its tenant's aliases and forwards"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only count the mail, and warn of mail that nobody would read"},
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "Email address of the user."},
+    {"erase", PARAM_FLAG, PARAM_OPTION,
+     "Permanently delete every account that has had this address, so that none of them can be restored."},
+    {"from_aliases", PARAM_FLAG, PARAM_OPTION,
+     "Also remove the address from the targets of its tenant's aliases and forwards."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION,
+     "Change nothing. Only count the mail that would be deleted, and warn if the removal would leave a mailbox that "
+     "nobody can read."},
     {NULL},
 };
 
 static const struct verb_cell user_remove_fields[] = {
-    {"kept", CELL_BOOL, "whether `user restore` can bring it back"},
-    {"dropped_recipients", CELL_NUMBER, "of the user's mail that had not left yet"},
-    {"deleted_messages", CELL_NUMBER, "the number of messages that would be deleted; only given with `dry_run`"},
-    {"deleted_bytes", CELL_BYTES, "the size of those messages; only given with `dry_run`"},
+    {"kept", CELL_BOOL, "Whether the removed account is retained, so that `user restore` can restore it."},
+    {"dropped_recipients", CELL_NUMBER,
+     "Number of recipients of the user's queued outgoing mail that were dropped with the account."},
+    {"deleted_messages", CELL_NUMBER, "Number of messages that would be deleted. Returned only with `dry_run`."},
+    {"deleted_bytes", CELL_BYTES, "Total size of the messages that would be deleted. Returned only with `dry_run`."},
     {NULL},
 };
 
@@ -116,8 +121,8 @@ static enum err user_remove_run(struct verb *v)
 VERB(user_remove) = {
     .name = "user remove",
     .group = GROUP_USERS,
-    .help = "delete an account and all its mail, also what has not left yet; --erase: keep nothing of this address for "
-            "`user restore`; --from-aliases: also take it off its tenant's aliases and forwards",
+    .help = "delete an account and all its mail, including queued outgoing mail; with --erase, nothing is retained for "
+            "`user restore`; --from-aliases also removes the address from its tenant's aliases and forwards",
     .params = user_remove_params,
     .fields = user_remove_fields,
     .missing = VERB_NO_USER,

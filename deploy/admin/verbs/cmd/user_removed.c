@@ -6,16 +6,16 @@
 #include "proto/message/mail_address.h"
 
 static const struct verb_param user_removed_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only those of this domain"},
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "List only the removed accounts of this domain."},
     {NULL},
 };
 
 static const struct verb_cell user_removed_rows[] = {
-    {"user", CELL_TEXT, "the address that it had"},
-    {"account", CELL_NUMBER, "its id, for `user restore`"},
-    {"removed", CELL_TIME, "when it was removed"},
-    {"messages", CELL_NUMBER, "how many it has"},
-    {"bytes", CELL_BYTES, "their size"},
+    {"user", CELL_TEXT, "Address that the account had when it was removed."},
+    {"account", CELL_NUMBER, "ID of the removed account, for use with `user restore`."},
+    {"removed", CELL_TIME, "Time at which the account was removed."},
+    {"messages", CELL_NUMBER, "Number of messages in the removed account."},
+    {"bytes", CELL_BYTES, "Total size of the messages in the removed account."},
     {NULL},
 };
 
@@ -41,7 +41,7 @@ static enum err user_removed_run(struct verb *v)
 VERB(user_removed) = {
     .name = "user removed",
     .group = GROUP_RUNNING,
-    .help = "list the removed accounts that `user restore` can bring back",
+    .help = "list the removed accounts that `user restore` can still restore",
     .params = user_removed_params,
     .rows = user_removed_rows,
     .forms = FORMS_ALL,

@@ -11,15 +11,17 @@
 #include "proto/message/mail_address.h"
 
 static const struct verb_param user_rename_params[] = {
-    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
-    {"new_address", PARAM_NEW_ADDRESS, PARAM_ARG | PARAM_OWNED, "the new address and login", .member = "to"},
-    {"no_alias", PARAM_FLAG, PARAM_OPTION, "the old address gets no more mail"},
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "Current email address of the user."},
+    {"new_address", PARAM_NEW_ADDRESS, PARAM_ARG | PARAM_OWNED,
+     "New email address of the user, which is also the new login name.", .member = "to"},
+    {"no_alias", PARAM_FLAG, PARAM_OPTION,
+     "Do not keep the old address as an alias, so that its mail no longer reaches the user."},
     {NULL},
 };
 
 static const struct verb_cell user_rename_fields[] = {
-    {"from", CELL_TEXT, "the old address, as it was stored"},
-    {"to", CELL_TEXT, "the new one"},
+    {"from", CELL_TEXT, "Old address of the user, in the spelling in which it was stored."},
+    {"to", CELL_TEXT, "New address of the user."},
     {NULL},
 };
 
@@ -100,7 +102,7 @@ static enum err rename_explain(struct verb *v, const struct user_rename_renaming
     }
     if (e == ERR_EXISTS && !r->refused) {
         verb_code(v, "address_taken");
-        return verb_fail(v, e, "new_address", "%s is a user already, or an alias of others", to);
+        return verb_fail(v, e, "new_address", "%s is a user already, or an alias that delivers to someone else", to);
     }
     if (e == ERR_NOTFOUND && r->found) {
         return verb_missing(v, e, to, VERB_NO_DOMAIN);
@@ -134,7 +136,7 @@ static enum err user_rename_run(struct verb *v)
 VERB(user_rename) = {
     .name = "user rename",
     .group = GROUP_USERS,
-    .help = "give an account another address and login; the old address stays as an alias, unless --no-alias",
+    .help = "change a user's address and login name; the old address is kept as an alias, unless --no-alias is given",
     .params = user_rename_params,
     .fields = user_rename_fields,
     .missing = VERB_NO_USER,

@@ -20,17 +20,20 @@
 #define LOCKED_PAUSE_MS 100
 
 static const struct verb_param user_restore_params[] = {
-    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the address of the removed user"},
-    {"as", PARAM_NEW_ADDRESS, PARAM_OPTION | PARAM_OWNED, "the address that the user is to have",
-     .label = "NEW-ADDRESS", .member = "to"},
-    {"account", PARAM_NUMBER, PARAM_OPTION, "which one, as `user removed` lists it", .label = "ID", .min = 1},
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "Email address of the removed user."},
+    {"as", PARAM_NEW_ADDRESS, PARAM_OPTION | PARAM_OWNED,
+     "Restore the user under this address instead of the original one.", .label = "NEW-ADDRESS", .member = "to"},
+    {"account", PARAM_NUMBER, PARAM_OPTION,
+     "ID of the account to restore, as listed by `user removed`. The default is the most recently removed account with "
+     "this address.",
+     .label = "ID", .min = 1},
     {NULL},
 };
 
 static const struct verb_cell user_restore_fields[] = {
-    {"user", CELL_TEXT, "the address that it has now"},
-    {"account", CELL_NUMBER, "its id"},
-    {"messages", CELL_NUMBER, "how many it has"},
+    {"user", CELL_TEXT, "Address of the restored user."},
+    {"account", CELL_NUMBER, "ID of the restored account."},
+    {"messages", CELL_NUMBER, "Number of messages in the restored account."},
     {NULL},
 };
 
@@ -184,9 +187,11 @@ static enum err kept_owner_check(struct verb *v, struct restoring *r)
         return ERR_PERM;
     }
     if (r->move.from != 0 && r->move.from != r->move.to && r->wanted == 0) {
-        return verb_fail(v, ERR_PERM, "account",
-                         "the account %" PRIu64 " was another tenant's; name it with --account to hand its mail over",
-                         r->found->account);
+        return verb_fail(
+            v, ERR_PERM, "account",
+            "the account %" PRIu64
+            " was another tenant's; to transfer its mail to this tenant, select it explicitly with --account",
+            r->found->account);
     }
     return OK;
 }
@@ -228,9 +233,9 @@ static void shares_restore(struct verb *v, const struct restoring *r)
 {
     const struct account_ref owner = owner_of(r);
     if (verb_share_announce(v, &owner) != OK) {
-        verb_warn_on(
-            v, r->name,
-            "if it shares with anyone, give one such right again to have that listed (see `pillarbox ctl share add`)");
+        verb_warn_on(v, r->name,
+                     "folders that this user shares with `anyone` may not be listed for other users; grant one such "
+                     "right again to fix that (see `pillarbox ctl share add`)");
     }
 }
 
@@ -242,7 +247,8 @@ static void source_loss_warn(struct verb *v, const struct restoring *r)
         verb_account_read(v, r->shard, (struct account_id){r->found->account}, &row) == OK && row->remote != NULL &&
         row->remote->period > 0) {
         verb_warn_on(v, r->name,
-                     "it has no source under this address; if it was remote, it has only the imported mail");
+                     "the account has no source under this address; if it was remote, it contains only the mail that "
+                     "was already imported");
     }
 }
 
@@ -257,9 +263,9 @@ static enum err user_restore_run(struct verb *v)
     if (e == ERR_EXISTS) {
         verb_code(v, "address_taken");
         if (verb_form(v) == FORM_DATA) {
-            return verb_fail(v, e, "as", "%s is a user or an alias now; name another address", as);
+            return verb_fail(v, e, "as", "%s is a user or an alias now; choose another address", as);
         }
-        return verb_fail(v, e, "as", "%s is a user or an alias now; name another address with --as", as);
+        return verb_fail(v, e, "as", "%s is a user or an alias now; choose another address with --as", as);
     }
     if (r.found != NULL && !r.named) {
         return verb_missing(v, e, as, VERB_NO_DOMAIN);
@@ -280,10 +286,12 @@ static enum err user_restore_run(struct verb *v)
 VERB(user_restore) = {
     .name = "user restore",
     .group = GROUP_RUNNING,
-    .help = "bring back the account of this address that was removed last, within storage.undelete_retention",
+    .help = "restore the most recently removed account with this address; this is possible for "
+            "storage.undelete_retention after the removal",
     .params = user_restore_params,
     .fields = user_restore_fields,
-    .missing = "no such account is kept (see `pillarbox ctl user removed`, and storage.undelete_retention)",
+    .missing =
+        "no such account is kept for restoring (see `pillarbox ctl user removed`, and storage.undelete_retention)",
     .run = user_restore_run,
     .route = "POST /v1/users/{address}/restore",
     .role = ROLE_DOMAIN,

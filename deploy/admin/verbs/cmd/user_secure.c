@@ -20,32 +20,43 @@
 #include "proto/message/mail_address.h"
 
 static const struct verb_param user_secure_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only show what there is"},
-    {"password", PARAM_SECRET, PARAM_OPTION, "the new password; ctl asks for it also without this",
-     .summary = "the new password", .label = "Password"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "Change nothing. Only show what would be revoked, removed or held."},
+    {"password", PARAM_SECRET, PARAM_OPTION,
+     "New password for the user. ctl asks for it even if this option is omitted.",
+     .summary = "New password for the user.", .label = "Password"},
     {NULL},
 };
 
 static const struct verb_cell user_secure_fields[] = {
-    {"user", CELL_TEXT, "the address, as it is stored"},
-    {"dry_run", CELL_BOOL, "whether all was left as it is"},
-    {"new_password", CELL_BOOL, "whether the user gets one; not if it is off, or only another server has it"},
+    {"user", CELL_TEXT, "Email address of the user, in the spelling in which it is stored."},
+    {"dry_run", CELL_BOOL, "Whether this was a dry run, which changed nothing."},
+    {"new_password", CELL_BOOL,
+     "Whether the user gets a new password. False if the password is turned off, or if only another server checks it."},
     {"disables", CELL_BOOL,
-     "whether the user is disabled, since a login URL or an OAuth issuer would let the thief in"},
-    {"administrator", CELL_TEXT, "the user's role, which stays; none for other users"},
-    {"sessions", CELL_LIST, "of mail programs, which end", verb_session_cells},
-    {"tokens", CELL_LIST, "of the user, or made by the user or by such a token, which end", verb_secure_token_cells},
-    {"application_passwords", CELL_TEXTS, "the names of those that are removed"},
-    {"totp", CELL_BOOL, "whether there is a second factor, which is removed"},
-    {"recovery_address", CELL_TEXT, "the one that is removed, together with all links that set a password",
-     .optional = true},
-    {"forward", CELL_TEXTS, "the targets of the forward, which is removed"},
-    {"vacation", CELL_TEXT, "the text of an enabled reply, which is switched off and kept"},
-    {"scripts", CELL_LIST, "that run; those that can send mail are switched off and kept", verb_running_script_cells},
-    {"shares", CELL_LIST, "the rights on the user's folders, which stay", verb_share_cells},
-    {"blocked_senders", CELL_TEXTS, "the senders that the user has blocked, who stay blocked", .optional = true},
-    {"held_recipients", CELL_NUMBER, "of the queued and the scheduled mail, which is held"},
+     "Whether the user is disabled, because the attacker could otherwise still log in through a login URL or an OAuth "
+     "issuer."},
+    {"administrator", CELL_TEXT,
+     "The user's administrator role, which is not changed. Has no value if the user is not an administrator."},
+    {"sessions", CELL_LIST, "Open sessions of mail clients. They are closed.", verb_session_cells},
+    {"tokens", CELL_LIST,
+     "Tokens that are revoked: the user's own, and those created by the user or by one of these tokens.",
+     verb_secure_token_cells},
+    {"application_passwords", CELL_TEXTS, "Names of the application passwords that are removed."},
+    {"totp", CELL_BOOL, "Whether the user has a second factor (TOTP). It is removed."},
+    {"recovery_address", CELL_TEXT,
+     "The user's recovery address. It is removed, together with all links that set a password.", .optional = true},
+    {"forward", CELL_TEXTS, "Targets of the user's forward. The forward is removed."},
+    {"vacation", CELL_TEXT,
+     "Text of the user's vacation reply, if it is enabled. The reply is turned off, and its text is kept."},
+    {"scripts", CELL_LIST,
+     "The user's active Sieve scripts. Scripts that can send mail are deactivated, but not deleted.",
+     verb_running_script_cells},
+    {"shares", CELL_LIST, "Rights that other users have on the user's folders. They are not changed.",
+     verb_share_cells},
+    {"blocked_senders", CELL_TEXTS, "Senders that the user has blocked. They remain blocked.", .optional = true},
+    {"held_recipients", CELL_NUMBER,
+     "Number of recipients of the user's queued and scheduled mail, which is put on hold."},
     {NULL},
 };
 
@@ -67,7 +78,8 @@ static enum err new_password_make(struct verb *v, const Pb__Credentials *has, Pb
     TRY(verb_password_take(v, "password", &password));
     TRY(verb_password_is_set(&password, has, &same));
     if (same) {
-        verb_warn(v, "the user has this password already; unless you are repeating a run, set another one");
+        verb_warn(
+            v, "the user has this password already; unless you are repeating an interrupted run, set a different one");
     }
     return verb_password_make(v, &password, out);
 }
@@ -87,14 +99,15 @@ static enum err new_password_take(struct verb *v, const Pb__Credentials *has, st
 static void rest_warn(struct verb *v, const struct verb_secure *s, const Pb__ReadAccountResult *row, bool administrator)
 {
     if (s->external && !s->dry_run) {
-        verb_warn(v, "another server signs this user in, so the user is disabled: secure the account there, and then "
-                     "enable the user");
+        verb_warn(v, "the user has been disabled, because another server authenticates this user; secure the account "
+                     "there, and then enable the user");
     }
     if (administrator && !s->dry_run) {
-        verb_warn(v, "the user is an administrator: look in the audit log for what the thief has changed");
+        verb_warn(v, "the user is an administrator; check the audit log for changes that the attacker has made");
     }
     if (row->remote != NULL && row->remote->remote) {
-        verb_warn(v, "the account is remote: its source has a password, scripts and a queue of its own");
+        verb_warn(v, "the account is remote, so its old server has its own password, scripts and queue, which this "
+                     "command does not secure");
     }
 }
 
@@ -163,15 +176,15 @@ static enum err user_secure_run(struct verb *v)
     verb_list(v, "sessions");
     TRY(verb_session_rows(v, s.user.shard, s.user.id, &partial));
     if (partial) {
-        verb_warn(v, "the list of sessions is not whole; those that it lacks end too");
+        verb_warn(v, "the list of sessions is incomplete; sessions that are missing from it are closed too");
     }
     TRY(pass_run(v, &s, &queued));
     if (!s.dry_run) {
         TRY(verb_secure_repeat(v, &s, pass_run, &queued));
     }
     if (queued.unheld > 0) {
-        verb_warn(v, "some waiting mail was forwarded to mailboxes here and cannot be held: it has other recipients "
-                     "too, or waits for room");
+        verb_warn(v, "some waiting mail that was forwarded to local mailboxes cannot be held, because it also has "
+                     "other recipients or is waiting for free space");
     }
     verb_list(v, "shares");
     TRY(verb_share_rows(v, s.user, NULL));
@@ -183,8 +196,8 @@ static enum err user_secure_run(struct verb *v)
 VERB(user_secure) = {
     .name = "user secure",
     .group = GROUP_SENDING,
-    .help = "take a stolen account back: set a new password, end all other ways in and all that passes mail on, and "
-            "hold the queued mail",
+    .help = "secure a compromised account: set a new password, revoke all other access, stop all forwarding, and hold "
+            "the queued mail",
     .params = user_secure_params,
     .fields = user_secure_fields,
     .forms = FORMS_ALL,

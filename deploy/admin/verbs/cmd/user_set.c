@@ -13,22 +13,26 @@
 #include "proto/message/mail_address.h"
 
 static const struct verb_param user_set_params[] = {
-    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
-    {"password", PARAM_SECRET, PARAM_OPTION, "the password; without it or its hash the present one stays",
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "Email address of the user, which is also the login name."},
+    {"password", PARAM_SECRET, PARAM_OPTION,
+     "Password of the user. If neither a password nor a hash is given, the current password is kept.",
      .label = "Password", .excludes = "password_hash"},
-    {"password_hash", PARAM_SECRET, PARAM_OPTION, "its hash: crypt(3), Argon2, or one of Dovecot's {SCHEME}s",
-     .label = "Password hash"},
-    {"quota", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT, "of the user's mail; 0: none; default: the domain's",
+    {"password_hash", PARAM_SECRET, PARAM_OPTION,
+     "Hash of the user's password: crypt(3), Argon2, or one of Dovecot's {SCHEME} formats.", .label = "Password hash"},
+    {"quota", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT,
+     "Maximum total size of the user's mail. 0 means unlimited. The default is the domain's default quota.",
      .label = "BYTES", .member = "quota_bytes"},
-    {"quota_messages", PARAM_NUMBER, PARAM_OPTION, "the same for the number of messages", .label = "N"},
+    {"quota_messages", PARAM_NUMBER, PARAM_OPTION,
+     "Maximum number of messages that the user may store. 0 means unlimited.", .label = "N"},
     VERB_PROPERTY_PARAMS /* `disabled` and the other ordinary properties */
     {NULL},
 };
 
 static const struct verb_cell user_set_fields[] = {
-    {"user", CELL_TEXT, "the address, as it is stored"},
-    {"quota_bytes", CELL_BYTES, "the limit of the user's mail; 0: none", .title = "quota"},
-    {"quota_messages", CELL_NUMBER, "that of the number of messages; 0: none", .title = "message quota"},
+    {"user", CELL_TEXT, "Email address of the user, in the spelling in which it is stored."},
+    {"quota_bytes", CELL_BYTES, "Maximum total size of the user's mail. 0 means unlimited.", .title = "quota"},
+    {"quota_messages", CELL_NUMBER, "Maximum number of messages that the user may store. 0 means unlimited.",
+     .title = "message quota"},
     VERB_PROPERTY_CELLS /* `disabled` and the other ordinary properties */
     {NULL},
 };
@@ -164,7 +168,8 @@ static enum err user_write(struct verb *v, const char *address, const struct wan
     }
     if (e == ERR_NOTFOUND) {
         verb_code(v, "address_taken");
-        return verb_fail_on(v, ERR_EXISTS, "address", address, "it is an alias, or a user who is being removed");
+        return verb_fail_on(v, ERR_EXISTS, "address", address,
+                            "the address is an alias, or belongs to a user who is being removed");
     }
     TRY(e);
     return user_change(v, &user, w);
@@ -194,7 +199,8 @@ static enum err user_set_run(struct verb *v)
 VERB(user_set) = {
     .name = "user set",
     .group = GROUP_USERS,
-    .help = "make a user, or change one; the same password, or the same hash, ends no session",
+    .help =
+        "create a user, or change an existing one; setting the same password or hash again does not close any session",
     .params = user_set_params,
     .fields = user_set_fields,
     .forms = FORMS_ALL,

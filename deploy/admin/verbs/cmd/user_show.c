@@ -23,55 +23,67 @@
 #include "deploy/admin/verbs/users/properties.h"
 
 static const struct verb_param user_show_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {NULL},
 };
 
 static const struct verb_cell user_show_mailbox_cells[] = {
-    {"mailbox", CELL_TEXT, "its name"},
-    {"messages", CELL_NUMBER, "how many it has"},
-    {"unseen", CELL_NUMBER, "of those, without \\Seen"},
-    {"bytes", CELL_BYTES, "their size", .title = "size"},
+    {"mailbox", CELL_TEXT, "Name of the mailbox (folder)."},
+    {"messages", CELL_NUMBER, "Number of messages in the mailbox."},
+    {"unseen", CELL_NUMBER, "Number of unread messages in the mailbox, that is, messages without the \\Seen flag."},
+    {"bytes", CELL_BYTES, "Total size of the messages in the mailbox.", .title = "size"},
     {NULL},
 };
 
 static const struct verb_cell alias_cells[] = {
-    {"alias", CELL_TEXT, "its address, or @DOMAIN"},
-    {"kind", CELL_TEXT, "alias or catch-all"},
+    {"alias", CELL_TEXT, "Address of the alias, or @DOMAIN for a catch-all."},
+    {"kind", CELL_TEXT, "Type of the entry: alias or catch-all."},
     {NULL},
 };
 
 static const struct verb_cell user_show_fields[] = {
     VERB_USAGE_CELLS,
-    {"account", CELL_NUMBER, "the account's id"},
-    {"shard", CELL_NUMBER, "where it lives"},
+    {"account", CELL_NUMBER, "ID of the user's account."},
+    {"shard", CELL_NUMBER, "Number of the shard that stores the account."},
     VERB_PROPERTY_CELLS /* `disabled` and the other ordinary properties */
-    {"password_scheme", CELL_TEXT, "how the password is kept"},
-    {"password_imported", CELL_BOOL, "whether that is another server's hash"},
-    {"password_off", CELL_BOOL, "whether only application passwords and tokens count"},
-    {"application_passwords", CELL_NUMBER, "how many `password list` has"},
-    {"totp", CELL_BOOL, "whether signing in to the console needs a code", .only = FORM_JSON},
-    {"recovery_codes", CELL_NUMBER, "how many are left to take the place of such a code", .only = FORM_JSON},
-    {"app_passwords_only", CELL_BOOL, "whether the user's own password counts only for the console"},
-    {"last_login", CELL_TIME, "when the user last logged in, if ever; up to six hours behind",
+    {"password_scheme", CELL_TEXT, "Hash scheme with which the user's password is stored."},
+    {"password_imported", CELL_BOOL, "Whether the stored password hash was imported from another server."},
+    {"password_off", CELL_BOOL,
+     "Whether the user's password is turned off, so that only application passwords and tokens work."},
+    {"application_passwords", CELL_NUMBER, "Number of application passwords that the user has."},
+    {"totp", CELL_BOOL, "Whether the user must enter a one-time code (TOTP) to sign in to the console.",
+     .only = FORM_JSON},
+    {"recovery_codes", CELL_NUMBER, "Number of unused recovery codes. Each can be entered instead of a one-time code.",
+     .only = FORM_JSON},
+    {"app_passwords_only", CELL_BOOL,
+     "Whether mail clients must use application passwords, so that the user's own password works only in the console."},
+    {"last_login", CELL_TIME,
+     "Time of the user's last login, if there was one. The value can be up to six hours out of date.",
      .only = FORM_TABLE | FORM_JSON},
-    {"login_names", CELL_TEXTS, "under which the user also logs in"},
-    {"source", CELL_TEXT, "the old server from which the account moves in, or has moved"},
-    {"state", CELL_TEXT, "local; remote, while the source serves it; or held, while nobody does"},
-    {"text_index", CELL_BOOL, "whether the user's mail is indexed"},
+    {"login_names", CELL_TEXTS, "Additional names that the user can log in with."},
+    {"source", CELL_TEXT,
+     "Name of the old server (source) that the account is being migrated from, or was migrated from."},
+    {"state", CELL_TEXT,
+     "Migration state of the account: local (served by this cluster), remote (still served by the old server), or held "
+     "(frozen, and served by neither)."},
+    {"text_index", CELL_BOOL, "Whether the user's mail has a full-text index."},
     VERB_NAMESPACE_CELLS,
-    {"forward", CELL_TEXTS, "where a forward takes the user's mail in the end; for a customer, its targets"},
-    {"sieve_script", CELL_TEXT, "the active script"},
-    {"blocked_senders", CELL_NUMBER, "entries on that list"},
-    {"allowed_senders", CELL_NUMBER, "entries on that list"},
-    {"identities", CELL_TEXTS, "what `identity add` has granted", .title = "may also send as"},
-    {"queued_recipients", CELL_NUMBER, "of mail that has not left yet"},
-    {"queued_since", CELL_TIME_MS, "when the oldest of it was accepted"},
-    {"held", CELL_TEXT, "why the account is held; empty if it is not"},
-    {"limits", CELL_LIST, "as `limit show` has them", verb_limit_cells},
-    {"mailboxes", CELL_LIST, "those that can hold mail", user_show_mailbox_cells},
-    {"aliases", CELL_LIST, "that lead to the user, by however many steps", alias_cells},
-    {"sessions", CELL_LIST, "as `session list` has them", verb_session_cells},
+    {"forward", CELL_TEXTS,
+     "Addresses to which the user's mail is forwarded, with aliases expanded. Callers who are limited to a tenant, "
+     "domain or user get the targets without expansion."},
+    {"sieve_script", CELL_TEXT, "Name of the user's active Sieve script."},
+    {"blocked_senders", CELL_NUMBER, "Number of entries in the user's list of blocked senders."},
+    {"allowed_senders", CELL_NUMBER, "Number of entries in the user's list of allowed senders."},
+    {"identities", CELL_TEXTS, "Additional sender addresses that the user has been granted with `identity add`.",
+     .title = "may also send as"},
+    {"queued_recipients", CELL_NUMBER, "Number of recipients of the user's outgoing mail that is still queued."},
+    {"queued_since", CELL_TIME_MS, "Time at which the user's oldest queued message was accepted."},
+    {"held", CELL_TEXT, "Reason why the user's outgoing mail is on hold. Empty if it is not on hold."},
+    {"limits", CELL_LIST, "Sending limits that apply to the user and their current use, as in `limit show`.",
+     verb_limit_cells},
+    {"mailboxes", CELL_LIST, "The user's mailboxes (folders) that can hold mail.", user_show_mailbox_cells},
+    {"aliases", CELL_LIST, "Aliases that deliver to the user, directly or through other aliases.", alias_cells},
+    {"sessions", CELL_LIST, "The user's open sessions, as in `session list`.", verb_session_cells},
     {NULL},
 };
 
@@ -257,8 +269,8 @@ static enum err user_show_run(struct verb *v)
 VERB(user_show) = {
     .name = "user show",
     .group = GROUP_USERS,
-    .help = "show all about a user: quota and use, login, forward, script, queued mail, limits, mailboxes, aliases, "
-            "sessions",
+    .help = "show a user's details: quota and usage, login settings, forward, Sieve script, queued mail, limits, "
+            "mailboxes, aliases and sessions",
     .params = user_show_params,
     .fields = user_show_fields,
     .forms = FORMS_ALL,

@@ -31,14 +31,16 @@ static enum err over_check(struct verb *v, const struct verb_param *p, const cha
     if (text[digits] != '\0' && config_bytes_parse(text, out) == OK) {
         return OK;
     }
-    return verb_refuse(v, p->name, "--over takes a share of the quota or a size: 90%%, 5GiB");
+    return verb_refuse(v, p->name, "--over takes a percentage of the quota or a size, such as 90%% or 5GiB");
 }
 
 static const struct verb_param user_usage_params[] = {
-    {"name", PARAM_WORD, PARAM_OPTIONAL_SUBJECT, "only this domain or user", .label = "DOMAIN | ADDRESS"},
-    {"sort", PARAM_CHOICE, PARAM_OPTION, "the order; the largest come first", .choices = "name|size|messages|percent",
-     .check = sort_check},
-    {"over", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "only users who use this much or more",
+    {"name", PARAM_WORD, PARAM_OPTIONAL_SUBJECT, "Report only on this domain or user.", .label = "DOMAIN | ADDRESS"},
+    {"sort", PARAM_CHOICE, PARAM_OPTION,
+     "Sort order of the users. With size, messages or percent, the largest values come first.",
+     .choices = "name|size|messages|percent", .check = sort_check},
+    {"over", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
+     "Report only users who use at least this much, given as a percentage of their quota or as a size.",
      .label = "PERCENT%|BYTES", .otherwise = "0B", .check = over_check},
     VERB_PAGE_PARAMS,
     {NULL},
@@ -47,11 +49,13 @@ static const struct verb_param user_usage_params[] = {
 static const struct verb_cell user_cells[] = {VERB_USAGE_CELLS, {NULL}};
 
 static const struct verb_cell user_usage_fields[] = {
-    {"users", CELL_LIST, "those who were chosen: all of them, unless a page is asked for", .cells = user_cells},
-    {"total_users", CELL_NUMBER, "their number"},
-    {"total_used_bytes", CELL_BYTES, "the size of their mail", .title = "total used"},
-    {"total_used_messages", CELL_NUMBER, "the number of their messages", .title = "total messages"},
-    {"total_kept_bytes", CELL_BYTES, "of their expunged mail that can be brought back", .title = "total kept"},
+    {"users", CELL_LIST, "Usage of each matching user. All matching users are returned, unless a page is requested.",
+     .cells = user_cells},
+    {"total_users", CELL_NUMBER, "Number of users in the returned list."},
+    {"total_used_bytes", CELL_BYTES, "Total size of the mail of the listed users.", .title = "total used"},
+    {"total_used_messages", CELL_NUMBER, "Total number of messages of the listed users.", .title = "total messages"},
+    {"total_kept_bytes", CELL_BYTES, "Total size of the listed users' expunged mail that can still be restored.",
+     .title = "total kept"},
     {NULL},
 };
 
@@ -201,7 +205,7 @@ static enum err sorted_page_cut(struct verb *v, struct user_usage_report *r)
     struct user *all = users_of(r, &n);
     const struct slice after = slice_str(verb_text_or(v, "after", ""));
     if (after.n > 0 && slice_u64(after, &before) != OK) {
-        return verb_refuse(v, "after", "this is not where a page has ended");
+        return verb_refuse(v, "after", "the cursor is not valid; use the one that the previous page returned");
     }
     const size_t first = size_min(before, n);
     const size_t taken = size_min(n - first, verb_page_limit(v));
@@ -256,7 +260,8 @@ static enum err user_usage_run(struct verb *v)
 VERB(user_usage) = {
     .name = "user usage",
     .group = GROUP_USERS,
-    .help = "report what users store, with totals; --over 90% or 5GiB: only those who use that much or more",
+    .help = "report how much mail each user stores, with totals; --over 90% or --over 5GiB lists only users who use at "
+            "least that much",
     .params = user_usage_params,
     .fields = user_usage_fields,
     .forms = FORMS_ALL,

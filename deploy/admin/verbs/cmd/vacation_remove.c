@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/users/vacation.h"
 
 static const struct verb_param vacation_remove_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {NULL},
 };
 
@@ -23,7 +23,7 @@ static enum err vacation_remove_run(struct verb *v)
 VERB(vacation_remove) = {
     .name = "vacation remove",
     .group = GROUP_USERS,
-    .help = "end a user's automatic reply, and forget its text",
+    .help = "turn off a user's automatic reply, and delete its text",
     .params = vacation_remove_params,
     .missing = VERB_NO_USER,
     .run = vacation_remove_run,

@@ -8,19 +8,23 @@
 static enum err moment_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_ms)
 {
     if (config_ms_parse(text, out_ms) == OK) {
-        return verb_refuse(v, p->name, "give a date or a time, such as 2026-11-30, and no duration");
+        return verb_refuse(v, p->name, "give a date or a time, such as 2026-11-30, instead of a duration");
     }
     return verb_type_check(v, p, text, out_ms);
 }
 
 static const struct verb_param vacation_set_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"enabled", PARAM_BOOL, PARAM_OPTION, "no keeps the text, and sends no replies; a new reply is enabled"},
-    {"subject", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED, "the reply's subject; one line",
-     .label = "TEXT"},
-    {"text", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED, "the reply's text; up to 8,000 bytes"},
-    {"from", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "when replies begin", .label = "TIME", .check = moment_check},
-    {"until", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "when they end", .label = "TIME", .check = moment_check},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
+    {"enabled", PARAM_BOOL, PARAM_OPTION,
+     "Whether automatic replies are sent. Turning them off keeps the text. A new reply is enabled by default."},
+    {"subject", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "Subject of the automatic reply. It must be a single line.", .label = "TEXT"},
+    {"text", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "Text of the automatic reply, at most 8,000 bytes."},
+    {"from", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "Time at which automatic replies start.", .label = "TIME",
+     .check = moment_check},
+    {"until", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE, "Time at which automatic replies stop.", .label = "TIME",
+     .check = moment_check},
     {NULL},
 };
 
@@ -75,7 +79,7 @@ static enum err vacation_set_run(struct verb *v)
 VERB(vacation_set) = {
     .name = "vacation set",
     .group = GROUP_USERS,
-    .help = "have a user's mail answered automatically; each sender gets one reply in 7 days",
+    .help = "set a user's automatic (vacation) reply; each sender gets at most one reply in 7 days",
     .params = vacation_set_params,
     .fields = verb_vacation_fields,
     .forms = FORMS_ALL,

@@ -7,23 +7,23 @@
 
 static const struct verb_param webhook_events_params[] = {
     VERB_WEBHOOK_PARAM,
-    {"state", PARAM_CHOICE, PARAM_OPTION, "only events in this state", .choices = "waiting|delivered|failed"},
+    {"state", PARAM_CHOICE, PARAM_OPTION, "List only events in this state.", .choices = "waiting|delivered|failed"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell webhook_events_rows[] = {
-    {"id", CELL_TEXT, "as the receiver gets it in webhook-id"},
-    {"time", CELL_TIME_MS, "when it happened"},
-    {"type", CELL_TEXT, "such as user.created"},
-    {"subject", CELL_TEXT, "the user or the domain, if it has one"},
-    {"state", CELL_TEXT, "waiting, delivered or failed"},
-    {"attempts", CELL_NUMBER, "since it happened, or was last sent again"},
-    {"last_attempt", CELL_TIME_MS, "when the last one ended", .only = FORM_JSON | FORM_DATA},
-    {"next_attempt", CELL_TIME_MS, "when the next one is due"},
-    {"status", CELL_NUMBER, "of the receiver's last HTTP answer"},
-    {"error", CELL_TEXT, "why there was no answer"},
-    {"body", CELL_TEXT, "the JSON that is posted", .only = FORM_JSON | FORM_DATA},
+    {"id", CELL_TEXT, "ID of the event, which the receiver gets in the webhook-id header."},
+    {"time", CELL_TIME_MS, "Time at which the event occurred."},
+    {"type", CELL_TEXT, "Type of the event, such as user.created."},
+    {"subject", CELL_TEXT, "The user or domain that the event is about, if any."},
+    {"state", CELL_TEXT, "Delivery state of the event: waiting, delivered or failed."},
+    {"attempts", CELL_NUMBER, "Number of delivery attempts since the event occurred or was last resent."},
+    {"last_attempt", CELL_TIME_MS, "Time at which the last delivery attempt ended.", .only = FORM_JSON | FORM_DATA},
+    {"next_attempt", CELL_TIME_MS, "Time at which the next delivery attempt is due."},
+    {"status", CELL_NUMBER, "HTTP status code of the receiver's last response."},
+    {"error", CELL_TEXT, "Reason why the last delivery attempt got no HTTP response."},
+    {"body", CELL_TEXT, "JSON body that is posted to the receiver.", .only = FORM_JSON | FORM_DATA},
     {NULL},
 };
 
@@ -102,12 +102,12 @@ static enum err webhook_events_run(struct verb *v)
 VERB(webhook_events) = {
     .name = "webhook events",
     .group = GROUP_CUSTOMERS,
-    .help = "list a webhook's events and what has come of each, the newest first",
+    .help = "list a webhook's events and the delivery state of each, newest first",
     .params = webhook_events_params,
     .rows = webhook_events_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_WEBHOOK,
-    .errors = {{ERR_INVAL, "no page of this list has ended there"}},
+    .errors = {{ERR_INVAL, "the cursor is not valid; use the one that the previous page returned"}},
     .run = webhook_events_run,
     .route = "GET /v1/webhooks/{name}/events",
     .role = ROLE_PROVIDER,

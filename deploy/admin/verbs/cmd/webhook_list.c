@@ -13,7 +13,7 @@ static enum err webhook_list_run(struct verb *v)
 VERB(webhook_list) = {
     .name = "webhook list",
     .group = GROUP_CUSTOMERS,
-    .help = "list the webhooks, and how many of their events wait or have failed",
+    .help = "list the webhooks, and how many of their events are waiting or have failed",
     .rows = verb_webhook_cells,
     .forms = FORMS_ALL,
     .run = webhook_list_run,

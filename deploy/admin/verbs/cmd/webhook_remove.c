@@ -18,7 +18,7 @@ static enum err webhook_remove_run(struct verb *v)
 VERB(webhook_remove) = {
     .name = "webhook remove",
     .group = GROUP_CUSTOMERS,
-    .help = "remove a webhook with its events, also those that wait",
+    .help = "remove a webhook and its events, including events that have not been delivered yet",
     .params = webhook_remove_params,
     .missing = VERB_NO_WEBHOOK,
     .run = webhook_remove_run,

@@ -8,12 +8,13 @@
 
 static const struct verb_param webhook_resend_params[] = {
     VERB_WEBHOOK_PARAM,
-    {"event", PARAM_WORD, PARAM_POSITION, "the id of an event in any state; without it, all that have failed"},
+    {"event", PARAM_WORD, PARAM_POSITION,
+     "ID of the event to resend, in any state. If omitted, all failed events are resent."},
     {NULL},
 };
 
 static const struct verb_cell webhook_resend_fields[] = {
-    {"events", CELL_NUMBER, "how many will be sent"},
+    {"events", CELL_NUMBER, "Number of events that will be sent again."},
     {NULL},
 };
 
@@ -65,7 +66,7 @@ static enum err webhook_resend_run(struct verb *v)
 VERB(webhook_resend) = {
     .name = "webhook resend",
     .group = GROUP_CUSTOMERS,
-    .help = "send one of a webhook's events again now, or all that have failed",
+    .help = "resend one of a webhook's events now, or all of its failed events",
     .params = webhook_resend_params,
     .fields = webhook_resend_fields,
     .traits = VERB_LONG,

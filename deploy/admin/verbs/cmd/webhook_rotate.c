@@ -6,7 +6,7 @@ static const struct verb_param webhook_rotate_params[] = {
 };
 
 static const struct verb_cell webhook_rotate_fields[] = {
-    {"secret", CELL_TEXT, "the new key of the signatures"},
+    {"secret", CELL_TEXT, "New secret with which the webhook's requests are signed."},
     {NULL},
 };
 
@@ -26,7 +26,8 @@ static enum err webhook_rotate_run(struct verb *v)
 VERB(webhook_rotate) = {
     .name = "webhook rotate",
     .group = GROUP_CUSTOMERS,
-    .help = "give a webhook a new secret, and show it once; the old one also signs for a day",
+    .help = "generate a new secret for a webhook, and show it once; for one day, requests are also signed with the old "
+            "secret",
     .params = webhook_rotate_params,
     .fields = webhook_rotate_fields,
     .missing = VERB_NO_WEBHOOK,

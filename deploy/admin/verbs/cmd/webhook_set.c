@@ -6,7 +6,8 @@ static enum err name_check(struct verb *v, const struct verb_param *p, const cha
     (void)out;
     if (!dir_tenant_name_valid(slice_str(text))) {
         return verb_fail(v, ERR_INVAL, p->name,
-                         "a webhook's name has up to 63 of a-z, 0-9, '.', '_' and '-', and begins with a-z or 0-9");
+                         "a webhook's name must consist of up to 63 characters from a-z, 0-9, '.', '_' and '-', and "
+                         "must begin with a-z or 0-9");
     }
     return OK;
 }
@@ -16,19 +17,20 @@ static enum err url_check(struct verb *v, const struct verb_param *p, const char
     struct external_url url;
     (void)out;
     if (external_url_split(text, &url) != OK) {
-        return verb_fail(
-            v, ERR_INVAL, p->name,
-            "a webhook's URL begins with https:// or http://, has up to 1,023 ASCII characters, and has no "
-            "user name, space or #");
+        return verb_fail(v, ERR_INVAL, p->name,
+                         "a webhook's URL must begin with https:// or http://, have at most 1,023 ASCII characters, "
+                         "and contain no user name, space or #");
     }
     return OK;
 }
 
 static const struct verb_param webhook_set_params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "the webhook", .check = name_check},
-    {"url", PARAM_WORD, PARAM_OPTION, "where events are posted; a new webhook needs it", .check = url_check},
-    {"event", PARAM_CHOICE, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE, "a type that it gets; none: all",
-     .label = "TYPE", .choices = WEBHOOK_TYPE_CHOICES, .member = "events"},
+    {"name", PARAM_WORD, PARAM_SUBJECT, "Name of the webhook.", .check = name_check},
+    {"url", PARAM_WORD, PARAM_OPTION, "URL to which events are posted. Required for a new webhook.",
+     .check = url_check},
+    {"event", PARAM_CHOICE, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE,
+     "Event types that the webhook receives. If the list is empty, it receives all types.", .label = "TYPE",
+     .choices = WEBHOOK_TYPE_CHOICES, .member = "events"},
     {NULL},
 };
 
@@ -64,7 +66,7 @@ static enum err webhook_change(struct verb *v, const Pb__Webhook *before, const 
     enum err e = verb_webhook_write(v, before, &op);
     if (e == ERR_QUOTA) {
         verb_code(v, "webhooks_limit");
-        return verb_fail(v, e, NULL, "a cluster has %d webhooks at most", WEBHOOKS_MAX);
+        return verb_fail(v, e, NULL, "a cluster can have at most %d webhooks", WEBHOOKS_MAX);
     }
     return e;
 }
@@ -90,7 +92,7 @@ static enum err webhook_set_run(struct verb *v)
 VERB(webhook_set) = {
     .name = "webhook set",
     .group = GROUP_CUSTOMERS,
-    .help = "make a webhook and show its secret once, or change where it posts which events",
+    .help = "create a webhook and show its secret once, or change the URL or event types of an existing webhook",
     .params = webhook_set_params,
     .fields = verb_webhook_cells,
     .forms = FORMS_ALL,

@@ -6,7 +6,7 @@ static const struct verb_param webhook_test_params[] = {
 };
 
 static const struct verb_cell webhook_test_fields[] = {
-    {"id", CELL_TEXT, "of the event; the webhook's list of events shows what has come of it"},
+    {"id", CELL_TEXT, "ID of the test event. The webhook's list of events shows whether it was delivered."},
     {NULL},
 };
 
@@ -31,7 +31,7 @@ static enum err webhook_test_run(struct verb *v)
 VERB(webhook_test) = {
     .name = "webhook test",
     .group = GROUP_CUSTOMERS,
-    .help = "queue a test event for a webhook, which is tried once, and give its id",
+    .help = "queue a test event for a webhook, and return its ID; delivery is attempted only once",
     .params = webhook_test_params,
     .fields = webhook_test_fields,
     .missing = VERB_NO_WEBHOOK,

@@ -146,7 +146,9 @@ enum err verb_missing(struct verb *v, enum err e, const char *subject, const cha
         return verb_fail_on(v, e, param_of(v, subject), subject, "%s", error_text(v->def, e));
     }
     if (e == ERR_UNSUPPORTED) {
-        return verb_fail(v, e, NULL, "not yet: some node runs an older version (see `pillarbox ctl cluster status`)");
+        return verb_fail(
+            v, e, NULL,
+            "not yet supported, because some node runs an older version (see `pillarbox ctl cluster status`)");
     }
     return verb_fail_on(v, e, NULL, subject, "%s", err_text(e));
 }

@@ -47,4 +47,4 @@ void verb_code(struct verb *v, const char *code);
 
 #define VERB_NO_USER "there is no such user (see `pillarbox ctl user list`)"
 #define VERB_NO_SUCH_DOMAIN "there is no such domain (see `pillarbox ctl domain list`)"
-#define VERB_NO_DOMAIN "its domain is not ours yet (see `pillarbox ctl domain add`)"
+#define VERB_NO_DOMAIN "the domain is not hosted here yet (see `pillarbox ctl domain add`)"

@@ -9,9 +9,11 @@
 
 /* Anybody can send any `after`, so it must not lead out of the scope. */
 #define VERB_PAGE_PARAMS                                                                                               \
-    {"after", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "where the page before has ended", .label = "CURSOR"},        \
+    {"after", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,                                                               \
+     "Cursor that the previous page returned. The list continues after it.", .label = "CURSOR"},                       \
     {                                                                                                                  \
-        "limit", PARAM_NUMBER, PARAM_OPTION, "at most so many rows", .label = "N", .min = 1, .max = VERB_PAGE_ROWS_MAX \
+        "limit", PARAM_NUMBER, PARAM_OPTION, "Maximum number of rows to return.", .label = "N", .min = 1,              \
+                                                                                  .max = VERB_PAGE_ROWS_MAX            \
     }
 
 /* Without `limit` the API gives VERB_PAGE_ROWS, and ctl all: SIZE_MAX. */

@@ -117,7 +117,8 @@ enum err verb_config(struct verb *v, struct config *out)
     if (reason.n == 0) {
         reason = slice_str(err_text(e));
     }
-    return verb_fail_plain(v, e, NULL, "the server's configuration cannot be read; name it with --config: %.*s",
+    return verb_fail_plain(v, e, NULL,
+                           "the server's configuration cannot be read; specify the file with --config: %.*s",
                            (int)reason.n, (const char *)reason.p);
 }
 
@@ -163,14 +164,14 @@ static enum err choice_check(struct verb *v, const struct verb_param *p, const c
             return OK;
         }
     }
-    return verb_misuse(v, p->name, "it is one of %s", p->choices);
+    return verb_misuse(v, p->name, "the value must be one of %s", p->choices);
 }
 
 static enum err bool_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     *out = strcmp(text, "yes") == 0 || strcmp(text, "true") == 0;
     if (*out == 0 && strcmp(text, "no") != 0 && strcmp(text, "false") != 0) {
-        return verb_misuse(v, p->name, "it is yes or no");
+        return verb_misuse(v, p->name, "the value must be yes or no");
     }
     return OK;
 }
@@ -179,7 +180,7 @@ static enum err number_check(struct verb *v, const struct verb_param *p, const c
 {
     const uint64_t max = p->max != 0 ? p->max : UINT64_MAX;
     if (slice_u64(slice_str(text), out) != OK || *out < p->min || *out > max) {
-        return verb_misuse(v, p->name, "it is a number from %" PRIu64 " to %" PRIu64, p->min, max);
+        return verb_misuse(v, p->name, "the value must be a number from %" PRIu64 " to %" PRIu64, p->min, max);
     }
     return OK;
 }
@@ -198,7 +199,7 @@ enum err verb_type_check(struct verb *v, const struct verb_param *p, const char 
     switch (p->type) {
     case PARAM_WORD:
         if (text[0] == '\0') {
-            return verb_misuse(v, p->name, "it is empty");
+            return verb_misuse(v, p->name, "the value must not be empty");
         }
         break;
     case PARAM_CHOICE:
@@ -214,7 +215,7 @@ enum err verb_type_check(struct verb *v, const struct verb_param *p, const char 
         break;
     case PARAM_DURATION:
         if (config_ms_parse(text, out_number) != OK) {
-            return verb_misuse(v, p->name, "it is a duration, such as 7d");
+            return verb_misuse(v, p->name, "the value must be a duration, such as 7d");
         }
         break;
     case PARAM_TIME:
@@ -246,13 +247,13 @@ static enum err arg_take(struct verb *v, struct arena *arena, const struct verb_
         return verb_misuse(v, arg->name, "there is no such parameter");
     }
     if (verb_param_is_flag(p) != (arg->text == NULL)) {
-        return verb_misuse(v, p->name, "a flag has no value, and any other parameter has one");
+        return verb_misuse(v, p->name, "a flag must not have a value, and any other parameter must have one");
     }
     struct verb_given *given = &v->given[p - v->def->params];
     struct verb_texts *texts = &given->texts;
     const bool repeated = (p->use & PARAM_REPEATED) != 0;
     if (texts->n > 0 && !repeated) {
-        return verb_misuse(v, p->name, "it is given twice");
+        return verb_misuse(v, p->name, "this parameter must not be given twice");
     }
     if ((p->use & PARAM_NULLABLE) != 0 && arg->text != NULL && arg->text[0] == '\0') {
         given->cleared = true;
@@ -282,16 +283,16 @@ static enum err use_check(struct verb *v, const struct verb_param *p)
     const bool given = verb_given(v, p->name);
     const bool cleared = verb_cleared(v, p->name);
     if (given && cleared) {
-        return verb_misuse(v, p->name, "one of its values is empty");
+        return verb_misuse(v, p->name, "an empty value cannot be combined with other values");
     }
     if (!given && !cleared && (p->use & PARAM_REQUIRED) != 0 && !any_given(v, p->excludes)) {
-        return verb_misuse(v, p->name, "it is missing");
+        return verb_misuse(v, p->name, "this parameter is required");
     }
     if (given && any_given(v, p->excludes)) {
-        return verb_misuse(v, p->name, "it does not go with %s", p->excludes);
+        return verb_misuse(v, p->name, "this parameter cannot be combined with %s", p->excludes);
     }
     if (given && p->needs != NULL && !any_given(v, p->needs)) {
-        return verb_misuse(v, p->name, "it needs %s", p->needs);
+        return verb_misuse(v, p->name, "this parameter requires %s", p->needs);
     }
     return OK;
 }

@@ -48,7 +48,7 @@ MUST_CHECK enum err verb_config(struct verb *v, struct config *out);
  * type and its limits. Says what is wrong. */
 MUST_CHECK enum err verb_type_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_number);
 
-#define VERB_BAD_SIZE "a size is a whole number of bytes, or of KiB, MiB, GiB or TiB: 5GiB, 1536MiB"
+#define VERB_BAD_SIZE "a size must be a whole number of bytes, KiB, MiB, GiB or TiB, such as 5GiB or 1536MiB"
 
 /* For verb_run: the first fills v->given from v->args, in the arena, and the second checks all. */
 MUST_CHECK enum err verb_params_take(struct verb *v, struct arena *arena);

@@ -20,7 +20,7 @@ static enum err quota_refuse(struct verb *v, const char *name, const Pb__Tenant 
     }
     const uint64_t all = t->limits->quota_bytes;
     verb_code(v, "quota_limit");
-    return verb_fail_on(v, ERR_LIMIT, NULL, name, "%s: the tenant's users share %s, of which %s is not given out",
+    return verb_fail_on(v, ERR_LIMIT, NULL, name, "%s: the tenant's users share %s, of which %s is still unassigned",
                         fault, verb_size_text(all, limit),
                         verb_size_text(all - u64_min(all, t->counts->quota_bytes), left));
 }

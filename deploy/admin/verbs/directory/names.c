@@ -121,7 +121,8 @@ enum err verb_user_find(struct verb *v, const char *address, const Pb__ResolvedT
     enum err e = verb_account_find(v, address, out);
     if (e == ERR_NOTFOUND && verb_resolve(v, address, &r) == OK && r->n_targets > 0 && r->targets[0]->account != 0 &&
         !verb_is_scoped(v)) {
-        snprintf(why, sizeof(why), "it is no user's own address, but leads to %s", r->targets[0]->name);
+        snprintf(why, sizeof(why), "this is not a user's own address, but an address that leads to %s",
+                 r->targets[0]->name);
     }
     return verb_missing(v, e, address, why);
 }

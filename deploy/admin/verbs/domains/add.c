@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/dkim.h"
 
-#define WITHOUT_KEYS "%s was added without DKIM keys (%s); `pillarbox ctl dkim rotate` makes them later"
+#define WITHOUT_KEYS "%s was added without DKIM keys (%s); create them later with `pillarbox ctl dkim rotate`"
 
 static enum err domain_store(struct verb *v, const char *domain, bool *out_new)
 {

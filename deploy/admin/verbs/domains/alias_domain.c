@@ -27,7 +27,7 @@ static enum err chain_check(struct verb *v, const struct aliasing *a)
     }
     verb_code(v, "alias_loop");
     return verb_fail_on(v, ERR_EXISTS, "domain", a->domain,
-                        "it would lead back to itself, or through too many alias domains");
+                        "the alias domain would lead back to itself, or through too many alias domains");
 }
 
 static enum err aliasing_check(struct verb *v, const struct aliasing *a, const struct verb_targets *old)
@@ -35,7 +35,7 @@ static enum err aliasing_check(struct verb *v, const struct aliasing *a, const s
     if (old->n > 0 && verb_targets_domain(old) == NULL) {
         verb_code(v, "has_catch_all");
         return verb_fail_on(v, ERR_EXISTS, "domain", a->domain,
-                            "it has a catch-all; remove that first (`pillarbox ctl alias remove @DOMAIN`)");
+                            "the domain has a catch-all; remove that first (`pillarbox ctl alias remove @DOMAIN`)");
     }
     return chain_check(v, a);
 }
@@ -52,7 +52,7 @@ static enum err alias_edit(struct verb *v, const struct verb_targets *old, struc
 {
     const struct aliasing *a = user;
     if (a->target == NULL && verb_targets_domain(old) == NULL) {
-        return verb_fail_on(v, ERR_INVAL, "domain", a->domain, "it is no alias domain");
+        return verb_fail_on(v, ERR_INVAL, "domain", a->domain, "the domain is not an alias domain");
     }
     if (a->target == NULL) {
         return OK;

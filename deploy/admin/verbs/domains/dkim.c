@@ -10,14 +10,16 @@
 #include "proto/message/domain_name.h"
 
 const struct verb_cell verb_dkim_key_cells[] = {
-    {"domain", CELL_TEXT, "whose key it is"},
-    {"selector", CELL_TEXT, "its name in DNS"},
-    {"algorithm", CELL_TEXT, "rsa or ed25519"},
-    {"state", CELL_TEXT, "pending, signing, retired or expired"},
-    {"note", CELL_TEXT, "what to do next, or since when it signs", .only = FORMS_TEXT},
-    {"sign_from", CELL_TIME, "when it began to sign; 0: not yet", .only = FORM_JSON},
-    {"sign_until", CELL_TIME, "when it stopped; 0: not yet", .only = FORM_JSON},
-    {"publish_until", CELL_TIME, "until when DNS must have it after that", .only = FORM_JSON},
+    {"domain", CELL_TEXT, "Domain that the DKIM key signs for."},
+    {"selector", CELL_TEXT, "DKIM selector, which identifies the key in DNS."},
+    {"algorithm", CELL_TEXT, "Signing algorithm of the key: rsa or ed25519."},
+    {"state", CELL_TEXT, "State of the key: pending, signing, retired or expired."},
+    {"note", CELL_TEXT, "What to do next with the key, or the time since which it has been signing.",
+     .only = FORMS_TEXT},
+    {"sign_from", CELL_TIME, "Time at which the key began to sign mail. 0 if it has not begun yet.", .only = FORM_JSON},
+    {"sign_until", CELL_TIME, "Time at which the key stopped signing mail. 0 if it has not stopped yet.",
+     .only = FORM_JSON},
+    {"publish_until", CELL_TIME, "Time until which a retired key must remain published in DNS.", .only = FORM_JSON},
     {NULL},
 };
 
@@ -45,7 +47,7 @@ static enum err domain_read(struct verb *v, const char *domain, struct verb_dkim
     Pb__Setting *setting = NULL;
     TRY(verb_domain_find(v, domain, &d->stored));
     if (verb_dns_name(v, d->stored, &d->domain) != OK) {
-        return verb_fail_on(v, ERR_INVAL, "domain", d->stored, "DNS can have no such name");
+        return verb_fail_on(v, ERR_INVAL, "domain", d->stored, "the domain is not a valid DNS name");
     }
     enum err e = verb_setting_get(v, PB__SETTING_KIND__SETTING_DKIM, d->stored, &setting);
     if (e != ERR_UNSUPPORTED) { /* an older node has no keys */

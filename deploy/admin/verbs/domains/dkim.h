@@ -7,12 +7,12 @@
 #include "frontend/sign/dkim_ring.h"
 
 // clang-format off
-#define VERB_DKIM_DOMAIN_PARAM {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the hosted domain"}
+#define VERB_DKIM_DOMAIN_PARAM {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "Name of a hosted domain."}
 /* For a descriptor's `errors`. */
 #define VERB_DKIM_ERRORS \
     {ERR_NOTFOUND, VERB_NO_SUCH_DOMAIN}, \
     {ERR_EXISTS, "another key has this selector (see `pillarbox ctl dkim list`)"}, \
-    {ERR_LIMIT, "the domain has too many keys, more than 64 KiB of them (see `pillarbox ctl dkim remove`)"}
+    {ERR_LIMIT, "the domain has too many keys: together they would exceed 64 KiB (see `pillarbox ctl dkim remove`)"}
 // clang-format on
 
 struct verb_dkim {

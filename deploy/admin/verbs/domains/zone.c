@@ -14,15 +14,18 @@
 #define TARGET_BYTES 300      /* two numbers and a name */
 
 const struct verb_cell verb_zone_cells[] = {
-    {"purpose", CELL_TEXT, "MX, SPF, DKIM and so on"},
-    {"name", CELL_TEXT, "the record's owner"},
-    {"type", CELL_TEXT, "its type"},
-    {"value", CELL_TEXT, "its data; no value if it is left out"},
-    {"note", CELL_TEXT, "advice, or why it is left out"},
-    {"status", CELL_TEXT, "of a check: how it compares with DNS"},
-    {"reason", CELL_TEXT, "of a check: what is wrong, or a remark"},
-    {"published", CELL_TEXT, "of a check: what DNS has of a wrong record, and of DMARC; else empty", .only = FORM_DATA},
-    {"summary", CELL_TEXT, "a sentence: what the record is for, or after a check its state", .only = FORM_DATA},
+    {"purpose", CELL_TEXT, "Purpose of the DNS record, such as MX, SPF or DKIM."},
+    {"name", CELL_TEXT, "Owner name of the DNS record."},
+    {"type", CELL_TEXT, "Type of the DNS record."},
+    {"value", CELL_TEXT, "Data of the DNS record. Has no value if the record is omitted."},
+    {"note", CELL_TEXT, "Advice about the DNS record, or the reason why it is omitted."},
+    {"status", CELL_TEXT, "After a DNS check: how the published record compares with the expected one."},
+    {"reason", CELL_TEXT, "After a DNS check: what is wrong with the published record, or a remark about it."},
+    {"published", CELL_TEXT,
+     "After a DNS check: the published data, if the record is wrong or is the DMARC record. Otherwise empty.",
+     .only = FORM_DATA},
+    {"summary", CELL_TEXT, "One sentence that explains the purpose of the DNS record or, after a DNS check, its state.",
+     .only = FORM_DATA},
     {NULL},
 };
 

@@ -3,7 +3,8 @@
 enum err health_evaluate(const struct health_survey *s, struct findings *f)
 {
     if (s->map == NULL) {
-        finding_add(f, CHECK_NO_STORAGE, "The storage node that was asked does not answer, or serves no cluster yet.");
+        finding_add(f, CHECK_NO_STORAGE,
+                    "The storage node that was queried does not answer, or is not part of a cluster yet.");
         return findings_end(f);
     }
     evaluate_cluster(s, f);

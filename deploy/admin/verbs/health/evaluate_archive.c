@@ -25,11 +25,11 @@ static void storage_classes_evaluate(const struct health_survey *s, struct findi
                             (health_sum(s, FIGURE_ARCHIVE_SINGLE) > 0 && health_max(s, FIGURE_ARCHIVE_BUCKETS) > 1);
     if (lacks_copy && health_sum(s, FIGURE_ARCHIVE_COLD) > 0) {
         finding_add(f, CHECK_ARCHIVE_STORAGE_CLASS,
-                    "Packs of the archive were found in a storage class that cannot be read at once.");
+                    "Packs of the archive were found in a storage class that cannot be read immediately.");
     }
     for (size_t i = 0; i < s->cold_backups.n; i++) {
-        finding_add(f, CHECK_BACKUP_STORAGE_CLASS, "A backup is in a storage class that cannot be read at once: %s.",
-                    s->cold_backups.at[i]);
+        finding_add(f, CHECK_BACKUP_STORAGE_CLASS,
+                    "A backup is in a storage class that cannot be read immediately: %s.", s->cold_backups.at[i]);
     }
 }
 
@@ -38,7 +38,7 @@ static void packs_evaluate(const struct health_survey *s, struct findings *f)
     const uint64_t lost = health_sum(s, FIGURE_ARCHIVE_LOST);
     const uint64_t single = health_sum(s, FIGURE_ARCHIVE_SINGLE);
     if (lost > 0) {
-        struct finding *finding = finding_add(f, CHECK_ARCHIVE_PACKS_LOST, "The archive has no sound copy of %s.",
+        struct finding *finding = finding_add(f, CHECK_ARCHIVE_PACKS_LOST, "The archive has no intact copy of %s.",
                                               findings_count(f, lost, "pack"));
         lost_users_name(&s->lost_users, f, finding);
     }
@@ -56,7 +56,8 @@ static void buckets_evaluate(const struct health_survey *s, const struct health_
     const Pb__Process *self = n->answer->self;
     if (health_figure(self, FIGURE_ARCHIVE_BUCKETS) != NULL && health_value(self, FIGURE_ARCHIVE_BUCKETS) == 0 &&
         health_sum(s, FIGURE_ARCHIVE_MESSAGES) > 0) {
-        finding_add(f, CHECK_ARCHIVE_NOT_CONFIGURED, "%s has no archive.url, but mail is archived.", n->title);
+        finding_add(f, CHECK_ARCHIVE_NOT_CONFIGURED, "%s has no archive.url, although the cluster has archived mail.",
+                    n->title);
     }
     if (health_rises(self, FIGURE_ARCHIVE_READ_FAILURES, READS_WITHIN_S) > 0) {
         finding_add(f, CHECK_ARCHIVE_READS_FAILING,
@@ -64,7 +65,8 @@ static void buckets_evaluate(const struct health_survey *s, const struct health_
             ->command = advice_log_command(f, s->pods, n->name);
     }
     if (health_value(self, FIGURE_ARCHIVE_UNREACHABLE) > 0) {
-        finding_add(f, CHECK_ARCHIVE_UNREACHABLE, "%s cannot reach a bucket of the archive, or is refused.", n->title)
+        finding_add(f, CHECK_ARCHIVE_UNREACHABLE, "%s cannot reach a bucket of the archive, or is denied access to it.",
+                    n->title)
             ->command = advice_log_command(f, s->pods, n->name);
     }
     if (health_rises(self, FIGURE_ARCHIVE_FAILURES, EVALUATE_HOUR_S) >= FAILURES_MIN) {

@@ -70,8 +70,9 @@ static void missing_evaluate(const struct health_survey *s, const struct health_
         x = finding_add(f, CHECK_CERTIFICATE_MISSING, "%s has no certificate, and refuses passwords without TLS.",
                         p->title);
         x->affected = "Its users cannot log in.";
-        x->action = "Set tls.certificate and tls.key, or turn ACME on, and restart it. Behind a proxy that ends TLS, "
-                    "set auth.insecure. If it serves no users, empty the keys of its ports with logins.";
+        x->action =
+            "Set tls.certificate and tls.key, or turn ACME on, and restart the process. Behind a proxy that terminates "
+            "TLS, set auth.insecure. If the process serves no users, clear the keys of its ports that accept logins.";
         x->command = NULL;
         return;
     }
@@ -167,7 +168,8 @@ static void renewal_advise(const struct ending *x, struct finding *found, struct
     }
     if (x->acme && x->figure->id == FIGURE_CERTIFICATE_S) {
         found->action = findings_text(
-            f, "%s If it is ACME's, `pillarbox ctl certificate list` says why it is not renewed.", found->action);
+            f, "%s If the certificate comes from ACME, `pillarbox ctl certificate list` shows why it is not renewed.",
+            found->action);
     }
 }
 

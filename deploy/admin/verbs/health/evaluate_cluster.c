@@ -33,10 +33,11 @@ static const char *leaderless_action(const struct health_survey *s, const char *
         return otherwise;
     }
     if (silent) {
-        return "A node that does not answer may lead them. Repair the way to it, or stop it so that others take over.";
+        return "A node that does not answer may be the leader of these shards. Repair the connection to it, or stop it "
+               "so that other nodes take over.";
     }
-    return "Most nodes run, so an election may be under way. If this lasts, start the nodes that are down: they have "
-           "the voters of these shards.";
+    return "Most nodes are running, so an election may be in progress. If the problem persists, start the nodes that "
+           "are down, because they hold the voters of these shards.";
 }
 
 static void lag_evaluate(const struct health_survey *s, struct findings *f)
@@ -59,14 +60,15 @@ static void failover_evaluate(const struct health_survey *s, struct findings *f)
     if (state == FAILOVER_STANDBY_SITE) {
         lag_evaluate(s, f);
     } else if (state == FAILOVER_REPLACED) {
-        finding_add(f, CHECK_SITE_REPLACED, "A standby site has replaced this cluster, which serves nobody any more.");
+        finding_add(f, CHECK_SITE_REPLACED,
+                    "A standby site has replaced this cluster, which no longer serves any users.");
     } else if (verb_is_restoring(s->map) && state == FAILOVER_NONE) {
-        finding_add(f, CHECK_RESTORING, "A restore has not ended, and the cluster serves nobody until it has.");
+        finding_add(f, CHECK_RESTORING, "A restore has not finished, and the cluster serves no users until it has.");
     } else if (verb_is_restoring(s->map)) {
-        finding_add(f, CHECK_RESTORING, "A promotion has not ended, and the cluster serves nobody until it has.")
+        finding_add(f, CHECK_RESTORING, "A promotion has not finished, and the cluster serves no users until it has.")
             ->action = "Wait for `cluster promote`, or run it again if it was interrupted.";
     } else if (state == FAILOVER_DRILL) {
-        finding_add(f, CHECK_DRILL, "This standby site serves as a drill. It sends no mail.");
+        finding_add(f, CHECK_DRILL, "This standby site is serving in a failover drill. It sends no mail.");
     }
 }
 
@@ -83,7 +85,7 @@ static void shards_evaluate(const struct health_survey *s, struct findings *f)
     }
     struct finding *x = finding_add(f, CHECK_SHARDS_WITHOUT_LEADER, "There is no leader in %zu of %zu shards%s.",
                                     s->leaderless, s->map->n_leaders, directory);
-    x->affected = findings_text(f, "Mail stands still for %s. Other mail servers try again later, and nothing is lost.",
+    x->affected = findings_text(f, "Mail is stopped for %s. Other mail servers try again later, and nothing is lost.",
                                 advice_share(s, f, stopped));
     x->action = leaderless_action(s, x->action);
 }
@@ -103,7 +105,8 @@ static void redundancy_evaluate(const struct health_survey *s, struct findings *
         pinned += s->map->pins[i]->n_nodes > 0 && s->map->pins[i]->n_nodes < VOTERS_REDUNDANT;
     }
     if (staying < VOTERS_REDUNDANT || verb_replicas(s->map) < VOTERS_REDUNDANT) {
-        finding_add(f, CHECK_NO_REDUNDANCY, "Shards have a single voter, so the loss of one node stops users.");
+        finding_add(f, CHECK_NO_REDUNDANCY,
+                    "Shards have a single voter, so the loss of one node stops service for its users.");
     } else if (pinned > 0) {
         finding_add(f, CHECK_NO_REDUNDANCY, "A pin leaves too few voters to survive the loss of a node in %s.",
                     findings_count(f, pinned, "shard"));
@@ -134,16 +137,16 @@ static const char *loss_affects(const struct health_survey *s, struct findings *
 static void absent_evaluate(const struct health_survey *s, const struct health_node *n, struct findings *f)
 {
     if (n->older) {
-        finding_add(f, CHECK_UNKNOWN, "%s runs an older version, which does not tell its health.", n->title)->action =
-            "Complete the upgrade. Until then the alert rules watch its disk, its damage and its queue.";
+        finding_add(f, CHECK_UNKNOWN, "%s runs an older version, which does not report its health.", n->title)->action =
+            "Complete the upgrade. Until then, rely on the alert rules to monitor the node's disk, damage and queue.";
         return;
     }
     struct finding *x = finding_add(f, CHECK_NODE_DOWN, "%s %s.", n->title, n->down ? "is down" : "does not answer");
     x->affected = loss_affects(s, f);
     if (is_silent(n)) {
         x->action = findings_text(f,
-                                  "If it runs, look at its disk, and at the way to its RPC address %s. Otherwise start "
-                                  "it. Stop no other node meanwhile.",
+                                  "If the node is running, check its disk, and the connection to its RPC address %s. "
+                                  "Otherwise start it. Do not stop any other node in the meantime.",
                                   n->row->rpc);
     }
     if (s->pods) {
@@ -155,12 +158,14 @@ static void ailing_evaluate(const struct health_survey *s, const struct health_n
 {
     const char *clock = verb_node_clock(f->arena, s->map, n->row);
     if (clock != NULL) {
-        finding_add(f, CHECK_NODE_AILING, "%s leaves its shards to other nodes: its clock is off by %s.", n->title,
-                    clock);
+        finding_add(f, CHECK_NODE_AILING, "%s is letting other nodes lead its shards, because its clock is off by %s.",
+                    n->title, clock);
     } else if (health_value(n->answer->self, FIGURE_FULL) > 0) {
-        finding_add(f, CHECK_NODE_AILING, "%s leaves its shards to other nodes: its disk is full.", n->title);
+        finding_add(f, CHECK_NODE_AILING, "%s is letting other nodes lead its shards, because its disk is full.",
+                    n->title);
     } else {
-        finding_add(f, CHECK_NODE_AILING, "%s leaves its shards to other nodes: its disk was full, or its clock off.",
+        finding_add(f, CHECK_NODE_AILING,
+                    "%s is letting other nodes lead its shards, because its disk was full or its clock was wrong.",
                     n->title);
     }
 }
@@ -172,7 +177,8 @@ static void leader_losses_evaluate(const struct health_node *n, struct findings 
         return;
     }
     struct finding *x =
-        finding_add(f, CHECK_LEADER_CHANGES, "%s has missed a leader %d times or more in half an hour, last %s ago.",
+        finding_add(f, CHECK_LEADER_CHANGES,
+                    "%s has lost contact with a leader %d times or more in half an hour, most recently %s ago.",
                     n->title, LOSSES, findings_duration(f, health_figure(self, FIGURE_LEADER_LOSSES)->rises_s[0]));
     x->command = advice_log_command(f, self->pod, n->name);
     if (health_rises(self, FIGURE_LEADER_LOSSES, LOSSES_OVER_S) == 0) {
@@ -185,12 +191,12 @@ static void node_evaluate(const struct health_survey *s, const struct health_nod
     const Pb__Process *self = n->answer->self;
     const uint64_t unreached = health_value(self, FIGURE_NODES_DOWN);
     if (unreached > 0 && verb_nodes_down(s->map) == 0) {
-        finding_add(f, CHECK_NODE_DOWN, "%s does not reach %" PRIu64 " of its peers.", n->title, unreached)->affected =
+        finding_add(f, CHECK_NODE_DOWN, "%s cannot reach %" PRIu64 " of its peers.", n->title, unreached)->affected =
             loss_affects(s, f);
     }
     if (health_value(self, FIGURE_STOP_DELAYED) > 0) {
-        finding_add(f, CHECK_NODE_SCALED_AWAY, "%s is being stopped, and serves on because a majority needs it.",
-                    n->title)
+        finding_add(f, CHECK_NODE_SCALED_AWAY,
+                    "%s is being stopped, but keeps serving because it is needed for a majority.", n->title)
             ->affected = "Nobody, until its pod's grace period ends. Then shards lose their majority.";
     }
     if (health_value(self, FIGURE_AILING) > 0) {
@@ -198,12 +204,13 @@ static void node_evaluate(const struct health_survey *s, const struct health_nod
     }
     leader_losses_evaluate(n, f);
     if (health_value(self, FIGURE_CONFIG_FALLBACK) > 0) {
-        finding_add(f, CHECK_CONFIG_REFUSED, "%s serves with its former configuration: the given one does not work.",
-                    n->title)
+        finding_add(f, CHECK_CONFIG_REFUSED,
+                    "%s is running with its previous configuration, because the new one does not work.", n->title)
             ->command = advice_log_command(f, self->pod, n->name);
     }
     if (health_figure(self, FIGURE_KUBERNETES_UP) != NULL && health_value(self, FIGURE_KUBERNETES_UP) == 0) {
-        finding_add(f, CHECK_KUBERNETES_SILENT, "%s cannot ask Kubernetes for its StatefulSet's scale.", n->title)
+        finding_add(f, CHECK_KUBERNETES_SILENT, "%s cannot read the scale of its StatefulSet from Kubernetes.",
+                    n->title)
             ->command = advice_log_command(f, true, n->name);
     }
 }
@@ -212,7 +219,8 @@ static void scale_evaluate(const struct health_survey *s, struct findings *f)
 {
     const uint64_t away = health_max(s, FIGURE_SCALED_AWAY);
     if (away > 0 && verb_nodes_down(s->map) > 0) {
-        finding_add(f, CHECK_NODE_SCALED_AWAY, "Storage pods were scaled away, and are not drained: %" PRIu64 ".", away)
+        finding_add(f, CHECK_NODE_SCALED_AWAY,
+                    "Number of storage pods that were scaled away without being drained: %" PRIu64 ".", away)
             ->affected = loss_affects(s, f);
     }
 }
@@ -228,7 +236,7 @@ static void risk_evaluate(const struct health_survey *s, const Pb__Process *node
         if (x->id == (uint32_t)id && x->value > 0 && x->label[0] != '\0') {
             finding_add(f, CHECK_SHARDS_AT_RISK, "The loss of %s %s would stop %s.", kind, x->label,
                         findings_count(f, (uint64_t)x->value, "shard"))
-                ->affected = findings_text(f, "Nobody yet. Mail would then stand still for %s.",
+                ->affected = findings_text(f, "Nobody yet. After such a loss, mail would stop for %s.",
                                            advice_share(s, f, (uint64_t)x->value));
         }
     }
@@ -250,11 +258,11 @@ static void placement_evaluate(const struct health_survey *s, struct findings *f
     const uint64_t used = health_max(s, FIGURE_CLUSTER_USED_BYTES);
     const uint64_t capacity = health_max(s, FIGURE_CLUSTER_CAPACITY_BYTES);
     if (sharing > 0) {
-        finding_add(f, CHECK_REPLICAS_ON_ONE_HOST, "Two replicas lie on one host in %s.",
+        finding_add(f, CHECK_REPLICAS_ON_ONE_HOST, "Two replicas are on the same host in %s.",
                     findings_count(f, sharing, "shard"));
     }
     if (health_max(s, FIGURE_BALANCE_BLOCKED) > 0) {
-        finding_add(f, CHECK_CLUSTER_UNEVEN, "The cluster cannot be evened out.");
+        finding_add(f, CHECK_CLUSTER_UNEVEN, "The cluster cannot be balanced.");
     }
     if (capacity > 0 && (double)used / (double)capacity > 0.8) {
         finding_add(f, CHECK_CLUSTER_FILLING, "The stores of all nodes together are %.0f%% full.",

@@ -9,7 +9,7 @@ void evaluate_ownership(const struct health_survey *s, struct findings *f)
     }
     if (health_max(s, FIGURE_BACKUP_IN_DOUBT) > 0) {
         finding_add(f, CHECK_BACKUP_OWNER_IN_DOUBT,
-                    "Another cluster, or a copy of this one, has backed up to the same place.");
+                    "Another cluster, or a copy of this one, has backed up to the same location.");
     }
     if (health_max(s, FIGURE_ARCHIVE_IN_DOUBT) > 0) {
         finding_add(f, CHECK_ARCHIVE_OWNER_IN_DOUBT,
@@ -18,7 +18,9 @@ void evaluate_ownership(const struct health_survey *s, struct findings *f)
     for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
         if (n->answer != NULL && health_value(n->answer->self, FIGURE_ARCHIVE_WRONG_BUCKETS) > 0) {
             finding_add(f, CHECK_ARCHIVE_WRONG_BUCKETS,
-                        "%s has other archive buckets than the cluster, or they lack a pack that it needs.", n->title)
+                        "%s uses different archive buckets from the rest of the cluster, or its buckets lack a pack "
+                        "that it needs.",
+                        n->title)
                 ->command = advice_log_command(f, s->pods, n->name);
         }
     }

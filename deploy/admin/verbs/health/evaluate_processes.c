@@ -65,20 +65,25 @@ static void frontends_evaluate(const struct health_survey *s, struct findings *f
     const struct knowledge k = knowledge_of(s);
     const bool none = role_count(s, PB__PROCESS__ROLE__FRONTEND, true) == 0;
     if (k.table_full) {
-        unknown_add(f, "More processes report than a node can list.", "Watch the others by the alert rules.");
+        unknown_add(f, "More processes are reporting than a node can list.",
+                    "Use the alert rules to monitor the remaining processes.");
     }
     if (k.unreported) {
-        unknown_add(f, "A frontend or relay runs an older version, which does not tell its health.",
-                    "Complete the upgrade. Until then the alert rules watch it.");
+        unknown_add(f, "A frontend or relay runs an older version, which does not report its health.",
+                    "Complete the upgrade. Until then, rely on the alert rules to monitor that process.");
     } else if (none && k.older) {
-        unknown_add(f, "Whether a frontend runs is not known, since older nodes get no reports.",
-                    "Complete the upgrade.");
+        unknown_add(
+            f,
+            "It is not known whether a frontend is running, because older nodes do not receive reports from frontends.",
+            "Complete the upgrade.");
     } else if (none && s->directory_leaderless) {
-        unknown_add(f, "No frontend reports. One that has started without a majority does so only when it is back.",
-                    "Bring the majority back, and ask again.");
+        unknown_add(f,
+                    "No frontend is reporting. A frontend that started while the cluster had no majority reports only "
+                    "once the majority is back.",
+                    "Bring a majority of the nodes back, and check again.");
     } else if (none && !k.listened && role_count(s, PB__PROCESS__ROLE__FRONTEND, false) == 0) {
         unknown_add(f, "No frontend has reported yet to the storage nodes, which have just started.",
-                    "Ask again in 15 seconds.");
+                    "Check again in 15 seconds.");
     } else if (none && verb_failover(s->map) != PB__FAILOVER_STATE__FAILOVER_STANDBY_SITE) {
         finding_add(f, CHECK_NO_FRONTEND, "No frontend runs.")->command = advice_state_command(f, s->pods, "");
     }
@@ -93,14 +98,19 @@ static void down_evaluate(const struct health_survey *s, const struct health_pro
                                     findings_duration(f, p->report->silent_ms / 1000));
     x->command = advice_state_command(f, p->report->pod, p->name);
     if (p->report->role == PB__PROCESS__ROLE__RELAY) {
-        x->affected = findings_text(f, "Mail that it had taken leaves late. Other relays that run: %zu.", others);
+        x->affected = findings_text(
+            f, "Mail that this relay was sending is delayed. Other relays that are running: %zu.", others);
     } else if (p->report->role == PB__PROCESS__ROLE__API) {
-        x->affected = findings_text(f, "Those who use its console or its API. Others that run: %zu.", others);
+        x->affected =
+            findings_text(f, "Users of this server's console or API. Other API servers that are running: %zu.", others);
     } else if (p->report->role == PB__PROCESS__ROLE__MX) {
-        x->affected = findings_text(f, "Other mail servers must try another. MX frontends that run: %zu.", others);
+        x->affected = findings_text(
+            f, "Other mail servers must try another MX frontend. MX frontends that are running: %zu.", others);
         x->severity = others == 0 ? HEALTH_CRITICAL : x->severity;
     } else {
-        x->affected = findings_text(f, "Its clients must connect to another. Other frontends that run: %zu.", others);
+        x->affected = findings_text(
+            f, "The clients of this frontend must connect to another one. Other frontends that are running: %zu.",
+            others);
     }
 }
 
@@ -111,7 +121,7 @@ static struct finding *event_evaluate(const struct health_process *p, struct fin
     if (health_rises(p->report, id, within_s) == 0) {
         return NULL;
     }
-    struct finding *x = finding_add(f, check, "%s %s, last %s ago.", p->title, what,
+    struct finding *x = finding_add(f, check, "%s %s, most recently %s ago.", p->title, what,
                                     findings_duration(f, health_figure(p->report, id)->rises_s[0]));
     x->command = advice_log_command(f, p->report->pod, p->name);
     return x;
@@ -137,7 +147,7 @@ static void unready_evaluate(const struct health_survey *s, const struct health_
 static void up_evaluate(const struct health_survey *s, const struct health_process *p, struct findings *f)
 {
     struct finding *x = event_evaluate(p, f, CHECK_STORAGE_UNREACHABLE, FIGURE_STORAGE_UNAVAILABLE, UNAVAILABLE_S,
-                                       "has got no answer from storage");
+                                       "got no answer from storage");
     if (x != NULL && health_rises(p->report, FIGURE_STORAGE_UNAVAILABLE, UNAVAILABLE_OVER_S) == 0) {
         x->severity = HEALTH_NOTE;
     }

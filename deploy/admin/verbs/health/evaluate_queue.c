@@ -26,7 +26,7 @@ static void held_evaluate(const struct health_survey *s, struct findings *f)
     if (held > 0) {
         finding_add(f, CHECK_ACCOUNT_HELD, "The outgoing mail of %s is held, by a sending limit or by an operator.",
                     findings_count(f, held, "account"))
-            ->affected = findings_text(f, "No mail of %s leaves for other servers.", names);
+            ->affected = findings_text(f, "No mail from %s is sent to other servers.", names);
     }
 }
 
@@ -37,7 +37,7 @@ static void held_mail_evaluate(const struct health_survey *s, struct findings *f
     if (parcels == 0) {
         return;
     }
-    const char *cause = "An earlier relay.hold, an operator or a failover has held it.";
+    const char *cause = "It was held by an earlier relay.hold setting, by an operator or by a failover.";
     for (const struct health_process *p = s->processes; p < s->processes + s->n_processes; p++) {
         if (p->up && p->report->relay_hold) {
             cause = findings_text(f, "The key relay.hold is set on %s.", p->title);
@@ -54,8 +54,8 @@ static void queue_node_evaluate(const struct health_node *n, struct findings *f)
     const uint64_t messages = health_value(self, FIGURE_QUEUE_MESSAGES);
     const uint64_t handoff_s = health_value(self, FIGURE_HANDOFF_AGE_S);
     if (health_value(self, FIGURE_QUEUE_RELAYS) == 0 && messages > 0 && health_value(self, FIGURE_QUEUE_UNSERVED) > 0) {
-        finding_add(f, CHECK_QUEUE_WITHOUT_RELAY, "No relay takes the queued mail of %s.", n->title)->affected =
-            findings_text(f, "The recipients of %s. Nothing is lost while it waits.",
+        finding_add(f, CHECK_QUEUE_WITHOUT_RELAY, "No relay is sending the queued mail of %s.", n->title)->affected =
+            findings_text(f, "The recipients of %s. Nothing is lost while the mail waits.",
                           findings_count(f, messages, "message"));
     }
     if (handoff_s > HANDOFF_S_MAX) {
@@ -63,8 +63,8 @@ static void queue_node_evaluate(const struct health_node *n, struct findings *f)
                     n->title, findings_duration(f, handoff_s));
     }
     if (health_rises(self, FIGURE_HANDOFFS_REFUSED, EVALUATE_HOUR_S) > 0) {
-        finding_add(f, CHECK_MAIL_GIVEN_UP, "%s has given up mail that it had accepted, within the last hour.",
-                    n->title);
+        finding_add(f, CHECK_MAIL_GIVEN_UP,
+                    "%s has given up delivering mail that it had accepted, within the last hour.", n->title);
     }
 }
 
@@ -82,15 +82,16 @@ void evaluate_queue(const struct health_survey *s, struct findings *f)
     }
     if (stopped > 0) {
         finding_add(f, CHECK_QUEUE_STOPPED, "The queue of %s is stopped.", findings_count(f, stopped, "shard"))
-            ->affected = findings_text(f, "The outgoing mail of %s waits: %s so far.", advice_share(s, f, stopped),
+            ->affected = findings_text(f, "The outgoing mail of %s is waiting: %s so far.", advice_share(s, f, stopped),
                                        findings_count(f, messages, "message"));
     }
     if (undeliverable > 0) {
-        finding_add(f, CHECK_MAIL_UNDELIVERABLE, "Mail has failed with nobody to tell, and is held: %s.",
+        finding_add(f, CHECK_MAIL_UNDELIVERABLE, "Mail has failed and is held, because there is nobody to notify: %s.",
                     findings_count(f, undeliverable, "parcel"));
     }
     if (webhooks > 0) {
-        finding_add(f, CHECK_WEBHOOK_FAILING, "Events of %s have waited for an hour, or were given up within a day.",
+        finding_add(f, CHECK_WEBHOOK_FAILING,
+                    "Events of %s have been waiting for an hour, or have failed permanently within the last day.",
                     findings_count(f, webhooks, "webhook"));
     }
     for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {

@@ -13,7 +13,8 @@ static const char *full_affects(const struct health_survey *s, const struct heal
     const bool directory = n->answer->n_leads > 0 && n->answer->leads[0] == 0;
     const size_t led = n->answer->n_leads - directory;
     if (led == 0) {
-        return "Nobody while other nodes lead its shards. A shard refuses mail once most of its replicas are full.";
+        return "Nobody, as long as other nodes lead this node's shards. A shard refuses mail once most of its replicas "
+               "are full.";
     }
     return findings_text(f, "New mail is refused for %s, and senders try again later. Users can read and delete mail.",
                          advice_share(s, f, led));
@@ -31,7 +32,8 @@ static void disk_evaluate(const struct health_survey *s, const struct health_nod
                     verb_size_text(health_value(self, FIGURE_RESERVE_BYTES), size))
             ->affected = full_affects(s, n, f);
     } else if (health_figure(self, FIGURE_FREE_BYTES) != NULL && room_bytes < enough_bytes) {
-        finding_add(f, CHECK_DISK_LOW, "%s has room for %s of mail.", n->title, verb_size_text(room_bytes, size));
+        finding_add(f, CHECK_DISK_LOW, "%s has only %s of free space left for mail.", n->title,
+                    verb_size_text(room_bytes, size));
     }
 }
 
@@ -42,8 +44,8 @@ static void damage_evaluate(const struct health_node *n, struct findings *f)
     const uint64_t damaged = health_value(self, FIGURE_REPLICAS_DAMAGED);
     const uint64_t disputed = health_value(self, FIGURE_REPLICAS_DISPUTED);
     if (unrepaired > 0 || damaged > 0) {
-        finding_add(f, CHECK_DAMAGE_UNREPAIRED, "%s has damage of which no good copy is at hand, in %s.", n->title,
-                    findings_count(f, u64_max(unrepaired, damaged), "place"));
+        finding_add(f, CHECK_DAMAGE_UNREPAIRED, "%s has damaged data for which no good copy is available, in %s.",
+                    n->title, findings_count(f, u64_max(unrepaired, damaged), "place"));
     }
     if (disputed > 0) {
         finding_add(f, CHECK_REPLICAS_DISPUTED, "The replicas of %s that %s leads differ, and no majority agrees.",

@@ -5,10 +5,10 @@
 #define IO_NAMES_MAX 8
 
 const struct verb_cell io_backend_cells[] = {
-    {"role", CELL_TEXT, "frontend, mx, relay or api"},
-    {"name", CELL_TEXT, "the name of the machine or pod"},
-    {"address", CELL_TEXT, "an address at which the process listens", .optional = true},
-    {"io_backend", CELL_TEXT, "io_uring or epoll"},
+    {"role", CELL_TEXT, "Role of the process: frontend, mx, relay or api."},
+    {"name", CELL_TEXT, "Name of the machine or pod on which the process runs."},
+    {"address", CELL_TEXT, "One of the addresses on which the process listens.", .optional = true},
+    {"io_backend", CELL_TEXT, "I/O backend that the process uses: io_uring or epoll."},
     {NULL},
 };
 

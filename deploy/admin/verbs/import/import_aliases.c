@@ -187,7 +187,7 @@ static enum err alias_end(struct verb *v, struct verb_import *job, const struct 
         return removal_add(v, job, item, (struct removal){.origin = item->origin, .line = e->line}, "is not active");
     }
     if (job->follows && item->origin == PB__ALIAS_ORIGIN__ORIGIN_VACATED) {
-        return removal_add(v, job, item, (struct removal){.origin = item->origin}, "is left from a rename");
+        return removal_add(v, job, item, (struct removal){.origin = item->origin}, "was left over from a rename");
     }
     if (!job->prunes_aliases || item->origin != PB__ALIAS_ORIGIN__ORIGIN_IMPORT ||
         (e != NULL && e->named && item->account == 0) || (!job->follows && leads_to_bad_entry(v, job, item))) {

@@ -53,7 +53,8 @@ enum err verb_import_attempt_end(struct verb *v, struct verb_import_attempt *a, 
         return OK;
     }
     pthread_mutex_lock(&a->job->messages_lock);
-    e = import_bad(&a->job->set, line, "%s is not as the file says: %s", address, a->reported ? a->text : err_text(e));
+    e = import_bad(&a->job->set, line, "%s could not be changed to match the file: %s", address,
+                   a->reported ? a->text : err_text(e));
     pthread_mutex_unlock(&a->job->messages_lock);
     return import_go_on(e);
 }

@@ -64,14 +64,15 @@ static enum err missing_decide(struct verb_import *job, const struct models *m, 
     }
     if (model != NULL) {
         return import_bad(&job->set, d->line,
-                          "the domain '%s' is not ours, and looks like a misspelling of '%s'; if it is right, make it "
-                          "with `pillarbox ctl domain add`",
+                          "the domain '%s' is not hosted here, and looks like a misspelling of '%s'; if it is correct, "
+                          "add it with `pillarbox ctl domain add`",
                           d->name, model);
     }
     if (!job->create_domains) {
-        return import_bad(&job->set, d->line,
-                          "the domain '%s' is not ours (addresses in the file: %zu); --create-domains makes it",
-                          d->name, ours->n_wanted);
+        return import_bad(
+            &job->set, d->line,
+            "the domain '%s' is not hosted here (addresses in the file: %zu); use --create-domains to add it", d->name,
+            ours->n_wanted);
     }
     ours->create = true;
     return import_note(&job->set, d->line, "the domain '%s' is new (addresses in the file: %zu)", d->name,
@@ -87,8 +88,8 @@ static enum err keys_check(struct verb *v, struct verb_import *job, const struct
         return OK;
     }
     TRY(e);
-    return import_note(&job->set, d->line, "the domain '%s' has no DKIM keys; `pillarbox ctl dkim rotate` makes them",
-                       d->name);
+    return import_note(&job->set, d->line,
+                       "the domain '%s' has no DKIM keys; create them with `pillarbox ctl dkim rotate`", d->name);
 }
 
 /* An export has aliases and former staff in domains that the office has not brought along. They are left out. */
@@ -188,7 +189,7 @@ static enum err local_user_note(struct verb *v, struct verb_import *job, const s
     }
     return import_note(&job->set, e->line,
                        "%s is added as a local user, although its domain has remote users; without --source, its mail "
-                       "at the old server stays there",
+                       "is not moved from the old server",
                        e->address);
 }
 

@@ -250,12 +250,12 @@ static enum err move_doubt(struct verb *v, const struct verb_import *job, const 
     const char *displaced = verb_import_former_name(&v->arena, to, h->account);
     TRY_ALLOC(displaced);
     if (h->was_missing && !verb_name_same(v, displaced, h->name)) {
-        *out_why = "who was missing from the panel";
+        *out_why = "who was missing from an earlier import";
         return OK;
     }
     TRY(verb_import_password_match(v, job, h->moves_to, h->shard, h->account, &match));
     if (match != DIGEST_SAME || h->moves_to->password == NULL) {
-        *out_why = "but not the text of its password";
+        *out_why = "but not the same password entry";
     }
     return OK;
 }
@@ -274,7 +274,7 @@ static enum err move_check(struct verb *v, struct verb_import *job, struct verb_
         return OK;
     }
     h->moves_to = NULL;
-    return import_note(&job->set, e->line, "%s has the id of %s, %s, and does not get that mailbox", e->address,
+    return import_note(&job->set, e->line, "%s has the id of %s, %s, so it does not take over that mailbox", e->address,
                        h->address, why);
 }
 
@@ -330,8 +330,8 @@ static enum err entry_block(struct verb_import *job, struct import_entry *e, con
         return OK;
     }
     e->bad = true;
-    return import_go_on(
-        import_bad(&job->set, e->line, "%s needs the mailbox of %s to be renamed, %s", e->address, h->address, why));
+    return import_go_on(import_bad(&job->set, e->line, "%s cannot be imported until the mailbox of %s is renamed, %s",
+                                   e->address, h->address, why));
 }
 
 /* Whoever was to come to its address stays too, and so on. */
@@ -349,7 +349,7 @@ static enum err holder_keep(struct verb_import *job, struct verb_import_holder *
 static enum err holder_check(struct verb_import *job, struct verb_import_holder *h)
 {
     if (h->remote) {
-        return holder_keep(job, h, "which waits for `pillarbox ctl account switch`");
+        return holder_keep(job, h, "which must wait for `pillarbox ctl account switch`");
     }
     const struct import_entry *reason = h->moves_to != NULL ? h->moves_to : h->successor;
     if (job->renames_done || h->refused || (reason != NULL && reason->bad)) {
@@ -371,7 +371,7 @@ static const char *displacement_cause(const struct verb_import_holder *h)
     if (id_compare(h->successor, h->id) == CHANGE_HOLDER) {
         return "has another id";
     }
-    return "was missing from the panel, and has another password";
+    return "was missing from an earlier import, and now has a different password";
 }
 
 static enum err holder_count(struct verb_import *job, const struct verb_import_holder *h)
@@ -388,8 +388,8 @@ static enum err holder_count(struct verb_import *job, const struct verb_import_h
     }
     if (h->moves_to != NULL) {
         c->users_renamed++;
-        return import_note(&job->set, h->moves_to->line, "%s has the id of %s, who is renamed", h->moves_to->address,
-                           h->address);
+        return import_note(&job->set, h->moves_to->line, "%s has the id of %s, so that user is renamed",
+                           h->moves_to->address, h->address);
     }
     c->users_displaced++;
     const char *former = verb_import_former_name(&job->set.arena, h->name, h->account);

@@ -16,10 +16,14 @@
 extern VERB(user_invite);
 
 const struct verb_cell verb_import_invitation_cells[] = {
-    {"user", CELL_TEXT, "the address"},
-    {"name", CELL_TEXT, "as the file has it"},
-    {"to", CELL_TEXT, "where the link is mailed; without one, a program asks for the user's invitation itself"},
-    {"url", CELL_TEXT, "of a link that is not mailed; never in the API, which stores the results of jobs"},
+    {"user", CELL_TEXT, "Email address of the invited user."},
+    {"name", CELL_TEXT, "Display name of the user, as given in the file."},
+    {"to", CELL_TEXT,
+     "Address to which the invitation link is mailed. If there is none, an API client must request the user's "
+     "invitation link separately."},
+    {"url", CELL_TEXT,
+     "The invitation link, if it is not mailed. Never returned by the API, because the API stores the results of "
+     "jobs."},
     {NULL},
 };
 
@@ -83,9 +87,10 @@ enum err verb_import_invitee_decide(struct verb *v, struct verb_import *job, str
     const enum err level = verb_require(v, FEATURE_RECOVERY);
     if (level == ERR_UNSUPPORTED) {
         e->bad = !found->is_user;
-        return e->bad
-                   ? import_bad(&job->set, e->line, "%s needs a password until all nodes run this version", e->address)
-                   : OK;
+        return e->bad ? import_bad(&job->set, e->line,
+                                   "%s needs a password, because invitations work only once all nodes run this version",
+                                   e->address)
+                      : OK;
     }
     TRY(level);
     if (found->is_user) {
@@ -164,9 +169,10 @@ static enum err entries_invite(struct verb *v, struct verb_import *job)
             failed = entry_invite(v, job, e, &end);
             verb_progress_add(&job->progress, 1);
             if (failed != OK) {
-                TRY(import_go_on(import_bad(&job->set, e->line,
-                                            "from here on nobody is invited yet, so repeat the import: %s",
-                                            end.why[0] != '\0' ? end.why : err_text(failed))));
+                TRY(import_go_on(
+                    import_bad(&job->set, e->line,
+                               "the users from this line on have not been invited yet, so repeat the import: %s",
+                               end.why[0] != '\0' ? end.why : err_text(failed))));
             }
         }
         job->found[i].invited = job->found[i].invited && failed == OK;

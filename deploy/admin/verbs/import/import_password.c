@@ -36,8 +36,10 @@ static void key_load(struct verb *v, struct verb_import *job)
     if (v->caller->import_key(v, !job->dry_run, &secret, &why) == OK) {
         job->key = digest_key_of(slice_trim(buf_slice(&secret)));
     } else if (job->update && !job->dry_run) {
-        verb_warn(v, "without a key, each run hashes clear passwords and puts unsalted hashes back: %.*s", (int)why.len,
-                  (const char *)buf_slice(&why).p);
+        verb_warn(v,
+                  "without an import key, each run hashes clear-text passwords again and replaces upgraded hashes with "
+                  "the file's unsalted ones: %.*s",
+                  (int)why.len, (const char *)buf_slice(&why).p);
     }
 }
 
@@ -249,6 +251,6 @@ void verb_import_weak_passwords_warn(struct verb *v, struct verb_import *job)
         }
     }
     if (n > 0) {
-        verb_warn(v, "passwords that are easy to guess: %zu, the first in line %u", n, first_line);
+        verb_warn(v, "number of passwords that are easy to guess: %zu; the first is in line %u", n, first_line);
     }
 }

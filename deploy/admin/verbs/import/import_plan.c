@@ -216,8 +216,8 @@ static enum err entries_compare(struct verb *v, struct verb_import *job)
 /* --- what follows --- */
 
 #define UNRECOGNISED                                                                                                   \
-    "was missing from the panel, may be another person, and is left alone; rename the user, or import it with the id " \
-    "-"
+    "was missing from an earlier import and may now be another person, so it is not changed; rename the user, or "     \
+    "import it with `-` as its id"
 
 /* NULL: it can be done. */
 static const char *entry_problem(const struct verb *v, const struct import_entry *e,
@@ -226,36 +226,37 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
     bool user = e->password != NULL || found->is_user;
     bool of_user = (properties_present(e->values) & ~PROPERTY_BIT(PROPERTY_NAME)) != 0;
     if (found->cut) {
-        return "stands in a last line without a line end, and its id or target looks cut";
+        return "is in the last line, which has no line ending, and its id or target looks truncated";
     }
     if (found->nobody != NULL && mail_address_is_whole_domain(found->nobody)) {
-        return "is an alias of a domain that is not ours; mail for a whole domain leaves only by `domain relay`";
+        return "is an alias of a domain that is not hosted here; to pass on the mail of a whole domain, use `domain "
+               "relay`";
     }
     if (found->is_alias_domain && e->n_targets > 0 && verb_is_scoped(v)) {
-        return "is an alias domain, and has no catch-all of its own";
+        return "is an alias domain, so it cannot have a catch-all of its own";
     }
     if (found->unreachable) {
         return "has a target to which no mail can be sent";
     }
     if (found->left_by_rename) {
-        return "is an alias of the same name in another domain, as `domain rename` leaves it, and cannot become a user "
-               "before that is removed";
+        return "is an alias of the same name in another domain, left by `domain rename`, and cannot become a user "
+               "until that alias is removed";
     }
     if (found->alias_stays) {
-        return "is an alias here, and cannot become a user before that is removed";
+        return "is an alias here, and cannot become a user until that alias is removed";
     }
     if (!user && verb_import_is_only_inactive(e)) {
         return NULL;
     }
     if (user && e->only_alias) {
-        return "is a user, and stands among the aliases of another address";
+        return "is a user, but the file lists it as an alias of another address";
     }
     if (!user && to_itself) {
-        return "is its own target, but no user: import the users first";
+        return "is its own target, but is not a user; import the users first";
     }
     if (!user && (of_user || (e->named && e->n_targets == 0 && !found->is_alias))) {
-        return "has no password, and is no user yet; the password * makes a user who cannot log in, and --invite one "
-               "who chooses it";
+        return "has no password, and is not a user yet; the password * creates a user who cannot log in, and --invite "
+               "lets the user choose a password";
     }
     return NULL;
 }
@@ -264,7 +265,7 @@ static enum err difference_note(struct verb_import *job, const struct import_ent
                                 const char *what)
 {
     return import_note(&job->set, e->line, "%s has %s %s here; %s", e->address, other, what,
-                       job->update ? "the file's counts" : "only --update changes that");
+                       job->update ? "the one from the file replaces it" : "only --update changes that");
 }
 
 static const char *staff_unchanged_reason(const struct verb_import_found *found)
@@ -276,7 +277,7 @@ static const char *staff_unchanged_reason(const struct verb_import_found *found)
         return "holds the mail of a person with another name, and is not changed; give the new person another "
                "address, or correct the user's name first";
     }
-    return "has another id here, and is left alone; if the ids only number the rows, skip that column";
+    return "has another id here, and is not changed; if the ids are only row numbers, skip that column";
 }
 
 static enum err differences_note(struct verb_import *job, const struct import_entry *e, unsigned changes)
@@ -290,7 +291,7 @@ static enum err differences_note(struct verb_import *job, const struct import_en
     }
     if ((changes & CHANGE_HOLDER) != 0) {
         return import_note(&job->set, e->line,
-                           "%s has another id here, and is left alone; --update --prune gives it a new mailbox",
+                           "%s has another id here, and is not changed; --update --prune gives it a new mailbox",
                            e->address);
     }
     if ((changes & CHANGE_PASSWORD) != 0) {
@@ -306,11 +307,10 @@ static enum err differences_note(struct verb_import *job, const struct import_en
         TRY(difference_note(job, e, "other", "targets"));
     }
     if (job->update && (changes & CHANGE_HASH) != 0) {
-        return import_note(
-            &job->set, e->line,
-            "%s has Argon2id here, and gets the file's hash until the next login; since the password may "
-            "be the same, sessions go on",
-            e->address);
+        return import_note(&job->set, e->line,
+                           "%s has Argon2id here, and gets the file's hash until the next login; sessions stay open, "
+                           "since the password may be the same",
+                           e->address);
     }
     return OK;
 }
@@ -356,7 +356,8 @@ static enum err inactive_note(struct verb_import *job, const struct import_entry
                            "%s is not active, and is left out; if it is a shared mailbox, add it as a team",
                            e->address);
     }
-    return import_note(&job->set, e->line, "%s is not active and no user, and is left out", e->address);
+    return import_note(&job->set, e->line, "%s is not active and is not an existing user, so it is left out",
+                       e->address);
 }
 
 /* Says what becomes of an entry whose targets are written, if that may be unexpected. */
@@ -405,7 +406,7 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
     }
     TRY(logins_decide(job, e));
     if (found->replaced != NULL) {
-        TRY(import_note(&job->set, e->line, "%s becomes a user, in the place of the alias of %s", e->address,
+        TRY(import_note(&job->set, e->line, "%s becomes a user, replacing the alias of %s", e->address,
                         found->replaced));
     }
     TRY(verb_import_source_note(job, e));

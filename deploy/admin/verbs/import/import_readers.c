@@ -60,8 +60,10 @@ void verb_import_readers_warn(struct verb *v, const struct verb_import *job)
             continue;
         }
         if (++n > DISABLED_EXAMINED_MAX) {
-            verb_warn(v, "only the teams of the first %d disabled users were checked for a remaining reader",
-                      DISABLED_EXAMINED_MAX);
+            verb_warn(
+                v,
+                "only the teams of the first %d disabled users were checked for whether a member can still read them",
+                DISABLED_EXAMINED_MAX);
             return;
         }
         verb_unread_teams_warn_without(v, user, &disabled, &examined);

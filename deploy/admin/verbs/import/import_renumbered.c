@@ -249,8 +249,8 @@ static enum err renumbering_refuse(struct verb *v, const char *sign)
     TRY_ALLOC(sign);
     verb_code(v, "renumbered_rows");
     return verb_fail(v, ERR_INVAL, "file",
-                     "nothing was written; %s, and the ids may only number the rows; for a staff list add "
-                     "--skip-column id, and for a panel add --trust-ids",
+                     "nothing was written; %s, and the ids may only be row numbers; for a staff list add --skip-column "
+                     "id, and for a panel's export add --trust-ids",
                      verb_safe(&v->arena, sign));
 }
 

@@ -16,15 +16,15 @@ static const char *forbidden_part(const struct import_entry *e, char room[PROBLE
     struct password_hash h;
     PROPERTY_FOREACH (p, properties_given(e->values)) {
         if (p->setter == SET_BY_PROVIDER) {
-            snprintf(room, PROBLEM_BYTES_MAX, "has %s, which only the provider can give", p->words);
+            snprintf(room, PROBLEM_BYTES_MAX, "has %s, which only the provider can set", p->words);
             return room;
         }
     }
     if (e->n_targets > 0 && mail_address_is_whole_domain(e->targets[0])) {
-        return "would become an alias domain, which is a setting of the domain";
+        return "would become an alias domain, which must be configured in the domain's settings instead";
     }
     if (e->password != NULL && hash_parse(slice_str(e->password), NULL, &h) == OK && h.costly) {
-        return "has a hash that asks for more time or memory than a login may take";
+        return "has a password hash that needs more time or memory than a login is allowed";
     }
     return NULL;
 }

@@ -116,6 +116,7 @@ enum err verb_import_source_note(struct verb_import *job, const struct import_en
     if (job->source == NULL || found->former == FORMER_NONE || !(is_new || found->lacks_source)) {
         return OK;
     }
-    return import_note(&job->set, e->line, "%s %s the source, which may have its former holder's mail", e->address,
-                       verb_import_may_get_source(job, e) ? "gets" : "does not get");
+    return import_note(&job->set, e->line,
+                       "%s %s the source, which may still have the mail of the address's former holder", e->address,
+                       verb_import_may_get_source(job, e) ? "is linked to" : "is not linked to");
 }

@@ -22,7 +22,7 @@ static enum err caller_check(struct verb *v, const struct verb_leave *l)
     }
     verb_code(v, "own_account");
     return verb_fail(v, ERR_PERM, "address",
-                     "you act with this user's rights, which would end; ask another administrator");
+                     "cannot run this for the user who owns or created your token; ask another administrator");
 }
 
 static bool is_on_source(const Pb__ReadAccountResult *row)
@@ -36,7 +36,8 @@ static enum err local_require(struct verb *v, const char *param, const Pb__ReadA
         return OK;
     }
     verb_code(v, "remote_account");
-    return verb_fail(v, ERR_LOCKED, param, "the mail of %s is still on its old server; wait for the switch",
+    return verb_fail(v, ERR_LOCKED, param,
+                     "the mail of %s is still on its old server; wait until the account has been switched",
                      verb_safe(&v->arena, row->name));
 }
 
@@ -68,7 +69,8 @@ static enum err target_check(struct verb *v, const struct verb_leave *l, const c
         return OK;
     }
     verb_code(v, "forward_reaches_nobody");
-    return verb_fail(v, ERR_INVAL, "forward", "mail for %s reaches nobody, or only the person who leaves",
+    return verb_fail(v, ERR_INVAL, "forward",
+                     "cannot forward to %s: mail for that address reaches nobody, or only the user who is leaving",
                      verb_safe(&v->arena, target));
 }
 
@@ -94,13 +96,15 @@ static enum err colleague_find(struct verb *v, struct verb_leave *l, uint64_t te
     TRY(store_optional(verb_account_find(v, verb_text(v, "folders_to"), &colleague)));
     if (colleague == NULL || colleague->account == l->user.id.v || colleague->tenant != tenant_id) {
         verb_code(v, "no_colleague");
-        return verb_fail(v, ERR_INVAL, "folders_to", "the folders can go only to another user of the same tenant");
+        return verb_fail(v, ERR_INVAL, "folders_to",
+                         "the folders can be copied only to another user of the same tenant");
     }
     l->copy = (struct verb_folder_copy){
         l->user, {.id = {colleague->account}, .shard = {colleague->shard}}, verb_text_or(v, "folder", l->user.name)};
     snprintf(l->copy.to.name, sizeof(l->copy.to.name), "%s", colleague->name);
     if (strchr(l->copy.parent, '/') != NULL) {
-        return verb_fail(v, ERR_INVAL, "folder", "the address cannot be a folder's name, so give --folder");
+        return verb_fail(v, ERR_INVAL, "folder",
+                         "the user's address cannot be used as a folder name; specify a name with --folder");
     }
     return OK;
 }
@@ -127,7 +131,8 @@ static enum err colleague_check(struct verb *v, struct verb_leave *l, const Pb__
     }
     verb_code(v, "colleague_quota");
     return verb_fail(v, ERR_LIMIT, "folders_to",
-                     "%s has no room for %" PRIu64 " messages of %s; raise that quota first",
+                     "the quota of %s is too small for %" PRIu64
+                     " more messages of %s in total; raise that quota first",
                      verb_safe(&v->arena, row->name), l->counts.missing, verb_size_text(l->counts.missing_bytes, size));
 }
 
@@ -142,8 +147,8 @@ static void new_mail_warn(struct verb *v, const struct verb_leave *l)
         }
     }
     if (targets.n > 0 && verb_require(v, FEATURE_LEAVER_FORWARD) == ERR_UNSUPPORTED) {
-        verb_warn(v, "the forward also passes on mail of catch-alls, rules and later lists; repeat this when all nodes "
-                     "run this version");
+        verb_warn(v, "the forward also passes on mail that arrives through catch-alls, rules and lists that are added "
+                     "later; to prevent that, repeat this once all nodes run this version");
     }
     if (targets.n == 0 && !l->remove && verb_mailbox_is_unread(v, l->user.name, l->user.name)) {
         verb_unread_warn(v, l->user.name);
@@ -158,7 +163,7 @@ static void stored_mail_warn(struct verb *v, const struct verb_leave *l)
     if (l->deleted_messages > 0) {
         verb_warn(v,
                   "messages that are deleted with the mailbox: %" PRIu64
-                  "; an earlier copy lacks those that came after it",
+                  "; a copy that was made earlier lacks the messages that have arrived since",
                   l->deleted_messages);
     }
 }
@@ -173,7 +178,8 @@ enum err verb_leave_check(struct verb *v, struct verb_leave *l)
         TRY(verb_require(v, FEATURE_LEAVERS));
         TRY(local_require(v, "address", row));
     } else if (is_on_source(row)) {
-        verb_warn(v, "the account is remote: its source has a password, scripts and a reply of its own");
+        verb_warn(v, "the account is remote, so its old server has its own password, scripts and automatic reply, "
+                     "which this command does not change");
     }
     TRY(verb_domain_owner(v, l->user.name, &domain));
     TRY(verb_leave_settings_check(v, l));

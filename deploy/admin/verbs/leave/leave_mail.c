@@ -28,8 +28,8 @@ static enum err mailbox_remove(struct verb *v, const struct verb_leave *l, uint6
     if (e == ERR_LOCKED) {
         verb_code(v, "mail_queued");
         return verb_fail(v, e, "remove",
-                         "all else is done, but the mailbox stays, since mail that it has sent or forwarded is still "
-                         "queued; repeat this when that has left or was dropped");
+                         "the mailbox was not removed, because mail that it has sent or forwarded is still queued; all "
+                         "other steps are done, so repeat this once that mail has been delivered or dropped");
     }
     return e;
 }
@@ -54,7 +54,9 @@ static enum err copy_and_remove(struct verb *v, struct verb_leave *l)
         verb_audit_forget(v->audit);
     }
     verb_code(v, "copy_incomplete");
-    return verb_fail(v, ERR_LOCKED, "remove", "the mailbox keeps changing, and so it stays; repeat this later");
+    return verb_fail(
+        v, ERR_LOCKED, "remove",
+        "the mailbox was not removed, because it keeps changing while it is being copied; repeat this later");
 }
 
 enum err verb_leave_mail(struct verb *v, struct verb_leave *l)

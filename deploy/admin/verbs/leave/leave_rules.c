@@ -14,10 +14,10 @@
 #define RULE_OWNERS_MAX 10000
 
 const struct verb_cell verb_leave_rule_cells[] = {
-    {"user", CELL_TEXT, "the colleague who owns the rule or script"},
-    {"script", CELL_TEXT, "the name of the script"},
-    {"rule", CELL_TEXT, "the name of the simple rule; no value for other scripts"},
-    {"target", CELL_TEXT, "the leaver's address, as the rule or script has it"},
+    {"user", CELL_TEXT, "Address of the colleague who owns the rule or script."},
+    {"script", CELL_TEXT, "Name of the colleague's Sieve script."},
+    {"rule", CELL_TEXT, "Name of the simple rule that redirects the mail. Has no value for other scripts."},
+    {"target", CELL_TEXT, "Address of the leaving user, as it is written in the rule or script."},
     {NULL},
 };
 
@@ -89,6 +89,6 @@ void verb_leave_rules(struct verb *v, const struct verb_leave *l, const struct v
     const enum err e = verb_users_settings_visit(
         v, verb_is_scoped(v) ? 0 : l->tenant, PB__SETTING_KIND__SETTING_HAS_SCRIPTS, colleague_scripts_check, &search);
     if (e != OK || search.in_domain > RULE_OWNERS_MAX || search.elsewhere > RULE_OWNERS_MAX) {
-        verb_warn(v, "some colleagues' rules were not searched, so further rules may name this person");
+        verb_warn(v, "some colleagues' rules were not searched, so more rules may redirect mail to this user");
     }
 }

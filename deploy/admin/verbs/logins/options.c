@@ -30,7 +30,7 @@ enum err verb_expires_check(struct verb *v, const struct verb_param *p, const ch
         ms = 0;
     }
     if (ms <= now_ms) {
-        return verb_refuse(v, p->name, "--expires: expected an age such as 90d, or a time to come such as 2040-06-30");
+        return verb_refuse(v, p->name, "--expires: expected an age such as 90d, or a future time such as 2040-06-30");
     }
     *out = (ms + 999) / 1000;
     return OK;

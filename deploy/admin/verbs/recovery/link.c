@@ -50,18 +50,19 @@ enum err verb_link_recipient_take(struct verb *v, const struct verb_recovery_use
     TRY(verb_recovery_address_make(v, u, address, out, &own));
     if (own) {
         verb_code(v, "own_mailbox");
-        return verb_fail(v, ERR_INVAL, "to", "that address leads to this same mailbox");
+        return verb_fail(v, ERR_INVAL, "to",
+                         "the link must go to an address that does not deliver to the user's own mailbox");
     }
     const Pb__ReadResolveResult *resolved = NULL;
     if (out->holder != 0) {
         TRY(verb_resolve(v, address, &resolved));
     }
     if (verb_resolved_is_large(resolved)) { /* The holder would not change with the list's members. */
-        return verb_fail(v, ERR_INVAL, "to", "a link cannot be sent to a large list");
+        return verb_fail(v, ERR_INVAL, "to", "a link cannot be sent to a large mailing list");
     }
     if (out->holder != 0 && u->role != ROLE_USER) { /* a weaker administrator may be able to read that mailbox */
         verb_code(v, "hosted_recipient");
-        return verb_fail(v, ERR_INVAL, "to", "an administrator needs an address that is not hosted here");
+        return verb_fail(v, ERR_INVAL, "to", "an administrator's link must go to an address that is not hosted here");
     }
     return OK;
 }
@@ -188,7 +189,7 @@ static enum err link_add_edit(struct verb *v, Pb__Recovery *io, void *user)
     if (made->row.kind != LINK_RESET || !made->mailed) {
         verb_recovery_links_drop(io, made->row.kind);
     } else if (io->confirmed == NULL || strcmp(io->confirmed->address, to) != 0) {
-        return verb_fail(v, ERR_LOCKED, NULL, "the recovery address has just been changed");
+        return verb_fail(v, ERR_LOCKED, NULL, "the recovery address has just been changed; try again");
     }
     io->links[io->n_links++] = &made->row;
     if (made->row.kind == LINK_INVITATION) {

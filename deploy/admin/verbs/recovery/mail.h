@@ -7,7 +7,8 @@
 #define VERB_LANGUAGE_PARAM                                                                                            \
     {                                                                                                                  \
         "language", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,                                                         \
-            "of the mail, such as de; one without texts gives English", .otherwise = "en"                              \
+            "Language of the email, such as de. If there is no translation for the language, English is used.",        \
+            .otherwise = "en"                                                                                          \
     }
 
 /* A message's queue id. */

@@ -141,7 +141,9 @@ enum err verb_recovery_require_open(struct verb *v, const struct verb_recovery_u
     TRY(verb_require(v, FEATURE_RECOVERY));
     if (u->external) {
         verb_code(v, "external_password");
-        return verb_fail(v, ERR_PERM, NULL, "another server signs this user in, or the password is off");
+        return verb_fail(v, ERR_PERM, NULL,
+                         "no password can be set for this user, because another server authenticates the user or the "
+                         "password is turned off");
     }
     if (!verb_recovery_is_open(u)) {
         verb_code(v, "disabled");
@@ -209,7 +211,7 @@ enum err verb_recovery_warn(struct verb *v, const char *name)
     Pb__Setting *stored;
     TRY(verb_setting_get(v, KIND, name, &stored));
     if (stored != NULL && stored->recovery->confirmed != NULL) {
-        verb_warn(v, "the user's recovery address can still set another password");
+        verb_warn(v, "the user's recovery address can still be used to reset the password");
     }
     return OK;
 }

@@ -34,7 +34,7 @@ enum err verb_limit_subject(struct verb *v, struct verb_limit_subject *out)
         name = LIMIT_CLUSTER;
     }
     if (name[0] == '-') {
-        return verb_misuse(v, "name", "it does not begin with a dash");
+        return verb_misuse(v, "name", "the name must not begin with a dash");
     }
     return verb_missing(v, subject_find(v, name, out), name, "there is no such user or domain");
 }
@@ -125,7 +125,7 @@ enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit, P
     struct verb_limit_subject subject = {.name = NULL};
     TRY(verb_limit_subject(v, &subject));
     if (editing.total && subject.user != NULL) {
-        return verb_refuse(v, "total", "--total is for a domain or --all");
+        return verb_refuse(v, "total", "--total can be used only with a domain or with --all");
     }
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_LIMITS, subject.name, limits_edit, &editing);
     *out = editing.now;

@@ -13,11 +13,15 @@
 #define LAYERS_MAX 3
 
 const struct verb_cell verb_limit_cells[] = {
-    {"scope", CELL_TEXT, "each: for one user; total: for all users of the domain or cluster together"},
-    {"limit", CELL_TEXT, "what is counted"},
-    {"used", CELL_NUMBER, "how much of it is used"},
-    {"max", CELL_NUMBER, "0: no limit; no value: as the frontends are configured"},
-    {"set_by", CELL_TEXT, "the user, the domain, * or the configuration's key"},
+    {"scope", CELL_TEXT,
+     "What the limit applies to: `each` for a single user, or `total` for all users of the domain or cluster "
+     "together."},
+    {"limit", CELL_TEXT, "Name of the sending limit, such as messages_hour or recipients_day."},
+    {"used", CELL_NUMBER, "Amount that currently counts against the limit."},
+    {"max", CELL_NUMBER,
+     "Value of the limit. 0 means unlimited. Has no value if the frontends' configuration determines the limit."},
+    {"set_by", CELL_TEXT,
+     "Where the limit is set: the user's address, the domain, * for the cluster, or the name of a configuration key."},
     {NULL},
 };
 

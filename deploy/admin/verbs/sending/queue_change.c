@@ -23,17 +23,21 @@ const struct verb_param verb_queue_change_params[] = {
 };
 
 static const struct verb_cell released_cells[] = {
-    {"user", CELL_TEXT, "whose account was held"},
-    {"recipients", CELL_NUMBER, "of its queued mail"},
+    {"user", CELL_TEXT, "Address of the user whose account was released from its hold."},
+    {"recipients", CELL_NUMBER, "Number of recipients of the account's queued mail."},
     {NULL},
 };
 
 const struct verb_cell verb_queue_change_fields[] = {
-    {"released", CELL_LIST, "the accounts that were released", released_cells, .only = FORM_DATA},
-    {"recipients", CELL_NUMBER, "how many were changed"},
-    {"accounts", CELL_NUMBER, "how many were released or held"},
-    {"pending", CELL_NUMBER, "parcels that are being sent, and are changed if that attempt fails"},
-    {"busy", CELL_NUMBER, "parcels that are being sent or moved, and were not changed"},
+    {"released", CELL_LIST, "Accounts that were released from their hold.", released_cells, .only = FORM_DATA},
+    {"recipients", CELL_NUMBER, "Number of queued recipients that were changed."},
+    {"accounts", CELL_NUMBER, "Number of accounts that were released or put on hold."},
+    {"pending", CELL_NUMBER,
+     "Number of parcels (groups of recipients of one message) that are being sent right now. They are changed only if "
+     "that attempt fails."},
+    {"busy", CELL_NUMBER,
+     "Number of parcels (groups of recipients of one message) that were not changed, because they are being sent or "
+     "moved."},
     {NULL},
 };
 
@@ -275,7 +279,7 @@ static enum err change_fail_unfound(struct verb *v, const struct queue_change *c
     }
     if (handoffs > 0) {
         return verb_fail_on(v, ERR_LOCKED, "id", filter.id,
-                            "it waits for one of our own mailboxes, and cannot be changed so");
+                            "the message is waiting for a local mailbox, and this command cannot change such mail");
     }
     return verb_missing(v, ERR_NOTFOUND, filter.id,
                         verb_form(v) == FORM_DATA ? "no such mail is in the queue" : VERB_QUEUE_NO_MESSAGE);
@@ -290,18 +294,25 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
         return change_fail_unfound(v, ch);
     }
     if (ch->left > 0 && ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED) {
-        verb_warn(v, "%" PRIu64 " recipients were not changed: mail for other servers has the state waiting", ch->left);
+        verb_warn(v,
+                  "%" PRIu64
+                  " recipients were not changed, because scheduled mail for other servers has the state waiting",
+                  ch->left);
     } else if (ch->left > 0) {
-        verb_warn(v, "%" PRIu64 " local recipients were not changed: name the state scheduled, or an id", ch->left);
+        verb_warn(v,
+                  "%" PRIu64
+                  " local recipients were not changed; to change them, select the state scheduled or a message id",
+                  ch->left);
     }
     if (ch->met_held_account && verb_form(v) == FORM_DATA) {
         verb_warn(v, "a held account stays held, and sends nothing until the provider releases it");
     } else if (ch->met_held_account) {
-        verb_warn(v, "a held account stays held, and sends nothing until `pillarbox ctl queue release --from USER` "
-                     "(`pillarbox ctl queue status` names it)");
+        verb_warn(v, "a held account stays held, and sends nothing until you run `pillarbox ctl queue release --from "
+                     "USER` (`pillarbox ctl queue status` lists the held accounts)");
     }
     if (ch->met_held_tenant) {
-        verb_warn(v, "the mail of a held tenant stays held: release the tenant, or single messages by their ids");
+        verb_warn(
+            v, "the mail of a held tenant stays held; release the tenant, or release individual messages by their ids");
     }
     if (ch->busy > 0) {
         return verb_fail(v, ERR_LOCKED, NULL,
@@ -339,10 +350,13 @@ static enum err state_check(struct verb *v, const struct queue_change *ch)
         return OK;
     }
     if ((actions[ch->how].handoff_states & (1u << ch->filter.state)) == 0) {
-        return verb_refuse(v, "state", "mail in this state is delivered by itself, and cannot be changed so");
+        return verb_refuse(v, "state",
+                           "mail in this state is delivered automatically, and this command cannot change it");
     }
     if (!selects_whole_messages(&ch->filter)) {
-        return verb_refuse(v, "state", "a scheduled message is changed for all our own users: name no recipient");
+        return verb_refuse(
+            v, "state",
+            "a scheduled message can be changed only for all its local recipients at once; omit the recipient filter");
     }
     return OK;
 }
@@ -358,7 +372,7 @@ enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
     ch.selection = verb_text_of(&v->arena, selection_describe, v);
     TRY(verb_queue_filter(v, &ch.filter));
     if (verb_given(v, "all") != verb_queue_filter_is_empty(&ch.filter)) {
-        return verb_refuse(v, "all", "say which mail: by an id or filters, or else by --all");
+        return verb_refuse(v, "all", "say which mail to change: give either an id or filters, or --all");
     }
     TRY(state_check(v, &ch));
     if (releases_accounts(&ch)) {

@@ -23,10 +23,10 @@ enum err verb_queue_id_check(struct verb *v, const struct verb_param *p, const c
 {
     (void)out;
     if (text[0] == '\0' || text[0] == '-') {
-        return verb_misuse(v, p->name, "it is a message's id");
+        return verb_misuse(v, p->name, "the value must be a message id");
     }
     if (mail_address_has_at(slice_str(text))) {
-        return verb_refuse(v, p->name, "an address needs --from or --to before it");
+        return verb_refuse(v, p->name, "to select mail by address, put --from or --to before the address");
     }
     return OK;
 }
@@ -45,7 +45,7 @@ enum err verb_queue_to_check(struct verb *v, const struct verb_param *p, const c
 {
     (void)out;
     if (!mail_address_has_at(slice_str(text)) || mail_address_is_whole_domain(text)) {
-        return verb_refuse(v, p->name, "--to takes an address, and --domain a domain");
+        return verb_refuse(v, p->name, "--to takes an address; to select a whole domain, use --domain");
     }
     return OK;
 }

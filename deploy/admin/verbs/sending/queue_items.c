@@ -15,24 +15,34 @@
 #define CURSOR_HANDOFFS 0x80000000u /* in the shard's number: its parcels are done, and its handoffs follow */
 
 const struct verb_cell verb_queue_item_cells[] = {
-    {"id", CELL_TEXT, "the message's id"},
-    {"accepted", CELL_TIME_MS, "when it was accepted"},
-    {"state", CELL_TEXT, "ready, waiting, sending, held or notice; for a handoff: handoff, scheduled, held or quota"},
-    {"size", CELL_BYTES, "of the message"},
-    {"from", CELL_TEXT, "the sender; empty for the null reverse-path"},
-    {"to", CELL_TEXTS, "the parcel's recipients"},
-    {"why", CELL_TEXT, "the reason of its hold, or its last reply", .only = FORM_TABLE},
-    {"user", CELL_TEXT, "whose account it is in", .only = FORM_JSON},
-    {"domain", CELL_TEXT, "of the recipients; empty for our own users, and for a handoff", .only = FORM_JSON},
-    {"site", CELL_TEXT, "the number of the site that it waits for", .only = FORM_JSON},
-    {"attempts", CELL_NUMBER, "so far", .only = FORM_JSON},
-    {"due", CELL_TIME_MS, "the next attempt; for a handoff, its first", .only = FORM_JSON},
-    {"expires", CELL_TIME_MS, "when it is given up", .only = FORM_JSON},
-    {"host", CELL_TEXT, "of the last attempt", .only = FORM_JSON},
-    {"status", CELL_TEXT, "its enhanced status code", .only = FORM_JSON},
-    {"reply", CELL_TEXT, "its reply", .only = FORM_JSON},
-    {"held", CELL_TEXT, "why it is held; empty if it is not", .only = FORM_JSON},
-    {"account_held", CELL_BOOL, "whether the hold is that of the whole account", .only = FORM_JSON},
+    {"id", CELL_TEXT, "Queue ID of the message."},
+    {"accepted", CELL_TIME_MS, "Time at which the message was accepted."},
+    {"state", CELL_TEXT,
+     "Queue state: ready, waiting, sending, held or notice. Mail that is on its way to another shard (a handoff) has "
+     "handoff, scheduled, held or quota."},
+    {"size", CELL_BYTES, "Size of the message."},
+    {"from", CELL_TEXT, "Envelope sender of the message. Empty for the null reverse-path."},
+    {"to", CELL_TEXTS, "Recipients that this queue entry covers."},
+    {"why", CELL_TEXT, "Reason why the mail is held, or else the reply to its last delivery attempt.",
+     .only = FORM_TABLE},
+    {"user", CELL_TEXT, "The login or forwarding address that is responsible for the message.", .only = FORM_JSON},
+    {"domain", CELL_TEXT,
+     "Domain of the recipients. Empty for local users, and for mail that is on its way to another shard.",
+     .only = FORM_JSON},
+    {"site", CELL_TEXT,
+     "Number of the destination site (a smarthost or a set of MX hosts) that the mail is waiting for.",
+     .only = FORM_JSON},
+    {"attempts", CELL_NUMBER, "Number of delivery attempts so far.", .only = FORM_JSON},
+    {"due", CELL_TIME_MS,
+     "Time of the next delivery attempt. For mail that is on its way to another shard, the time of the first attempt.",
+     .only = FORM_JSON},
+    {"expires", CELL_TIME_MS, "Time at which the message expires, after which delivery is no longer attempted.",
+     .only = FORM_JSON},
+    {"host", CELL_TEXT, "Host that was contacted in the last delivery attempt.", .only = FORM_JSON},
+    {"status", CELL_TEXT, "Enhanced status code of the last delivery attempt.", .only = FORM_JSON},
+    {"reply", CELL_TEXT, "Text of the reply to the last delivery attempt.", .only = FORM_JSON},
+    {"held", CELL_TEXT, "Reason why the mail is held. Empty if it is not held.", .only = FORM_JSON},
+    {"account_held", CELL_BOOL, "Whether the mail is held because the whole account is on hold.", .only = FORM_JSON},
     {NULL},
 };
 
@@ -210,7 +220,7 @@ enum err verb_queue_items_page(struct verb *v, verb_item_say say)
     struct verb_queue_read *read = &p.listing.read;
     char next[2 * CURSOR_BYTES + 1] = "";
     if (after.n != 0 && (after.n != 2 * CURSOR_BYTES || !hex_decode(after, p.cursor))) {
-        return verb_refuse(v, "after", "no page of this list has ended there");
+        return verb_refuse(v, "after", "the cursor is not valid; use the one that the previous page returned");
     }
     TRY(verb_queue_filter(v, &p.listing.filter));
     TRY(verb_queue_read_begin(v, read));

@@ -76,8 +76,8 @@ enum err verb_queue_release_accounts(struct verb *v, const char *from, uint64_t 
     verb_list(v, "released");
     enum err e = verb_queue_shards(v, release_shard, &r);
     if (r.total_stays) {
-        verb_warn(v, "the total that caused the hold goes on counting, and may hold the next message too (see "
-                     "`pillarbox ctl limit show`)");
+        verb_warn(v, "the total that caused the hold goes on counting past mail, so the next message may be held too "
+                     "(see `pillarbox ctl limit show`)");
     }
     *out_n = r.accounts;
     return e;

@@ -9,7 +9,7 @@
 #define ELECTION_POLLS 30 /* while a node is down, a shard has 6 s to elect a leader */
 #define POLL_MS 200
 #define WHERE_BYTES 32
-#define NO_LEADER "it has no leader that answers"
+#define NO_LEADER "the shard has no leader that answers"
 #define SEE_STATUS " (see `pillarbox ctl cluster status`)"
 
 /* A call also stays unanswered when only its shard has no leader. The node gives its map without one. */
@@ -120,7 +120,7 @@ enum err verb_queue_read_shard(struct verb *v, struct shard_id shard, void *read
     }
     r->missing[shard.v] = true;
     r->n_missing++;
-    verb_warn_on(v, shard_words(shard, where), NO_LEADER ", so the mail that it holds is left out" SEE_STATUS);
+    verb_warn_on(v, shard_words(shard, where), NO_LEADER ", so its mail is left out" SEE_STATUS);
     return OK;
 }
 

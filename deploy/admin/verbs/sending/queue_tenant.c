@@ -139,9 +139,9 @@ enum err verb_queue_tenant_store(struct verb *v, const char *tenant, const struc
 /* --- the list --- */
 
 const struct verb_cell verb_queue_held_tenant_cells[] = {
-    {"tenant", CELL_TEXT, "its name", .title = "held tenant"},
-    {"since", CELL_TIME_MS, "when the hold began"},
-    {"reason", CELL_TEXT, "the provider's reason"},
+    {"tenant", CELL_TEXT, "Name of the tenant whose outgoing mail is on hold.", .title = "held tenant"},
+    {"since", CELL_TIME_MS, "Time at which the hold began."},
+    {"reason", CELL_TEXT, "Reason that the provider gave for the hold."},
     {NULL},
 };
 

@@ -29,8 +29,8 @@ static const struct {
     const char *meaning;
 } meanings[] = {
     {".1.1", "The address does not exist."},
-    {".1.2", "The recipient's domain does not exist, or takes no mail."},
-    {".1.10", "The recipient's domain takes no mail."},
+    {".1.2", "The recipient's domain does not exist, or does not accept mail."},
+    {".1.10", "The recipient's domain does not accept mail."},
     {".2.1", "The mailbox is disabled."},
     {".2.2", "The mailbox is full."},
     {".2.3", "The message is too large."},
@@ -39,9 +39,9 @@ static const struct {
     {".4.2", "The connection to the recipient's mail server broke."},
     {".4.3", "The recipient's mail server could not be looked up in DNS."},
     {".4.4", "No mail server was found for the recipient."},
-    {".4.6", "The message goes round in a loop of forwards."},
+    {".4.6", "The message is caught in a forwarding loop."},
     {".7.23", "The sender's domain does not allow the sending server (SPF)."},
-    {".7.26", "The message has failed the checks that prove its sender."},
+    {".7.26", "The message failed the checks that authenticate its sender."},
 };
 
 const char *verb_trace_via(const Pb__TraceEvent *event)
@@ -121,9 +121,10 @@ static enum err skipped_write(const Pb__TraceEvent *event, struct buf *out)
 {
     TRY(message_write(event, out));
     if (event->account[0] == '\0') {
-        return buf_append_str(out, "has passed over a target of the alias, since that user was removed.");
+        return buf_append_str(out, "was not delivered to a target of the alias, since that user was removed.");
     }
-    return buf_printf(out, "has passed over the target %s, since that user was removed or is unknown.", event->account);
+    return buf_printf(out, "was not delivered to the target %s, since that user was removed or is unknown.",
+                      event->account);
 }
 
 static enum err reply_write(const Pb__QueueReply *reply, struct buf *out)

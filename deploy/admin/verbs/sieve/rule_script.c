@@ -60,16 +60,17 @@ const char *rule_problem(const struct rule *rule, enum rule_part *out_part)
     for (enum rule_part part = 0; part < RULE_PARTS; part++) {
         if ((part == RULE_NAME || rule->parts[part] != NULL) && !text_is_valid(rule->parts[part])) {
             *out_part = part;
-            return "a rule's text is one line that is not blank, with up to 500 bytes of UTF-8";
+            return "each text in a rule must be one line that is not blank, with at most 500 bytes of UTF-8";
         }
         if (part_is_exact(part) && rule->parts[part] != NULL && !is_address_or_domain(rule->parts[part])) {
             *out_part = part;
-            return "an exact condition is a whole address such as ann@example.org, or a domain such as @example.org";
+            return "an exact condition must be a whole address such as ann@example.org, or a domain such as "
+                   "@example.org";
         }
     }
     if (strcmp(rule->parts[RULE_NAME], ".") == 0 || strcmp(rule->parts[RULE_NAME], "..") == 0) {
         *out_part = RULE_NAME;
-        return "no URL could name a rule that is called '.' or '..'";
+        return "a rule cannot be named '.' or '..', because such a name cannot be used in a URL";
     }
     if (!has_one_of(rule, RULE_FROM, RULE_LIST)) {
         *out_part = RULE_FROM;
@@ -81,7 +82,7 @@ const char *rule_problem(const struct rule *rule, enum rule_part *out_part)
     }
     if (rule->parts[RULE_FOLDER] != NULL && rule->parts[RULE_TRASH] != NULL) {
         *out_part = RULE_FOLDER;
-        return "a rule moves mail to a folder or to Trash, but not to both";
+        return "a rule can move mail to a folder or to Trash, but not to both";
     }
     return NULL;
 }

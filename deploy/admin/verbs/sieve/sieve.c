@@ -106,19 +106,19 @@ enum err verb_sieve_report(const struct verb_sieve *s, const char *name, enum er
     }
     if (e == ERR_LOCKED && verb_sieve_by_api(v)) {
         verb_code(v, "script_active");
-        return verb_sieve_fail(s, ERR_NONEMPTY, "the script is active; deactivate it, or activate another one");
+        return verb_sieve_fail(s, ERR_NONEMPTY, "the script is active; deactivate it first, or activate another one");
     }
     if (e == ERR_LOCKED) {
         return verb_sieve_fail(s, e,
                                "the script is active; activate another one, or run `pillarbox ctl sieve deactivate`");
     }
     if (e == ERR_LIMIT && s->global) {
-        return verb_fail_on(v, e, NULL, s->owner, "its global scripts may have %d KiB together",
+        return verb_fail_on(v, e, NULL, s->owner, "the global scripts must not exceed %d KiB in total",
                             SCRIPT_GLOBALS_BYTES_MAX / 1024);
     }
     if (e == ERR_LIMIT || e == ERR_QUOTA) {
-        return verb_fail_on(v, e, NULL, s->owner, "a user may have %d scripts, with %d MiB together", SCRIPTS_MAX,
-                            SCRIPTS_TEXT_BYTES_MAX / (1024 * 1024));
+        return verb_fail_on(v, e, NULL, s->owner, "a user can have at most %d scripts, of at most %d MiB in total",
+                            SCRIPTS_MAX, SCRIPTS_TEXT_BYTES_MAX / (1024 * 1024));
     }
     return verb_report(v, e, s->owner);
 }

@@ -39,7 +39,7 @@ enum err verb_script_file_read(struct verb *v, const char *param, struct verb_sc
     SCOPED_BUF(why, WHY_BYTES_MAX);
     enum err e = verb_read(v, param, &out->text, &why);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, param, "a script may have %d KiB at most", SIEVE_SCRIPT_BYTES_MAX / 1024);
+        return verb_fail(v, e, param, "a script must not be larger than %d KiB", SIEVE_SCRIPT_BYTES_MAX / 1024);
     }
     TRY(verb_fail_why(v, e, &why));
     encoding_warn(v, buf_slice(&out->text));

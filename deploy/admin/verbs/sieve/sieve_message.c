@@ -116,8 +116,8 @@ enum err verb_sieve_message_read(struct verb *v, const char **io_from, struct sp
     }
     struct slice of_mbox = mbox_line_take(&text);
     if (!begins_with_field(text)) {
-        TRY(buf_append_str(why, "the message does not begin with a header field such as \"From:\" (a script goes "
-                                "behind --script)"));
+        TRY(buf_append_str(why, "the message does not begin with a header field such as \"From:\" (to test a script "
+                                "file, pass it with --script)"));
         return ERR_INVAL;
     }
     TRY(message_spool(text, out));

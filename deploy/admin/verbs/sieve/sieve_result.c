@@ -7,38 +7,40 @@
 #define LABEL_BYTES (SIEVE_NAME_BYTES_MAX + 16)
 
 static const struct verb_cell trace_cells[] = {
-    {"script", CELL_TEXT, "its name; a global one has global/ before it"},
-    {"line", CELL_NUMBER, "in that script"},
-    {"text", CELL_TEXT, "what happened there"},
+    {"script", CELL_TEXT, "Name of the script. The name of a global script begins with global/."},
+    {"line", CELL_NUMBER, "Line number in the script."},
+    {"text", CELL_TEXT, "Description of what the script did at this line."},
     {NULL},
 };
 
 static const struct verb_cell action_cells[] = {
-    {"action", CELL_TEXT, "keep, fileinto, redirect, reject, discard, or the kind of a generated message",
+    {"action", CELL_TEXT,
+     "Type of the action: keep, fileinto, redirect, reject, discard, or the type of a message that the script "
+     "generates.",
      .before = "action\t"},
-    {"target", CELL_TEXT, "a folder, addresses, or a reason"},
-    {"flags", CELL_TEXT, "of the stored message"},
-    {"script", CELL_TEXT, "the one that asks for it"},
-    {"line", CELL_NUMBER, "in that script"},
-    {"note", CELL_TEXT, "what else there is to know"},
-    {"header", CELL_TEXT, "the message's header, if a script has changed it", .only = FORM_JSON, .optional = true},
-    {"letter", CELL_TEXT, "the generated message", .only = FORM_JSON, .optional = true},
+    {"target", CELL_TEXT, "Argument of the action: a folder, addresses, or a reason."},
+    {"flags", CELL_TEXT, "IMAP flags with which the message would be stored."},
+    {"script", CELL_TEXT, "Name of the script that requested the action."},
+    {"line", CELL_NUMBER, "Number of the script line that requested the action."},
+    {"note", CELL_TEXT, "Additional information about the action."},
+    {"header", CELL_TEXT, "Header of the message, if a script has changed it.", .only = FORM_JSON, .optional = true},
+    {"letter", CELL_TEXT, "Text of the message that the script generated.", .only = FORM_JSON, .optional = true},
     {NULL},
 };
 
 static const struct verb_cell problem_cells[] = {
-    {"script", CELL_TEXT, "the one that has failed", .before = "problem\t"},
-    {"line", CELL_NUMBER, "in that script"},
-    {"problem", CELL_TEXT, "what is wrong"},
+    {"script", CELL_TEXT, "Name of the script that failed.", .before = "problem\t"},
+    {"line", CELL_NUMBER, "Number of the script line at which the error occurred."},
+    {"problem", CELL_TEXT, "Description of the error."},
     {NULL},
 };
 
 const struct verb_cell verb_sieve_test_fields[] = {
-    {"from", CELL_TEXT, "the envelope's sender"},
-    {"to", CELL_TEXT, "its recipient"},
-    {"trace", CELL_LIST, "the steps of the run", trace_cells},
-    {"actions", CELL_LIST, "what a delivery would do", action_cells},
-    {"problems", CELL_LIST, "none, or the one that has ended the run", problem_cells},
+    {"from", CELL_TEXT, "Envelope sender that was used for the test."},
+    {"to", CELL_TEXT, "Envelope recipient that was used for the test."},
+    {"trace", CELL_LIST, "Steps that the scripts executed, in order.", trace_cells},
+    {"actions", CELL_LIST, "Actions that a real delivery would perform.", action_cells},
+    {"problems", CELL_LIST, "The error that ended the run. The list is empty if there was no error.", problem_cells},
     {NULL},
 };
 
@@ -130,7 +132,7 @@ static enum err generated_describe(struct verb *v, const struct sieve_job *job, 
     }
     enum err e = job->host->dup_record(job->host->user, generated->once.key);
     if (e == OK) {
-        d->note = "it is not sent: one has gone there already";
+        d->note = "not sent, because such a message was already sent to this address";
     }
     if (e == ERR_NOTFOUND) {
         return OK;

@@ -11,14 +11,17 @@
 #define ADDRESS_BYTES_MAX 320
 
 const struct verb_cell verb_running_script_cells[] = {
-    {"name", CELL_TEXT, "the script's name"},
-    {"active", CELL_BOOL, "whether it runs at each delivery", .before = "\tactive="},
-    {"folders", CELL_TEXTS, "whose IMAPSIEVE entry runs it; the empty name is the entry for all folders",
+    {"name", CELL_TEXT, "Name of the Sieve script."},
+    {"active", CELL_BOOL, "Whether the script is active, so that it runs at each delivery.", .before = "\tactive="},
+    {"folders", CELL_TEXTS, "Folders for which IMAPSIEVE runs the script. An empty name stands for all folders.",
      .before = "\tfolders=", .between = ","},
-    {"redirects", CELL_TEXTS, "where it can redirect mail or send notifications; variables are shown as written",
+    {"redirects", CELL_TEXTS,
+     "Addresses to which the script can redirect mail or send notifications. Variables are shown unexpanded.",
      .before = "\tredirects=", .between = ","},
-    {"unlisted", CELL_BOOL, "whether it can also send to other addresses, as by variables", .before = "\tunlisted="},
-    {"replies", CELL_BOOL, "whether it sends vacation replies", .before = "\treplies="},
+    {"unlisted", CELL_BOOL,
+     "Whether the script can also send mail to addresses that are not listed, for example by using variables.",
+     .before = "\tunlisted="},
+    {"replies", CELL_BOOL, "Whether the script sends vacation replies.", .before = "\treplies="},
     {NULL},
 };
 

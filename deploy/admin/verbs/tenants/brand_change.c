@@ -12,12 +12,14 @@
 #include "storage/directory/brands.h"
 
 const struct verb_cell verb_brand_cells[] = {
-    {"name", CELL_TEXT, "what the service is called"},
-    {"color", CELL_TEXT, "as #rrggbb"},
-    {"help_url", CELL_TEXT, "where users get help"},
-    {"webmail_url", CELL_TEXT, "where they read mail in a browser"},
-    {"logo", CELL_TEXT, "a PNG or JPEG file, in base64"},
-    {"key", CELL_TEXT, "of a tenant: the console's address with ?brand=KEY shows its brand before signing in"},
+    {"name", CELL_TEXT, "Name of the mail service that users see."},
+    {"color", CELL_TEXT, "Brand color, as #rrggbb."},
+    {"help_url", CELL_TEXT, "URL of the page where users can get help."},
+    {"webmail_url", CELL_TEXT, "URL of the webmail service, where users can read mail in a browser."},
+    {"logo", CELL_TEXT, "Logo, as a base64-encoded PNG or JPEG file."},
+    {"key", CELL_TEXT,
+     "Public identifier of a tenant's brand. Adding ?brand=KEY to the console's URL shows that brand before the user "
+     "signs in."},
     {NULL},
 };
 

@@ -19,7 +19,7 @@ enum err verb_claimant(struct verb *v, const Pb__Tenant **out)
         return verb_tenant_by_id(v, verb_principal(v)->tenant_id, out);
     }
     if (!verb_given(v, "tenant")) {
-        return verb_misuse(v, "tenant", "it is missing");
+        return verb_misuse(v, "tenant", "this parameter is required");
     }
     return verb_missing(v, verb_tenant_get(v, verb_text(v, "tenant"), out), verb_text(v, "tenant"), VERB_NO_TENANT);
 }
@@ -28,7 +28,8 @@ enum err verb_claim_domain(struct verb *v, const char *given, char out[DIR_DOMAI
 {
     const char *domain;
     if (verb_dns_name(v, given, &domain) != OK || strlen(domain) > CLAIMED_BYTES_MAX || strchr(domain, '.') == NULL) {
-        return verb_fail_on(v, ERR_INVAL, "domain", given, "DNS can have no record for it");
+        return verb_fail_on(v, ERR_INVAL, "domain", given,
+                            "the domain cannot be claimed, because no DNS record can be published under this name");
     }
     for (size_t i = 0; i <= strlen(domain); i++) {
         out[i] = (char)ascii_lower((uint8_t)domain[i]);
@@ -111,7 +112,8 @@ static enum err claim_insert(struct verb *v, struct claims_change *c, size_t at)
     TRY(verb_room_require(v, DIR_DOMAINS, tenant, 1));
     if (c->value.n_claims == VERB_CLAIMS_MAX) {
         verb_code(v, "claims_limit");
-        return verb_fail(v, ERR_LIMIT, NULL, "a tenant may have %d open claims; remove one first", VERB_CLAIMS_MAX);
+        return verb_fail(v, ERR_LIMIT, NULL, "a tenant can have at most %d open claims; remove one first",
+                         VERB_CLAIMS_MAX);
     }
     memmove(c->list + at + 1, c->list + at, (c->value.n_claims++ - at) * sizeof(Pb__DomainClaim *));
     TRY(claim_new(v, c->domain, &c->list[at]));
@@ -213,14 +215,17 @@ enum err verb_claim_look_up(const struct zone_dns *dns, const char *domain, cons
 }
 
 const struct verb_cell verb_claim_cells[] = {
-    {"tenant", CELL_TEXT, "whose claim it is"},
-    {"domain", CELL_TEXT, "as DNS spells it"},
-    {"record_name", CELL_TEXT, "the name of the TXT record that proves the claim"},
-    {"record_value", CELL_TEXT, "its text"},
-    {"found", CELL_BOOL, "whether DNS has it; no value: DNS was not asked, or did not answer"},
-    {"granted", CELL_BOOL, "whether the domain is the tenant's now"},
-    {"created", CELL_TIME, "when the claim was made", .only = FORM_JSON},
-    {"pending", CELL_BOOL, "the tenant has the domain already, as a pending one", .only = FORM_DATA},
+    {"tenant", CELL_TEXT, "Name of the tenant that claims the domain."},
+    {"domain", CELL_TEXT, "The claimed domain, in the ASCII spelling that DNS uses."},
+    {"record_name", CELL_TEXT, "Name of the TXT record that proves the claim."},
+    {"record_value", CELL_TEXT, "Value of the TXT record that proves the claim."},
+    {"found", CELL_BOOL,
+     "Whether the TXT record was found in DNS. Has no value if DNS was not queried, or did not answer."},
+    {"granted", CELL_BOOL, "Whether the claim has been granted, so that the tenant now owns the domain."},
+    {"created", CELL_TIME, "Time at which the claim was created.", .only = FORM_JSON},
+    {"pending", CELL_BOOL,
+     "Whether the tenant already has the domain as a pending domain, whose ownership is not verified yet.",
+     .only = FORM_DATA},
     {NULL},
 };
 

@@ -9,7 +9,9 @@
 
 #define VERB_CLAIM_TENANT_PARAM                                                                                        \
     {                                                                                                                  \
-        "tenant", PARAM_TENANT, PARAM_OPTION, "whose claim it is; a tenant need not name itself", .label = "TENANT"    \
+        "tenant", PARAM_TENANT, PARAM_OPTION,                                                                          \
+            "Name of the tenant that the claim belongs to. A caller who acts for a tenant can omit it.",               \
+            .label = "TENANT"                                                                                          \
     }
 
 /* The tenant of that parameter, or else the caller's. Reports its failure. */

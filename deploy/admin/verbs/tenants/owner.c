@@ -187,11 +187,13 @@ static enum err owner_refusal(struct verb *v, const struct verb_transfer *t, enu
         return verb_order_refuse(v, t->domain, t->to == 0 ? NULL : t->to_name);
     }
     if (e == ERR_LOCKED) {
-        return verb_fail_on(v, e, "domain", t->domain, "it is being renamed aside, since another tenant has proven it");
+        return verb_fail_on(
+            v, e, "domain", t->domain,
+            "the domain is being renamed to free its name, because another tenant has proven ownership of it");
     }
     if (e == ERR_EXISTS) {
         verb_code(v, "domain_taken");
-        return verb_fail_on(v, e, "domain", t->domain, "it is hosted here for somebody else");
+        return verb_fail_on(v, e, "domain", t->domain, "the domain is hosted here for somebody else");
     }
     if (e != ERR_QUOTA && e != ERR_NOPARENT) {
         return verb_report(v, e, t->domain);
@@ -307,8 +309,8 @@ static enum err unlimited_warn(struct verb *v, const struct verb_transfer *t)
     TRY(verb_tenant_by_id(v, t->to, &to));
     if (d->counted && d->counts->unlimited_users > 0 && to->limits->quota_bytes != 0) {
         verb_warn_on(v, t->domain,
-                     "users without a quota: %" PRIu64 ". The tenant's limit does not hold for them "
-                     "(see `domain default-quota --existing`)",
+                     "users without a quota: %" PRIu64
+                     ". The tenant's quota limit does not apply to them (see `domain default-quota --existing`)",
                      d->counts->unlimited_users);
     }
     return OK;
@@ -339,8 +341,9 @@ enum err verb_transfer_check_rename(struct verb *v, const struct verb_transfer *
         return OK;
     }
     return verb_fail(v, ERR_LOCKED, NULL,
-                     "mail for the old address would follow the MX records of the pending domain %s; give both domains "
-                     "to one tenant%s",
+                     "mail for the old address would follow the MX records of the pending domain %s; assign both "
+                     "domains to the same tenant%s",
                      arrival->domain,
-                     whole ? ", prove that one first, or use --no-alias" : ", or prove that one first");
+                     whole ? ", prove ownership of the pending domain first, or use --no-alias"
+                           : ", or prove ownership of the pending domain first");
 }

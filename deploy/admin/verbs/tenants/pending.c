@@ -48,7 +48,7 @@ enum err verb_pending_prove(struct verb *v, const Pb__HostedDomain *d)
 {
     Pb__OpDomainProve op = PB__OP_DOMAIN_PROVE__INIT;
     if (d->state == PB__DOMAIN_STATE__DOMAIN_YIELDING || d->state == PB__DOMAIN_STATE__DOMAIN_ASIDE) {
-        return verb_fail_on(v, ERR_LOCKED, "pending", d->name, "another tenant has proven the domain");
+        return verb_fail_on(v, ERR_LOCKED, "pending", d->name, "another tenant has proven ownership of the domain");
     }
     TRY(owner_settle(v, d));
     if (d->state == PB__DOMAIN_STATE__DOMAIN_GRANTED) {
@@ -92,20 +92,20 @@ enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenan
     if (tenant == NULL || d->state != PB__DOMAIN_STATE__DOMAIN_PENDING) {
         verb_code(v, "domain_taken");
         return verb_fail_on(v, ERR_EXISTS, "domain", domain,
-                            "it is hosted here for somebody else, and an order moves no domain");
+                            "the domain is hosted here for somebody else, and ordering it cannot change its owner");
     }
     TRY(rival_claim_open(v, d->name, tenant, &r));
     verb_code(v, "domain_taken");
     return verb_fail_on(v, ERR_EXISTS, "domain", domain,
-                        "somebody else has ordered it, and not proven it. The tenant has a claim of it now, and gets "
-                        "it when DNS has the TXT record %s with the text %s",
+                        "somebody else has ordered this domain, but has not proven ownership. The tenant now has a "
+                        "claim on it, and gets the domain once DNS has the TXT record %s with the text %s",
                         r.name, r.value);
 }
 
 void verb_proven_warn(struct verb *v, const char *domain)
 {
     verb_warn_on(v, domain,
-                 "the domain is proven, and does not become pending again. If its mail has moved to another server, a "
-                 "provider can set %s",
+                 "ownership of the domain is already proven, so it does not become pending again. If its mail has "
+                 "moved to another server, a provider can set %s",
                  verb_form(v) == FORM_DATA ? "follow_mx" : "--follow-mx");
 }

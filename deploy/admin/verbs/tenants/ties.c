@@ -42,9 +42,12 @@ static enum err alias_domain_refuse(struct verb *v, const char *alias)
     TRY(verb_in_scope(v, alias, &known));
     verb_code(v, "alias_domain");
     if (!known) {
-        return verb_fail(v, ERR_EXISTS, "domain", "an alias domain leads to it; your provider can end that");
+        return verb_fail(v, ERR_EXISTS, "domain",
+                         "an alias domain leads to this domain; ask your provider to remove that alias");
     }
-    return verb_fail(v, ERR_EXISTS, "domain", "the alias domain %s leads to it (see `domain alias --off`)", alias + 1);
+    return verb_fail(v, ERR_EXISTS, "domain",
+                     "the alias domain %s leads to this domain; remove that alias first (see `domain alias --off`)",
+                     alias + 1);
 }
 
 static enum err alias_domain_visit(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -165,7 +168,7 @@ static enum err grants_visit(struct verb *v, const Pb__Setting *setting, void *u
         e = verb_setting_change(v, setting->kind, setting->name, grants_cut_edit, user);
     }
     if (e == OK && !verb_is_scoped(v)) {
-        verb_warn_on(v, setting->name, "it has lost identities, since they were for another owner's domain");
+        verb_warn_on(v, setting->name, "this user has lost sender identities that were in a domain of another owner");
     }
     return store_optional(e);
 }

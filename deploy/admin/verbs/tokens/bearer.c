@@ -82,7 +82,7 @@ enum err verb_password_confirm(struct verb *v, const char *param, const char *ad
     const struct verb_bearer *b = verb_principal(v)->token;
     struct slice password;
     if (b == NULL) {
-        return verb_refuse(v, param, "only the API checks a password");
+        return verb_refuse(v, param, "the password can be checked only through the API");
     }
     TRY(verb_secret(v, param, &password));
     enum err e = b->password_check(v, address, password);

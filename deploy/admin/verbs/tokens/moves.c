@@ -9,7 +9,7 @@ enum err verb_move_refuse(struct verb *v, const char *param, const char *subject
 {
     verb_code(v, "domain_taken");
     return verb_fail_on(v, ERR_EXISTS, param, subject,
-                        "it is hosted here already, and you may not give it to another owner");
+                        "this name is hosted here already, and you are not allowed to move it to another owner");
 }
 
 enum err verb_move_check(struct verb *v, const char *param, const char *subject, struct verb_move move)

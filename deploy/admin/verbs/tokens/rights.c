@@ -15,7 +15,7 @@
 static enum err stronger_fail(struct verb *v, const char *param)
 {
     verb_code(v, "stronger_than_caller");
-    return verb_fail(v, ERR_PERM, param, "%s: you cannot give more than you have", param);
+    return verb_fail(v, ERR_PERM, param, "%s: you cannot grant more rights than you have yourself", param);
 }
 
 /* --- role and scope --- */
@@ -72,7 +72,7 @@ static enum err role_take(struct verb *v, Pb__Token *io)
         scope = who->scope;
     }
     if (role <= ROLE_PROVIDER && scope != NULL) {
-        return verb_refuse(v, "scope", "the role %s has no scope", verb_role_name(role));
+        return verb_refuse(v, "scope", "the role %s cannot have a scope", verb_role_name(role));
     }
     if (role <= ROLE_PROVIDER) {
         return OK;
@@ -129,7 +129,7 @@ static enum err networks_narrow(struct verb *v, Pb__Token *io)
     TRY_ALLOC(text);
     if (strlen(text) > NETWORKS_BYTES_MAX || strpbrk(text, " \t\r\n\v\f") != NULL ||
         networks_parse(text, &wanted, &why) != OK || wanted.n == 0) {
-        return verb_refuse(v, "networks", "expected networks such as 192.0.2.0/24, of up to %d bytes together",
+        return verb_refuse(v, "networks", "expected networks such as 192.0.2.0/24, of at most %d bytes in total",
                            NETWORKS_BYTES_MAX);
     }
     TRY(networks_parse(io->networks, &own, &why));

@@ -6,20 +6,27 @@
 
 #define VERB_SCOPE_PARAMS                                                                                              \
     {"scope", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED | PARAM_NULLABLE,                                              \
-     "the tenant, the domain or the user, for those roles"},                                                           \
+     "The tenant, domain or user that the role is limited to. Applies only to the roles tenant, domain and user."},    \
         {"domain_moves", PARAM_BOOL, PARAM_OPTION,                                                                     \
-         "whether it may give domains and accounts to another owner; otherwise as its maker"},                         \
+         "Whether the holder may move domains and accounts to another owner. The default is the setting of the "       \
+         "credentials that make this request."},                                                                       \
     {                                                                                                                  \
-        "read_only", PARAM_FLAG, PARAM_OPTION, "it can change nothing"                                                 \
+        "read_only", PARAM_FLAG, PARAM_OPTION, "Allow only reading, and no changes."                                   \
     }
 
-#define VERB_DOMAIN_MOVES_HELP "false: it gives no domain and no account to another owner, whatever its role"
+#define VERB_DOMAIN_MOVES_HELP                                                                                         \
+    "Whether the holder may move domains and accounts to another owner. If false, such moves are refused whatever "    \
+    "the role."
 #define VERB_RIGHTS_CELLS                                                                                              \
-    {"role", CELL_TEXT, "what it may do"}, {"scope", CELL_TEXT, "where, if the role has a scope"},                     \
-        {"read_only", CELL_BOOL, "it can change nothing", .before = "\tread_only="},                                   \
-        {"networks", CELL_TEXTS, "from where it counts; none: anywhere", .before = "\tnetworks=", .between = ","},     \
-        {"created", CELL_TIME, "when it was made", .before = "\tcreated="},                                            \
-        {"expires", CELL_TIME, "when it ends, if ever", .before = "\texpires="},                                       \
+    {"role", CELL_TEXT, "Role, which determines what the holder may do."},                                             \
+        {"scope", CELL_TEXT, "The tenant, domain or user that the role is limited to, if the role has a scope."},      \
+        {"read_only", CELL_BOOL, "Whether the holder can only read, and cannot make changes.",                         \
+         .before = "\tread_only="},                                                                                    \
+        {"networks", CELL_TEXTS, "Networks from which access is allowed. An empty list allows access from anywhere.",  \
+         .before = "\tnetworks=", .between = ","},                                                                     \
+        {"created", CELL_TIME, "Time at which the access was granted.", .before = "\tcreated="},                       \
+        {"expires", CELL_TIME, "Time at which the access expires. Has no value if it never expires.",                  \
+         .before = "\texpires="},                                                                                      \
     {                                                                                                                  \
         "domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP, .only = FORM_LINES | FORM_JSON | FORM_DATA,                 \
                                                            .before = "\tdomain_moves="                                 \

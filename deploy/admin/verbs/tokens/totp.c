@@ -211,7 +211,9 @@ static enum err restriction_write(struct verb *v, const char *address, bool only
     }
     if (only && row->remote != NULL && row->remote->remote) {
         verb_code(v, "remote_account");
-        return verb_fail(v, ERR_LOCKED, NULL, "the old server still has this mailbox, and takes its password");
+        return verb_fail(v, ERR_LOCKED, NULL,
+                         "cannot restrict the user to application passwords yet, because the old server still serves "
+                         "this mailbox and accepts the user's password");
     }
     op.account = x.account.v;
     op.only = only;

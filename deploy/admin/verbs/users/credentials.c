@@ -92,11 +92,11 @@ static enum err strength_check(struct verb *v, const char *param, const char *ad
     }
     if (password_is_short(p->text) && (verb_is_scoped(v) || caller_is_person(v))) {
         verb_code(v, "weak_password");
-        return verb_fail(v, ERR_INVAL, param, "a password has at least %d characters", PASSWORD_CHARACTERS_MIN);
+        return verb_fail(v, ERR_INVAL, param, "a password must have at least %d characters", PASSWORD_CHARACTERS_MIN);
     }
     if (caller_is_person(v)) {
         verb_code(v, "common_password");
-        return verb_fail(v, ERR_INVAL, param, "the password is easy to guess; take several unrelated words");
+        return verb_fail(v, ERR_INVAL, param, "the password is easy to guess; use several unrelated words");
     }
     verb_warn(v, "the password is easy to guess");
     return OK;
@@ -109,11 +109,11 @@ enum err verb_credentials(struct verb *v, Pb__Credentials *out)
     TRY(verb_secret(v, "password", &p.text));
     enum err e = hash_parse(without_leading_space(p.text), NULL, &h);
     if (e == OK) {
-        verb_warn_plain(v, "that is a password hash, or names its scheme, and was taken so");
+        verb_warn_plain(v, "the input is a password hash or begins with a scheme name, so it was imported as a hash");
         TRY(password_of_hash(v, &h, &p));
     } else if (looks_like_hash(p.text, e)) {
         return verb_fail_plain(v, ERR_INVAL, "password",
-                               "that looks like a password hash, but %s; it was not made the password",
+                               "the input looks like a password hash, but %s; the password was not set",
                                hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e));
     }
     TRY(strength_check(v, "password", verb_subject(v), &p));
@@ -132,10 +132,11 @@ enum err verb_password_take_for(struct verb *v, const char *param, const char *a
     TRY(verb_secret(v, param, &text));
     if (text.n == 0 || text.n > HASH_CLEAR_BYTES_MAX || slice_find(text, '\0') < text.n ||
         slice_find(text, '\r') < text.n || slice_find(text, '\n') < text.n) {
-        return verb_fail(v, ERR_INVAL, param, "a password is one line of 1 to %d bytes", HASH_CLEAR_BYTES_MAX);
+        return verb_fail(v, ERR_INVAL, param, "a password must be one line of 1 to %d bytes", HASH_CLEAR_BYTES_MAX);
     }
     if (looks_like_hash(text, hash_parse(without_leading_space(text), NULL, &h))) {
-        return verb_fail(v, ERR_INVAL, param, "that looks like a password hash; it was not made the password");
+        return verb_fail(v, ERR_INVAL, param,
+                         "the input looks like a password hash, so it was not accepted as the password");
     }
     *out = (struct verb_password){.text = text};
     return strength_check(v, param, address, out);
@@ -156,7 +157,7 @@ enum err verb_hash_take(struct verb *v, const char *param, const char *scheme, s
         return strength_check(v, param, verb_subject(v), out);
     }
     if (e == ERR_NOTFOUND && verb_param_find(v->def, "scheme") != NULL) {
-        hint = ": write {SCHEME} before it, or give --scheme";
+        hint = "; write {SCHEME} before it, or use --scheme";
     }
     return verb_fail_on(v, ERR_INVAL, param, verb_subject(v), "the hash %s%s", hash_problem(e), hint);
 }

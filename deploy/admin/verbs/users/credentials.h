@@ -8,7 +8,7 @@
 /* The parameter that verb_credentials reads. */
 #define VERB_PASSWORD_PARAM                                                                                            \
     {                                                                                                                  \
-        "password", PARAM_SECRET, 0, "the new password, or its hash", .label = "Password"                              \
+        "password", PARAM_SECRET, 0, "The new password, or a hash of it.", .label = "Password"                         \
     }
 
 /* Asks for the password, and makes its verifiers. A password hash (of the kinds that `user import` takes) is recognised

@@ -14,15 +14,16 @@
 #define GRANTS_AT_ONCE_MAX 1000
 
 const struct verb_param verb_identity_params[] = {
-    {"user", PARAM_ADDRESS, PARAM_SUBJECT, "who sends"},
+    {"user", PARAM_ADDRESS, PARAM_SUBJECT, "Email address of the user whose sender identities are changed."},
     {"address", PARAM_ADDRESS, PARAM_ARG | PARAM_REPEATED | PARAM_CATCH_ALL,
-     "the sender's address, or @DOMAIN for all of a domain", .label = "ADDRESS|@DOMAIN"},
+     "Sender address that the user may send as, or @DOMAIN for all addresses of a domain.", .label = "ADDRESS|@DOMAIN"},
     {NULL},
 };
 
 const struct verb_cell verb_identity_fields[] = {
-    {"user", CELL_TEXT, "who sends"},
-    {"grants", CELL_TEXTS, "as which further addresses, or as all of which @DOMAIN"},
+    {"user", CELL_TEXT, "Email address of the user."},
+    {"grants", CELL_TEXTS,
+     "Additional addresses that the user may send as. @DOMAIN stands for all addresses of a domain."},
     {NULL},
 };
 
@@ -174,7 +175,7 @@ enum err verb_identity_replace(struct verb *v, const char *address, const char *
     const Pb__ResolvedTarget *user;
     struct grants_change change = {.addresses = verb_texts(v, param)};
     if (change.addresses.n > GRANTS_AT_ONCE_MAX) {
-        return verb_fail(v, ERR_INVAL, param, "there are more than %d grants", GRANTS_AT_ONCE_MAX);
+        return verb_fail(v, ERR_INVAL, param, "the list must not have more than %d grants", GRANTS_AT_ONCE_MAX);
     }
     for (size_t i = 0; i < change.addresses.n; i++) {
         if (grant_parse(v, change.addresses.list[i], &change.addresses.list[i]) != OK ||

@@ -47,7 +47,7 @@ enum err verb_items_read(struct verb *v, const char *param, import_item_kind kin
     enum err e = items_gather(v, param, kind, set, &list);
     TRY(verb_fail_why(v, e, &(struct buf){0}));
     if (set->n_bad > 0) {
-        return verb_fail(v, ERR_INVAL, param, "nothing was changed");
+        return verb_fail(v, ERR_INVAL, param, "some entries are not valid, so nothing was changed");
     }
     *out = verb_set_of(list.items, list.n);
     return OK;

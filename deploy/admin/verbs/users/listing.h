@@ -6,11 +6,11 @@
 
 /* clang-format off */
 #define VERB_LISTING_PARAMS \
-    {"near_quota", PARAM_FLAG, PARAM_OPTION, "only those who use 90 % of a quota, or more"}, \
-    {"held", PARAM_FLAG, PARAM_OPTION, "only those whose outgoing mail is held"}, \
-    {"sort", PARAM_CHOICE, PARAM_OPTION, "order the whole list, which may have up to 10,000 users", \
+    {"near_quota", PARAM_FLAG, PARAM_OPTION, "List only users who use 90 % of a quota or more."}, \
+    {"held", PARAM_FLAG, PARAM_OPTION, "List only users whose outgoing mail is on hold."}, \
+    {"sort", PARAM_CHOICE, PARAM_OPTION, "Sort the whole list by this column. At most 10,000 users can be sorted.", \
      .choices = "address|name|space|last_login"}, \
-    {"descending", PARAM_FLAG, PARAM_OPTION, "in the opposite order", .needs = "sort"}
+    {"descending", PARAM_FLAG, PARAM_OPTION, "Reverse the sort order.", .needs = "sort"}
 /* clang-format on */
 
 /* What is not the item's stays zero for a name whose account is being made or removed. */

@@ -296,9 +296,12 @@ enum err verb_memberships_end(struct verb *v, const char *address, size_t *out_c
 /* --- a user who leaves --- */
 
 const struct verb_cell verb_membership_cells[] = {
-    {"alias", CELL_TEXT, "its address"},
-    {"outcome", CELL_TEXT, "left: the user is taken off; without another target it is kept as it is, or removed"},
-    {"kind", CELL_TEXT, "own: an alias that leads only to the user; list; forward: another person's; or catch-all",
+    {"alias", CELL_TEXT, "Address of the alias or forward."},
+    {"outcome", CELL_TEXT,
+     "What happens to the alias: `left` means that the user is removed from its targets. An alias that has no other "
+     "target is either `kept` unchanged or `removed`."},
+    {"kind", CELL_TEXT,
+     "Type of the alias: `own` (leads only to the user), `list`, `forward` (another user's forward) or `catch-all`.",
      .only = FORM_TABLE | FORM_JSON},
     {NULL},
 };
@@ -412,7 +415,9 @@ static void membership_warn(struct verb *v, const struct membership *m, struct v
     } else if (m->has_mailbox) {
         unread = verb_mailbox_is_unread(v, m->alias, leaver);
     } else {
-        verb_warn(v, "%s has left before, and that address ends with its forward; add it again as an alias to keep it",
+        verb_warn(v,
+                  "%s belongs to a user who left earlier, and the address stops working when its forward is removed; "
+                  "add it again as an alias to keep it",
                   verb_safe(&v->arena, m->alias));
     }
     if (unread) {
@@ -490,7 +495,7 @@ void verb_memberships_advise(struct verb *v, const char *address)
     const char *aliases = verb_text_of(&v->arena, found_describe, s.found);
     address = verb_safe(&v->arena, address);
     verb_advise(v,
-                "%s is still a target of %s, so the address's next user would get that mail; "
-                "`pillarbox ctl user remove %s --from-aliases` takes it off",
+                "%s is still a target of %s, so the address's next user would get that mail; `pillarbox ctl user "
+                "remove %s --from-aliases` removes it from them",
                 address, verb_safe(&v->arena, aliases != NULL ? aliases : "aliases"), address);
 }

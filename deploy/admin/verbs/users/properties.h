@@ -10,7 +10,7 @@
 
 #define VERB_PROPERTY_CELL(id, name, type, who, help, ...) {name, CELL_##type, help},
 #define VERB_PROPERTY_PARAM(id, name, type, who, text, ...)                                                            \
-    {name, VERB_PARAM_OF_##type, .help = text "; without it that stays as it is",                                      \
+    {name, VERB_PARAM_OF_##type, .help = text " If omitted, the current value is kept.",                               \
      .role = SET_BY_##who == SET_BY_PROVIDER ? ROLE_PROVIDER : ROLE_UNSET},
 #define VERB_PARAM_OF_BOOL PARAM_BOOL, PARAM_OPTION
 #define VERB_PARAM_OF_NUMBER PARAM_NUMBER, PARAM_OPTION, .label = "N"

@@ -169,7 +169,7 @@ static enum err kept_grants_filter(struct verb *v, const char *name, Pb__Identit
         }
     }
     if (n < io->n_grants) {
-        verb_warn_on(v, name, "its grants for domains of other owners do not come back");
+        verb_warn_on(v, name, "the user's sender identities in domains of other owners are not restored");
     }
     io->n_grants = n;
     return OK;
@@ -185,7 +185,7 @@ static enum err kept_setting_restore(struct verb *v, const char *name, Pb__Setti
     }
     enum err e = verb_setting_copy(v, setting, name);
     if (e == ERR_EXISTS) {
-        verb_warn_on(v, name, "its login names do not come back, since another user has one of them");
+        verb_warn_on(v, name, "the user's login names are not restored, because another user now has one of them");
         return OK;
     }
     return e;

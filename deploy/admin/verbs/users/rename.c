@@ -132,7 +132,7 @@ bool verb_rename_leads_to(struct verb *v, const struct verb_targets *alias, cons
 static enum err source_refuse(struct verb *v, const char *name, const char *source)
 {
     if (verb_is_scoped(v)) {
-        return verb_fail(v, ERR_LOCKED, NULL, "%s cannot be renamed while its mail moves in",
+        return verb_fail(v, ERR_LOCKED, NULL, "%s cannot be renamed while its mail is being migrated",
                          verb_safe(&v->arena, name));
     }
     return verb_fail(v, ERR_LOCKED, NULL,
@@ -458,6 +458,6 @@ enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
 enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject)
 {
     verb_missing(v, e, subject, NULL);
-    verb_warn_plain(v, "no mail is lost meanwhile; the same command finishes the rename");
+    verb_warn_plain(v, "the rename is not finished, but no mail is lost; run the same command again to finish it");
     return e;
 }

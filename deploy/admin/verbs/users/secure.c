@@ -19,7 +19,8 @@ enum err verb_secure_repeat(struct verb *v, struct verb_secure *s, verb_secure_p
         if (s->found == 0) {
             return OK;
         }
-        verb_warn(v, "something was set again meanwhile, and is ended too; the audit log has it");
+        verb_warn(v, "a setting was changed again while the account was being secured, and has been reset again; see "
+                     "the audit log");
     }
-    return verb_fail(v, ERR_LOCKED, NULL, "somebody still changes the account; the audit log says who");
+    return verb_fail(v, ERR_LOCKED, NULL, "someone is still changing the account; the audit log shows who");
 }

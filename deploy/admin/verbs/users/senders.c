@@ -111,8 +111,10 @@ enum err verb_senders_change(struct verb *v, const char *user, verb_senders_edit
 /* --- the verbs --- */
 
 const struct verb_cell verb_senders_fields[] = {
-    {"blocked", CELL_TEXTS, "addresses and @domains whose mail is refused, or goes to Junk; sorted"},
-    {"allowed", CELL_TEXTS, "those whose authenticated mail stays out of Junk; sorted"},
+    {"blocked", CELL_TEXTS,
+     "Blocked senders, as a sorted list of addresses and @domains. Their mail is refused, or filed into Junk."},
+    {"allowed", CELL_TEXTS,
+     "Allowed senders, as a sorted list of addresses and @domains. Their authenticated mail is not filed into Junk."},
     {NULL},
 };
 
@@ -130,9 +132,11 @@ void verb_senders_give(struct verb *v, const struct verb_senders *lists)
 }
 
 const struct verb_param verb_senders_params[] = {
-    {"user", PARAM_ADDRESS, PARAM_SUBJECT, "whose lists they are", .needs = "sender|file"},
-    {"sender", PARAM_TEXT, PARAM_POSITION | PARAM_REPEATED, "an address or a domain", .label = "ADDRESS|@DOMAIN"},
-    {"file", PARAM_INPUT, PARAM_OPTION, "more senders, one a line"},
+    {"user", PARAM_ADDRESS, PARAM_SUBJECT, "Email address of the user whose lists of senders are changed.",
+     .needs = "sender|file"},
+    {"sender", PARAM_TEXT, PARAM_POSITION | PARAM_REPEATED,
+     "Address of a sender, or @DOMAIN for all senders of a domain.", .label = "ADDRESS|@DOMAIN"},
+    {"file", PARAM_INPUT, PARAM_OPTION, "File that lists more senders, one per line."},
     {NULL},
 };
 

@@ -7,13 +7,14 @@
 #define POLL_MS 250
 
 const struct verb_cell verb_session_cells[] = {
-    {"user", CELL_TEXT, "who is logged in"},
-    {"protocol", CELL_TEXT, "by which protocol"},
-    {"address", CELL_TEXT, "the client's IP address"},
-    {"tls", CELL_TEXT, "the version of TLS; empty without it", .before = "\ttls="},
-    {"since", CELL_TIME, "the login", .before = "\tsince="},
-    {"frontend", CELL_TEXT, "the one that serves it", .before = "\tfrontend="},
-    {"master", CELL_TEXT, "who has logged in as the user", .optional = true, .before = "\tmaster="},
+    {"user", CELL_TEXT, "Email address of the user who is logged in."},
+    {"protocol", CELL_TEXT, "Protocol of the session."},
+    {"address", CELL_TEXT, "IP address of the client."},
+    {"tls", CELL_TEXT, "TLS version of the connection. Empty if the connection is not encrypted.", .before = "\ttls="},
+    {"since", CELL_TIME, "Time at which the session logged in.", .before = "\tsince="},
+    {"frontend", CELL_TEXT, "Name of the frontend that serves the session.", .before = "\tfrontend="},
+    {"master", CELL_TEXT, "Name of the master user, if a master user has logged in on the user's behalf.",
+     .optional = true, .before = "\tmaster="},
     {NULL},
 };
 
@@ -49,7 +50,8 @@ enum err verb_sessions_end(struct verb *v, bool partial)
     verb_end(v);
     if (partial) {
         return verb_fail(v, ERR_LIMIT, NULL,
-                         "there are more sessions than a node keeps in mind, which is 64 MiB of them");
+                         "the list is incomplete, because there are more sessions than fit in the 64 MiB that a node "
+                         "uses to track them");
     }
     return OK;
 }
@@ -79,8 +81,9 @@ enum err verb_sessions_kick(struct verb *v, struct shard_id shard, struct accoun
         spent_ms = clock_mono_ms(clock_system()) - begun_ms;
     } while ((left > 0 || spent_ms < VERB_SESSIONS_UPDATE_MS) && spent_ms < WAIT_MS);
     if (left > 0) {
-        return verb_fail(v, ERR_TIMEOUT, NULL, "%s: %u sessions still run; does their frontend answer?",
-                         verb_subject(v), left);
+        return verb_fail(v, ERR_TIMEOUT, NULL,
+                         "%s: %u sessions are still open; check that their frontend is responding", verb_subject(v),
+                         left);
     }
     return OK;
 }

@@ -11,12 +11,14 @@
 #include "proto/base/hash.h"
 
 const struct verb_cell verb_vacation_fields[] = {
-    {"enabled", CELL_BOOL, "whether it answers between from and until"},
-    {"subject", CELL_TEXT, "of the reply; if it is empty, Auto: and the subject of the message"},
-    {"text", CELL_TEXT, "of the reply"},
-    {"from", CELL_TIME, "when replies begin; without it, at once"},
-    {"until", CELL_TIME, "when they end; without it, never"},
-    {"active", CELL_BOOL, "whether it answers now"},
+    {"enabled", CELL_BOOL, "Whether automatic replies are sent during the period between `from` and `until`."},
+    {"subject", CELL_TEXT,
+     "Subject of the automatic reply. If it is empty, the reply uses `Auto:` followed by the subject of the original "
+     "message."},
+    {"text", CELL_TEXT, "Text of the automatic reply."},
+    {"from", CELL_TIME, "Time at which automatic replies start. If it has no value, they start immediately."},
+    {"until", CELL_TIME, "Time at which automatic replies stop. If it has no value, they never stop."},
+    {"active", CELL_BOOL, "Whether automatic replies are being sent right now."},
     {NULL},
 };
 
@@ -67,7 +69,8 @@ void verb_vacation_give(struct verb *v, const Pb__ResolvedTarget *account, const
     const int64_t now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000);
     const bool waits = x->enabled && account_is_remote(v, account);
     if (waits) {
-        verb_warn(v, "the reply does not run yet: the account is remote, and it begins when the account is switched");
+        verb_warn(v, "automatic replies are not sent yet, because the account is still on its old server; they begin "
+                     "when the account is switched");
     }
     verb_version(v, vacation_version(x));
     VERB_FIELDS(v, {"enabled", .flag = x->enabled}, {"subject", .text = x->subject}, {"text", .text = x->text},

@@ -10,16 +10,22 @@
 #define SECRET_TEXT_BYTES 64
 
 const struct verb_cell verb_webhook_cells[] = {
-    {"name", CELL_TEXT, "the webhook"},
-    {"url", CELL_TEXT, "where its events are posted"},
-    {"events", CELL_TEXTS, "the types that it gets; none: all"},
-    {"waiting", CELL_NUMBER, "events that will be tried"},
-    {"failed", CELL_NUMBER, "events that were given up, and can be sent again"},
-    {"dropped", CELL_NUMBER, "events that were deleted while they waited, for their number or age"},
-    {"failing", CELL_BOOL, "its events have waited for an hour, or one was given up within a day"},
-    {"paused_until", CELL_TIME_MS, "when the pause for an overloaded receiver ends", .optional = true,
-     .only = FORM_JSON},
-    {"secret", CELL_TEXT, "the key of the signatures; only in the answer that makes the webhook", .optional = true},
+    {"name", CELL_TEXT, "Name of the webhook."},
+    {"url", CELL_TEXT, "URL to which the webhook's events are posted."},
+    {"events", CELL_TEXTS, "Event types that the webhook receives. An empty list means all types."},
+    {"waiting", CELL_NUMBER, "Number of events that are waiting for delivery."},
+    {"failed", CELL_NUMBER, "Number of events whose delivery has failed permanently. They can be resent."},
+    {"dropped", CELL_NUMBER,
+     "Number of events that were deleted while waiting for delivery, because there were too many or they were too "
+     "old."},
+    {"failing", CELL_BOOL,
+     "Whether the webhook is failing: its events have been waiting for an hour, or an event has failed permanently "
+     "within the last day."},
+    {"paused_until", CELL_TIME_MS, "Time until which deliveries are paused because the receiver is overloaded.",
+     .optional = true, .only = FORM_JSON},
+    {"secret", CELL_TEXT,
+     "Secret with which the webhook's requests are signed. Returned only when the webhook is created.",
+     .optional = true},
     {NULL},
 };
 

@@ -8,7 +8,7 @@
 #define VERB_NO_WEBHOOK "there is no such webhook (see `pillarbox ctl webhook list`)"
 #define VERB_WEBHOOK_PARAM                                                                                             \
     {                                                                                                                  \
-        "name", PARAM_WORD, PARAM_SUBJECT, "the webhook"                                                               \
+        "name", PARAM_WORD, PARAM_SUBJECT, "Name of the webhook."                                                      \
     }
 
 extern const struct verb_cell verb_webhook_cells[];
