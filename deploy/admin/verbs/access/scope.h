@@ -38,7 +38,8 @@ MUST_CHECK enum err verb_users_settings_visit(struct verb *v, uint64_t tenant, P
 /* clang-format off */
 #define VERB_LIST_PARAMS \
     {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "List only entries of this domain."}, \
-    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "List only entries whose address, or whose user's display name, contains this text.", .label = "TEXT"}, \
+    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, \
+     "List only entries whose address, or whose user's display name, contains this text.", .label = "TEXT"}, \
     VERB_PAGE_PARAMS
 /* clang-format on */
 

@@ -8,9 +8,11 @@
 /* The verbs that call verb_kept_open have these. */
 // clang-format off
 #define VERB_KEPT_PARAMS \
-    {"mailbox", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "Select only messages that were expunged from this mailbox.", .label = "NAME", \
+    {"mailbox", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, \
+     "Select only messages that were expunged from this mailbox.", .label = "NAME", \
      .otherwise = ""}, \
-    {"since", PARAM_TIME, PARAM_OPTION, "Select only messages that were expunged at or after this time.", .label = "TIME"}, \
+    {"since", PARAM_TIME, PARAM_OPTION, \
+     "Select only messages that were expunged at or after this time.", .label = "TIME"}, \
     {"until", PARAM_TIME, PARAM_OPTION, "Select only messages that were expunged up to this time.", .label = "TIME"}
 // clang-format on
 

@@ -26,8 +26,11 @@ const char *verb_quota_shown(const struct verb *v, uint64_t quota);
     {"used_bytes", CELL_BYTES, "Total size of the user's mail.", .title = "used"}, \
     {"quota_bytes", CELL_BYTES, "Maximum total size of the user's mail. 0 means unlimited.", .title = "quota"}, \
     {"used_messages", CELL_NUMBER, "Number of messages that the user stores.", .title = "messages"}, \
-    {"quota_messages", CELL_NUMBER, "Maximum number of messages that the user may store. 0 means unlimited.", .title = "message quota"}, \
-    {"percent", CELL_NUMBER, "Percentage of the quota in use. If both size and message count are limited, this is the higher of the two percentages."}, \
+    {"quota_messages", CELL_NUMBER, \
+     "Maximum number of messages that the user may store. 0 means unlimited.", .title = "message quota"}, \
+    {"percent", CELL_NUMBER, \
+     "Percentage of the quota in use. If both size and message count are limited, this is the higher of the two " \
+     "percentages."}, \
     {"kept_bytes", CELL_BYTES, "Total size of the user's expunged mail that can still be restored.", .title = "kept"}, \
     {"kept_messages", CELL_NUMBER, "Number of the user's expunged messages that can still be restored."}
 /* clang-format on */

@@ -21,7 +21,7 @@ static enum err second_order_fail(struct verb *v, const struct verb_plan *p, con
         return verb_step_fail(v, s, e, "", end.why);
     }
     return verb_step_fail(v, s, ERR_EXISTS, "",
-                          "someone else has already ordered this domain; the tenant can claim it");
+                          "somebody else has already ordered this domain; the tenant can claim it");
 }
 
 /* A customer is told the same of a domain that is another's and of one that is nobody's. */
@@ -69,7 +69,7 @@ static const char *address_conflict(const struct verb_plan *p, const struct appl
     const bool user = verb_plan_leaves(p, STATE_USER, s->name);
     const json_t *present_alias = json_object_get(p->present.entries[STATE_ALIAS], s->name);
     if (!verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(s->name))) {
-        return "the address is not in one of this tenant's domains";
+        return "the address is not allowed, because its domain is not one of this tenant's";
     }
     if (s->kind == STATE_USER && s->present == NULL && present_alias != NULL && !verb_state_is_forward(present_alias) &&
         verb_plan_leaves(p, STATE_ALIAS, s->name)) {

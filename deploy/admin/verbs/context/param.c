@@ -253,7 +253,7 @@ static enum err arg_take(struct verb *v, struct arena *arena, const struct verb_
     struct verb_texts *texts = &given->texts;
     const bool repeated = (p->use & PARAM_REPEATED) != 0;
     if (texts->n > 0 && !repeated) {
-        return verb_misuse(v, p->name, "this parameter must not be given twice");
+        return verb_misuse(v, p->name, "this field must not be given twice");
     }
     if ((p->use & PARAM_NULLABLE) != 0 && arg->text != NULL && arg->text[0] == '\0') {
         given->cleared = true;
@@ -286,13 +286,13 @@ static enum err use_check(struct verb *v, const struct verb_param *p)
         return verb_misuse(v, p->name, "an empty value cannot be combined with other values");
     }
     if (!given && !cleared && (p->use & PARAM_REQUIRED) != 0 && !any_given(v, p->excludes)) {
-        return verb_misuse(v, p->name, "this parameter is required");
+        return verb_misuse(v, p->name, "this field is required");
     }
     if (given && any_given(v, p->excludes)) {
-        return verb_misuse(v, p->name, "this parameter cannot be combined with %s", p->excludes);
+        return verb_misuse(v, p->name, "this field cannot be combined with %s", p->excludes);
     }
     if (given && p->needs != NULL && !any_given(v, p->needs)) {
-        return verb_misuse(v, p->name, "this parameter requires %s", p->needs);
+        return verb_misuse(v, p->name, "this field also requires %s", p->needs);
     }
     return OK;
 }

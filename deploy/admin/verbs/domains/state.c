@@ -161,7 +161,8 @@ const struct verb_cell verb_domain_cells[] = {
     {"dmarc", CELL_TEXT, "Strictest action that is taken on mail that fails DMARC: mark, quarantine or reject."},
     {"alias_of", CELL_TEXT, "If this is an alias domain, the domain that it is an alias of."},
     {"relayed", CELL_TEXT,
-     "Which addresses that are unknown here are relayed to another server: all, or only the listed ones (listed)."},
+     "Which addresses that are unknown here are relayed to another server: `all` of them, or only those that are "
+     "`listed`."},
     {"users", CELL_NUMBER,
      "Number of users in the domain. Has no value for a very large domain that has never belonged to a tenant."},
     {"aliases", CELL_NUMBER,

@@ -213,7 +213,7 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_STANDBY_SITE_LAGS] =
         {"standby_site_lags", "PillarboxStandbySiteLags", HEALTH_WARNING, "backup",
          "All users: a promotion would take longer, or would lack the most recent mail.",
-         "Check the output of `restore --follow` at this site, and of `backup rotate` at the primary site.", NULL},
+         "Check the output of `restore --follow` at this site, and of `backup rotate` at the first site.", NULL},
     [CHECK_ARCHIVE_READS_FAILING] = {"archive_reads_failing", "PillarboxArchiveReadsFailing", HEALTH_WARNING, "archive",
                                      "Users who open old attachments are told to try again later.",
                                      "Look for archive.read and archive.damaged in the node's log.", NULL},
@@ -305,8 +305,8 @@ const struct health_check health_checks[CHECKS] = {
                              "Run three or more nodes, run `pillarbox ctl cluster replicas 3`, and do not pin any "
                              "shard to fewer than three nodes.",
                              "pillarbox ctl shard status"},
-    [CHECK_STANDBY_SITE] = {"standby_site", NULL, HEALTH_NOTE, "backup", "Nobody. The primary site serves the users.",
-                            "If the primary site is lost, see `pillarbox ctl help cluster promote`.", NULL},
+    [CHECK_STANDBY_SITE] = {"standby_site", NULL, HEALTH_NOTE, "backup", "Nobody. The first site serves the users.",
+                            "If the first site is lost, see `pillarbox ctl help cluster promote`.", NULL},
     [CHECK_DRILL] = {"drill", NULL, HEALTH_NOTE, "backup",
                      "All users: during the drill, this site is not available for a failover.",
                      "When the drill is over, empty the data directories, and follow the bucket again.", NULL},

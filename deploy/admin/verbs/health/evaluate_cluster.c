@@ -219,8 +219,8 @@ static void scale_evaluate(const struct health_survey *s, struct findings *f)
 {
     const uint64_t away = health_max(s, FIGURE_SCALED_AWAY);
     if (away > 0 && verb_nodes_down(s->map) > 0) {
-        finding_add(f, CHECK_NODE_SCALED_AWAY,
-                    "Number of storage pods that were scaled away without being drained: %" PRIu64 ".", away)
+        finding_add(f, CHECK_NODE_SCALED_AWAY, "Storage pods that were scaled away, but are not drained: %" PRIu64 ".",
+                    away)
             ->affected = loss_affects(s, f);
     }
 }

@@ -18,7 +18,8 @@ static const struct {
                             "Raise frontend.connections_max (for an API server, api.connections_max), or add a "
                             "frontend. If the cause is a flood, lower frontend.connections_per_ip_max."},
     [OUTAGE_FILES] =
-        {CHECK_CONNECTIONS_REFUSED, "has too few file descriptors or too little memory for more connections",
+        {CHECK_CONNECTIONS_REFUSED,
+         "has reached its limit of open files or of memory, and cannot accept more connections",
          "Raise the open-files or memory limit of the process, or add a frontend. See net.accept in its log."},
     [OUTAGE_FILTER] = {CHECK_FILTER_DOWN, "defers mail, because Rspamd or a milter returns no verdict", NULL},
     [OUTAGE_RESOLVER] = {CHECK_RESOLVER_DOWN, "defers mail, since its resolver does not answer", NULL},

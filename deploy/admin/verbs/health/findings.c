@@ -92,7 +92,7 @@ enum err findings_end(struct findings *f)
         struct finding *x = &f->at[i - 1];
         size_t *count = &f->counts[x->check - health_checks];
         if (*count > FINDINGS_A_CHECK) {
-            x->summary = findings_text(f, "%s Further findings of this kind that are not shown: %zu.", x->summary,
+            x->summary = findings_text(f, "%s Further findings of this kind that are left out: %zu.", x->summary,
                                        *count - FINDINGS_A_CHECK);
             *count = FINDINGS_A_CHECK;
         }

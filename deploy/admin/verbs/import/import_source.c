@@ -117,6 +117,6 @@ enum err verb_import_source_note(struct verb_import *job, const struct import_en
         return OK;
     }
     return import_note(&job->set, e->line,
-                       "%s %s the source, which may still have the mail of the address's former holder", e->address,
+                       "%s %s the source, which may still have the mail of a former holder of that name", e->address,
                        verb_import_may_get_source(job, e) ? "is linked to" : "is not linked to");
 }

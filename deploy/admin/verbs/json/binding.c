@@ -95,7 +95,7 @@ enum err verb_bind_text(struct verb_binding *b, const struct verb_param *p, stru
         return verb_bind_fail(b, verb_member_name(p), "the value must not contain a NUL character");
     }
     if (value->p != NULL && (p->use & PARAM_REPEATED) == 0) {
-        return verb_bind_fail(b, verb_member_name(p), "this parameter must not be given twice");
+        return verb_bind_fail(b, verb_member_name(p), "this field must not be given twice");
     }
     const char *copy = arena_slice_str(b->arena, text);
     TRY_ALLOC(copy);
@@ -231,7 +231,7 @@ enum err verb_binding_secret(const struct verb_binding *b, struct verb *v, const
 {
     const struct slice value = b->values[p - b->def->params];
     if (value.n == 0) {
-        return verb_refuse(v, p->name, "this parameter is required, and must not be empty");
+        return verb_refuse(v, p->name, "this field is required, and must not be empty");
     }
     const char *copy = arena_slice_str(&v->arena, value);
     if (copy == NULL) {
@@ -247,7 +247,7 @@ enum err verb_binding_read(const struct verb_binding *b, struct verb *v, const c
     for (const struct verb_param *p = b->def->params; p->name != NULL; p++) {
         if (p->type == PARAM_INPUT && verb_text(v, p->name) == name) {
             if (!verb_given(v, p->name)) {
-                return verb_refuse(v, p->name, "this parameter is required");
+                return verb_refuse(v, p->name, "this field is required");
             }
             return buf_append_slice(out, b->values[p - b->def->params]);
         }

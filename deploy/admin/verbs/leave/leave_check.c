@@ -21,8 +21,9 @@ static enum err caller_check(struct verb *v, const struct verb_leave *l)
         return OK;
     }
     verb_code(v, "own_account");
-    return verb_fail(v, ERR_PERM, "address",
-                     "cannot run this for the user who owns or created your token; ask another administrator");
+    return verb_fail(
+        v, ERR_PERM, "address",
+        "cannot run this for your own user, or for the user who created your token; ask another administrator");
 }
 
 static bool is_on_source(const Pb__ReadAccountResult *row)
@@ -148,7 +149,7 @@ static void new_mail_warn(struct verb *v, const struct verb_leave *l)
     }
     if (targets.n > 0 && verb_require(v, FEATURE_LEAVER_FORWARD) == ERR_UNSUPPORTED) {
         verb_warn(v, "the forward also passes on mail that arrives through catch-alls, rules and lists that are added "
-                     "later; to prevent that, repeat this once all nodes run this version");
+                     "later; to prevent that, repeat this when all nodes run this version");
     }
     if (targets.n == 0 && !l->remove && verb_mailbox_is_unread(v, l->user.name, l->user.name)) {
         verb_unread_warn(v, l->user.name);

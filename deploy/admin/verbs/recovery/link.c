@@ -58,7 +58,7 @@ enum err verb_link_recipient_take(struct verb *v, const struct verb_recovery_use
         TRY(verb_resolve(v, address, &resolved));
     }
     if (verb_resolved_is_large(resolved)) { /* The holder would not change with the list's members. */
-        return verb_fail(v, ERR_INVAL, "to", "a link cannot be sent to a large mailing list");
+        return verb_fail(v, ERR_INVAL, "to", "a link cannot be sent to a large list of recipients");
     }
     if (out->holder != 0 && u->role != ROLE_USER) { /* a weaker administrator may be able to read that mailbox */
         verb_code(v, "hosted_recipient");

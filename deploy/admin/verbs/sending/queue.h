@@ -17,21 +17,29 @@ verb_queue_check verb_queue_id_check, verb_queue_from_check, verb_queue_to_check
 /* A customer may give any name, since storage selects only within its scope. */
 // clang-format off
 #define VERB_QUEUE_FILTER_PARAMS \
-    {"id", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "Select only the message with this ID.", .check = verb_queue_id_check}, \
-    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "Select only mail from this sender address or domain.", .label = "ADDRESS|DOMAIN", \
+    {"id", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, \
+     "Select only the message with this ID.", .check = verb_queue_id_check}, \
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, \
+     "Select only mail from this sender address or domain.", .label = "ADDRESS|DOMAIN", \
      .check = verb_queue_from_check}, \
-    {"to", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "Select only mail for this recipient address.", .label = "ADDRESS", \
+    {"to", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, \
+     "Select only mail for this recipient address.", .label = "ADDRESS", \
      .check = verb_queue_to_check}, \
-    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_STRICT | PARAM_UNSCOPED, "Select only mail for recipients in this domain."}, \
-    {"site", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Select only mail for this destination site (a smarthost or a set of MX hosts), given by name or number.", \
+    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_STRICT | PARAM_UNSCOPED, \
+     "Select only mail for recipients in this domain."}, \
+    {"site", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, \
+     "Select only mail for this destination site (a smarthost or a set of MX hosts), given by name or number.", \
      .check = verb_queue_site_check}, \
     {"state", PARAM_CHOICE, PARAM_OPTION, "Select only mail in this queue state.", .label = "STATE", \
      .choices = "ready|waiting|sending|held|notice|handoff|scheduled|quota", .check = verb_queue_state_check}, \
     {"older", PARAM_TIME, PARAM_OPTION, "Select only mail that was accepted at least this long ago.", .label = "AGE"}, \
-    {"accepted_before", PARAM_TIME, PARAM_OPTION, "Select only mail that was accepted before this time.", .label = "TIME"}, \
-    {"tenant", PARAM_TENANT, PARAM_OPTION, "Select only mail that was sent by this tenant's users.", .label = "TENANT", .role = ROLE_PROVIDER}
+    {"accepted_before", PARAM_TIME, PARAM_OPTION, \
+     "Select only mail that was accepted before this time.", .label = "TIME"}, \
+    {"tenant", PARAM_TENANT, PARAM_OPTION, \
+     "Select only mail that was sent by this tenant's users.", .label = "TENANT", .role = ROLE_PROVIDER}
 #define VERB_QUEUE_REASON_PARAM \
-    {"reason", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Reason for the change, as one line of text. It is recorded in the mail history.", .label = "TEXT", \
+    {"reason", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, \
+     "Reason for the change, as one line of text. It is recorded in the mail history.", .label = "TEXT", \
      .check = verb_queue_reason_check}
 #define VERB_QUEUE_CHANGE_PARAMS \
     VERB_QUEUE_FILTER_PARAMS, {"all", PARAM_FLAG, PARAM_OPTION, "Select all queued mail."}, VERB_QUEUE_REASON_PARAM

@@ -60,7 +60,7 @@ const char *rule_problem(const struct rule *rule, enum rule_part *out_part)
     for (enum rule_part part = 0; part < RULE_PARTS; part++) {
         if ((part == RULE_NAME || rule->parts[part] != NULL) && !text_is_valid(rule->parts[part])) {
             *out_part = part;
-            return "each text in a rule must be one line that is not blank, with at most 500 bytes of UTF-8";
+            return "each text in a rule must be one line that is not blank, with up to 500 bytes of UTF-8";
         }
         if (part_is_exact(part) && rule->parts[part] != NULL && !is_address_or_domain(rule->parts[part])) {
             *out_part = part;

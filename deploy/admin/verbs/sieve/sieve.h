@@ -9,11 +9,13 @@ MUST_CHECK enum err verb_sieve_owner_check(struct verb *v, const struct verb_par
 
 // clang-format off
 #define VERB_SIEVE_OWNER_PARAM \
-    {"owner", PARAM_USER, PARAM_SUBJECT, "Email address of the user who owns the scripts. For global scripts, a domain, or * for the whole cluster.", \
+    {"owner", PARAM_USER, PARAM_SUBJECT, \
+     "Email address of the user who owns the scripts. For global scripts, a domain, or * for the whole cluster.", \
      .label = "(ADDRESS | DOMAIN | '*')", .check = verb_sieve_owner_check, .member = "address", \
      .summary = "Email address of the user who owns the scripts."}
 #define VERB_SIEVE_USER_PARAM \
-    {"owner", PARAM_TEXT, PARAM_SUBJECT, "Email address of the user who owns the scripts.", .label = "ADDRESS", .check = verb_sieve_owner_check}
+    {"owner", PARAM_TEXT, PARAM_SUBJECT, \
+     "Email address of the user who owns the scripts.", .label = "ADDRESS", .check = verb_sieve_owner_check}
 // clang-format on
 
 struct verb_sieve {

@@ -7,7 +7,9 @@
 
 /* clang-format off */
 #define VERB_BRAND_OWNER_PARAM \
-    {"tenant", PARAM_TENANT, PARAM_OPTIONAL_SUBJECT, "Tenant that the brand belongs to. The default is the caller's own tenant, or the cluster if the caller has no tenant."}
+    {"tenant", PARAM_TENANT, PARAM_OPTIONAL_SUBJECT, \
+     "Tenant that the brand belongs to. The default is the caller's own tenant, or the cluster if the caller has " \
+     "no tenant."}
 /* clang-format on */
 
 extern const struct verb_cell verb_brand_cells[];

@@ -19,7 +19,7 @@ enum err verb_claimant(struct verb *v, const Pb__Tenant **out)
         return verb_tenant_by_id(v, verb_principal(v)->tenant_id, out);
     }
     if (!verb_given(v, "tenant")) {
-        return verb_misuse(v, "tenant", "this parameter is required");
+        return verb_misuse(v, "tenant", "this field is required");
     }
     return verb_missing(v, verb_tenant_get(v, verb_text(v, "tenant"), out), verb_text(v, "tenant"), VERB_NO_TENANT);
 }
