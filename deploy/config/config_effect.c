@@ -15,11 +15,12 @@ static const struct {
     const char *effect;
 } ranges[] = {
     {"storage.dedupe_window", 0, 15 * MINUTE_MS,
-     "more than 15 min counts as 15 min; no retry of a request comes later, and mail between shards does not need it"},
+     "more than 15 min counts as 15 min; no request is retried later than that, and mail between shards does not "
+     "depend on this key"},
     {"storage.sole_log", 1024 * 1024, UINT64_MAX, "less than 1 MiB counts as 1 MiB"},
     {"frontend.rpc_timeout", 0, 5 * MINUTE_MS, "a write is not retried for more than 5 min"},
     {"smtp.data_timeout", 0, 60 * MINUTE_MS,
-     "a large message that is sent to storage as it comes gets a temporary error after 1 h"},
+     "a large message that is streamed to storage gets a temporary error after 1 h"},
 };
 
 /* Numbers that have their effect only up to the value of another key. */
@@ -28,10 +29,11 @@ static const struct {
     const char *bound;
     const char *effect;
 } bounds[] = {
-    {"relay.retry_first", "relay.retry_max", "no wait is longer than that"},
-    {"relay.warn_after", "relay.lifetime", "mail returns before its sender is warned"},
-    {"relay.threads", "relay.connections_max", "each thread has a connection all the same"},
-    {"message_size_max", "smtp.spool_size", "a larger message from another server never finds room"},
+    {"relay.retry_first", "relay.retry_max", "no wait between retries is longer than that limit"},
+    {"relay.warn_after", "relay.lifetime", "mail is returned before its sender is warned of the delay"},
+    {"relay.threads", "relay.connections_max", "each thread still gets one connection"},
+    {"message_size_max", "smtp.spool_size",
+     "a message from another server that is larger than the spool can never be accepted"},
 };
 
 /* Keys that have no effect while another key is empty or 0. */
@@ -67,8 +69,8 @@ static const struct {
     const char *unfit;
     const char *effect;
 } names[] = {
-    {"hostname", "$ \t", "it is no host name, so other servers may refuse our greeting and our mail"},
-    {"data_dir", "$", "it is empty, or has a variable that is not set"},
+    {"hostname", "$ \t", "the value is not a valid host name, so other servers may refuse our greeting and our mail"},
+    {"data_dir", "$", "the value is empty, or contains an environment variable that is not set"},
 };
 
 static const struct config_key *key_of(const char *name)
@@ -101,7 +103,7 @@ static void key_check(struct config_loader *l, const struct config_key *k)
     }
     for (size_t i = 0; i < sizeof(bounds) / sizeof(bounds[0]); i++) {
         if (k == key_of(bounds[i].key) && number_of(l->c, k) > number_of(l->c, key_of(bounds[i].bound))) {
-            snprintf(text, sizeof(text), "it is above %s, and %s", bounds[i].bound, bounds[i].effect);
+            snprintf(text, sizeof(text), "the value is above %s, so %s", bounds[i].bound, bounds[i].effect);
             config_warn(l, k->key, text);
         }
     }

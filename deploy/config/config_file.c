@@ -32,7 +32,7 @@ static void duplicate_refuse(struct config_loader *l, const char *where, const c
     }
     size_t *first = &l->lines[k - config_keys];
     if (*first != 0) {
-        snprintf(text, sizeof(text), "%.200s stands twice, first in line %zu", key, *first);
+        snprintf(text, sizeof(text), "%.200s is set twice, first in line %zu", key, *first);
         config_problem(l, where, text);
     } else {
         *first = line;
@@ -103,7 +103,7 @@ static bool walk_event(struct config_loader *l, struct yaml_walk *w, const char 
         return true;
     case YAML_MAPPING_START_EVENT:
         if (w->depth == YAML_DEPTH_MAX || (w->depth > 0 && !w->have_key)) {
-            config_problem(l, where, "nested too deep");
+            config_problem(l, where, "the keys are nested too deeply");
             return false;
         }
         w->depth++;
@@ -116,7 +116,7 @@ static bool walk_event(struct config_loader *l, struct yaml_walk *w, const char 
         return true;
     case YAML_SEQUENCE_START_EVENT:
     case YAML_ALIAS_EVENT:
-        config_problem(l, where, "lists and aliases are not used here; separate several values by commas");
+        config_problem(l, where, "YAML lists and aliases are not supported; separate several values by commas");
         return false;
     case YAML_NO_EVENT:
     case YAML_STREAM_START_EVENT:
@@ -135,14 +135,15 @@ static const char *mistake_of(const yaml_parser_t *parser, const char *problem)
     if (parser->context != NULL && strstr(parser->context, "alias") != NULL) {
         return " (a value that begins with * needs quotes)";
     }
-    return strstr(problem, "cannot start any token") != NULL ? " (a tab? lines are indented by spaces)" : "";
+    return strstr(problem, "cannot start any token") != NULL ? " (is there a tab? lines must be indented with spaces)"
+                                                             : "";
 }
 
 static void parser_explain(struct config_loader *l, const char *file, const yaml_parser_t *parser)
 {
     char where[512];
     char text[300];
-    const char *problem = parser->problem != NULL ? parser->problem : "not YAML";
+    const char *problem = parser->problem != NULL ? parser->problem : "not valid YAML";
     if (parser->error == YAML_READER_ERROR) { /* these errors have no line */
         snprintf(text, sizeof(text), "%s at octet %zu: save the file as UTF-8", problem, parser->problem_offset + 1);
         config_problem(l, file, text);
@@ -213,7 +214,7 @@ enum err config_file_load(struct config_loader *l, const char *file)
     yaml_parser_delete(&parser);
     fclose(f);
     if (l->settings == 0) {
-        config_warn(l, file, "the file sets nothing: defaults are in force");
+        config_warn(l, file, "the file sets nothing, so the defaults apply");
     }
     return OK;
 }

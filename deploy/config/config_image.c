@@ -58,8 +58,9 @@ static void ignored_listener_warn(struct config_loader *l, const struct config_k
     char text[300];
     config_env_name(k->key, variable, sizeof(variable));
     if (getenv(variable) == NULL) {
-        snprintf(text, sizeof(text), "the image's address %.60s overrides the file. Set %s to change it", image_address,
-                 variable);
+        snprintf(text, sizeof(text),
+                 "the container image's address %.60s overrides the value in the file; set %s to change it",
+                 image_address, variable);
         config_warn(l, k->key, text);
     }
 }

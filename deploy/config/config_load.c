@@ -86,7 +86,7 @@ static void env_check(struct config_loader *l)
         if (strncmp(*v, prefix, sizeof(prefix) - 1) == 0 && !env_known(name)) {
             char text[400];
             struct spelling closest = variable_closest(name);
-            snprintf(text, sizeof(text), "%.*s is not a Pillarbox variable%s (`pillarbox config` prints all of them)",
+            snprintf(text, sizeof(text), "%.*s is not a known variable%s (`pillarbox config` prints all of them)",
                      (int)(size_min(name.n, 100)), (const char *)name.p, spelling_hint(&closest));
             config_warn(l, "environment", text);
         }

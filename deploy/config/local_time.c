@@ -57,8 +57,9 @@ static enum err local_ms(const char *text, bool day, int64_t wall, uint64_t *out
         *out_ms = (uint64_t)at[0] * 1000;
         return OK;
     }
-    static const char *const problems[] = {"was left out here: clocks were set forward", "is before 1970",
-                                           "came twice here, as clocks were set back: say "};
+    static const char *const problems[] = {
+        "does not exist in this machine's time zone, because clocks were set forward", "is before 1970",
+        "occurred twice in this machine's time zone, because clocks were set back: say "};
     enum err ignored = buf_printf(why, "'%s' %s", text, problems[n]);
     (void)ignored;
     if (n == 2) {
@@ -84,7 +85,7 @@ static enum err point_parse(const char *text, uint64_t *out_ms, struct buf *why)
         int day = tm.tm_mday;
         int64_t wall = timegm(&tm);
         if (tm.tm_mday != day) { /* timegm takes 30 February for a day in March */
-            return EXPLAIN(why, ERR_INVAL, "'%s' is no time: the month has no such day", text);
+            return EXPLAIN(why, ERR_INVAL, "'%s' is not a valid time: the month has no such day", text);
         }
         if (!utc) {
             return local_ms(text, i == n - 1, wall, out_ms, why);
@@ -126,8 +127,8 @@ enum err local_time_parse(const char *text, uint64_t now_ms, uint64_t *out_ms, s
     }
     if (config_ms_parse(text, &ago_ms) != OK || ago_ms > now_ms) {
         e = buf_printf(why,
-                       "'%s' is no time: 2026-11-30, \"2026-11-30 14:05\" (this machine's zone; 2026-11-30T14:05Z is "
-                       "UTC), @1764500000, or how long ago: 2h, 3d",
+                       "'%s' is not a valid time; use 2026-11-30, \"2026-11-30 14:05\" (this machine's zone; "
+                       "2026-11-30T14:05Z is UTC), @1764500000, or an age such as 2h or 3d",
                        text);
         (void)e;
         return ERR_INVAL;

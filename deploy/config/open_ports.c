@@ -77,8 +77,8 @@ enum err open_ports_storage(const struct config *c, bool new_directory, struct b
     size_t n = 0;
     if (c->cluster_certificate[0] != '\0') {
         if (c->cluster_frontend_ca[0] != '\0' && c->cluster_operator_ca[0] == '\0') {
-            log_warn("cluster.operators", "whoever has a frontend's certificate may do what `ctl` does",
-                     LOG_STR("remedy", "a CA of its own for operators: cluster.operator_ca"));
+            log_warn("cluster.operators", "anyone who has a frontend's certificate can perform all operations of `ctl`",
+                     LOG_STR("remedy", "set cluster.operator_ca to a separate CA for operators"));
         }
         return OK;
     }
@@ -90,9 +90,9 @@ enum err open_ports_storage(const struct config *c, bool new_directory, struct b
         return OK;
     }
     if (!new_directory) {
-        log_warn("cluster.plain", "a storage port without TLS is open to whoever reaches it",
+        log_warn("cluster.plain", "a storage port without TLS is open to anyone who can reach it",
                  LOG_SLICE("address", slice_make(open, n)),
-                 LOG_STR("remedy", "cluster.certificate, or cluster.plain = true where the network is trusted"));
+                 LOG_STR("remedy", "set cluster.certificate, or cluster.plain = true if the network is trusted"));
         return OK;
     }
     enum err e = buf_printf(why,
@@ -137,7 +137,7 @@ static void passwords_check(const struct config *c)
     }
     const char *open = find_in(lists, sizeof(lists) / sizeof(lists[0]), &n);
     if (open != NULL) {
-        log_warn("auth.insecure", "passwords are taken without TLS beyond this machine",
+        log_warn("auth.insecure", "passwords are accepted without TLS from other machines",
                  LOG_SLICE("address", slice_make(open, n)), LOG_STR("remedy", "auth.insecure = false"));
     }
 }
@@ -152,7 +152,7 @@ static void lmtp_check(const struct config *c)
     }
     if (n > 0 && c->lmtp_networks[0] == '\0') {
         log_warn("lmtp.open",
-                 "LMTP is offered beyond loopback, and whoever reaches it can store mail without any check",
+                 "LMTP listens beyond loopback, and anyone who can reach it can store mail without any check",
                  LOG_SLICE("address", slice_make(open, n)),
                  LOG_STR("remedy", "list your mail servers in lmtp.networks, or turn LMTP off: lmtp.listen = \"\""));
     }

@@ -29,7 +29,7 @@ void server_config_warn(struct slice warnings)
 {
     while (warnings.n > 0) {
         struct slice line = piece_cut(&warnings, '\n');
-        log_warn("config.warning", "the configuration may not be what was meant", LOG_SLICE("what", line));
+        log_warn("config.warning", "the configuration may not have the intended effect", LOG_SLICE("what", line));
     }
 }
 
@@ -69,8 +69,10 @@ void server_config_note(const struct config *c)
     unlink(path);
     enum err e = note_write(c, path);
     if (e != OK) {
-        log_warn("config.not_noted", "`ctl domain dns` and `ctl dkim` will need --config", LOG_STR("path", path),
-                 LOG_ERR(e));
+        log_warn(
+            "config.not_noted",
+            "cannot save a copy of the configuration for ctl, so `ctl domain dns` and `ctl dkim` will need --config",
+            LOG_STR("path", path), LOG_ERR(e));
     }
 }
 

@@ -24,7 +24,7 @@ static enum err openapi_show_run(struct verb *v)
 static enum err routes_gather(struct api_routes *routes, struct buf *why)
 {
     static const struct verb_def openapi = {.name = "openapi show",
-                                            .help = "give this document",
+                                            .help = "return this OpenAPI document",
                                             .run = openapi_show_run,
                                             .route = "GET /v1/openapi.json",
                                             .role = ROLE_ANYONE,

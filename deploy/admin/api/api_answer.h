@@ -9,25 +9,25 @@
 
 /* X(name, status, code, meaning). A code never changes. Verbs have more exact ones of their own (verb_code). */
 #define API_PROBLEM_LIST(X)                                                                                            \
-    X(API_MALFORMED, 400, "malformed", "the request is no valid HTTP, or its body is no JSON object")                  \
-    X(API_UNAUTHORIZED, 401, "unauthorized", "there is no valid token")                                                \
-    X(API_FORBIDDEN, 403, "forbidden", "the caller may not do this")                                                   \
-    X(API_NOT_FOUND, 404, "not_found", "it does not exist, or lies outside the caller's scope")                        \
+    X(API_MALFORMED, 400, "malformed", "the request is not valid HTTP, or its body is not a JSON object")              \
+    X(API_UNAUTHORIZED, 401, "unauthorized", "the request has no valid token")                                         \
+    X(API_FORBIDDEN, 403, "forbidden", "the caller is not permitted to do this")                                       \
+    X(API_NOT_FOUND, 404, "not_found", "the resource does not exist, or is outside the caller's scope")                \
     X(API_NO_ROUTE, 404, "no_route", "the API has no such path")                                                       \
-    X(API_METHOD, 405, "method_not_allowed", "the path has other methods")                                             \
-    X(API_EXISTS, 409, "exists", "the name is taken")                                                                  \
+    X(API_METHOD, 405, "method_not_allowed", "the path does not support this HTTP method")                             \
+    X(API_EXISTS, 409, "exists", "the name is already in use")                                                         \
     X(API_LIMIT, 409, "limit", "a limit would be exceeded")                                                            \
-    X(API_NOT_EMPTY, 409, "not_empty", "it still has parts")                                                           \
-    X(API_CONFLICT, 409, "conflict", "its present state does not allow this")                                          \
+    X(API_NOT_EMPTY, 409, "not_empty", "the resource is not empty; remove what it contains first")                     \
+    X(API_CONFLICT, 409, "conflict", "the current state of the resource does not allow this operation")                \
     X(API_UNSUPPORTED, 409, "unsupported", "the cluster cannot do this, mostly since a node runs an older version")    \
-    X(API_PRECONDITION, 412, "precondition_failed", "If-Match or If-None-Match does not hold")                         \
+    X(API_PRECONDITION, 412, "precondition_failed", "the If-Match or If-None-Match condition is not met")              \
     X(API_TOO_LARGE, 413, "too_large", "the request is too large")                                                     \
     X(API_MEDIA_TYPE, 415, "media_type", "the body must be application/json")                                          \
-    X(API_INVALID, 422, "invalid", "a value is wrong or missing")                                                      \
+    X(API_INVALID, 422, "invalid", "a value is invalid or missing")                                                    \
     X(API_UNKNOWN_MEMBER, 422, "unknown_member", "the route has no such member or query parameter")                    \
     X(API_RATE, 429, "rate_limited", "there are too many requests")                                                    \
-    X(API_INTERNAL, 500, "internal", "the server has failed")                                                          \
-    X(API_RESULT_SIZE, 500, "result_too_large", "the result is too large for one answer")                              \
+    X(API_INTERNAL, 500, "internal", "an internal server error occurred")                                              \
+    X(API_RESULT_SIZE, 500, "result_too_large", "the result is too large for one response")                            \
     X(API_UNAVAILABLE, 503, "unavailable", "storage does not answer now; repeat the request")                          \
     X(API_JOB_LOST, 503, "job_lost", "the process that ran the job has stopped; repeat the request")                   \
     X(API_FULL, 503, "storage_full", "storage is full")

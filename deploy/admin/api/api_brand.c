@@ -19,23 +19,25 @@
 /* --- the verbs --- */
 
 static const struct verb_cell look_cells[] = {
-    {"key", CELL_TEXT, "by which anybody can read it"},
-    {"name", CELL_TEXT, "what the service is called"},
-    {"color", CELL_TEXT, "as #rrggbb"},
-    {"help_url", CELL_TEXT, "where users get help"},
-    {"webmail_url", CELL_TEXT, "where they read mail in a browser"},
-    {"logo_digest", CELL_TEXT, "names the logo, if there is one"},
+    {"key", CELL_TEXT, "Identifier for fetching this brand without authentication."},
+    {"name", CELL_TEXT, "Name of the mail service, as it is shown to users."},
+    {"color", CELL_TEXT, "Colour of the brand, in the form #rrggbb."},
+    {"help_url", CELL_TEXT, "URL of the page where users can get help."},
+    {"webmail_url", CELL_TEXT, "URL of the webmail, where users can read their mail in a browser."},
+    {"logo_digest", CELL_TEXT, "Digest that identifies the brand's logo in the logo's URL, if the brand has a logo."},
     {NULL},
 };
 
 static const struct verb_param key_params[] = {
-    {"key", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "of a tenant's brand, or " CLUSTER_KEY " for the cluster's"},
+    {"key", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED,
+     "Key of a tenant's brand, or `" CLUSTER_KEY "` for the cluster's brand."},
     {NULL},
 };
 
 static const struct verb_param logo_params[] = {
-    {"key", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "of a tenant's brand, or " CLUSTER_KEY " for the cluster's"},
-    {"digest", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the brand's logo_digest"},
+    {"key", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED,
+     "Key of a tenant's brand, or `" CLUSTER_KEY "` for the cluster's brand."},
+    {"digest", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "Digest of the logo, as returned in the brand's `logo_digest`."},
     {NULL},
 };
 
@@ -118,7 +120,7 @@ static enum err my_brand_run(struct verb *v)
 
 static const struct verb_def public_brand = {
     .name = "brand public",
-    .help = "show a brand as a sign-in page has it",
+    .help = "show a brand's public settings, which the sign-in page uses",
     .params = key_params,
     .fields = look_cells,
     .missing = NO_BRAND,
@@ -129,7 +131,7 @@ static const struct verb_def public_brand = {
 
 static const struct verb_def logo = {
     .name = "brand logo",
-    .help = "give a brand's logo, as PNG or JPEG",
+    .help = "return a brand's logo, as PNG or JPEG",
     .params = logo_params,
     .missing = NO_BRAND,
     .run = logo_run,
@@ -140,7 +142,7 @@ static const struct verb_def logo = {
 
 static const struct verb_def my_brand = {
     .name = "me brand",
-    .help = "show the brand that the caller sees",
+    .help = "show the brand that applies to the caller",
     .fields = look_cells,
     .run = my_brand_run,
     .route = "GET /v1/me/brand",

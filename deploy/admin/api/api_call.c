@@ -42,7 +42,7 @@ static enum err condition_require(struct verb *v)
         return OK;
     }
     verb_code(v, api_problem_of(API_PRECONDITION).code);
-    return verb_fail(v, ERR_STALE, NULL, "this route takes neither If-Match nor If-None-Match");
+    return verb_fail(v, ERR_STALE, NULL, "this route does not support If-Match or If-None-Match");
 }
 
 /* --- life --- */
@@ -185,7 +185,7 @@ static void arguments_run(struct api_call *call)
     const enum verb_outcome outcome = verb_run(&v, route->def, call->params.binding.args, call->params.binding.n_args);
     api_result_answer(&call->result, route, &v, outcome, &call->answer);
     if (call->answer.status >= 500) {
-        log_warn("api.failed", "a request has failed", LOG_STR("verb", route->def->name),
+        log_warn("api.failed", "an API request failed", LOG_STR("verb", route->def->name),
                  LOG_STR("login", call->caller.login), LOG_STR("why", call->result.detail),
                  LOG_ERR(call->result.json.error != OK ? call->result.json.error : v.reported));
     }

@@ -48,7 +48,7 @@ enum err api_console_serve(struct http_exchange *x, const char *base)
     }
     if (!http_is_get(x)) {
         TRY(http_answer_field(x, "Allow", "GET, HEAD"));
-        return http_respond_text(x, 405, "only GET and HEAD\n");
+        return http_respond_text(x, 405, "only GET and HEAD are allowed\n");
     }
     TRY(http_answer_field(x, "Content-Security-Policy", POLICY));
     TRY(http_answer_field(x, "Cross-Origin-Opener-Policy", "same-origin"));

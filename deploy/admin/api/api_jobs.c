@@ -25,7 +25,7 @@
 #define KEPT_BYTES_MAX (64 * 1024 * 1024)
 #define PROGRESS_BYTES_MAX 4096
 
-METRIC_GAUGE(metric_jobs, "pillarbox_api_jobs", "Jobs of the API that have not ended");
+METRIC_GAUGE(metric_jobs, "pillarbox_api_jobs", "Number of API jobs that have not finished.");
 
 struct api_job {
     struct list node;
@@ -358,15 +358,15 @@ static enum err job_show_run(struct verb *v)
 }
 
 static const struct verb_param job_params[] = {
-    {"id", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "as the answer 202 has it"},
+    {"id", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "ID of the job, as returned in the 202 response that started it."},
     {NULL},
 };
 
 const struct verb_def api_job_verb = {
     .name = "job show",
-    .help = "show a job's progress, or how it has ended",
+    .help = "show a job's progress, or its outcome if it has finished",
     .params = job_params,
-    .missing = "there is no such job; repeat the request that began it",
+    .missing = "there is no such job; repeat the request that started it",
     .run = job_show_run,
     .route = "GET " API_JOBS_PATH "{id}",
     .role = ROLE_USER,

@@ -18,9 +18,10 @@
 /* All that does not come from a descriptor. It is JSON with ' for ". */
 static const char *const frame[] = {
     "{'openapi': '3.1.0',"
-    " 'info': {'title': 'Pillarbox', 'version': '" PB_RELEASE "', 'description': 'Tenants, domains, users and the"
-    " cluster of a Pillarbox mail server. The x-role of an operation or a member is the weakest role that may use it."
-    " Later versions only add routes, members and codes.'},"
+    " 'info': {'title': 'Pillarbox', 'version': '" PB_RELEASE
+    "', 'description': 'This API manages the tenants, domains,"
+    " users and cluster of a Pillarbox mail server. The x-role of an operation or a member is the least privileged role"
+    " that may use it. Later versions of the API only add routes, members and error codes.'},"
     " 'servers': [{'url': '/'}],"
     " 'security': [{'token': []}, {'session': []}],"
     " 'paths': {},"
@@ -28,42 +29,49 @@ static const char *const frame[] = {
     "  'securitySchemes': {"
     "   'token': {'type': 'http', 'scheme': 'bearer'},"
     "   'session': {'type': 'apiKey', 'in': 'cookie', 'name': '" API_AUTH_COOKIE "',"
-    "    'description': 'From /v1/login. A change also needs the field " API_AUTH_CONSOLE_FIELD ".'}},"
+    "    'description': 'Session cookie that POST /v1/login sets. A request that changes something must also have"
+    " the header field " API_AUTH_CONSOLE_FIELD ", with any value.'}},"
     "  'parameters': {"
     "   'IfMatch': {'name': 'If-Match', 'in': 'header', 'schema': {'type': 'string'},"
-    "    'description': 'change it only if it still has this ETag'},"
+    "    'description': 'Change the resource only if it still has this ETag.'},"
     "   'IfNoneMatch': {'name': 'If-None-Match', 'in': 'header', 'schema': {'type': 'string'},"
-    "    'description': 'with *: only create it'}},"
+    "    'description': 'With the value *, the request only creates the resource, and fails if it already exists.'}},"
     "  'responses': {"
-    "   'Problem': {'description': 'It has failed. 429 and 503 have Retry-After.',"
+    "   'Problem': {'description': 'The request failed. Responses with status 429 or 503 have a Retry-After header "
+    "field.',"
     "    'content': {'" API_PROBLEM_TYPE "': {'schema': {'$ref': '#/components/schemas/Problem'},"
     "     'example': {'type': 'about:blank', 'title': 'Not Found', 'status': 404, 'code': 'not_found',"
     "      'detail': 'not found', 'field': 'address'}}}},"
-    "   'Job': {'description': 'It goes on as a job.',"
-    "    'headers': {'Location': {'description': 'the path of the job', 'schema': {'type': 'string'}}},"
+    "   'Job': {'description': 'The request continues in the background as a job.',"
+    "    'headers': {'Location': {'description': 'URL path at which the state of the job can be fetched.', 'schema': "
+    "{'type': 'string'}}},"
     "    'content': {'" API_JSON_TYPE "': {'schema': {'$ref': '#/components/schemas/Job'},"
     "     'example': {'id': '5f0c2e7a9b1d4c38', 'state': 'running', 'progress': null}}}}},",
     "  'schemas': {"
     "   'Problem': {'type': 'object', 'required': ['type', 'title', 'status', 'code', 'detail'], 'properties': {"
     "    'type': {'type': 'string'}, 'title': {'type': 'string'}, 'status': {'type': 'integer'},"
     "    'code': {'type': 'string'},"
-    "    'detail': {'type': 'string', 'description': 'for people; it may change'},"
-    "    'field': {'type': 'string', 'description': 'the member or parameter at fault'},"
+    "    'detail': {'type': 'string', 'description': 'Human-readable explanation of the error. The wording may change "
+    "between versions.'},"
+    "    'field': {'type': 'string', 'description': 'Name of the request member or parameter that caused the error.'},"
     "    'warnings': {'type': 'array', 'items': {'type': 'string'}},"
-    "    'result': {'description': 'what the operation has found or done all the same'}}},"
+    "    'result': {'description': 'Partial result: what the operation found or did in spite of the error.'}}},"
     "   'Job': {'type': 'object', 'required': ['id', 'state'], 'properties': {"
     "    'id': {'type': 'string'}, 'state': {'type': 'string', 'enum': ['running', 'done', 'failed']},"
     "    'progress': {'type': ['object', 'null'], 'properties': {"
-    "     'done': {'type': 'integer'}, 'total': {'type': 'integer', 'description': '0: not known'},"
+    "     'done': {'type': 'integer'}, 'total': {'type': 'integer', 'description': 'Total number of items that the job "
+    "has to process. 0 means unknown.'},"
     "     'what': {'type': 'string'}, 'detail': {'type': 'string'}}},"
-    "    'status': {'type': 'integer', 'description': 'with which the request would have been answered'},"
-    "    'result': {'description': 'the body of that answer, if the job is done'},"
+    "    'status': {'type': 'integer', 'description': 'HTTP status that the request would have returned if it had not "
+    "become a job.'},"
+    "    'result': {'description': 'Response body of the original request. Present only if the job is done.'},"
     "    'problem': {'$ref': '#/components/schemas/Problem'}}}}}}",
 };
 
 #define CODE_LINE(name, status, code, meaning) "\n- `" code "` (" #status "): " meaning
 static const char codes_text[] =
-    "It never changes. Some operations have more exact ones, with the same status.\n" API_PROBLEM_LIST(CODE_LINE);
+    "Machine-readable error code, which stays the same across versions. Some operations return more specific codes "
+    "than these, with the same HTTP status.\n" API_PROBLEM_LIST(CODE_LINE);
 
 /* --- names --- */
 
@@ -218,7 +226,7 @@ static json_t *result_schema(json_t *schemas, const struct api_route *r)
     if (def->rows != NULL || verb_param_find(def, "after") != NULL) {
         api_schema_add(schema, "next",
                        json_pack("{s:[s, s], s:s}", "type", "string", "null", "description",
-                                 "the `after` of the next page; null: this is the last"));
+                                 "Value to pass as `after` to fetch the next page. Null on the last page."));
     }
     if (def->rows != NULL && def->fields == NULL) {
         json_object_set_new(schema, "required", json_pack("[s, s]", "items", "next"));
@@ -226,13 +234,16 @@ static json_t *result_schema(json_t *schemas, const struct api_route *r)
     if ((def->traits & VERB_PARTIAL) != 0) {
         api_schema_add(schema, "incomplete",
                        json_pack("{s:s, s:s}", "type", "boolean", "description",
-                                 "only if a part of the storage did not answer, whose mail is left out"));
+                                 "Present only if part of the storage did not respond. The result then omits the mail "
+                                 "that is stored there."));
     }
     if (def->rows == NULL && def->fields == NULL) {
-        api_schema_add(schema, "notes", texts_schema("what was done, in words; only for providers and operators"));
+        api_schema_add(
+            schema, "notes",
+            texts_schema("Human-readable notes on what was done. Returned only to providers and operators."));
     }
     if (!api_route_is(r, "GET")) {
-        api_schema_add(schema, "warnings", texts_schema("for people"));
+        api_schema_add(schema, "warnings", texts_schema("Human-readable warnings about the request."));
     }
     return schema_publish(schemas, def, "result", schema);
 }
@@ -261,15 +272,15 @@ static json_t *responses_describe(json_t *schemas, const struct api_route *r)
 {
     json_t *all = json_object();
     if (api_route_is(r, "DELETE")) {
-        response_add(all, "204", "It is gone.", NULL);
+        response_add(all, "204", "The resource was deleted.", NULL);
         if (verb_param_find(r->def, "dry_run") != NULL) {
             response_add(all, "200", "The result of a dry run.", result_describe(schemas, r));
         }
     } else {
-        response_add(all, "200", "The result.", result_describe(schemas, r));
+        response_add(all, "200", "The request succeeded.", result_describe(schemas, r));
     }
     if (api_route_is(r, "PUT") || api_route_is(r, "POST")) {
-        response_add(all, "201", "Something new was made.", result_describe(schemas, r));
+        response_add(all, "201", "A new resource was created.", result_describe(schemas, r));
     }
     if ((r->def->traits & VERB_LONG) != 0) {
         json_object_set_new(all, "202", reference("responses", "Job"));
@@ -290,8 +301,8 @@ static json_t *operation_describe(json_t *schemas, const struct api_route *r)
         verb_wording_for_api(r->def, r->def->summary != NULL ? r->def->summary : r->def->help, worded);
     json_t *operation =
         json_pack("{s:o, s:s, s:s++, s:[s%], s:s, s:s, s:o, s:o*, s:o}", "operationId", operation_id(r), "summary",
-                  summary, "description", "The weakest role that may: ", role, ".", "tags", (const char *)group.p,
-                  group.n, "x-role", role, "x-verb", r->def->name, "parameters", parameters_describe(r), "requestBody",
+                  summary, "description", "Minimum role required: ", role, ".", "tags", (const char *)group.p, group.n,
+                  "x-role", role, "x-verb", r->def->name, "parameters", parameters_describe(r), "requestBody",
                   body_describe(r), "responses", responses_describe(schemas, r));
     if (r->def->role == ROLE_ANYONE) {
         json_object_set_new(operation, "security", json_array());

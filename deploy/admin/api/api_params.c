@@ -13,7 +13,7 @@
 static enum err escape_check(struct verb_binding *b, const char *field, enum err e)
 {
     if (e == ERR_INVAL) {
-        return verb_bind_fail(b, field, "a % must stand before two hex digits, and not for NUL");
+        return verb_bind_fail(b, field, "a % must be followed by two hex digits, and must not encode NUL");
     }
     return e;
 }
@@ -47,7 +47,7 @@ static enum err page_bind(struct api_params *params, const char *name, struct sl
 {
     if (strcmp(name, "after") == 0) {
         if (value.n > 0 && slice_u64(value, &params->skip) != OK) {
-            return verb_bind_fail(&params->binding, name, "it is the `next` of the page before");
+            return verb_bind_fail(&params->binding, name, "the value must be the `next` member of the previous page");
         }
         return OK;
     }
@@ -63,7 +63,7 @@ static enum err pair_bind(const struct api_route *route, struct api_params *para
     struct verb_binding *b = &params->binding;
     const struct verb_param *p = verb_member_find(route->def, name);
     if (api_route_has_members(route)) {
-        return unknown_fail(b, name, "this route takes its parameters in the body");
+        return unknown_fail(b, name, "this route expects its parameters in the request body, not in the query");
     }
     if (p == NULL && api_route_is_paged_here(route) && (strcmp(name, "after") == 0 || strcmp(name, "limit") == 0)) {
         return page_bind(params, name, value);
@@ -144,7 +144,7 @@ static enum err body_bind(const struct api_request *r, struct verb_binding *b)
         return verb_bind_text(b, whole, r->body);
     }
     if (!api_route_has_members(r->route)) {
-        return verb_bind_fail(b, NULL, "this route takes no body; its parameters are in the query");
+        return verb_bind_fail(b, NULL, "this route accepts no body; pass its parameters in the query");
     }
     if (!type_is_json(r->content_type)) {
         return body_refuse(r, b, ERR_UNSUPPORTED);
@@ -171,7 +171,7 @@ static struct api_problem binding_problem(const struct verb_binding *b, enum err
         p = api_problem_of(API_MEDIA_TYPE);
     } else if (e == ERR_PROTOCOL) {
         p = api_problem_of(API_MALFORMED);
-        p.detail = "the body must be one JSON object in UTF-8, without NUL and without a member that comes twice";
+        p.detail = "the body must be one JSON object in UTF-8, without NUL characters or duplicate members";
     } else if (e == ERR_INVAL) {
         p = api_problem_of(b->unknown ? API_UNKNOWN_MEMBER : API_INVALID);
         p.detail = b->problem;

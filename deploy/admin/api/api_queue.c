@@ -11,7 +11,7 @@
 #define CLIENT_BYTES ((uint64_t)32 << 20) /* a client's work together; one piece alone may take more */
 #define BUDGET_BYTES (API_QUEUE_WORK_BYTES_MAX + CLIENT_BYTES)
 
-METRIC_GAUGE(metric_waiting, "pillarbox_api_waiting", "Requests and jobs of the API that wait for a thread");
+METRIC_GAUGE(metric_waiting, "pillarbox_api_waiting", "Number of API requests and jobs that are waiting for a thread.");
 
 /* It exists while its client has work. */
 struct api_client_queue {

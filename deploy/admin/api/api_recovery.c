@@ -15,19 +15,21 @@
 
 #define LINK_PARAM                                                                                                     \
     {                                                                                                                  \
-        "link", PARAM_SECRET, 0, "what follows #account= in the link"                                                  \
+        "link", PARAM_SECRET, 0, "Secret of the link, which is the text after #account= in its URL."                   \
     }
 
 /* --- POST /v1/recovery --- */
 
 static const struct verb_param request_params[] = {
-    {"address", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "the user who has forgotten the password"},
+    {"address", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "Address of the user who has forgotten the password."},
     VERB_LANGUAGE_PARAM,
     {NULL},
 };
 
 static const struct verb_cell request_cells[] = {
-    {"url", CELL_TEXT, "the link of an administrator without a second factor, if the caller may set that password",
+    {"url", CELL_TEXT,
+     "Password reset link. Returned only if the user is an administrator without a second factor, and the caller may "
+     "set that user's password.",
      .optional = true},
     {NULL},
 };
@@ -74,8 +76,8 @@ static enum err request_run(struct verb *v)
 
 static const struct verb_def request = {
     .name = "recovery request",
-    .help = "have a link for a new password mailed to a user's recovery address; strangers get the same answer for any "
-            "address",
+    .help = "mail a password reset link to a user's recovery address; unauthenticated callers get the same response "
+            "for any address",
     .params = request_params,
     .fields = request_cells,
     .errors = {{ERR_THROTTLED, "too many links were asked for; try again in a minute"}},
@@ -122,10 +124,10 @@ static enum err link_take(struct verb *v, struct shown_link *out)
 static const struct verb_param check_params[] = {LINK_PARAM, {NULL}};
 
 static const struct verb_cell check_cells[] = {
-    {"kind", CELL_TEXT, "invitation, reset or confirmation"},
-    {"user", CELL_TEXT, "whose link it is"},
-    {"recovery_address", CELL_TEXT, "the one that a confirmation is about"},
-    {"totp", CELL_BOOL, "setting the password needs a code"},
+    {"kind", CELL_TEXT, "Purpose of the link: `invitation`, `reset` or `confirmation`."},
+    {"user", CELL_TEXT, "Address of the user for whom the link was issued."},
+    {"recovery_address", CELL_TEXT, "Recovery address that the link confirms, if it is a confirmation link."},
+    {"totp", CELL_BOOL, "Whether setting the password requires a code from the user's authenticator."},
     {NULL},
 };
 
@@ -141,7 +143,7 @@ static enum err check_run(struct verb *v)
 
 static const struct verb_def check = {
     .name = "recovery check",
-    .help = "show what a link is for, without using it up",
+    .help = "show the purpose of an invitation, reset or confirmation link, without using it up",
     .params = check_params,
     .fields = check_cells,
     .run = check_run,
@@ -178,7 +180,7 @@ static enum err confirm_run(struct verb *v)
 
 static const struct verb_def confirm = {
     .name = "recovery confirm",
-    .help = "make the address that has got this link the user's recovery address",
+    .help = "confirm the address that received this link as the user's recovery address",
     .params = confirm_params,
     .run = confirm_run,
     .route = "POST /v1/recovery/confirm",
@@ -190,9 +192,9 @@ static const struct verb_def confirm = {
 
 static const struct verb_param password_params[] = {
     LINK_PARAM,
-    {"password", PARAM_SECRET, 0, "the new one"},
+    {"password", PARAM_SECRET, 0, "The user's new password."},
     {"code", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED | PARAM_NULLABLE,
-     "of the user's authenticator, or a recovery code, if there is a second factor"},
+     "Code from the user's authenticator, or a recovery code. Required if the user has a second factor."},
     VERB_LANGUAGE_PARAM,
     {NULL},
 };
@@ -249,7 +251,7 @@ static enum err password_run(struct verb *v)
 
 static const struct verb_def password_set = {
     .name = "recovery password",
-    .help = "set the password with an invitation or a reset link; sessions under the old one end",
+    .help = "set the password with an invitation or reset link; sessions that were opened with the old password end",
     .params = password_params,
     .run = password_run,
     .route = "POST /v1/recovery/password",

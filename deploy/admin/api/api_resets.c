@@ -80,7 +80,7 @@ static void reset_work(struct api_work *w)
     struct reset *r = LIST_ENTRY(w, struct reset, work);
     const enum err e = reset_send(r);
     if (e != OK) {
-        log_info("api.reset_unsent", "a link for a new password was asked for, and not sent", LOG_STR("ip", r->client),
+        log_info("api.reset_unsent", "a password reset link was requested, but not sent", LOG_STR("ip", r->client),
                  LOG_STR("why", verb_quiet_why(&r->run, e)));
     }
     verb_quiet_close(&r->run);

@@ -70,12 +70,14 @@ static enum err route_add(struct api_routes *all, const struct api_route *r, str
     for (struct slice rest = r->path; rest.n > 0;) {
         const struct slice segment = piece_cut(&rest, '/');
         if (is_placeholder(segment) && api_route_placeholder(r, segment) == NULL) {
-            return EXPLAIN(why, ERR_INVAL, "%s: a placeholder of its route is no parameter", r->def->name);
+            return EXPLAIN(why, ERR_INVAL,
+                           "%s: a placeholder in the command's route does not name one of its parameters",
+                           r->def->name);
         }
     }
     const struct api_route *same = api_routes_find(all, r->method, r->path);
     if (same != NULL && slice_eq(same->path, r->path)) {
-        return EXPLAIN(why, ERR_INVAL, "%s has a route of %s", r->def->name, same->def->name);
+        return EXPLAIN(why, ERR_INVAL, "%s has the same route as %s", r->def->name, same->def->name);
     }
     if (all->n == API_ROUTES_MAX) {
         return EXPLAIN(why, ERR_INVAL, "there are more than %d routes", API_ROUTES_MAX);

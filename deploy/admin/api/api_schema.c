@@ -96,10 +96,10 @@ static json_t *value_schema(const struct verb_param *p)
 static const char *unit_of_param(const struct verb_param *p)
 {
     static const char *const units[PARAM_OUTPUT + 1] = {
-        [PARAM_BYTES] = "; bytes, or a size such as \"5GiB\"",
-        [PARAM_DURATION] = "; a duration such as \"7d\"",
-        [PARAM_TIME] = "; Unix seconds, or a time such as \"2026-11-30T14:05:09Z\"",
-        [PARAM_INPUT] = "; the text itself"};
+        [PARAM_BYTES] = " Specify a number of bytes, or a size such as \"5GiB\".",
+        [PARAM_DURATION] = " Specify a duration such as \"7d\".",
+        [PARAM_TIME] = " Specify Unix time in seconds, or a timestamp such as \"2026-11-30T14:05:09Z\".",
+        [PARAM_INPUT] = " Send the content itself, not a file name."};
     return units[p->type];
 }
 
@@ -208,8 +208,9 @@ static json_t *cell_schema(const struct verb_cell *cell)
 /* A verb may leave any cell out, and give any without a value. */
 json_t *api_schema_of_cells(const struct verb_cell *cells)
 {
-    static const char *const units[CELL_LIST + 1] = {
-        [CELL_BYTES] = "; in bytes", [CELL_TIME] = "; in Unix seconds", [CELL_TIME_MS] = "; in Unix seconds"};
+    static const char *const units[CELL_LIST + 1] = {[CELL_BYTES] = " The value is in bytes.",
+                                                     [CELL_TIME] = " The value is Unix time in seconds.",
+                                                     [CELL_TIME_MS] = " The value is Unix time in seconds."};
     json_t *object = object_schema();
     for (const struct verb_cell *cell = cells; cell != NULL && cell->name != NULL; cell++) {
         if (cell->only != 0 && (cell->only & (FORM_JSON | FORM_DATA)) == 0) {

@@ -23,13 +23,15 @@
 #define FORWARDED_LOGGED_BYTES_MAX 100
 
 #define REQUESTS(var, class)                                                                                           \
-    METRIC_COUNTER_L(var, "pillarbox_api_requests_total", "Answers of the API below /v1", "status=\"" class "\"")
+    METRIC_COUNTER_L(var, "pillarbox_api_requests_total",                                                              \
+                     "Number of responses to API requests under /v1, by HTTP status.", "status=\"" class "\"")
 REQUESTS(metric_good, "2xx");
 REQUESTS(metric_wrong, "4xx");
 REQUESTS(metric_unauthorized, "401");
 REQUESTS(metric_limited, "429");
 REQUESTS(metric_failed, "5xx");
-METRIC_HISTOGRAM(metric_seconds, "pillarbox_api_seconds", "Time from a whole request of the API to its answer");
+METRIC_HISTOGRAM(metric_seconds, "pillarbox_api_seconds",
+                 "Time from receiving a complete API request to its response.");
 
 struct visit {
     struct api *api;
@@ -53,7 +55,8 @@ static void forwarded_unreadable_log(struct conn *conn, const struct network_add
     static uint64_t logged_ms;
     char ip[INET6_ADDRSTRLEN];
     if (net_log_due(&logged_ms, loop_mono_ms(conn_loop(conn)))) {
-        log_warn("api.forwarded_for", "X-Forwarded-For has no address of the client, so the proxy counts as the client",
+        log_warn("api.forwarded_for",
+                 "X-Forwarded-For contains no valid client address, so the proxy is treated as the client",
                  LOG_STR("proxy", network_address_text(proxy, ip)),
                  LOG_SLICE("value", slice_sub(text, 0, FORWARDED_LOGGED_BYTES_MAX)));
     }
@@ -174,7 +177,8 @@ static enum err stranger_admit(struct visit *t, uint64_t credentials)
         return OK;
     }
     if (e == ERR_PERM) {
-        api_answer_fail(&t->answer, API_FORBIDDEN, "a change by cookie needs the field " API_AUTH_CONSOLE_FIELD);
+        api_answer_fail(&t->answer, API_FORBIDDEN,
+                        "a change that is authenticated by cookie requires the header field " API_AUTH_CONSOLE_FIELD);
         return ERR_PERM;
     }
     return ERR_AUTH;
@@ -409,7 +413,7 @@ static enum err upload_admit(struct visit *t)
         return ERR_NOTFOUND;
     }
     if (t->route->def->role == ROLE_ANYONE) {
-        api_answer_fail(&t->answer, API_TOO_LARGE, "this route needs a Content-Length of at most 16384");
+        api_answer_fail(&t->answer, API_TOO_LARGE, "this route requires a Content-Length of at most 16384");
         return ERR_LIMIT;
     }
     if (!api_clients_recall(t->api->clients, credentials_of(&t->x->request), &t->client)) {

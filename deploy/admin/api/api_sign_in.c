@@ -32,19 +32,21 @@ static void cookie_set(struct api_identity *id, const char *value, int64_t age_s
 /* --- GET /v1/me --- */
 
 static const struct verb_cell me_cells[] = {
-    {"role", CELL_TEXT, "what the caller may do"},
-    {"scope", CELL_TEXT, "where, if the role has a scope"},
-    {"tenant", CELL_TEXT, "the one that is the scope or owns it, if any"},
-    {"mailbox", CELL_TEXT, "the caller's own address, if it has one"},
-    {"name", CELL_TEXT, "what the person with that mailbox is called"},
-    {"login", CELL_TEXT, "what the audit log calls the caller"},
-    {"read_only", CELL_BOOL, "it can change nothing"},
+    {"role", CELL_TEXT, "Role of the caller, which determines the operations that it may use."},
+    {"scope", CELL_TEXT, "Tenant, domain or user to which the caller's role is limited, if the role has a scope."},
+    {"tenant", CELL_TEXT, "Tenant that is the caller's scope or owns that scope, if there is one."},
+    {"mailbox", CELL_TEXT, "Address of the caller's own mailbox, if the caller has one."},
+    {"name", CELL_TEXT, "Display name of the owner of the caller's mailbox."},
+    {"login", CELL_TEXT, "Name under which the caller appears in the audit log."},
+    {"read_only", CELL_BOOL, "Whether the caller is limited to reading."},
     {"domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP},
-    {"suspended", CELL_BOOL, "its tenant is suspended"},
-    {"totp", CELL_BOOL, "signing in to the mailbox needs a code; null without a majority"},
-    {"by_link", CELL_BOOL, "a link has given the session"},
-    {"expires", CELL_TIME, "when the token or the session ends, if ever"},
-    {"version", CELL_TEXT, "of Pillarbox"},
+    {"suspended", CELL_BOOL, "Whether the caller's tenant is suspended."},
+    {"totp", CELL_BOOL,
+     "Whether signing in to the caller's mailbox requires an authenticator code. Null while the cluster has no "
+     "majority."},
+    {"by_link", CELL_BOOL, "Whether the session was opened with a sign-in link."},
+    {"expires", CELL_TIME, "Time at which the token or session expires. Null if it never expires."},
+    {"version", CELL_TEXT, "Version of Pillarbox that the server runs."},
     {NULL},
 };
 
@@ -93,12 +95,13 @@ static const struct verb_def me = {
 /* --- POST /v1/login --- */
 
 static const struct verb_param login_params[] = {
-    {"address", PARAM_WORD, PARAM_OPTION | PARAM_REQUIRED | PARAM_UNSCOPED, "the user's address or login name",
+    {"address", PARAM_WORD, PARAM_OPTION | PARAM_REQUIRED | PARAM_UNSCOPED, "Address or login name of the user.",
      .needs = "password", .excludes = "link"},
-    {"password", PARAM_SECRET, PARAM_OPTION, "the user's own; no application password", .needs = "address"},
+    {"password", PARAM_SECRET, PARAM_OPTION, "The user's own password. Application passwords are not accepted.",
+     .needs = "address"},
     {"code", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED | PARAM_NULLABLE,
-     "of the user's authenticator, if there is one; or a recovery code"},
-    {"link", PARAM_SECRET, PARAM_OPTION, "the secret of a link, in place of the others"},
+     "Code from the user's authenticator, or a recovery code. Required if the user has an authenticator."},
+    {"link", PARAM_SECRET, PARAM_OPTION, "Secret of a sign-in link, to sign in without an address and password."},
     {NULL},
 };
 
@@ -242,7 +245,7 @@ static enum err login_run(struct verb *v)
 
 static const struct verb_def login = {
     .name = "console login",
-    .help = "sign in to the console with a password or a link, and get its cookie",
+    .help = "sign in to the console with a password or a sign-in link, and receive a session cookie",
     .params = login_params,
     .fields = me_cells,
     .run = login_run,
@@ -257,7 +260,8 @@ static enum err logout_run(struct verb *v)
 {
     struct api_identity *id = api_identity_of(v);
     if (id->bearer.token->kind != PB__TOKEN_KIND__TOKEN_SESSION) {
-        return verb_refuse(v, NULL, "a token is ended by DELETE /v1/tokens/{id}");
+        return verb_refuse(v, NULL,
+                           "only a console session can sign out; to revoke a token, use DELETE /v1/tokens/{id}");
     }
     enum err e = verb_token_remove(v, id->bearer.token->id);
     if (e != ERR_NOTFOUND) {
@@ -269,7 +273,7 @@ static enum err logout_run(struct verb *v)
 
 static const struct verb_def logout = {
     .name = "console logout",
-    .help = "end the console's session that sends this",
+    .help = "end the console session that sends this request",
     .run = logout_run,
     .route = "POST /v1/logout",
     .role = ROLE_USER,
@@ -279,30 +283,31 @@ static const struct verb_def logout = {
 /* --- /v1/me/totp --- */
 
 static const struct verb_param api_sign_in_password_params[] = {
-    {"password", PARAM_SECRET, 0, "the caller's own"},
+    {"password", PARAM_SECRET, 0, "The caller's current password."},
     {NULL},
 };
 
 static const struct verb_param code_params[] = {
-    {"code", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "what the authenticator shows"},
+    {"code", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "Code that the authenticator currently shows."},
     {NULL},
 };
 
 static const struct verb_param restrict_params[] = {
     {"app_passwords_only", PARAM_BOOL, PARAM_OPTION | PARAM_REQUIRED,
-     "whether mail programs are refused the caller's own password"},
-    {"password", PARAM_SECRET, 0, "the caller's own"},
+     "Whether mail programs must use application passwords, and cannot log in with the caller's own password."},
+    {"password", PARAM_SECRET, 0, "The caller's current password."},
     {NULL},
 };
 
 static const struct verb_cell recovery_cells[] = {
-    {"recovery_codes", CELL_TEXTS, "each works once in the place of a code; they are not shown again"},
+    {"recovery_codes", CELL_TEXTS,
+     "Recovery codes, each of which can be used once instead of an authenticator code. They are not shown again."},
     {NULL},
 };
 
 static const struct verb_cell totp_cells[] = {
-    {"secret", CELL_TEXT, "in base32"},
-    {"uri", CELL_TEXT, "the same as an otpauth URI, for a QR code"},
+    {"secret", CELL_TEXT, "TOTP secret for the authenticator, in base32."},
+    {"uri", CELL_TEXT, "TOTP secret as an otpauth URI, for display as a QR code."},
     {NULL},
 };
 
@@ -402,7 +407,7 @@ static enum err totp_restrict_run(struct verb *v)
 
 static const struct verb_def totp_add = {
     .name = "me totp add",
-    .help = "make a secret for the caller's authenticator; it counts once a code has confirmed it",
+    .help = "create a TOTP secret for the caller's authenticator; it takes effect once it is confirmed with a code",
     .params = api_sign_in_password_params,
     .fields = totp_cells,
     .run = totp_add_run,
@@ -413,10 +418,10 @@ static const struct verb_def totp_add = {
 
 static const struct verb_def totp_confirm = {
     .name = "me totp confirm",
-    .help = "show that the authenticator has the new secret; from now on signing in needs its codes, and the other "
-            "sessions end",
+    .help =
+        "confirm the new TOTP secret with a code; signing in then requires a code, and the caller's other sessions end",
     .params = code_params,
-    .missing = "no secret waits to be confirmed",
+    .missing = "no authenticator secret is waiting to be confirmed",
     .run = totp_confirm_run,
     .route = "POST /v1/me/totp/confirm",
     .role = ROLE_USER,
@@ -425,7 +430,7 @@ static const struct verb_def totp_confirm = {
 
 static const struct verb_def totp_drop = {
     .name = "me totp remove",
-    .help = "sign in with the password alone from now on",
+    .help = "remove the caller's authenticator, so that signing in requires only the password",
     .params = api_sign_in_password_params,
     .missing = "you have no authenticator",
     .run = totp_drop_run,
@@ -436,7 +441,7 @@ static const struct verb_def totp_drop = {
 
 static const struct verb_def totp_recovery = {
     .name = "me totp recovery-codes",
-    .help = "make ten codes for signing in without the authenticator; earlier ones stop working",
+    .help = "create ten recovery codes for signing in without the authenticator; earlier recovery codes stop working",
     .params = api_sign_in_password_params,
     .fields = recovery_cells,
     .missing = "you have no authenticator",
@@ -448,7 +453,7 @@ static const struct verb_def totp_recovery = {
 
 static const struct verb_def totp_restrict = {
     .name = "me totp restrict",
-    .help = "restrict the caller's mail programs to application passwords, or end that",
+    .help = "restrict the caller's mail programs to application passwords, or lift that restriction",
     .params = restrict_params,
     .missing = "you have no authenticator",
     .run = totp_restrict_run,

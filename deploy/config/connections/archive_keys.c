@@ -38,7 +38,7 @@ enum err archive_keys_check(const struct config *c, struct buf *why)
 {
     if (c->archive_second_url[0] != '\0' &&
         (c->archive_url[0] == '\0' || strcmp(c->archive_url, c->archive_second_url) == 0)) {
-        return EXPLAIN(why, ERR_INVAL, "archive.second_url needs another bucket in archive.url");
+        return EXPLAIN(why, ERR_INVAL, "archive.second_url requires that archive.url is set to a different bucket");
     }
     struct http_proxy proxy;
     TRY(s3_url_parse_proxy(slice_str(c->bucket_proxy_url), &proxy, why));

@@ -9,7 +9,7 @@ static bool is_set(const char *value)
 
 static enum err incomplete(struct buf *why, const char *set, const char *missing)
 {
-    enum err e = buf_printf(why, "%s is set and %s is not", set, missing);
+    enum err e = buf_printf(why, "%s is set and %s is not; set both or neither", set, missing);
     (void)e; /* the error is enough */
     return ERR_INVAL;
 }

@@ -88,7 +88,9 @@ static enum err server_find(struct http_client_request *r, struct buf *authority
     uint64_t port;
     if (host == NULL || host[0] == '\0' || slice_u64(slice_str(getenv("KUBERNETES_SERVICE_PORT")), &port) != OK ||
         port == 0 || port > UINT16_MAX) {
-        return EXPLAIN(why, ERR_INVAL, "KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT name no API server");
+        return EXPLAIN(why, ERR_INVAL,
+                       "KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be set to the address of the "
+                       "Kubernetes API server");
     }
     if (strchr(host, ':') != NULL) {
         TRY(buf_printf(authority, "[%s]:%" PRIu64, host, port));
@@ -124,19 +126,20 @@ static enum err path_make(const struct config *c, const struct kubernetes_object
 {
     SCOPED_BUF(file, FILE_BYTES_MAX);
     if (!is_name(slice_str(o->name))) {
-        return EXPLAIN(why, ERR_INVAL, "%s is no name of a %s", o->named_by, o->kind);
+        return EXPLAIN(why, ERR_INVAL, "%s is not a valid name for a Kubernetes %s", o->named_by, o->kind);
     }
     TRY(buf_append_str(out, o->api));
     if (o->in_namespace != NULL && o->in_namespace[0] != '\0') {
         if (!is_name(slice_str(o->in_namespace))) {
-            return EXPLAIN(why, ERR_INVAL, "the namespace of %s %s has no valid name", o->kind, o->name);
+            return EXPLAIN(why, ERR_INVAL, "the namespace of %s %s is not a valid Kubernetes name", o->kind, o->name);
         }
         TRY(buf_printf(out, "/namespaces/%s", o->in_namespace));
     } else if (o->namespaced) {
         TRY(account_read(c, "namespace", &file, why));
         struct slice space = slice_trim(buf_slice(&file));
         if (!is_name(space)) {
-            return EXPLAIN(why, ERR_INVAL, "%s/namespace has no name of a namespace", c->cluster_service_account);
+            return EXPLAIN(why, ERR_INVAL, "%s/namespace does not contain a valid namespace name",
+                           c->cluster_service_account);
         }
         TRY(buf_printf(out, "/namespaces/%.*s", (int)space.n, (const char *)space.p));
     }
@@ -223,7 +226,7 @@ static enum err status_check(const struct kubernetes_object *o, uint64_t status,
                        o->subresource, o->name, status);
     }
     if (status != 200) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the API server answers HTTP %" PRIu64, status);
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the Kubernetes API server answers HTTP %" PRIu64, status);
     }
     return OK;
 }
@@ -250,7 +253,7 @@ enum err kubernetes_scale_parse(struct slice text, struct kubernetes_scale *out,
     const json_int_t n = json_integer_value(replicas);
     if (strcmp(http_json_text(scale, "kind"), "Scale") != 0 || (replicas != NULL && !json_is_integer(replicas)) ||
         n < 0 || n > INT32_MAX) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the API server's answer is no Scale");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the Kubernetes API server's response is not a Scale object");
     }
     const json_int_t existing = json_integer_value(json_object_get(json_object_get(scale, "status"), "replicas"));
     *out = (struct kubernetes_scale){.replicas = (uint32_t)n, .existing = UINT32_MAX};
@@ -266,7 +269,7 @@ enum err kubernetes_node_parse(struct slice text, char *out_zone, size_t out_byt
     const json_t *labels = json_object_get(json_object_get(node, "metadata"), "labels");
     const char *zone = http_json_text(labels, KUBERNETES_ZONE_LABEL);
     if (strcmp(http_json_text(node, "kind"), "Node") != 0) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the API server's answer is no Node");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the Kubernetes API server's response is not a Node object");
     }
     if (strlen(zone) >= out_bytes) {
         return EXPLAIN(why, ERR_INVAL, "the label " KUBERNETES_ZONE_LABEL " is too long");
@@ -281,7 +284,7 @@ enum err kubernetes_pod_parse(struct slice text, const char *uid, const char **o
     const char *found = http_json_text(json_object_get(pod, "metadata"), "uid");
     const char *phase = http_json_text(json_object_get(pod, "status"), "phase");
     if (strcmp(http_json_text(pod, "kind"), "Pod") != 0 || found[0] == '\0') {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the API server's answer is no Pod");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the Kubernetes API server's response is not a Pod object");
     }
     if (strcmp(found, uid) != 0) {
         *out_end = "another pod has its name";

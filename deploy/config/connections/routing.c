@@ -26,7 +26,8 @@ const char *routing_authorities(const struct config *c)
     if (access(TLS_SYSTEM_AUTHORITIES, F_OK) == 0) {
         return TLS_SYSTEM_AUTHORITIES;
     }
-    log_warn("route.no_authorities", "no certificate authority is trusted, so mail that needs one waits",
+    log_warn("route.no_authorities",
+             "no certificate authority is trusted, so mail that requires a verified certificate stays in the queue",
              LOG_STR("remedy", "install ca-certificates, or set relay.authorities"));
     return NULL;
 }
