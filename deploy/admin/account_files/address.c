@@ -43,7 +43,7 @@ static const char *address_problem(const struct import_row *r, struct slice addr
 {
     struct mail_address parts = mail_address_split(address);
     if (!parts.has_at) {
-        return "it has no domain; --domain gives one to such names";
+        return "it has no domain; use --domain to add one to such names";
     }
     if (has_unseen(address)) {
         return "it has a space, or a character that cannot be seen";
@@ -55,7 +55,7 @@ static const char *address_problem(const struct import_row *r, struct slice addr
         return "what follows the @ is no domain";
     }
     if (slice_eq_str(parts.local, "*")) {
-        return "all addresses of a domain are @DOMAIN, without the *";
+        return "write @DOMAIN, without the *, for all addresses of a domain";
     }
     if (parts.local.n > DIR_LOCAL_BYTES_MAX || address.n > DIR_ADDRESS_BYTES_MAX) {
         return "it is too long";
@@ -74,7 +74,7 @@ static enum err address_complete(struct import_set *s, const struct import_row *
     TRY_ALLOC(whole);
     const char *problem = address_problem(r, slice_str(whole), syntax);
     if (problem != NULL) {
-        return import_bad(s, r->line, "%s is no address: %s", import_shown(s, slice_str(whole)), problem);
+        return import_bad(s, r->line, "%s is not a valid address: %s", import_shown(s, slice_str(whole)), problem);
     }
     *out = whole;
     return OK;
@@ -90,7 +90,7 @@ enum err import_address(struct import_set *s, const struct import_row *r, struct
         e = ERR_INVAL;
     }
     if (e == ERR_INVAL) {
-        return import_bad(s, r->line, "%s is no address that the directory takes", import_shown(s, text));
+        return import_bad(s, r->line, "%s is not an address that the directory accepts", import_shown(s, text));
     }
     return e;
 }
@@ -100,7 +100,7 @@ enum err import_name(struct import_set *s, const struct import_row *r, struct sl
     TRY(import_address(s, r, text, out));
     const char *problem = mail_address_problem(slice_str(*out), MAIL_ADDRESS_HOSTED);
     if (problem != NULL && !mail_address_is_whole_domain(*out)) {
-        return import_bad(s, r->line, "%s is no address: %s", import_shown(s, text), problem);
+        return import_bad(s, r->line, "%s is not a valid address: %s", import_shown(s, text), problem);
     }
     return OK;
 }
@@ -113,13 +113,13 @@ static const char *target_problem(const struct import_row *r, struct slice text)
         return NULL;
     }
     if (text.p[0] == '|') {
-        return "a pipe to a program, and no program is run here";
+        return "a pipe to a program, and delivery to programs is not supported";
     }
     if (slice_istarts_with(text, ":include:")) {
-        return "an :include: of another file: write that file's addresses in its place";
+        return "an :include: of another file; replace it with the addresses in that file";
     }
     if (text.p[0] == '/' || (!has_domain && slice_find(text, '/') < text.n)) {
-        return "a file or a folder, and mail goes only to addresses here";
+        return "a file or a folder, but mail can be delivered only to addresses";
     }
     return NULL;
 }

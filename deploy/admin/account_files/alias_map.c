@@ -82,7 +82,7 @@ static enum err targets_unmark(struct slice value, struct buf *out)
 static const char *map_line_problem(const struct import_set *s, const struct map_line *l, struct slice targets)
 {
     if (slice_istarts_with(l->key, "/")) {
-        return "is a pattern of a regexp or pcre table: give each address a line of its own";
+        return "is a pattern of a regexp or pcre table, which is not supported; put each address on a line of its own";
     }
     if (import_trim(targets).n == 0 && s->options.format == IMPORT_ALIASES) {
         return "is not followed by a colon and targets";
@@ -91,7 +91,8 @@ static const char *map_line_problem(const struct import_set *s, const struct map
         return "has no targets";
     }
     if (memmem(targets.p, targets.n, " #", 2) != NULL || memmem(targets.p, targets.n, "\t#", 2) != NULL) {
-        return "has a comment behind its targets, which Postfix takes for more of them: give it a line of its own";
+        return "has a comment after its targets, which Postfix would read as more targets; move the comment to a line "
+               "of its own";
     }
     return NULL;
 }

@@ -87,7 +87,8 @@ enum err csv_take(struct import_lines *lines, uint8_t separator, struct arena *a
     if (e == ERR_LIMIT) {
         out->problem = "there are too many cells";
     } else if (e == ERR_INVAL) {
-        out->problem = "a quote is not closed, or text follows it; within quotes a quote is written twice";
+        out->problem =
+            "a quote is not closed, or text follows the closing quote; inside quotes, write a quote character twice";
     }
     if (out->problem != NULL) {
         import_line_take(lines, &line);

@@ -77,7 +77,8 @@ static enum err vacation_take(struct import_set *s, const json_t *value, struct 
     json_int_t until = 0;
     if (json_unpack((json_t *)(uintptr_t)value, "{s?bs?ss?ss?Is?I!}", "enabled", &enabled, "subject", &subject, "text",
                     &text, "from", &from, "until", &until) != 0) {
-        return import_bad(s, row->line, "a vacation is an object of enabled, subject, text, from and until");
+        return import_bad(s, row->line,
+                          "a vacation must be an object with only the members enabled, subject, text, from and until");
     }
     made.enabled = enabled;
     made.subject = arena_strdup(&s->arena, subject);
@@ -121,7 +122,7 @@ static enum err member_take(struct import_set *s, struct slice key, const json_t
     }
     TRY(e);
     if (row->cells[column.field].n > 0) {
-        return import_bad(s, row->line, "the key %s means the same as another one", import_shown(s, key));
+        return import_bad(s, row->line, "the key %s means the same as another key in this line", import_shown(s, key));
     }
     const char *copy = arena_slice_str(&s->scratch, buf_slice(&text));
     TRY_ALLOC(copy);
@@ -140,9 +141,9 @@ static enum err syntax_refuse(struct import_set *s, uint32_t line, const json_er
         return ERR_NOMEM;
     }
     if (json_error_code(error) == json_error_duplicate_key) {
-        return import_bad(s, line, "a key stands twice, before column %d", error->column);
+        return import_bad(s, line, "a key appears twice, before column %d", error->column);
     }
-    return import_bad(s, line, "this is no whole JSON object: the fault is at column %d", error->column);
+    return import_bad(s, line, "the line is not a complete JSON object: the error is at column %d", error->column);
 }
 
 static enum err object_add(struct import_set *s, uint32_t line, struct slice text)
@@ -157,7 +158,7 @@ static enum err object_add(struct import_set *s, uint32_t line, struct slice tex
         return syntax_refuse(s, line, &error);
     }
     if (!json_is_object(object)) {
-        return import_bad(s, line, "this is an array, not an object");
+        return import_bad(s, line, "the line must be a JSON object, not an array");
     }
     size_t n_bad = s->n_bad;
     for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
@@ -175,8 +176,9 @@ enum err import_json_read(struct import_set *s, struct slice text)
     struct slice line;
     text = import_trim(text);
     if (slice_istarts_with(text, "[") || slice_istarts_with(text, "{\n")) {
-        return import_bad(
-            s, 0, "JSON needs one object on each line: `jq -c '.[]'` makes that of an array, `jq -c .` of objects");
+        return import_bad(s, 0,
+                          "JSON input must have one object on each line; convert an array with `jq -c '.[]'`, or "
+                          "multi-line objects with `jq -c .`");
     }
     while (import_line_take(&lines, &line)) {
         arena_reset(&s->scratch);

@@ -26,7 +26,7 @@ enum err import_item_sender(struct import_set *s, uint32_t line, struct slice te
     const char *folded;
     TRY_ALLOC(whole);
     if (!mail_address_has_at(text) && strspn(whole + 1, "0123456789./") == strlen(whole + 1)) {
-        return import_bad(s, line, "%s is an IP address, and a list has mail addresses and domains",
+        return import_bad(s, line, "%s is an IP address, but the list may contain only mail addresses and domains",
                           import_shown(s, text));
     }
     if (!mail_address_has_at(text) && slice_find(text, '.') == text.n) {
@@ -35,7 +35,8 @@ enum err import_item_sender(struct import_set *s, uint32_t line, struct slice te
     TRY(import_address(s, &(struct import_row){.line = line}, slice_str(whole), &folded));
     size_t local = mail_address_split_str(whole).local.n;
     if (memchr(whole, '*', local) != NULL) {
-        return import_bad(s, line, "%s is a pattern, and a list has addresses and domains", import_shown(s, text));
+        return import_bad(s, line, "%s is a pattern, but the list may contain only addresses and domains",
+                          import_shown(s, text));
     }
     char *made = arena_printf(&s->scratch, "%.*s@%s", (int)local, whole, mail_address_domain(folded));
     TRY_ALLOC(made);
@@ -50,7 +51,7 @@ enum err import_item_relayed(struct import_set *s, uint32_t line, struct slice t
 {
     TRY(import_address(s, &(struct import_row){.line = line}, text, out));
     if (!dir_relayed_safe(mail_address_split_str(*out).local)) {
-        return import_bad(s, line, "%s is never relayed: the next server could send it elsewhere",
+        return import_bad(s, line, "%s is never relayed, because the next server could route such an address elsewhere",
                           import_shown(s, text));
     }
     return OK;
@@ -155,7 +156,7 @@ enum err import_list_read(struct import_set *s, import_item_kind kind, struct bu
         arena_reset(&s->scratch);
         line = without_comment(line);
         if (first && line.n > 0 && import_find_any(line, "@.") == line.n && mail_address_has_at(r.lines.rest)) {
-            TRY(import_note(s, r.lines.number, "%s is taken for a heading", import_shown(s, line)));
+            TRY(import_note(s, r.lines.number, "%s is treated as a heading", import_shown(s, line)));
         } else {
             TRY(line_read(&r, line));
         }

@@ -118,19 +118,20 @@ static const char *quota_parse(struct slice text, uint64_t unit, uint64_t *out)
         return "was rounded by a spreadsheet: format the column as text, or write it with a unit, as 5 GB";
     }
     if (d.groups[0].n == 0 || (d.unit.n > 0 && import_unit(d.unit) == 0)) {
-        return "is no number with a unit from B to TB; 0 is no limit";
+        return "is not a number with a unit from B to TB; use 0 for no limit";
     }
     if (is_ambiguous(&d)) {
-        return "may have a fraction or a mark of thousands: write it without either";
+        return "may have a fraction or a thousands separator; write it without either";
     }
     if (d.unit.n > 0) {
         unit = import_unit(d.unit);
     }
     if (unit == 0 && import_find_any(text, "123456789") < text.n) {
-        return "has no unit: write one behind it, in the column's name (quota_mb, quota_bytes) or as --quota-unit";
+        return "has no unit: write one after the number, in the column's name (quota_mb, quota_bytes) or as "
+               "--quota-unit";
     }
     if (!scaled_value(d, unit, out)) {
-        return "is no whole number of its unit, or too large";
+        return "is not a whole number of its unit, or is too large";
     }
     return NULL;
 }
@@ -144,7 +145,7 @@ enum err import_number(struct import_set *s, const struct import_row *r, enum pr
     }
     const char *problem = quota_parse(text, unit, &out->number);
     if (user_properties[id].type == VALUE_NUMBER && import_unit(digits_split(text).unit) != 0) {
-        problem = id == PROPERTY_MESSAGES ? "is no number of messages" : "is no size, and takes no unit";
+        problem = id == PROPERTY_MESSAGES ? "is not a number of messages" : "is not a size, and must not have a unit";
     }
     if (problem != NULL) {
         return import_bad(s, r->line, "the %s %s %s", user_properties[id].words, import_shown(s, text), problem);

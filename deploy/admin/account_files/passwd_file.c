@@ -21,7 +21,7 @@ static enum err quota_rule_take(struct import_set *s, struct slice rule, struct 
         } else if (slice_ieq_str(name, "messages")) {
             row->cells[FIELD_OF(PROPERTY_MESSAGES)] = value;
         } else {
-            return import_bad(s, row->line, "the quota rule has %s, not storage, bytes or messages",
+            return import_bad(s, row->line, "the quota rule has %s, but only storage, bytes and messages are supported",
                               import_shown(s, name));
         }
     }
@@ -42,7 +42,9 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
     } else if (slice_iamong(name, "nologin fail ")) { /* Dovecot 2.3 obeys these whatever their value is */
         row->cells[FIELD_OF(PROPERTY_DISABLED)] = import_or(value, slice_str("yes"));
         if (slice_iamong(value, "no n 0 false ")) {
-            return import_bad(s, row->line, "Dovecot's versions differ on %s with a no: remove the field, or its value",
+            return import_bad(s, row->line,
+                              "Dovecot's versions interpret %s with a negative value differently; remove the field, or "
+                              "only its value",
                               import_shown(s, name));
         }
     } else if (slice_iamong(name, "allow_nets allow_real_nets ")) {
@@ -50,7 +52,9 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
     } else if (slice_ieq_str(name, "login_names")) {
         row->cells[FIELD_OF(PROPERTY_LOGIN_NAMES)] = value;
     } else if (slice_ieq_str(name, "nopassword")) {
-        return import_bad(s, row->line, "nopassword lets in any password: give the user one, or * for none");
+        return import_bad(
+            s, row->line,
+            "nopassword, which accepts any password, is not supported; give the user a password, or * for none");
     } else if (name.n > 0) {
         return import_ignored(s, row->line, "extra field", name);
     }
@@ -82,7 +86,7 @@ static enum err expiry_take(struct import_set *s, uint64_t day, struct import_ro
         return OK;
     }
     if (day > clock_wall_ms(clock_system()) / DAY_MS) {
-        return import_note(s, row->line, "the day on which the account expires is ignored");
+        return import_note(s, row->line, "the account's expiry date is ignored");
     }
     row->cells[FIELD_OF(PROPERTY_DISABLED)] = slice_str("yes");
     return OK;
@@ -91,7 +95,7 @@ static enum err expiry_take(struct import_set *s, uint64_t day, struct import_ro
 static enum err passwd_line_cut(struct import_set *s, struct slice line, struct import_row *row)
 {
     if (slice_find(line, ':') == line.n) {
-        return import_bad(s, row->line, "this is not user:password");
+        return import_bad(s, row->line, "the line is not user:password");
     }
     row->cells[FIELD_ADDRESS] = import_trim(piece_cut(&line, ':'));
     row->exact = slice_find(line, ':') < line.n; /* spaces at the end of a line are easily there by mistake */
@@ -106,7 +110,7 @@ static enum err passwd_line_cut(struct import_set *s, struct slice line, struct 
         struct slice unused = import_trim(piece_cut(&line, ':'));
         if (slice_istarts_with(unused, "userdb_") || slice_istarts_with(unused, "nologin") ||
             slice_istarts_with(unused, "allow_nets") || slice_istarts_with(unused, "allow_real_nets")) {
-            return import_bad(s, row->line, "extra fields stand behind the seventh colon, and these come earlier");
+            return import_bad(s, row->line, "extra fields must come after the seventh colon, but these come earlier");
         }
     }
     while (line.n > 0) {

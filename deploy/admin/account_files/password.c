@@ -48,11 +48,12 @@ static enum err clear_check(struct import_set *s, const struct import_row *r, st
         return import_bad(s, r->line, "the password begins or ends with a space: remove it, or put the cell in quotes");
     }
     if (import_find_any(clear, "\r\n") < clear.n || strstr(h->text, UTF8_REPLACEMENT) != NULL) {
-        return import_bad(s, r->line, "the password has a line break, or a character that a wrong encoding has lost");
+        return import_bad(s, r->line,
+                          "the password contains a line break, or a character that was lost through a wrong encoding");
     }
     if (is_hex_digest(cell)) {
         return import_note(s, r->line,
-                           "the password looks like an MD5 or SHA hash, but is taken as clear text: if it is a hash, "
+                           "the password looks like an MD5 or SHA hash, but is treated as clear text; if it is a hash, "
                            "write its scheme before it, such as {PLAIN-MD5} or {SHA256.HEX}");
     }
     return OK;
@@ -80,12 +81,12 @@ static enum err password_refuse(struct import_set *s, const struct import_row *r
 {
     if (e == ERR_NOTFOUND) {
         return import_bad(s, r->line,
-                          "the password does not name its {SCHEME}: give --scheme PLAIN if it is in clear, or the "
-                          "scheme of such hashes, as --scheme CRYPT");
+                          "the password does not name its {SCHEME}; use --scheme PLAIN if it is clear text, or name "
+                          "the hash scheme, as in --scheme CRYPT");
     }
     if (r->cells[FIELD_CLEAR].n > 0 || is_clear_scheme(slice_str(s->options.scheme))) {
         return import_bad(s, r->line,
-                          "the password looks like a hash, but %s; write {PLAIN} before it if it is in clear",
+                          "the password looks like a hash, but %s; write {PLAIN} before it if it is clear text",
                           hash_problem(e));
     }
     size_t n = prefix_bytes(text);
@@ -190,7 +191,7 @@ static enum err password_parse(struct import_set *s, const struct import_row *r,
         return OK;
     }
     if (field == FIELD_HASH && !slice_istarts_with(text, "{")) {
-        return import_bad(s, r->line, "the hash does not name its {SCHEME}, and is not taken for a clear password");
+        return import_bad(s, r->line, "the hash does not name its {SCHEME}, and is not treated as a clear password");
     }
     return clear_check(s, r, text, out);
 }
@@ -220,8 +221,8 @@ enum err import_password(struct import_set *s, const struct import_row *r, struc
     TRY(password_parse(s, r, field, text, &h));
     if (h.kind == HASH_CLEAR && (locked || r->shadow) && !slice_istarts_with(text, "{")) {
         return import_bad(s, r->line,
-                          "the password is a hash that is locked or from a shadow file, and is not taken for a clear "
-                          "one: give --scheme CRYPT, or write * for none");
+                          "the password is locked or comes from a shadow file, so it is treated as a hash and not as "
+                          "clear text; use --scheme CRYPT, or write * for no password");
     }
     SCOPED_BUF(formatted, FORMATTED_BYTES_MAX);
     TRY(hash_format(&h, &formatted));

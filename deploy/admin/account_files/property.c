@@ -72,10 +72,10 @@ unsigned properties_present(const struct property_value values[PROPERTY_N])
 const char *property_text_problem(const struct property *p, struct slice text, size_t nth)
 {
     if (!import_text_is_plain(text, TEXT_BYTES_MAX, "") || import_trim(text).n < text.n) {
-        return "a text is one line of UTF-8 with 255 bytes at most, and without spaces at its ends";
+        return "the text must be one line of UTF-8, at most 255 bytes long, without leading or trailing spaces";
     }
     if (p->type == VALUE_TEXTS && (nth >= TEXTS_MAX || import_find_any(text, " ,;") < text.n)) {
-        return "a list has 100 texts at most, which have no spaces, commas or semicolons";
+        return "a list may have at most 100 items, and they must have no spaces, commas or semicolons";
     }
     return NULL;
 }

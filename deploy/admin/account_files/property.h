@@ -16,7 +16,7 @@
             .other_columns = "mailquota mailboxquota storagequota quotalimit storagelimit maxsize kontingent ") \
     SPECIAL(MESSAGES, "quota_messages", NUMBER, CUSTOMER, .words = "quota", \
             .other_columns = "messagequota messagesquota maxmessages ") \
-    ORDINARY(DISABLED, "disabled", BOOL, CUSTOMER, "whether logins are refused", \
+    ORDINARY(DISABLED, "disabled", BOOL, CUSTOMER, "Whether the user's logins are refused.", \
              .words = "state (disabled or active)", \
              .other_columns = "isdisabled inactive locked suspended nologin gesperrt ") \
     SPECIAL(LOGIN_NAMES, "login_names", TEXTS, PROVIDER, .words = "login names", \
@@ -26,7 +26,7 @@
             .setting = PB__SETTING_KIND__SETTING_SENDERS, .field = "blocked") \
     SPECIAL(ALLOWED, "allowed_senders", TEXTS, CUSTOMER, \
             .setting = PB__SETTING_KIND__SETTING_SENDERS, .field = "allowed") \
-    ORDINARY(NAME, "name", TEXT, CUSTOMER, "what the person is called, such as Ann Smith", .words = "name", \
+    ORDINARY(NAME, "name", TEXT, CUSTOMER, "Display name of the user, such as Ann Smith.", .words = "name", \
              .setting = PB__SETTING_KIND__SETTING_DISPLAY_NAME, .field = "text")
 /* clang-format on */
 

@@ -142,7 +142,7 @@ static enum err targets_merge(struct import_set *s, const struct import_row *r, 
         const char *target = NULL;
         TRY(import_target(s, r, item, &target));
         if (mail_address_is_whole_domain(target) && !mail_address_is_whole_domain(e->address)) {
-            return import_bad(s, r->line, "the target %s is a whole domain, which only @DOMAIN can have",
+            return import_bad(s, r->line, "the target %s is a whole domain, which is allowed only for an @DOMAIN alias",
                               import_shown(s, item));
         }
         if (is_vacation(target, e->address)) {
@@ -205,7 +205,7 @@ static enum err senders_merge(struct import_set *s, const struct import_row *r, 
 static enum err login_merge(struct import_set *s, uint32_t line, struct slice item, struct import_entry *e)
 {
     if (!login_name_valid(item)) {
-        return import_bad(s, line, "%s is no login name: " LOGIN_NAME_RULE, import_shown(s, item));
+        return import_bad(s, line, "%s is not a valid login name: " LOGIN_NAME_RULE, import_shown(s, item));
     }
     const char *name = arena_slice_str(&s->scratch, item);
     TRY_ALLOC(name);
@@ -310,7 +310,7 @@ static enum err user_merge(struct import_set *s, uint32_t line, const struct imp
         return OK;
     }
     if (mail_address_is_whole_domain(e->address)) {
-        return import_bad(s, line, "%s is a catch-all, which has targets and no password", e->address);
+        return import_bad(s, line, "%s is a catch-all, so it must have targets and no password", e->address);
     }
     e->clear = said->clear;
     e->unsalted = said->unsalted;
@@ -376,7 +376,7 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
     TRY(logins_merge(s, r, e));
     TRY(private_address_merge(s, r, e));
     if (r->vacation != NULL && e->values[PROPERTY_VACATION].n > 0) {
-        return import_bad(s, r->line, "%s has a vacation in an earlier line", e->address);
+        return import_bad(s, r->line, "%s already has a vacation reply in an earlier line", e->address);
     }
     if (r->vacation != NULL) {
         e->values[PROPERTY_VACATION] = (struct property_value){1, .vacation = r->vacation};

@@ -169,7 +169,7 @@ enum err import_staff_row_add(struct import_set *s, struct import_row *io)
     }
     if (cells[FIELD_PROXIES].n > 0 && import_find_any(cells[FIELD_PROXIES], ":@") == cells[FIELD_PROXIES].n &&
         !slice_eq_str(cells[FIELD_PROXIES], "[]")) {
-        TRY(import_note(s, io->line, "%s is no list of addresses, and is ignored",
+        TRY(import_note(s, io->line, "%s is not a list of addresses, and is ignored",
                         import_shown(s, cells[FIELD_PROXIES])));
     }
     states_translate(cells);

@@ -115,7 +115,8 @@ static enum err swallowed_rows_check(struct import_set *s, struct table *t)
         while (any_text && t->record.problem == NULL && lines.rest.n > 0 && t->scan_bytes_left > 0) {
             TRY(table_record_take(s, t, &lines, &inner));
             if (table_record_has_address(t, &inner)) {
-                t->record.problem = "a quote is closed only in a later row; within quotes a quote is written twice";
+                t->record.problem =
+                    "a quote is closed only in a later row; inside quotes, write a quote character twice";
             }
         }
     }
@@ -162,7 +163,7 @@ static enum err record_add(struct import_set *s, struct table *t)
         problem = "there are more cells than columns: a value that holds the separator needs quotes";
     }
     if (problem == NULL && row.line == s->unended_line && record_is_short(t)) {
-        problem = "the last row lacks cells and its line end, so the file may be cut";
+        problem = "the last row lacks cells and its line end, so the file may be truncated";
     }
     if (problem != NULL) {
         TRY(import_go_on(import_bad(s, row.line, "%s", problem)));

@@ -118,8 +118,8 @@ enum err import_table_staff_refuse(struct import_set *s, struct slice text)
         return OK;
     }
     return import_bad(s, 0,
-                      "no column has passwords or targets: --invite makes users of a staff list, who choose their "
-                      "own; otherwise write a header such as address,password,quota");
+                      "no column has passwords or targets; for a staff list, use --invite to create users who choose "
+                      "their own passwords; otherwise write a header such as address,password,quota");
 }
 
 bool import_table_has_header(struct import_set *s, struct slice text)
@@ -290,7 +290,7 @@ static enum err title_check(struct import_set *s, struct slice text, uint32_t he
         TRY(table_record_skip(s, t, lines.number, &skipped));
         if (!comment && !skipped && table_record_has_address(t, &t->record)) {
             TRY(import_go_on(
-                import_bad(s, t->record.line, "this row stands above the header of line %u", header_line)));
+                import_bad(s, t->record.line, "this row is above the header, which is in line %u", header_line)));
         }
     }
     return OK;
@@ -318,7 +318,7 @@ static enum err columns_from_option(struct import_set *s, struct slice text, str
     struct slice line = {.n = 0};
     TRY(csv_take(&lines, ',', &s->scratch, &t->record));
     if (!record_is_header(t)) {
-        return import_bad(s, 0, "--columns must name an address and one more field, as address,password");
+        return import_bad(s, 0, "--columns must name an address and one more field, as in address,password");
     }
     t->lines = lines = (struct import_lines){.rest = text};
     while (import_is_comment(line) && import_line_take(&lines, &line)) {

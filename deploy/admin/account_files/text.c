@@ -66,8 +66,8 @@ static enum err charset_convert(struct import_set *s, const char *name, struct b
     }
     const uint8_t *lost = memmem(made.p, made.n, UTF8_REPLACEMENT, UTF8_REPLACEMENT_BYTES);
     if (lost != NULL) {
-        return import_bad(s, line_at(made, (size_t)(lost - made.p)), "this is not %s: name the file's --encoding",
-                          name);
+        return import_bad(s, line_at(made, (size_t)(lost - made.p)),
+                          "the text is not valid %s; specify the file's encoding with --encoding", name);
     }
     return OK;
 }
@@ -130,17 +130,17 @@ static enum err encoding_convert(struct import_set *s, struct buf *io_file)
         return OK;
     }
     if (has_utf8_letters(file)) {
-        return import_bad(
-            s, line_at(file, valid),
-            "this line is not UTF-8, and other parts of the file are: save it anew, or name its --encoding");
+        return import_bad(s, line_at(file, valid),
+                          "this line is not UTF-8, although other parts of the file are; save the file again, or "
+                          "specify its encoding with --encoding");
     }
     if (s->options.staff && is_mac_roman(file)) {
         TRY(import_note(s, line_at(file, valid),
-                        "the file is not UTF-8 and is read as Mac Roman; --encoding names another"));
+                        "the file is not UTF-8 and is read as Mac Roman; use --encoding to specify another encoding"));
         return charset_convert(s, "macintosh", io_file);
     }
     TRY(import_note(s, line_at(file, valid),
-                    "the file is not UTF-8 and is read as Windows-1252; --encoding names another"));
+                    "the file is not UTF-8 and is read as Windows-1252; use --encoding to specify another encoding"));
     return charset_convert(s, "windows-1252", io_file);
 }
 
@@ -174,7 +174,7 @@ enum err import_text_decode(struct import_set *s, struct buf *io_file)
     struct slice text = buf_slice(io_file);
     size_t zero = slice_find(text, '\0');
     if (zero < text.n) {
-        return import_bad(s, line_at(text, zero), "there is a NUL byte: this is no text in UTF-8 or UTF-16");
+        return import_bad(s, line_at(text, zero), "the file contains a NUL byte, so it is not text in UTF-8 or UTF-16");
     }
     if (import_trim(text).n == 0) {
         return import_bad(s, 0, "the file is empty");

@@ -10,22 +10,22 @@ const char *import_vacation_problem(const Pb__Vacation *vacation, const char **o
 {
     *out_member = "subject";
     if (!import_text_is_plain(slice_str(vacation->subject), SUBJECT_BYTES_MAX, "")) {
-        return "the subject is one line of UTF-8 with 256 bytes at most";
+        return "the subject must be one line of UTF-8 with 256 bytes at most";
     }
     *out_member = "text";
     if (!import_text_is_plain(slice_str(vacation->text), TEXT_BYTES_MAX, "\t\r\n")) {
-        return "the text is UTF-8 with 8,000 bytes at most, and without control characters";
+        return "the text must be UTF-8 with 8,000 bytes at most, and without control characters";
     }
     if (vacation->enabled && slice_trim(slice_str(vacation->text)).n == 0) {
         return "a reply that is enabled needs a text";
     }
     *out_member = "from";
     if (vacation->from_s < 0 || vacation->from_s > TIME_S_MAX) {
-        return "the beginning is no time between 1970 and 9999";
+        return "the beginning must be a time between 1970 and 9999";
     }
     *out_member = "until";
     if (vacation->until_s < 0 || vacation->until_s > TIME_S_MAX) {
-        return "the end is no time between 1970 and 9999";
+        return "the end must be a time between 1970 and 9999";
     }
     if (vacation->until_s != 0 && vacation->until_s <= vacation->from_s) {
         return "the end must be later than the beginning";

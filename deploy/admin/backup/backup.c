@@ -77,7 +77,7 @@ static void unsure_tell(void *ctx, struct shard_id shard, const char *reason)
 {
     const struct choice *c = ctx;
     struct verb *v = c->asked->verb;
-    verb_warn(v, "shard %u: a log is too short to last for one run, and %s. %s", shard.v, reason,
+    verb_warn(v, "shard %u: a log is too short to last for one backup run, and %s. %s", shard.v, reason,
               log_pin_explain(c->pin, &v->arena));
 }
 
@@ -87,12 +87,12 @@ enum err backup_verdict(struct verb *v, const struct backup_set *set)
     if (set->unsure) {
         return verb_fail(v, ERR_STALE, NULL,
                          "the backup is kept, but " BACKUP_UNSURE
-                         ". Add an increment of all shards: one that succeeds repairs it");
+                         ". Add an increment of all shards; a successful increment repairs the backup");
     }
     if (backup_set_lacks(set)) {
         return verb_fail(v, ERR_HERE(ERR_CORRUPT), NULL,
-                         "the backup is kept, but it lacks what is damaged. Keep older backups, and see "
-                         "`pillarbox ctl restore --damaged`");
+                         "the backup is kept, but it lacks the data that is damaged in the cluster. Keep your older "
+                         "backups, and see `pillarbox ctl restore --damaged`");
     }
     return OK;
 }
@@ -190,8 +190,8 @@ static enum err run_register(struct backup *b, struct buf *why)
     }
     if (last.branch.id != 0 && !branch_runs_may_continue(&runs, &last)) {
         return EXPLAIN(why, ERR_PERM,
-                       "%s: another copy of this cluster has written this backup. Take a full backup into another "
-                       "place, or run `pillarbox ctl backup rotate`, which starts a new chain",
+                       "%s: another copy of this cluster has written this backup. Take a full backup to another "
+                       "location, or run `pillarbox ctl backup rotate`, which starts a new chain",
                        b->dir);
     }
     if (b->branch.id != 0) {
@@ -211,10 +211,11 @@ static enum err plain_continue(struct backup *b, struct buf *why)
     const struct u128 cluster = b->set->cluster;
     TRY(backup_dir_load(b->dir, b->set, why));
     if (!u128_eq(&b->set->cluster, &cluster)) {
-        return EXPLAIN(why, ERR_INVAL, "%s: a backup of another cluster", b->dir);
+        return EXPLAIN(why, ERR_INVAL, "%s: this is a backup of another cluster", b->dir);
     }
     if (b->place->keys.n > 0) {
-        return EXPLAIN(why, ERR_INVAL, "%s: is not encrypted, and backup.key_file is set: begin a new backup", b->dir);
+        return EXPLAIN(why, ERR_INVAL,
+                       "%s: this backup is not encrypted, but backup.key_file is set; begin a new backup", b->dir);
     }
     return OK;
 }
@@ -244,7 +245,7 @@ static enum err resumption_check(const struct backup *b, struct buf *why)
         return OK;
     }
     if (!is_of_all_shards(b)) {
-        return EXPLAIN(why, ERR_NONEMPTY, "%s: has an unfinished backup of all shards", b->dir);
+        return EXPLAIN(why, ERR_NONEMPTY, "%s: this location contains an unfinished backup of all shards", b->dir);
     }
     for (struct shard_id shard = {1}; shard.v <= b->set->shards; shard.v++) {
         saved += backup_set_tip(b->set, shard) != NULL;
@@ -272,8 +273,8 @@ static enum err replacement_check(const struct place *p, struct verb *v, const s
     TRY(backup_client_open(&client, v, 0));
     TRY(failover_replace(&client.connection, why));
     return EXPLAIN(why, ERR_PERM,
-                   "this cluster now answers 451, and its queue is stopped. Keep its disks for `pillarbox ctl cluster "
-                   "late-mail`");
+                   "this cluster has been replaced, so it now refuses mail with 451, and its queue is stopped. Keep "
+                   "its disks for `pillarbox ctl cluster late-mail`");
 }
 
 static enum err encrypted_take(struct backup *b, const Pb__ReadMapResult *map, struct encrypted_run *run,
@@ -341,7 +342,7 @@ static enum err serving_check(const Pb__ReadMapResult *map, struct buf *why)
         return EXPLAIN(why, ERR_UNAVAILABLE, "the cluster %s", verb_closed_text(map));
     }
     if (verb_failover(map) == FAILOVER_DRILL) {
-        return EXPLAIN(why, ERR_PERM, "the cluster is a standby site in a drill, of which no backup is taken");
+        return EXPLAIN(why, ERR_PERM, "the cluster is a standby site in a drill, and cannot be backed up");
     }
     return OK;
 }
@@ -363,7 +364,7 @@ enum err backup_make(struct backup *b, struct buf *why)
     TRY(cluster_id_read(b->verb, &map, &b->set->cluster));
     TRY(serving_check(map, why));
     if (b->one_shard && b->shard > map->shards) {
-        return EXPLAIN(why, ERR_INVAL, "there are shards 0 (the directory) to %u", map->shards);
+        return EXPLAIN(why, ERR_INVAL, "no such shard: the cluster has shards 0 (the directory) to %u", map->shards);
     }
     TRY(place_key_check(b->place, why));
     if (b->place->kind != PLACE_FOLDER) {

@@ -31,12 +31,12 @@ MUST_CHECK enum err backup_rate_check(struct verb *v, const struct verb_param *p
                                       uint64_t *out_bytes);
 #define BACKUP_RATE_PARAM                                                                                              \
     {                                                                                                                  \
-        "rate", PARAM_BYTES, PARAM_OPTION, "at most so many bytes a second", .label = "BYTES",                         \
-                                                                             .check = backup_rate_check                \
+        "rate", PARAM_BYTES, PARAM_OPTION, "Maximum number of bytes to transfer per second.",                          \
+            .label = "BYTES", .check = backup_rate_check                                                               \
     }
 
 /* What is said of a set that is unsure. */
-#define BACKUP_UNSURE "a restore of its last run may lack or double mail that was on its way between shards"
+#define BACKUP_UNSURE "a restore of its last run may lose or duplicate mail that was in transit between shards"
 /* A command that has saved a set fails, and says why, if that is unsure or lacks something. */
 MUST_CHECK enum err backup_verdict(struct verb *v, const struct backup_set *set);
 

@@ -18,7 +18,8 @@ static void file_keep(int dir_fd, const char *dir, const char *name, const struc
     }
     if (fstat(fd, &st) == 0 && st.st_uid == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1 &&
         fchown(fd, owner->st_uid, owner->st_gid) != 0) {
-        fprintf(stderr, "pillarbox ctl: %s/%s stays root's: %s\n", dir, name, strerror(errno));
+        fprintf(stderr, "pillarbox ctl: cannot change the owner of %s/%s, which stays owned by root: %s\n", dir, name,
+                strerror(errno));
     }
     close(fd);
 }

@@ -53,6 +53,8 @@ static bool dir_is_ephemeral(const char *dir)
 void backup_warn_ephemeral(const struct place *p)
 {
     if (p->kind == PLACE_FOLDER && in_container() && dir_is_ephemeral(p->where)) {
-        verb_warn_plain(p->verb, "warning: %s is on no lasting volume: the backup ends with this container", p->where);
+        verb_warn_plain(p->verb,
+                        "warning: %s is not on a persistent volume, so the backup will be lost with this container",
+                        p->where);
     }
 }

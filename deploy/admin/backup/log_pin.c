@@ -156,10 +156,10 @@ bool log_pin_is_known(const struct log_pin *h)
 const char *log_pin_explain(const struct log_pin *h, struct arena *arena)
 {
     static const char *const texts[LAPSES] = {
-        [LAPSE_OLDER] = "or the node that ctl talks to runs an older version, which keeps no log for a backup: upgrade "
-                        "it, or raise storage.sole_log on a single node, else storage.log_size, storage.log_entries or "
-                        "storage.log_retention",
-        [LAPSE_SPACE] = "has too little disk space to keep its logs: free some",
+        [LAPSE_OLDER] = "or the node that ctl talks to runs an older version, which does not keep its logs for a "
+                        "backup. Upgrade it, or raise storage.sole_log (on a single node) or storage.log_size, "
+                        "storage.log_entries or storage.log_retention (in a cluster)",
+        [LAPSE_SPACE] = "has too little disk space to keep its logs; free some space",
         [LAPSE_SILENT] = "could not be asked to keep its logs: see `pillarbox ctl cluster status`",
     };
     for (size_t i = 0; i < LAPSES; i++) {
@@ -169,5 +169,5 @@ const char *log_pin_explain(const struct log_pin *h, struct arena *arena)
             return text;
         }
     }
-    return "A new replica may have come to lead it, or a disk was short of space";
+    return "A new replica may have become the shard's leader, or a disk was short of space";
 }

@@ -172,8 +172,8 @@ enum err place_owner_resolve(struct place_owner *o, struct buf *why)
     }
     if (has_branch) {
         return EXPLAIN(why, ERR_PERM,
-                       "a copy of this cluster with a higher level has written to %s: finish the upgrade, or back up "
-                       "to another place",
+                       "a copy of this cluster with a higher feature level has written to %s; finish the upgrade, or "
+                       "back up to another location",
                        o->place->where);
     }
     return OK;
@@ -224,7 +224,7 @@ enum err place_owner_run_end(struct place_owner *o, uint64_t chain, const struct
         verb_warn(v, "%.*s", (int)text.len, (const char *)buf_slice(&text).p);
     }
     if (set->branch.id != 0 && branch_run_end(v, &set->branch, !is_chosen) != OK) {
-        verb_warn(v, "the directory has not recorded the end of this run");
+        verb_warn(v, "could not record the end of this backup run in the cluster's directory");
     }
     return OK;
 }

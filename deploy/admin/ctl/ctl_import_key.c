@@ -27,7 +27,8 @@ static enum err key_path_find(char out[PATH_MAX], struct buf *why)
     }
     if (base == NULL || base[0] != '/' ||
         snprintf(out, PATH_MAX, "%s%s/pillarbox/import.key", base, below) >= PATH_MAX) {
-        return EXPLAIN(why, ERR_NOTFOUND, "neither XDG_STATE_HOME nor HOME names a directory");
+        return EXPLAIN(why, ERR_NOTFOUND,
+                       "cannot locate the import key: XDG_STATE_HOME or HOME must be set to an absolute path");
     }
     return OK;
 }
@@ -47,7 +48,9 @@ static enum err key_path_check(char *path, const char *data_dir, struct buf *why
         *slash = '/';
     }
     if (inside) {
-        return EXPLAIN(why, ERR_PERM, "%s would lie in the data directory; set XDG_STATE_HOME", path);
+        return EXPLAIN(why, ERR_PERM,
+                       "the key file %s would be inside the data directory; set XDG_STATE_HOME to another directory",
+                       path);
     }
     return OK;
 }
@@ -98,7 +101,7 @@ enum err ctl_import_key(struct verb *v, bool create, struct buf *out, struct buf
     }
     TRY(file_read(path, out, why));
     if (slice_trim(buf_slice(out)).n < KEY_BYTES_MIN) {
-        return EXPLAIN(why, ERR_INVAL, "%s: a key has at least %d characters", path, KEY_BYTES_MIN);
+        return EXPLAIN(why, ERR_INVAL, "%s: the key must have at least %d characters", path, KEY_BYTES_MIN);
     }
     return OK;
 }

@@ -93,7 +93,7 @@ static enum err ask_twice(const char *what, char *line, char *again, size_t n, s
     snprintf(prompt, sizeof(prompt), "%s again: ", what);
     TRY(quiet_read(prompt, again, n, &again_n));
     if (again_n != *out_n || memcmp(line, again, again_n) != 0) {
-        fputs("pillarbox ctl: the two differ\n", stderr);
+        fputs("pillarbox ctl: the two entries do not match\n", stderr);
         return ERR_INVAL;
     }
     return OK;

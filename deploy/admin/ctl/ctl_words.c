@@ -259,7 +259,7 @@ bool ctl_words_parse(const struct verb_def *def, int argc, char *const *argv, st
         }
     }
     if (io->json && io->table) {
-        io->problem = "either --json or --table";
+        io->problem = "use either --json or --table, not both";
     }
     return io->problem == NULL && !too_many;
 }

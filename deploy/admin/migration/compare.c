@@ -107,7 +107,8 @@ static enum err pop3_compare(struct folder_comparison *f)
             ours++;
         }
         if ((*ours++)->uid != (*theirs)->uid) {
-            job_problem(j, "INBOX: POP3 has another order, from the message with UID %" PRIu32 " on", (*theirs)->uid);
+            job_problem(j, "INBOX: the POP3 order differs from the source's, starting at the message with UID %" PRIu32,
+                        (*theirs)->uid);
             break;
         }
     }
@@ -228,7 +229,7 @@ static void names_compare(struct account_job *j, const struct reader_account *a,
     }
     for (size_t i = 0; i < a->n_subscriptions; i++) {
         if (!lists_is_subscribed(b, a->subscriptions[i]) && !special_folders_is_added(j, a, a->subscriptions[i])) {
-            job_problem(j, "%s: it is subscribed only %s", a->subscriptions[i], where);
+            job_problem(j, "%s: the folder is subscribed only %s", a->subscriptions[i], where);
         }
     }
     for (size_t i = 0; i < a->n_scripts && b->has_scripts; i++) {
@@ -244,7 +245,7 @@ static void scripts_compare(struct comparison *c)
     for (const struct reader_script *s = source->scripts; s != NULL && s < source->scripts + source->n_scripts; s++) {
         const struct reader_script *copy = lists_script_find(&c->copy.account, s->name);
         if (copy != NULL && !slice_eq(s->text, copy->text)) {
-            job_problem(c->job, "the script '%s' has another text", s->name);
+            job_problem(c->job, "the script '%s' has a different text here than at the source", s->name);
         }
         if (copy != NULL && s->active != copy->active) {
             job_problem(c->job, "the script '%s' is active only %s", s->name, s->active ? "at the source" : "here");

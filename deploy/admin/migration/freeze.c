@@ -31,7 +31,7 @@ enum err freeze_begin(struct account_job *j, bool lasting, struct freeze *out)
     j->freeze_id = rng_u64(rng_system()) | 1;
     verb_audit(j->verb, j->account->name, freeze_words(j->account->state.frozen),
                lasting ? "held=lasting" : "held=yes");
-    TRY(job_fail(j, job_remote_set(j, op, &frozen), NULL, "it cannot be held"));
+    TRY(job_fail(j, job_remote_set(j, op, &frozen), NULL, "the account cannot be held (frozen)"));
     /* Also a source without IMAP, POP3 and ManageSieve may have sessions, from before `source add --replace`. */
     const bool remote = frozen->remote != NULL && frozen->remote->remote;
     *out = (struct freeze){.job = j,
@@ -49,7 +49,7 @@ static enum err freeze_renewal_send(struct freeze *h)
     const Pb__OpRemoteSetResult *frozen;
     op.action = PB__OP_REMOTE_SET__ACTION__RENEW;
     h->renewed_ms = freeze_clock_ms();
-    TRY(job_fail(h->job, job_remote_set(h->job, op, &frozen), NULL, "its hold cannot be renewed"));
+    TRY(job_fail(h->job, job_remote_set(h->job, op, &frozen), NULL, "cannot renew the account's freeze"));
     h->delivering = frozen->deliveries > 0;
     return OK;
 }
@@ -96,6 +96,6 @@ void freeze_release(struct account_job *j)
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
     op.action = PB__OP_REMOTE_SET__ACTION__RELEASE;
     verb_audit(j->verb, j->account->name, "held=yes", "held=no");
-    job_fail(j, job_remote_set(j, op, NULL), NULL, "its hold cannot be ended");
+    job_fail(j, job_remote_set(j, op, NULL), NULL, "cannot end the account's freeze");
     j->freeze_id = 0;
 }

@@ -126,7 +126,8 @@ static bool late_folder_find(const struct late_import *l, const struct reader_li
     const Pb__ImportedFolder *known = mark_find(&l->marks, name, list->uidvalidity);
     if (known == NULL && !renamed_folder_find(l, list->uidvalidity, &known)) {
         job_problem(l->job,
-                    "%s: it has the UIDVALIDITY of another folder, and may hold old mail; --force appends all of it",
+                    "%s: the folder has the UIDVALIDITY of another folder, and may contain old mail; --force appends "
+                    "all its messages",
                     name);
         return false;
     }
@@ -167,8 +168,9 @@ static enum err late_folder_read(struct late_import *l, struct late_folder *f)
     if (marked || (list.uidvalidity == 0 && (list.n == 0 || j->run->force))) {
         return marked_messages_send(j, f, &list);
     }
-    job_problem(j, "%s: it has another UIDVALIDITY than at the switch, so its new mail cannot be told from the old",
-                name);
+    job_problem(
+        j, "%s: the folder's UIDVALIDITY has changed since the switch, so its new mail cannot be told from the old",
+        name);
     return OK;
 }
 
@@ -267,7 +269,8 @@ static enum err late_files_send(struct account_job *j, const struct late_folder 
     uint8_t entry[IMPORT_FILE_BYTES];
     Pb__Late late = f->late;
     SCOPED_ARENA(arena, JOB_LIST_BYTES_MAX);
-    if (job_fail(j, job_list_again(j, f->folder, &arena, &list), f->folder->name, "it cannot be listed") != OK) {
+    if (job_fail(j, job_list_again(j, f->folder, &arena, &list), f->folder->name, "the folder cannot be listed") !=
+        OK) {
         return OK;
     }
     const struct seen_file **files = arena_calloc(&arena, list.n + 1, sizeof(void *));
@@ -296,7 +299,7 @@ static enum err late_files_import(struct late_import *l)
     SCOPED_SEEN_FILES(first);
     SCOPED_SEEN_FILES(confirmed);
     const struct buf *wanted = &first;
-    TRY(job_fail(l->job, old_files_store(l), NULL, "the names of its old files cannot be stored"));
+    TRY(job_fail(l->job, old_files_store(l), NULL, "cannot record the names of the account's old message files"));
     TRY(late_files_find(l, &first));
     if (has_copies(&first)) {
         TRY(late_files_confirm(l, &first, &confirmed));
@@ -339,14 +342,14 @@ static enum err late_source_open(struct late_import *l)
         e = seen_files_read(j, &j->seen);
     }
     if (e != ERR_UNSUPPORTED) {
-        TRY(job_fail(j, e, NULL, "the names of its old files cannot be read"));
+        TRY(job_fail(j, e, NULL, "cannot read the recorded names of the account's old message files"));
     }
     j->prefers_files = seen_fact_holds(&j->seen, j, SEEN_ACCOUNT, "");
     TRY(job_source_open(j, true));
     l->has_names = e == OK && j->imap == NULL;
     if (j->prefers_files && j->imap != NULL && !j->run->force) {
-        job_problem(j, "its mail has come from files, and its source has no --maildir any more; --force goes by UIDs, "
-                       "and may miss or double messages that had none");
+        job_problem(j, "the account's mail was imported from files, but its source has no --maildir any more; --force "
+                       "compares UIDs instead, and may miss or duplicate messages that had no UID");
         return ERR_INVAL;
     }
     return OK;

@@ -140,7 +140,8 @@ static void count_findings_tell(struct account_job *j, struct count c)
     for (const struct count_finding *f = c.findings; f != NULL; f = f->next) {
         count_finding_tell(j, f);
         if (f->allowed) {
-            job_fail(j, seen_fact_add(&j->seen, j, SEEN_LEFT_BEHIND, f->place), NULL, "--leave-behind cannot be noted");
+            job_fail(j, seen_fact_add(&j->seen, j, SEEN_LEFT_BEHIND, f->place), NULL,
+                     "cannot record the value of --leave-behind");
         }
     }
 }

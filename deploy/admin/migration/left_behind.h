@@ -5,7 +5,8 @@
 
 // clang-format off
 #define LEFT_BEHIND_PARAM \
-    {"leave_behind", PARAM_TEXT, PARAM_OPTION, "directories, files or folders whose mail may stay at the source", \
+    {"leave_behind", PARAM_TEXT, PARAM_OPTION, \
+     "Patterns for the directories, files or folders whose mail may stay at the source without being imported.", \
      .label = "PATTERN,...", .otherwise = ""}
 // clang-format on
 #define LEFT_BEHIND_USAGE " [--leave-behind PATTERN,...]"

@@ -92,11 +92,14 @@ static enum err partner_stays_behind(const struct partners *p, struct verb *v, c
 static void partner_name(const struct partners *p, struct account_job *j, const char *relation, const char *partner)
 {
     if (p->going_back) {
-        job_note(j, "it %s %s, who stays local; a local and a remote account cannot share", relation, partner);
+        job_note(j, "the account %s %s, who stays local; a local and a remote account cannot share folders", relation,
+                 partner);
     } else if (j->run->force) {
-        job_note(j, "it %s %s, who stays remote", relation, partner);
+        job_note(j, "the account %s %s, who stays remote", relation, partner);
     } else {
-        job_problem(j, "it %s %s, who would stay remote; switch them together (by their domain, or --file), or --force",
+        job_problem(j,
+                    "the account %s %s, who would stay remote; switch them together (by their domain, or with --file), "
+                    "or use --force",
                     relation, partner);
     }
 }
@@ -141,9 +144,11 @@ static enum err grantees_add(struct partners *p, struct account_job *j)
         }
         bool *known = &p->shares_anyone[j->account - p->run->selection.accounts];
         if (j->account->named && !*known && p->going_back) {
-            job_note(j, "it shares folders with anyone; users who stay local do not see them while it is remote");
+            job_note(j, "the account shares folders with `anyone`; users who stay local cannot see these folders while "
+                        "the account is remote");
         } else if (j->account->named && !*known) {
-            job_note(j, "it shares folders with anyone; users who stay remote go on seeing the source's copy of them");
+            job_note(j, "the account shares folders with `anyone`; users who stay remote continue to see the source's "
+                        "copy of these folders");
         }
         *known = true;
     }
@@ -173,7 +178,8 @@ static enum err owner_add(struct partners *p, struct account_job *j, struct acco
         by_anyone |= strcmp(rights[i].identifier, GRANTEE_ANYONE_NAME) == 0;
     }
     if (by_anyone && !p->going_back) {
-        job_note(j, "it does not see what %s shares with anyone until that account is switched", owner.name);
+        job_note(j, "the user cannot see the folders that %s shares with `anyone` until that account is switched",
+                 owner.name);
     }
     return OK;
 }
@@ -192,10 +198,10 @@ static enum err partners_add(struct partners *p, struct account_job *j)
 
 void partners_find(struct partners *p, struct account_job *j)
 {
-    job_fail(j, partners_add(p, j), NULL, "those who share folders with it cannot be found");
+    job_fail(j, partners_add(p, j), NULL, "cannot determine the users who share folders with this account");
 }
 
 void partners_find_new(struct partners *p, struct account_job *j)
 {
-    job_fail(j, grantees_add(p, j), NULL, "its guests cannot be found");
+    job_fail(j, grantees_add(p, j), NULL, "cannot determine the users who have rights on this account's folders");
 }

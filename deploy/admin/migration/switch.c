@@ -78,7 +78,7 @@ static void account_partners_find(struct run_worker *w, size_t i, void *user)
     } else if (j.account->state.frozen) {
         freeze_release(&j);
     } else if (!selection_has_source(&j.account->state)) {
-        job_problem(&j, "it has no source (see `pillarbox ctl account import --source`)");
+        job_problem(&j, "the account has no source (see `pillarbox ctl account import --source`)");
     }
     s->refused[i] = j.problems > 0;
     job_count(&j, false);
@@ -170,15 +170,15 @@ static enum err member_make_local(struct switching *s, struct member *m)
     struct account_job *j = &m->job;
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
     const uint64_t announced_ms = s->announced_ms[j->account - s->run->selection.accounts];
-    TRY(job_fail(j, seen_files_replace(j), NULL, "the names of its files cannot be stored"));
+    TRY(job_fail(j, seen_files_replace(j), NULL, "cannot record the names of the account's message files"));
     const uint64_t age_ms = u64_minus(backend_wall_ms(j->verb->backend), announced_ms);
     if (age_ms < ADDRESS_CACHE_MS) {
         backend_pause(ADDRESS_CACHE_MS - age_ms);
     }
     op.action = PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL;
-    TRY(job_fail(j, special_folders_name(j, m->names, &op), NULL, "it cannot be made local"));
+    TRY(job_fail(j, special_folders_name(j, m->names, &op), NULL, "cannot make the account local"));
     verb_audit(j->verb, j->account->name, "state=remote", j->problems > 0 ? "state=local forced=yes" : "state=local");
-    return job_fail(j, job_remote_set(j, op, NULL), NULL, "it cannot be made local");
+    return job_fail(j, job_remote_set(j, op, NULL), NULL, "cannot make the account local");
 }
 
 static void member_finish(struct switching *s, struct member *m)
@@ -220,7 +220,8 @@ static void group_fail_together(const struct switch_batch *b, const struct switc
     }
     for (struct member *m = g->first; m < g->end && cause < g->end && !b->switching->run->force; m++) {
         if (member_goes_on(m)) {
-            job_problem(&m->job, "it stays remote with %s, since shared folders join them", cause->job.ref.name);
+            job_problem(&m->job, "the account stays remote with %s, because they are connected by shared folders",
+                        cause->job.ref.name);
             m->failed = true;
         }
     }

@@ -79,8 +79,8 @@ static enum err seeds_add(struct survey *s, struct buf *why)
         char url[CLUSTER_ADDRESS_BYTES_MAX];
         size_t n = strcspn(p, ", ");
         if (count == SEEDS_MAX || n >= sizeof(url)) {
-            return EXPLAIN(why, ERR_LIMIT, "cluster.seeds may have %d addresses of %zu bytes", SEEDS_MAX,
-                           sizeof(url) - 1);
+            return EXPLAIN(why, ERR_LIMIT, "cluster.seeds must list at most %d addresses, each of at most %zu bytes",
+                           SEEDS_MAX, sizeof(url) - 1);
         }
         snprintf(url, sizeof(url), "%.*s", (int)n, p);
         size_t i = target_add(s, url);
@@ -121,7 +121,9 @@ static uint32_t pods_guess(struct survey *s, const struct join_survey *own)
     uint32_t ordinal;
     if (!s->told_of_no_ca) {
         s->told_of_no_ca = true;
-        log_warn("cluster.pods_unknown", "Kubernetes cannot be asked for the number of pods; seeds and names stand in",
+        log_warn("cluster.pods_unknown",
+                 "Kubernetes cannot be asked for the number of pods, so the number is inferred from the seeds and the "
+                 "pod names",
                  LOG_SLICE("why", buf_slice(&s->pods_why)));
     }
     for (size_t i = 0; i < s->n_fixed; i++) {
@@ -155,7 +157,8 @@ static enum err pods_add(struct survey *s)
     for (uint32_t i = 0; i < s->pods && i < PODS_MAX; i++) {
         char url[CLUSTER_ADDRESS_BYTES_MAX];
         if (kubernetes_address(s->cfg, s->self.rpc, i, url, sizeof(url)) != OK) {
-            return EXPLAIN(&s->pods_why, ERR_LIMIT, "pod %u cannot be asked", i);
+            return EXPLAIN(&s->pods_why, ERR_LIMIT,
+                           "pod %u cannot be asked, because its address cannot be derived from this node's address", i);
         }
         s->targets[target_add(s, url)].listed = true;
     }

@@ -14,8 +14,8 @@
 #define WHY_BYTES_MAX 1024
 
 #define ATTEMPTS_METRIC(var, result)                                                                                   \
-    METRIC_COUNTER_L(var, "pillarbox_webhook_attempts_total", "Attempts to post an event to a webhook",                \
-                     "result=\"" result "\"")
+    METRIC_COUNTER_L(var, "pillarbox_webhook_attempts_total",                                                          \
+                     "Number of attempts to post an event to a webhook, by result.", "result=\"" result "\"")
 ATTEMPTS_METRIC(metric_delivered, "delivered");
 ATTEMPTS_METRIC(metric_deferred, "deferred");
 ATTEMPTS_METRIC(metric_given_up, "given_up");
@@ -44,11 +44,11 @@ static void attempt_count(struct batch *b, const Pb__WebhookAttempt *a)
     }
     metric_inc(a->retry_ms == 0 ? &metric_given_up : &metric_deferred);
     if (a->retry_ms == 0) {
-        log_warn("webhook.given_up", "an event was given up", LOG_STR("webhook", b->webhook->name),
-                 LOG_STR("id", webhook_id_text(a->event.data, id)), LOG_U64("status", a->http_status),
-                 LOG_STR("why", a->error));
+        log_warn("webhook.given_up", "the delivery of a webhook event was abandoned",
+                 LOG_STR("webhook", b->webhook->name), LOG_STR("id", webhook_id_text(a->event.data, id)),
+                 LOG_U64("status", a->http_status), LOG_STR("why", a->error));
     } else if (b->deferred++ == 0 && b->webhook->failing_ms == 0) {
-        log_warn("webhook.deferred", "a receiver has not taken an event, which will be tried again",
+        log_warn("webhook.deferred", "a webhook's receiver did not accept an event; the delivery will be retried",
                  LOG_STR("webhook", b->webhook->name), LOG_U64("status", a->http_status), LOG_STR("why", a->error));
     }
 }

@@ -49,7 +49,7 @@ static enum err status_fetch(const struct http_client_request *r, struct dial **
         return OK;
     }
     TRY(e);
-    return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "the answer is not HTTP");
+    return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "the receiver's response is not HTTP");
 }
 
 /* A receiver may have closed a kept connection just now. */

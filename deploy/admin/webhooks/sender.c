@@ -46,7 +46,8 @@ static void failure_log(const struct webhook_sender *s, enum err e)
         quiet = quiet || e == expected[i];
     }
     if (!quiet) {
-        log_warn("webhook.storage", "webhooks could not be read or reported on, and will be tried again", LOG_ERR(e));
+        log_warn("webhook.storage",
+                 "could not read webhooks from storage or record their results; this will be retried", LOG_ERR(e));
     }
 }
 

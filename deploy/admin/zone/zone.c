@@ -117,12 +117,13 @@ static enum err add_mx(struct zone *z)
     struct zone_record r = {.purpose = ZONE_MX, .name = z->facts->domain, .type = DNS_MX, .preference = MX_PREFERENCE};
     if (z->facts->n_mx == 0) {
         r.note = z->facts->public_ports
-                     ? "public.ports lacks smtp. Name the servers that take the domain's mail with --mx."
-                     : "smtp.listen is off. Name the servers that take the domain's mail with --mx.";
+                     ? "public.ports does not list smtp. Use --mx to name the servers that receive the domain's mail."
+                     : "smtp.listen is off. Use --mx to name the servers that receive the domain's mail.";
         return add(z, r);
     }
     if (z->facts->mx_needs_mapping) {
-        r.note = note_for(z, "before you publish this, see that the host's public port 25 leads to smtp.listen.", NULL);
+        r.note = note_for(z, "before you publish this, make sure that the host's public port 25 leads to smtp.listen.",
+                          NULL);
     }
     for (size_t i = 0; i < z->facts->n_mx; i++) {
         r.value = z->facts->mx[i];
@@ -141,13 +142,14 @@ static enum err add_spf(struct zone *z, struct arena *a)
     }
     if (z->facts->spf_unknown != NULL) { /* a record without the smarthost would do harm */
         TRY(keep(arena_printf(a,
-                              "mail leaves through %s. Add the term that its operator names, as in --spf include:NAME.",
+                              "outgoing mail is relayed through %s. Add the SPF term that its operator specifies, as "
+                              "in --spf include:NAME.",
                               z->facts->spf_unknown),
                  &r.note));
         return add(z, r);
     }
     if (z->facts->spf_sources_unknown) {
-        r.note = "name the addresses from which mail leaves in public.spf, as in ip4:192.0.2.7.";
+        r.note = "set public.spf to the IP addresses from which mail is sent, as in ip4:192.0.2.7.";
         return add(z, r);
     }
     TRY(keep(arena_printf(a, "v=spf1 %s ~all", z->facts->spf_terms), &r.value));
@@ -175,13 +177,13 @@ static enum err add_key(struct zone *z, struct arena *a, const Pb__DkimKey *key)
     TRY(zone_dkim_record(z->facts->domain, key, a, &r));
     switch (dkim_state_of(key, z->facts->now_s)) {
     case DKIM_PENDING:
-        r.note = note_for(z, "a new key. When it is published, `pillarbox ctl dkim activate` lets it sign.",
+        r.note = note_for(z, "a new key. Once it is published, run `pillarbox ctl dkim activate` to sign with it.",
                           "a new key. When it is published, activate it.");
         break;
     case DKIM_SIGNING:
         break;
     case DKIM_RETIRED:
-        r.note = "an old key. Mail that it signed may still be on its way.";
+        r.note = "an old key. Mail that it signed may still be in transit.";
         break;
     case DKIM_EXPIRED:
         r.value = NULL;
@@ -201,8 +203,9 @@ static enum err add_dkim(struct zone *z, struct arena *a)
     if (dkim_ring_count(f->ring, DKIM_SIGNING, f->now_s) + dkim_ring_count(f->ring, DKIM_PENDING, f->now_s) > 0) {
         return OK;
     }
-    TRY(keep(arena_printf(a, "the domain's mail is not signed. `pillarbox ctl dkim rotate %s` makes keys.", f->domain),
-             &none.note));
+    TRY(keep(
+        arena_printf(a, "the domain's mail is not signed. `pillarbox ctl dkim rotate %s` creates keys.", f->domain),
+        &none.note));
     none.note = note_for(z, none.note, "the domain's mail is not signed, since it has no keys.");
     return add_below(z, a, "_domainkey", none);
 }
@@ -210,7 +213,7 @@ static enum err add_dkim(struct zone *z, struct arena *a)
 static enum err add_dmarc(struct zone *z, struct arena *a)
 {
     struct zone_record r = {.purpose = ZONE_DMARC, .type = DNS_TXT, .value = "v=DMARC1; p=none"};
-    r.note = "asks for no reports, since nobody gets mail for dmarc-reports or postmaster.";
+    r.note = "this record requests no reports, since nobody gets mail for dmarc-reports or postmaster.";
     if (z->facts->dmarc_reports != NULL) {
         TRY(keep(arena_printf(a, "%s; rua=mailto:%s", r.value, z->facts->dmarc_reports), &r.value));
         r.note = "change to p=quarantine or p=reject when the reports show that all of the domain's mail passes.";
@@ -230,7 +233,7 @@ static const char *sts_obstacle(const struct zone_facts *f)
         covered = covered && sts_policy_covers(&policy, f->mx[i]);
     }
     if (!covered) {
-        return "the policy does not name this domain's MX hosts. public.mx has those that it names.";
+        return "the policy does not name this domain's MX hosts. It names the hosts in public.mx.";
     }
     return NULL;
 }
@@ -277,8 +280,9 @@ static enum err add_service(struct zone *z, struct arena *a, size_t service)
     } else if (z->facts->standard_ports) {
         r.port = zone_services[service].standard_port;
     } else if (!z->facts->public_ports && r.port != zone_services[service].standard_port) {
-        r.note = note_for(z, "the listeners' own ports. If the standard ones are mapped to them, add --standard-ports.",
-                          NULL);
+        r.note = note_for(
+            z, "these are the listeners' own ports. If the standard ports are mapped to them, add --standard-ports.",
+            NULL);
     }
     return add_below(z, a, zone_services[service].label, r);
 }

@@ -53,9 +53,9 @@ static enum err check_target(struct check *c, struct dns_answer *out)
         }
     }
     if (!ours && c->record->type == DNS_SRV) {
-        found(c, ZONE_WRONG, "it does not lead to port %u of %s", c->record->port, c->record->value);
+        found(c, ZONE_WRONG, "it does not point to port %u of %s", c->record->port, c->record->value);
     } else if (!ours) {
-        found(c, ZONE_WRONG, "it does not lead to %s", c->record->value);
+        found(c, ZONE_WRONG, "it does not point to %s", c->record->value);
     }
     return OK;
 }
@@ -67,7 +67,7 @@ static enum err check_cname(struct check *c)
     TRY(check_address(c));
     TRY(zone_dns_same_host(c->dns, slice_str(c->record->name), c->record->value, &ours));
     if (!ours) {
-        found(c, ZONE_WRONG, "it does not lead to %s", c->record->value);
+        found(c, ZONE_WRONG, "it does not point to %s", c->record->value);
     }
     return OK;
 }
@@ -188,16 +188,17 @@ static enum err check_spf(struct check *c)
     struct zone_spf_result stranger;
     TRY(evaluate(c, &(struct spf_term){.kind = SPF_ALL}, &stranger));
     if (stranger.pass) {
-        found(c, ZONE_WRONG, "it lets everybody send");
+        found(c, ZONE_WRONG, "it allows any server to send mail for the domain");
     }
     for (struct slice rest = slice_str(c->facts->spf_terms); rest.n > 0;) {
         TRY(check_spf_term(c, piece_take(&rest, ' ')));
     }
     if (c->facts->spf_unknown != NULL) {
-        found(c, ZONE_UNKNOWN, "mail leaves through %s; name its term with --spf", c->facts->spf_unknown);
+        found(c, ZONE_UNKNOWN, "outgoing mail is relayed through %s; specify its SPF term with --spf",
+              c->facts->spf_unknown);
     }
     if (c->facts->spf_sources_unknown) {
-        found(c, ZONE_UNKNOWN, "name the addresses from which mail leaves in public.spf");
+        found(c, ZONE_UNKNOWN, "set public.spf to the IP addresses from which mail is sent");
     }
     return OK;
 }
@@ -258,7 +259,7 @@ static enum err check_dkim(struct check *c)
     TRY(zone_dns_text(c->dns, slice_str(c->record->name), is_dkim, &text));
     struct slice services = tag(text, "s", "*");
     if (!same_base64(tag(text, "p", ""), tag(ours, "p", ""))) {
-        found(c, ZONE_WRONG, "p= is another key, or is cut short");
+        found(c, ZONE_WRONG, "p= contains a different key, or is truncated");
     }
     if (tag(text, "v", "").n > 0 && !has_version(text, "DKIM1")) {
         found(c, ZONE_WRONG, "it must begin with v=DKIM1");
@@ -336,7 +337,8 @@ static enum err check_sts_hosts(struct check *c, enum zone_status status)
     for (size_t i = 0; i < mx.n_records; i++) {
         const char *host = (const char *)mx.records[i].data.p;
         if (!sts_policy_covers(&policy, host)) {
-            found(c, status, "the policy does not name the MX host %s, so this record can keep mail from it", host);
+            found(c, status, "the policy does not name the MX host %s, so this record can block mail to that host",
+                  host);
         }
     }
     return OK;
@@ -352,12 +354,12 @@ static enum err check_sts_id(struct check *c, struct slice text)
     if (addresses.n == 0) {
         found(c, ZONE_WRONG, "it announces a policy, but %s has no address", policy_host);
     } else if (!ours) {
-        found(c, ZONE_SKIPPED, "another server has the domain's policy");
+        found(c, ZONE_SKIPPED, "another server hosts the domain's MTA-STS policy");
         return OK;
     }
     TRY(check_sts_hosts(c, ZONE_WRONG));
     if (!slice_eq(tag(text, "id", ""), tag(slice_str(c->record->value), "id", ""))) {
-        found(c, ZONE_WRONG, "id= is not that of the present policy, so senders may keep an old one");
+        found(c, ZONE_WRONG, "id= is not the ID of the current policy, so senders may keep using an old policy");
     }
     return OK;
 }

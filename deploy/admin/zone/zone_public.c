@@ -74,8 +74,8 @@ enum err zone_ports_parse(const char *text, struct zone_ports *out, struct buf *
     for (struct slice item = item_take(&text); item.n > 0; item = item_take(&text)) {
         if (!port_parse(item, &ports)) {
             return EXPLAIN(why, ERR_INVAL,
-                           "public.ports takes `standard`, and smtp, submission, submissions, imap, imaps, pop3, pop3s "
-                           "or managesieve, each with or without =PORT");
+                           "public.ports must list `standard` or the services smtp, submission, submissions, imap, "
+                           "imaps, pop3, pop3s and managesieve, each optionally with =PORT");
         }
     }
     *out = ports;
@@ -104,7 +104,7 @@ enum err zone_mx_parse(const char *text, struct arena *arena, struct zone_hosts 
         const char *name = arena_slice_str(arena, item);
         TRY_ALLOC(name);
         if (hosts.n == ZONE_MX_MAX || zone_host_parse(name, arena, &hosts.list[hosts.n++]) != OK) {
-            return EXPLAIN(why, ERR_INVAL, "public.mx takes up to %d full host names", ZONE_MX_MAX);
+            return EXPLAIN(why, ERR_INVAL, "public.mx must list at most %d fully qualified host names", ZONE_MX_MAX);
         }
     }
     *out = hosts;
@@ -116,7 +116,7 @@ enum err zone_sts_mode_parse(const char *text, enum sts_mode *out, struct buf *w
     if (text[0] == '\0') {
         *out = STS_MODE_TESTING;
     } else if (sts_mode_parse(slice_str(text), out) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "public.mta_sts takes testing, enforce or none");
+        return EXPLAIN(why, ERR_INVAL, "public.mta_sts must be testing, enforce or none");
     }
     return OK;
 }
@@ -139,7 +139,8 @@ enum err zone_spf_terms_parse(const char *key, const char *text, struct buf *out
 {
     for (struct slice term = item_take(&text); term.n > 0; term = item_take(&text)) {
         if (!spf_term_valid(term)) {
-            return EXPLAIN(why, ERR_INVAL, "%s takes include:DOMAIN, a:HOST, ip4:NETWORK or ip6:NETWORK", key);
+            return EXPLAIN(why, ERR_INVAL,
+                           "%s must contain only the terms include:DOMAIN, a:HOST, ip4:NETWORK or ip6:NETWORK", key);
         }
         TRY(buf_printf(out, "%.*s ", (int)term.n, (const char *)term.p));
     }
@@ -157,11 +158,11 @@ static enum err web_fields_check(const Pb__PublicProfile *p, struct arena *arena
     struct zone_ports ports;
     enum sts_mode mode;
     if (strlen(p->mx) > VALUE_BYTES_MAX || is_blank(p->mx)) {
-        return EXPLAIN(why, ERR_INVAL, "public.mx is a list of one host or more, and %d bytes at most",
+        return EXPLAIN(why, ERR_INVAL, "public.mx must list at least one host, and must not exceed %d bytes",
                        VALUE_BYTES_MAX);
     }
     if (p->https[0] != '\0' && strcmp(p->https, "on") != 0 && strcmp(p->https, "off") != 0) {
-        return EXPLAIN(why, ERR_INVAL, "public.https takes on or off");
+        return EXPLAIN(why, ERR_INVAL, "public.https must be on or off");
     }
     TRY(zone_mx_parse(p->mx, arena, &mx, why));
     TRY(zone_sts_mode_parse(p->mta_sts, &mode, why));
@@ -177,11 +178,11 @@ enum err zone_public_check(const Pb__PublicProfile *p, struct buf *why)
     if (strlen(p->ports) > VALUE_BYTES_MAX || strlen(p->spf) > VALUE_BYTES_MAX || is_blank(p->ports) ||
         is_blank(p->spf)) {
         return EXPLAIN(why, ERR_INVAL,
-                       "public.ports and public.spf are lists of one item or more, and %d bytes at most",
+                       "public.ports and public.spf must each list at least one item, and must not exceed %d bytes",
                        VALUE_BYTES_MAX);
     }
     if (p->hostname[0] != '\0' && zone_host_parse(p->hostname, &arena, &host) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "public.hostname takes a full host name, such as mail.example.org");
+        return EXPLAIN(why, ERR_INVAL, "public.hostname must be a full host name, such as mail.example.org");
     }
     TRY(zone_ports_parse(p->ports, &ports, why));
     TRY(web_fields_check(p, &arena, why));

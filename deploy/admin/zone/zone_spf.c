@@ -38,7 +38,7 @@ static bool covers(const struct spf_term *t, const struct ip *address, const str
 static enum err count_answer(struct walk *w, size_t records)
 {
     if (records == 0 && ++w->empty_lookups > SPF_VOID_LOOKUPS_MAX) {
-        return permanent(w, "more than two of its names have no records");
+        return permanent(w, "more than two of the names in the SPF record have no DNS records");
     }
     return OK;
 }
@@ -59,7 +59,7 @@ static enum err match_mx(struct walk *w, const struct spf_term *t, bool *io_matc
     struct dns_answer mx;
     TRY(zone_dns_lookup(w->dns, t->domain, DNS_MX, &mx));
     if (mx.n_records > SPF_HOSTS_MAX) {
-        return permanent(w, "an mx term stands for more than ten hosts");
+        return permanent(w, "an mx term resolves to more than ten hosts");
     }
     for (size_t i = 0; i < mx.n_records; i++) {
         TRY(match_host(w, t, mx.records[i].data, io_match));
@@ -85,7 +85,7 @@ static enum err match_term(struct walk *w, const struct spf_term *t, bool *io_ma
         return OK;
     }
     if (++w->lookups > SPF_LOOKUPS_MAX) { /* also bounds the recursion */
-        return permanent(w, "it takes more than ten DNS look-ups");
+        return permanent(w, "the SPF record requires more than ten DNS look-ups");
     }
     if (t->kind == SPF_EXISTS || t->kind == SPF_PTR || spf_term_has_macro(t)) {
         w->unsure = true;
@@ -117,7 +117,7 @@ static enum err walk_terms(struct walk *w, struct slice domain, struct slice rec
         }
     }
     if (reader.failed) {
-        return permanent(w, "it has a term that is not SPF");
+        return permanent(w, "the SPF record has an invalid term");
     }
     if (!matched && reader.redirect.n > 0) {
         return match_term(w, &(struct spf_term){.kind = SPF_REDIRECT, .domain = reader.redirect}, out_pass);

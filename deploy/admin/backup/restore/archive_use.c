@@ -81,8 +81,8 @@ static void unconfigured_warn(struct verb *v)
 {
     bool has_packs;
     if (archive_use_has_packs(v, &has_packs) == OK && has_packs) {
-        verb_warn(v, "the site has archived mail, but no archive.url, so those attachments cannot be read. Give its "
-                     "nodes the first site's keys archive.*, and run this command again");
+        verb_warn(v, "the site has archived mail, but no archive.url, so those attachments cannot be read. Set the "
+                     "keys archive.* on its nodes as on the first site, and run this command again");
     }
 }
 
@@ -100,8 +100,8 @@ void archive_use_claim(struct verb *v, bool again)
     } else {
         reason = e == ERR_AUTHZ ? reason : err_text(e);
         verb_warn(v,
-                  "the archive is not claimed (%.*s), so the site only reads it. Run this command again when its "
-                  "buckets answer",
+                  "the archive is not claimed (%.*s), so the site can only read it. Run this command again when the "
+                  "archive's buckets are reachable",
                   (int)strcspn(reason, "\n"), reason);
     }
 }

@@ -71,7 +71,8 @@ static enum err from_open(struct account_run *r)
     cfg.kv = r->store.kv;
     e = backup_account_fill(&cfg, &found, &r->why);
     if (e == ERR_NOTFOUND) {
-        return restore_account_explain(r, e, "the account was being made or removed then:", r->asked->account);
+        return restore_account_explain(r, e,
+                                       "the account was being created or removed at that time:", r->asked->account);
     }
     TRY(e);
     r->from.account = found.account;
@@ -130,7 +131,8 @@ static enum err folders_list(struct account_run *r, struct folders *all)
     do {
         enum err e = folders_page(r, &req, all);
         if (e == ERR_NOTFOUND) {
-            return restore_account_explain(r, e, "the account was being made or removed then:", r->asked->account);
+            return restore_account_explain(r, e,
+                                           "the account was being created or removed at that time:", r->asked->account);
         }
         if (e != OK) {
             return e;
@@ -175,7 +177,7 @@ static enum err entries_restore(struct account_run *r, const char *from_name, co
 {
     enum err e = restore_metadata(&r->from, from_name, &r->to, to_name);
     if (e != OK) {
-        return restore_account_explain(r, e, "the entries of METADATA", to_name);
+        return restore_account_explain(r, e, "cannot restore the METADATA entries", to_name);
     }
     return OK;
 }
@@ -222,7 +224,7 @@ static enum err folder_restore(struct account_run *r, const struct folder *f)
     TRY_ALLOC(name);
     enum err e = folder_make(r, f, name);
     if (e != OK) {
-        return restore_account_explain(r, e, "the folder cannot be made:", name);
+        return restore_account_explain(r, e, "cannot create the folder:", name);
     }
     e = messages_restore(r, f, name, &counts);
     r->cold += counts.cold;
@@ -287,11 +289,11 @@ static enum err restore_account_run(struct account_run *r)
 {
     enum err e = verb_account(r->verb, r->asked->to, &r->to.shard, &r->to.account);
     if (e != OK) {
-        return restore_account_explain(r, e,
-                                       e == ERR_NOTFOUND
-                                           ? "there is no such account to restore to (make it, or name one by --to):"
-                                           : "the account to restore to:",
-                                       r->asked->to);
+        return restore_account_explain(
+            r, e,
+            e == ERR_NOTFOUND ? "there is no such account to restore to (create it, or name another one with --to):"
+                              : "cannot look up the account to restore to:",
+            r->asked->to);
     }
     TRY(from_open(r));
     TRY(encoder_open(&r->to));
@@ -319,7 +321,9 @@ static enum err cold_check(struct account_run *r)
     }
     (void)!archive_use_keep(r->verb, &keep_ms); /* else ctl's own counts */
     archive_use_warn_age(r->verb, u64_min(r->asked->until_ms, backup_set_reach_ms(r->set)), keep_ms);
-    return EXPLAIN(&r->why, ERR_COLD, "all is restored but %llu of the messages", (unsigned long long)r->cold);
+    return EXPLAIN(&r->why, ERR_COLD,
+                   "everything is restored except %llu of the messages, whose archived attachments cannot be read",
+                   (unsigned long long)r->cold);
 }
 
 enum err restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a)

@@ -144,8 +144,8 @@ static enum err others_check(struct verb *v, const struct restore_asked *a, stru
     TRY(no_cluster_check(&cfg, why));
     if (strcmp(cfg.cluster_start, "auto") == 0) {
         verb_warn(v,
-                  "the nodes have no cluster yet, so all shards go into %s. With --nodes N the "
-                  "command waits for their cluster, and gives each node its share",
+                  "the nodes have no cluster yet, so all shards are restored into %s. With --nodes N, the command "
+                  "instead waits for the cluster to form, and distributes the shards over its nodes",
                   a->data_dir);
     }
     return OK;
@@ -198,8 +198,8 @@ void restore_say(struct verb *v, const char *what, const struct backup_restored 
     }
     if (totals->lost > 0) {
         verb_warn(v,
-                  "accounts that were moving, and that no shard has at this time: %llu, such as %s. Make them anew, "
-                  "and restore each with --account and another --until",
+                  "accounts that were moving between shards, and that no shard has at the restored time: %llu, such as "
+                  "%s. Create them again, and restore each with --account and a different --until",
                   (unsigned long long)totals->lost, totals->lost_name);
     }
 }

@@ -223,7 +223,7 @@ static enum err outcome_say(struct repair_run *m, const struct known_damage_line
 {
     struct known_damage_lines after;
     if (m->damage.silent != 0) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "node %llu does not say what is damaged: run this again",
+        return EXPLAIN(why, ERR_UNAVAILABLE, "node %llu did not report its damaged data; run this command again",
                        (unsigned long long)m->damage.silent);
     }
     TRY(known_damage_lines(m->verb, &m->damage, &after));
@@ -236,12 +236,13 @@ static enum err outcome_say(struct repair_run *m, const struct known_damage_line
         verb_say(m->verb, "still damaged: %s", after.at[i]);
     }
     if (after.n > 0 && m->offered_unproven_body) {
-        verb_warn(m->verb, "the nodes may have too little left of a damaged message to confirm that the backup has the "
-                           "same one. If this cluster took the backup, and not a copy of it, add --force");
+        verb_warn(m->verb,
+                  "too little of a damaged message may be left on the nodes to confirm that the backup has the same "
+                  "message. If the backup was taken by this cluster, and not by a copy of it, add --force");
     }
     if (after.n > 0) {
         return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
-                       "some damage is left: add an increment to the newest backup, or try an older one");
+                       "some damage is not repaired; add an increment to the newest backup, or try an older backup");
     }
     return OK;
 }
@@ -256,7 +257,7 @@ static enum err packs_restore(struct repair_run *m, bool had_other_damage, struc
                        "or recover the objects in the bucket");
     }
     if (!m->has_own && (counts.repaired == 0 || had_other_damage)) {
-        return EXPLAIN(why, ERR_INVAL, "%s: no backup of this cluster", m->asked->from);
+        return EXPLAIN(why, ERR_INVAL, "%s: found no backup of this cluster", m->asked->from);
     }
     if (counts.repaired == 0 && !had_other_damage) {
         verb_say(m->verb, "No node knows of damage. `pillarbox ctl scrub start` looks for it.");

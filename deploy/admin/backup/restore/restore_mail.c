@@ -43,8 +43,8 @@ struct mail_run {
 
 static enum err restore_mail_explain(struct mail_run *r, enum err e, const struct fetch_row *m)
 {
-    enum err ignored =
-        buf_printf(r->why, "%s: the message of %u bytes with UID %u of the backup", r->to_name, m->size, m->uid);
+    enum err ignored = buf_printf(r->why, "%s: cannot restore the message of %u bytes with UID %u in the backup",
+                                  r->to_name, m->size, m->uid);
     if (r->from->archive_why->len > 0) {
         const struct slice reason = buf_slice(r->from->archive_why);
         (void)!buf_printf(r->why, ": the archive: %.*s", (int)reason.n, (const char *)reason.p);

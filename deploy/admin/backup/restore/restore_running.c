@@ -47,8 +47,8 @@ static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
         e = verb_shards_grow(r->verb, sizes.shards);
     }
     if (e != OK) {
-        return EXPLAIN(why, e, "the cluster has %u shards, and cannot get the backup's %u: %s", shards, sizes.shards,
-                       err_text(e));
+        return EXPLAIN(why, e, "the cluster has %u shards, and cannot be extended to the backup's %u: %s", shards,
+                       sizes.shards, err_text(e));
     }
     if (bytes == NULL) {
         return OK;
@@ -71,7 +71,7 @@ static void on_progress(void *ctx, uint64_t bytes)
 static void on_waits(void *ctx, struct shard_id shard, struct node_id node)
 {
     const struct running *r = ctx;
-    verb_warn(r->verb, "shard %u waits for node %llu to catch up", shard.v, (unsigned long long)node.v);
+    verb_warn(r->verb, "shard %u is waiting for node %llu to catch up", shard.v, (unsigned long long)node.v);
 }
 
 /* A node opens its socket when it has a cluster. */
@@ -88,12 +88,13 @@ static enum err members_await(struct running *r, struct buf *why)
     const uint64_t until_ms = clock_mono_ms(clock_system()) + MEMBERS_MS;
     size_t members = 0;
     if (r->asked->nodes > 0 && socket_is_missing(r)) {
-        verb_warn(r->verb, "waits for a node in %s to start and have a cluster", r->asked->data_dir);
+        verb_warn(r->verb, "waiting for the node in %s to start and become part of a cluster", r->asked->data_dir);
     }
     while (members < r->asked->nodes) {
         const Pb__ReadMapResult *map;
         if (clock_mono_ms(clock_system()) > until_ms) {
-            return EXPLAIN(why, ERR_TIMEOUT, "the cluster has %zu of %u nodes", members, r->asked->nodes);
+            return EXPLAIN(why, ERR_TIMEOUT, "timed out while waiting for nodes: the cluster has %zu of %u nodes",
+                           members, r->asked->nodes);
         }
         arena_reset(&r->verb->arena);
         if (!socket_is_missing(r) && verb_map(r->verb, &map) == OK) {

@@ -24,7 +24,7 @@
 #define TRIES_MAX 100 /* of a promotion, whose pass a follower may take over every ten minutes */
 #define LAG_CHECK_MS 60000
 #define LAG_TEXT "the site lags by more than archive.keep, so the first site may have deleted attachments that it needs"
-#define NO_CHAIN_ADVICE ". Check the URL. Only if the bucket is lost too, give --as-is and --force"
+#define NO_CHAIN_ADVICE ". Check the URL. Use --as-is and --force only if the bucket is lost too"
 #define DOUBT_TEXT                                                                                                     \
     "two copies of the first site have backups in the bucket, and this site follows the older branch. Run `pillarbox " \
     "ctl backup claim` at the copy that serves your users, or delete the chains of the other one"
@@ -56,7 +56,7 @@ static enum err site_open(struct site *s, const struct restore_asked *a, const c
 {
     buf_init(&s->why, BACKUP_WHY_BYTES_MAX);
     if (a->place != NULL && a->place->kind != PLACE_BUCKET) {
-        return EXPLAIN(&s->why, ERR_INVAL, "a standby site follows a bucket, and %s is no bucket's URL", a->from);
+        return EXPLAIN(&s->why, ERR_INVAL, "a standby site must follow a bucket, but %s is not a bucket URL", a->from);
     }
     if (a->place != NULL) {
         TRY(place_key_check(a->place, &s->why));
@@ -150,8 +150,8 @@ static enum err news_load(struct follower *f)
     }
     if (s->followed.choice.is_outdated) {
         return EXPLAIN(&s->why, ERR_INVAL,
-                       "the newest chain is of another cluster than the one that this site follows. --afresh throws "
-                       "the site's mail away, and follows that one");
+                       "the newest chain is of another cluster than the one that this site follows. Use --afresh to "
+                       "discard this site's mail and follow that cluster instead");
     }
     return OK;
 }
@@ -308,10 +308,10 @@ static enum err last_pass_run(struct site *s)
     TRY(followed_refresh(&s->followed, s->status.row.cluster, &s->why));
     const struct followed_chain *target = followed_target(&s->followed);
     if (strcmp(target->loaded.text, target->newest.text) != 0) {
-        verb_warn(s->verb, "the bucket has lost objects of the last runs");
+        verb_warn(s->verb, "objects of the latest backup runs are missing from the bucket");
     }
     if (target->set.unsure) {
-        verb_warn(s->verb, "the backup is unsure: " BACKUP_UNSURE);
+        verb_warn(s->verb, "the backup may be inconsistent: " BACKUP_UNSURE);
     }
     return pass_run(s, (struct follow_config){.urgent = true});
 }
@@ -335,8 +335,8 @@ static enum err following_end(struct site *s, const struct promote_asked *asked)
         return OK;
     }
     if (s->status.row.complete != s->status.attempt) {
-        verb_warn(s->verb, "the site has only a part of a run: mail and accounts that were on their way between "
-                           "shards may be missing or doubled");
+        verb_warn(s->verb, "the site has loaded only part of a run: mail and accounts that were in transit between "
+                           "shards may be missing or duplicated");
     }
     return promote_stop_pass(s->connection, &s->why);
 }
@@ -345,10 +345,10 @@ static enum err lag_admit(struct site *s, const struct promote_asked *asked)
 {
     const enum err e = lag_check(s);
     if (e == ERR_EXPIRED && !asked->force) {
-        return EXPLAIN(&s->why, e, LAG_TEXT ". --force promotes it all the same");
+        return EXPLAIN(&s->why, e, LAG_TEXT ". Use --force to promote it anyway");
     }
     if (e == ERR_EXPIRED) {
-        verb_warn(s->verb, LAG_TEXT ". `pillarbox ctl archive verify` finds out");
+        verb_warn(s->verb, LAG_TEXT ". Run `pillarbox ctl archive verify` to check");
     }
     if (asked->force) {
         return OK;
@@ -401,13 +401,15 @@ static enum err promotion_try(struct site *s, const struct promote_asked *asked,
     if (state == FAILOVER_STANDBY_SITE) {
         TRY(promotion_begin(s, asked, &cfg.ranges));
     } else if (state == FAILOVER_DRILL && !asked->drill) {
-        return EXPLAIN(&s->why, ERR_INVAL, "the site is in a drill: empty its data directories, and follow again");
+        return EXPLAIN(&s->why, ERR_INVAL,
+                       "the site is in a drill, and cannot be promoted; empty its data directories, and run `restore "
+                       "--follow` again");
     } else if (state != FAILOVER_DRILL && (state != FAILOVER_PROMOTED || asked->drill)) {
-        return EXPLAIN(&s->why, ERR_INVAL, "the cluster is no standby site (see `pillarbox ctl help restore`)");
+        return EXPLAIN(&s->why, ERR_INVAL, "the cluster is not a standby site (see `pillarbox ctl help restore`)");
     }
     const enum err e = promote_run(s->connection, &cfg, out, &s->why);
     if (e == ERR_LOCKED) {
-        return EXPLAIN(&s->why, e, ": the site has only a part of a run. Let `restore --follow` complete it");
+        return EXPLAIN(&s->why, e, ": the site has loaded only part of a run. Let `restore --follow` complete it");
     }
     TRY(e);
     running_end_await(&s->running);
@@ -430,7 +432,7 @@ static void promotion_say(struct site *s, const struct promote_asked *asked, con
         verb_say(s->verb, "next: send the traffic here, and start this site's own `backup rotate`");
     }
     if (loaded->totals.lost > 0) {
-        verb_warn(s->verb, "accounts that were moving, and that no shard has: %llu, such as %s",
+        verb_warn(s->verb, "accounts that were moving between shards, and that no shard has: %llu, such as %s",
                   (unsigned long long)loaded->totals.lost, loaded->totals.lost_name);
     }
 }

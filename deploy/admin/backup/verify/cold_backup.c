@@ -66,7 +66,7 @@ bool cold_backup_is(const struct cold_backup *c, uint64_t chain)
 enum err cold_backup_report(struct verb *v, const struct cold_backup *c, uint64_t written_chain)
 {
     if (c->object[0] != '\0') {
-        verb_warn(v, "%s is in a storage class that cannot be read at once", verb_safe(&v->arena, c->object));
+        verb_warn(v, "%s is in a storage class that cannot be read immediately", verb_safe(&v->arena, c->object));
     }
     if (!cold_backup_is(c, written_chain)) {
         return OK;

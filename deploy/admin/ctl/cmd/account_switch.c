@@ -10,33 +10,35 @@ static const struct verb_param account_switch_params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
     RUN_SOURCE_PARAMS,
-    {"force", PARAM_FLAG, PARAM_OPTION, "switch even if the last import had problems", .excludes = "hold|back|status"},
-    {"hold", PARAM_FLAG, PARAM_OPTION, "keep logins and mail waiting until the next switch", .excludes = "back|status"},
-    {"back", PARAM_FLAG, PARAM_OPTION, "make the accounts remote again", .excludes = "status"},
-    {"status", PARAM_FLAG, PARAM_OPTION, "list the accounts that have a source"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "Switch the accounts even if the last import had problems.",
+     .excludes = "hold|back|status"},
+    {"hold", PARAM_FLAG, PARAM_OPTION,
+     "Only freeze the accounts, so that their logins and mail wait until the next switch.", .excludes = "back|status"},
+    {"back", PARAM_FLAG, PARAM_OPTION, "Make the accounts remote again.", .excludes = "status"},
+    {"status", PARAM_FLAG, PARAM_OPTION, "List the accounts that have a source, with their states."},
     LEFT_BEHIND_PARAM,
     {NULL},
 };
 
 static const struct verb_cell user_cells[] = {
-    {"user", CELL_TEXT, "its address"},
-    {"source", CELL_TEXT, "its old server"},
-    {"state", CELL_TEXT, "remote, held or local"},
-    {"last_run", CELL_TIME_MS, "when its last import ended", .title = "last run"},
-    {"bytes", CELL_BYTES, "that this import has copied"},
-    {"error", CELL_TEXT, "the first problem of that import", .optional = true},
+    {"user", CELL_TEXT, "Address of the account."},
+    {"source", CELL_TEXT, "Name of the account's source, which is its old server."},
+    {"state", CELL_TEXT, "State of the account: `remote`, `held` (frozen) or `local`."},
+    {"last_run", CELL_TIME_MS, "Time at which the account's last import ended.", .title = "last run"},
+    {"bytes", CELL_BYTES, "Amount of mail that the account's last import copied."},
+    {"error", CELL_TEXT, "First problem that the account's last import reported.", .optional = true},
     {NULL},
 };
 
 static const struct verb_cell account_switch_fields[] = {
     RUN_ACCOUNT_CELLS,
-    {"switched", CELL_NUMBER, "accounts that this command has made local"},
+    {"switched", CELL_NUMBER, "Number of accounts that this command made local."},
     RUN_MESSAGE_CELLS,
     RUN_FINDING_CELLS,
-    {"users", CELL_LIST, "of --status", .cells = user_cells},
-    {"remote", CELL_NUMBER, "of --status: accounts in this state"},
-    {"held", CELL_NUMBER, "likewise"},
-    {"local", CELL_NUMBER, "likewise"},
+    {"users", CELL_LIST, "Accounts that have a source. Reported with --status.", .cells = user_cells},
+    {"remote", CELL_NUMBER, "Number of remote accounts. Reported with --status."},
+    {"held", CELL_NUMBER, "Number of frozen accounts. Reported with --status."},
+    {"local", CELL_NUMBER, "Number of local accounts that have a source. Reported with --status."},
     {NULL},
 };
 
@@ -104,14 +106,15 @@ static void account_take_back(struct account_job *j)
     const Pb__Remote *state = &j->account->state;
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
     if (run_source(j->run, state->source) == NULL) {
-        job_problem(j, "it has no source to go back to (see `pillarbox ctl source list`)");
+        job_problem(j, "the account has no source to go back to (see `pillarbox ctl source list`)");
         return;
     }
     op.action = PB__OP_REMOTE_SET__ACTION__BACK;
     verb_audit(j->verb, j->account->name, state->remote ? "state=remote" : "state=local", "state=remote");
-    if (job_fail(j, job_remote_set(j, op, NULL), NULL, "it cannot be made remote") == OK && !state->remote &&
+    if (job_fail(j, job_remote_set(j, op, NULL), NULL, "cannot make the account remote") == OK && !state->remote &&
         !state->frozen) {
-        job_note(j, "the mail that came since the switch stays here, unseen; `pillarbox ctl mail export` writes it");
+        job_note(j, "mail that arrived since the switch stays here, where the user cannot see it; `pillarbox ctl mail "
+                    "export` exports it");
     }
 }
 
@@ -178,7 +181,7 @@ CTL_CMD(account_switch) = {
     .name = "account switch",
     .group = GROUP_MOVING_IN,
     .help =
-        "make remote accounts local, after a last import; or hold them, give them back to their source, or list them",
+        "make remote accounts local after a final import; or freeze them, return them to their source, or list them",
     .params = account_switch_params,
     .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--force | --hold | --back]" LEFT_BEHIND_USAGE
                              " [--json] | --status [--json]",

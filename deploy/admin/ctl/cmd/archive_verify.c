@@ -12,19 +12,23 @@
 #define WHY_BYTES_MAX 4096
 
 static const struct verb_param archive_verify_params[] = {
-    {"read", PARAM_FLAG, PARAM_OPTION, "download each pack and compare its hash, instead of its size"},
-    {"adopt", PARAM_FLAG, PARAM_OPTION, "make dead packs of the strays, so that they are deleted after archive.keep"},
+    {"read", PARAM_FLAG, PARAM_OPTION, "Download each pack and check its hash, instead of checking only its size."},
+    {"adopt", PARAM_FLAG, PARAM_OPTION,
+     "Mark stray packs, which the cluster does not know, as dead, so that they are deleted after archive.keep."},
     {NULL},
 };
 
 static const struct verb_cell archive_verify_fields[] = {
-    {"packs", CELL_NUMBER, "that were checked"},
-    {"repaired", CELL_NUMBER, "objects that were copied from the other bucket"},
-    {"missing", CELL_NUMBER, "objects that are still missing"},
-    {"damaged", CELL_NUMBER, "objects that are still damaged, or whose storage class cannot be read at once"},
-    {"failures", CELL_NUMBER, "how often something could not be checked or repaired"},
-    {"strays", CELL_NUMBER, "packs in the buckets that the cluster did not know; no value if they were not looked for"},
-    {"adopted", CELL_NUMBER, "those of them that are dead packs now"},
+    {"packs", CELL_NUMBER, "Number of packs that were checked."},
+    {"repaired", CELL_NUMBER, "Number of objects that were repaired by copying them from the other bucket."},
+    {"missing", CELL_NUMBER, "Number of objects that are still missing."},
+    {"damaged", CELL_NUMBER,
+     "Number of objects that are still damaged, or are in a storage class that cannot be read immediately."},
+    {"failures", CELL_NUMBER, "Number of checks and repairs that could not be carried out."},
+    {"strays", CELL_NUMBER,
+     "Number of stray packs, which are in the buckets but unknown to the cluster. It has no value if the buckets were "
+     "not searched for them."},
+    {"adopted", CELL_NUMBER, "Number of stray packs that were marked as dead."},
     {NULL},
 };
 
@@ -54,13 +58,14 @@ static enum err adoption_check(struct verb *v)
     char from[32];
     TRY(verb_archive_order(v, (struct shard_id){0}, order, 0, &r));
     if (!r->owner) {
-        return verb_fail(v, ERR_AUTHZ, "adopt", "only the cluster that has claimed the buckets may adopt strays");
+        return verb_fail(v, ERR_AUTHZ, "adopt", "only the cluster that has claimed the buckets may adopt stray packs");
     }
     TRY(verb_map(v, &map));
     if (map->wall_ms < r->adopt_from_ms) {
         local_time_format((int64_t)(r->adopt_from_ms / 1000), from);
         return verb_fail(v, ERR_LOCKED, "adopt",
-                         "nothing is adopted before %s: this site was promoted, and late mail may need the strays",
+                         "cannot adopt stray packs before %s: this site was promoted, and mail that is still on the "
+                         "old site's disks may need them",
                          from);
     }
     return OK;
@@ -97,7 +102,7 @@ static enum err strays_adopt(struct verb *v, const struct archive_stray *all, st
 
 static enum err strays_skip(struct verb *v)
 {
-    verb_warn(v, "strays were not looked for: ctl needs archive.url and archive.credentials_file for that");
+    verb_warn(v, "the search for stray packs was skipped: ctl needs archive.url and archive.credentials_file for that");
     if (verb_given(v, "adopt")) {
         return verb_fail_quietly(v, ERR_INVAL);
     }

@@ -8,10 +8,11 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param backup_params[] = {
-    {"dir", PARAM_TEXT, PARAM_SUBJECT, "the backup's directory or bucket URL; - is stdout", .label = "DIR|-"},
-    {"incremental", PARAM_FLAG, PARAM_OPTION, "add the changes to the backup that is there"},
-    {"shard", PARAM_NUMBER, PARAM_OPTION, "save only this shard", .label = "N", .max = UINT16_MAX},
-    {"node_id", PARAM_NUMBER, PARAM_OPTION, "save only the shards that this node leads", .label = "ID",
+    {"dir", PARAM_TEXT, PARAM_SUBJECT, "Directory or bucket URL to write the backup to, or - for standard output.",
+     .label = "DIR|-"},
+    {"incremental", PARAM_FLAG, PARAM_OPTION, "Add the changes since the last run to the existing backup."},
+    {"shard", PARAM_NUMBER, PARAM_OPTION, "Back up only this shard.", .label = "N", .max = UINT16_MAX},
+    {"node_id", PARAM_NUMBER, PARAM_OPTION, "Back up only the shards that this node leads.", .label = "ID",
      .check = verb_node_check},
     BACKUP_RATE_PARAM,
     {NULL},
@@ -35,7 +36,8 @@ static enum err backup_run(struct verb *v)
                        .node = verb_number(v, "node_id")};
     if (stream && (b.incremental || isatty(STDOUT_FILENO))) {
         return verb_fail(v, ERR_INVAL, "dir",
-                         "a stream is a full backup, for a file or a pipe (`... | pillarbox ctl backup receive DIR`)");
+                         "a backup to standard output must be a full backup, and must go to a file or a pipe (`... | "
+                         "pillarbox ctl backup receive DIR`)");
     }
     TRY(ctl_place_open(v, stream ? NULL : b.dir, &place));
     enum err e = backup_make(&b, &why);
@@ -54,7 +56,7 @@ static enum err backup_run(struct verb *v)
 CTL_CMD(backup) = {
     .name = "backup",
     .group = GROUP_RUNNING,
-    .help = "back up the cluster, one shard, or the shards that a node leads, while mail goes on; see `backup verify`, "
+    .help = "back up the running cluster, one shard, or the shards that a node leads; see also `backup verify` and "
             "`restore`",
     .params = backup_params,
     .run = backup_run,

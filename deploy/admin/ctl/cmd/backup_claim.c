@@ -9,7 +9,7 @@
 #include "storage/backup/backup_parallel.h"
 
 static const struct verb_param backup_claim_params[] = {
-    {"folder", PARAM_TEXT, PARAM_ARG, "the folder or bucket URL of the chains"},
+    {"folder", PARAM_TEXT, PARAM_ARG, "Folder or bucket URL that contains the backup chains."},
     {NULL},
 };
 

@@ -4,7 +4,8 @@
 #define USE_AN_ID "use an id from `pillarbox ctl backup locations`"
 
 static const struct verb_param backup_forget_params[] = {
-    {"location", PARAM_TEXT, PARAM_ARG, "a folder, a bucket URL, or an id from `backup locations`"},
+    {"location", PARAM_TEXT, PARAM_ARG,
+     "Backup location to forget: a folder, a bucket URL, or an ID from `backup locations`."},
     {NULL},
 };
 

@@ -12,7 +12,7 @@
 #include "storage/backup/encrypted/stream_bucket.h"
 
 static const struct verb_param backup_receive_params[] = {
-    {"dir", PARAM_TEXT, PARAM_ARG, "the backup's directory or bucket URL"},
+    {"dir", PARAM_TEXT, PARAM_ARG, "Directory or bucket URL to write the backup to."},
     {NULL},
 };
 
@@ -60,7 +60,8 @@ static enum err stdin_receive(struct place *place, struct backup_set *set, struc
         return OK;
     }
     if (place->kind == PLACE_BUCKET || place->keys.n > 0) {
-        return EXPLAIN(why, ERR_INVAL, "the stream is not encrypted; set backup.key_file where it is sent");
+        return EXPLAIN(why, ERR_INVAL,
+                       "the backup stream is not encrypted; set backup.key_file on the machine that sends it");
     }
     TRY(backup_receive(place->where, peeked_read, &in, set, why));
     verb_say(place->verb, "%s: %zu files", place->where, set->n);
@@ -84,7 +85,7 @@ static enum err backup_receive_run(struct verb *v)
 CTL_CMD(backup_receive) = {
     .name = "backup receive",
     .group = GROUP_RUNNING,
-    .help = "write what `backup -` sends, from stdin, to a directory that is new or empty",
+    .help = "read the output of `backup -` from stdin, and write it to a new or empty directory",
     .params = backup_receive_params,
     .run = backup_receive_run,
 };

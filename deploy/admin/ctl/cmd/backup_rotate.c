@@ -23,12 +23,14 @@
 #define OVERLAP_AGE_MS_MAX (12 * 3600 * 1000)
 
 static const struct verb_param backup_rotate_params[] = {
-    {"folder", PARAM_TEXT, PARAM_ARG, "the folder or bucket URL of the chains"},
-    {"full_every", PARAM_DURATION, PARAM_OPTION, "how old the newest full backup may get", .label = "TIME",
+    {"folder", PARAM_TEXT, PARAM_ARG, "Folder or bucket URL that contains the backup chains."},
+    {"full_every", PARAM_DURATION, PARAM_OPTION,
+     "Maximum age of the newest full backup. If it is older, the run starts a new chain.", .label = "TIME",
      .otherwise = "7d"},
-    {"keep", PARAM_NUMBER, PARAM_OPTION, "how many chains stay", .label = "N", .otherwise = "2", .min = 1,
+    {"keep", PARAM_NUMBER, PARAM_OPTION, "Number of backup chains to keep.", .label = "N", .otherwise = "2", .min = 1,
      .max = KEEP_MAX},
-    {"quick", PARAM_FLAG, PARAM_OPTION, "do not verify a chain again before it is continued, as in a bucket"},
+    {"quick", PARAM_FLAG, PARAM_OPTION,
+     "Do not verify a chain's existing files again before adding to it. Runs to a bucket always behave this way."},
     BACKUP_RATE_PARAM,
     {NULL},
 };
@@ -97,7 +99,7 @@ static enum err unreadable_sort(struct rotation *r, uint64_t began_s, bool is_ne
         r->remains.began_s[r->remains.n++] = began_s;
         buf_reset(&r->why);
     } else {
-        rotation_warn(r, "this chain is left alone");
+        rotation_warn(r, "this chain is skipped and left unchanged");
     }
     return OK;
 }
@@ -140,7 +142,8 @@ static enum err branch_find(struct rotation *r)
 {
     TRY(place_owner_resolve(&r->owner, &r->why));
     if (r->newest_lacks_key && !place_owner_has_last_run(&r->owner)) {
-        return EXPLAIN(&r->why, ERR_AUTH, "backup.key_file lacks a key of the newest chain in %s", r->folder);
+        return EXPLAIN(&r->why, ERR_AUTH, "backup.key_file lacks a key that is needed to read the newest chain in %s",
+                       r->folder);
     }
     return place_owner_claim_check(&r->owner, &r->why);
 }
@@ -203,8 +206,10 @@ static enum err successor_check(struct rotation *r)
     }
     enum err e = verb_list_visit(r->verb, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_found, NULL);
     if (e == OK) {
-        return EXPLAIN(&r->why, ERR_INVAL, "this cluster has no domain, and %s has backups of another one: restore it",
-                       r->folder);
+        return EXPLAIN(
+            &r->why, ERR_INVAL,
+            "this cluster has no domain, and %s contains backups of another one; restore that cluster from them",
+            r->folder);
     }
     if (e != ERR_EXISTS) {
         return e;
@@ -284,7 +289,7 @@ static enum err old_chains_remove(struct rotation *r)
 /* ERR_FULL: only the last good chain is left, and newer ones. */
 static enum err room_make(struct rotation *r)
 {
-    rotation_warn(r, "older chains have to go");
+    rotation_warn(r, "older chains must be removed to free space");
     for (size_t i = 0; i < r->own.n && r->good_s == 0; i++) {
         (void)chain_verifies(r, r->own.began_s[i]);
     }
@@ -357,7 +362,8 @@ static enum err full_take(struct rotation *r)
         TRY(dir_take(r, r->next_s, place_path(r->place, r->next_s, path), false));
     }
     if (r->resumes && !r->quick && !chain_verifies(r, r->next_s)) {
-        return EXPLAIN(&r->why, ERR_HERE(ERR_CORRUPT), "the next run begins a new chain");
+        return EXPLAIN(&r->why, ERR_HERE(ERR_CORRUPT),
+                       "the resumed full backup failed verification; the next run begins a new chain");
     }
     memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
@@ -436,13 +442,15 @@ static enum err rotation_take(struct rotation *r)
     enum err e = take_making_room(r, full_take);
     if (e == ERR_FULL && newest_lacks_encryption(r)) {
         TRY(unfinished_chain_remove(r));
-        return EXPLAIN(&r->why, e, ". Enlarge it: with a key, that chain takes no increments");
+        return EXPLAIN(&r->why, e,
+                       ". Add space: the existing chain is not encrypted, so no increments can be added to it while "
+                       "backup.key_file is set");
     }
     if (e == ERR_FULL && r->verified_s == newest_s) {
         rotation_warn(r, "an increment is taken instead");
         TRY(unfinished_chain_remove(r));
         TRY(increment_take(r));
-        return EXPLAIN(&r->why, e, "%s has no room for a second full backup: enlarge it", r->folder);
+        return EXPLAIN(&r->why, e, "%s does not have enough space for a second full backup; add space", r->folder);
     }
     return e;
 }
@@ -453,7 +461,7 @@ static enum err rotation_take(struct rotation *r)
 static void place_record(struct rotation *r)
 {
     if (rotation_record_begin(r->place, r->oldest_s) != OK) {
-        verb_warn(r->verb, "the directory has not recorded that a backup begins in %s", r->folder);
+        verb_warn(r->verb, "could not record in the cluster's directory that a backup to %s is starting", r->folder);
     }
 }
 
@@ -484,7 +492,8 @@ static enum err nesting_check(struct rotation *r)
     if (!is_backup) {
         return OK;
     }
-    TRY(buf_printf(&r->why, "%s is a backup itself, which a restore would take instead of the chains", r->folder));
+    TRY(buf_printf(&r->why, "%s is a backup itself, so a restore would use it instead of the chains inside it",
+                   r->folder));
     if (r->place->keys.n > 0) {
         return EXPLAIN(&r->why, ERR_NONEMPTY, ": use another folder");
     }
@@ -518,7 +527,8 @@ static enum err rotate(struct rotation *r)
     backup_warn_ephemeral(r->place);
     const enum err e = rotate_locked(r);
     if ((e == OK || r->cold.object[0] != '\0') && rotation_record_describe(r->place, r->cold.object) != OK) {
-        verb_warn(r->verb, "the directory has not recorded the name and state of %s", r->folder);
+        verb_warn(r->verb, "could not record the name and state of the backup location %s in the cluster's directory",
+                  r->folder);
     }
     return e;
 }
@@ -535,7 +545,7 @@ static enum err backup_rotate_run(struct verb *v)
                          .bytes_per_s = verb_number(v, "rate"),
                          .quick = verb_given(v, "quick")};
     if (strcmp(r.folder, "-") == 0) {
-        return verb_misuse(v, "folder", "chains cannot go to stdout");
+        return verb_misuse(v, "folder", "backup chains cannot be written to stdout");
     }
     TRY(ctl_place_open(v, r.folder, &place));
     r.quick = r.quick || place.kind == PLACE_BUCKET;
@@ -552,7 +562,8 @@ static enum err backup_rotate_run(struct verb *v)
 CTL_CMD(backup_rotate) = {
     .name = "backup rotate",
     .group = GROUP_RUNNING,
-    .help = "one run of a schedule: a full backup every 7d, else an increment; verifies, and keeps the 2 newest chains",
+    .help = "run one scheduled backup: a full backup every 7d, and otherwise an increment; verify it, and keep the 2 "
+            "newest chains",
     .params = backup_rotate_params,
     .run = backup_rotate_run,
 };

@@ -13,8 +13,9 @@
 #include "storage/backup/encrypted/encrypted.h"
 
 static const struct verb_param backup_verify_params[] = {
-    {"dir", PARAM_TEXT, PARAM_ARG, "the directory or bucket URL of a backup, or of chains"},
-    {"read", PARAM_FLAG, PARAM_OPTION, "download the archive's packs and compare their hashes, instead of their sizes"},
+    {"dir", PARAM_TEXT, PARAM_ARG, "Directory or bucket URL of a backup, or of the chains of `backup rotate`."},
+    {"read", PARAM_FLAG, PARAM_OPTION,
+     "Download the archive's packs and check their hashes, instead of checking only their sizes."},
     {NULL},
 };
 
@@ -146,7 +147,7 @@ static enum err backup_verify_run(struct verb *v)
 CTL_CMD(backup_verify) = {
     .name = "backup verify",
     .group = GROUP_RUNNING,
-    .help = "read a whole backup and check it and the archive's packs that it needs, without restoring",
+    .help = "read and check a whole backup, and the archive packs that it needs, without restoring it",
     .params = backup_verify_params,
     .run = backup_verify_run,
 };

@@ -21,8 +21,9 @@
 #define PROGRESS_BYTES (1 << 20) /* between two reports */
 
 static const struct verb_param check_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_OPTION, "check only this shard's replica; 0 is the directory", .label = "SHARD"},
-    {"progress", PARAM_FLAG, PARAM_OPTION, "show the progress also if stderr is not a terminal"},
+    {"shard", PARAM_NUMBER, PARAM_OPTION, "Check only the replica of this shard. Shard 0 is the cluster's directory.",
+     .label = "SHARD"},
+    {"progress", PARAM_FLAG, PARAM_OPTION, "Show progress even if stderr is not a terminal."},
     {NULL},
 };
 

@@ -12,7 +12,8 @@
 #define WHY_BYTES_MAX 4096
 
 static const struct verb_param cluster_init_params[] = {
-    {"shards", PARAM_NUMBER, PARAM_OPTION, "the number of shards, instead of storage.shards", .label = "N", .min = 1},
+    {"shards", PARAM_NUMBER, PARAM_OPTION, "Number of shards in the new cluster. Overrides storage.shards.",
+     .label = "N", .min = 1},
     {NULL},
 };
 
@@ -20,9 +21,10 @@ static enum err seeds_check(const struct config *server, struct buf *why)
 {
     TRY(no_cluster_check(server, why));
     if (cluster_starts_by_itself(server)) {
-        return EXPLAIN(why, ERR_PERM,
-                       "cluster.start is %s, so the nodes start by themselves; their logs say what they wait for",
-                       server->cluster_start);
+        return EXPLAIN(
+            why, ERR_PERM,
+            "cluster.start is %s, so the nodes start by themselves; their logs show what they are waiting for",
+            server->cluster_start);
     }
     return OK;
 }
@@ -62,8 +64,8 @@ static enum err cluster_init_run(struct verb *v)
 CTL_CMD(cluster_init) = {
     .name = "cluster init",
     .group = GROUP_CLUSTER,
-    .help = "make the data directory (--data) the first node of a cluster; a node that waits there goes on by itself. "
-            "Refused if a seed has a cluster",
+    .help = "initialise the data directory (--data) as the first node of a new cluster; a node that is waiting on it "
+            "then starts. Fails if a seed already has a cluster",
     .params = cluster_init_params,
     .run = cluster_init_run,
 };

@@ -23,11 +23,13 @@
 #define STORES_MAX 64
 
 static const struct verb_param cluster_late_mail_params[] = {
-    {"dir", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED, "the data directory of a stopped node of the old site"},
-    {"account", PARAM_NUMBER, PARAM_OPTION, "only the mail of the old account with this number", .label = "N", .min = 1,
-     .max = INT64_MAX, .needs = "to"},
-    {"to", PARAM_USER, PARAM_OPTION, "the user who gets that mail", .label = "NAME", .needs = "account"},
-    {"force", PARAM_FLAG, PARAM_OPTION, "although the mail was for another address", .needs = "to"},
+    {"dir", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED, "Data directory of a stopped node of the old site."},
+    {"account", PARAM_NUMBER, PARAM_OPTION, "Transfer only the mail of the old site's account with this number.",
+     .label = "N", .min = 1, .max = INT64_MAX, .needs = "to"},
+    {"to", PARAM_USER, PARAM_OPTION, "User who receives the mail of the account that --account selects.",
+     .label = "NAME", .needs = "account"},
+    {"force", PARAM_FLAG, PARAM_OPTION,
+     "Deliver the mail to the user in --to even though it was for a different address.", .needs = "to"},
     {NULL},
 };
 
@@ -74,11 +76,13 @@ static enum err store_add(struct transfer *t, const char *dir)
     const enum err e = node_dir_read(dir, &id, &t->why);
     if (e == ERR_NOTFOUND) {
         buf_reset(&t->why);
-        return EXPLAIN(&t->why, e, "%s is no node's data directory", dir);
+        return EXPLAIN(&t->why, e, "%s is not the data directory of a storage node", dir);
     }
     TRY(e);
     if (t->cfg.n_stores == STORES_MAX || (t->cfg.n_stores > 0 && !u128_eq(&id.cluster, &t->cfg.cluster))) {
-        return EXPLAIN(&t->why, ERR_INVAL, "%s: a run takes up to %d directories of one cluster", dir, STORES_MAX);
+        return EXPLAIN(&t->why, ERR_INVAL,
+                       "%s: one run accepts at most %d data directories, and all must belong to the same cluster", dir,
+                       STORES_MAX);
     }
     t->cfg.cluster = id.cluster;
     t->found.shards = u32_max(t->found.shards, id.shards);
@@ -181,7 +185,7 @@ static enum err item_take(void *ctx, struct late_item *item)
         return EXPLAIN(&t->why, e, ". The command can be repeated");
     }
     if (e != OK && reason_text(e) == NULL) {
-        return EXPLAIN(&t->why, e, "a message of account %llu: %s. The command can be repeated",
+        return EXPLAIN(&t->why, e, "cannot transfer a message of account %llu: %s. The command can be repeated",
                        (unsigned long long)item->account.v, err_text(e));
     }
     if (e != OK) {
@@ -241,12 +245,12 @@ static enum err cluster_late_mail_run(struct verb *v)
              t.found.shards_read, t.found.shards, (unsigned long long)t.stored, (unsigned long long)t.queued,
              (unsigned long long)t.scheduled, (unsigned long long)t.existed, (unsigned long long)t.all_left);
     if (t.found.shards_read < t.found.shards) {
-        verb_warn(v, "the other shards lie on other nodes: run this for their directories too");
+        verb_warn(v, "the remaining shards are stored on other nodes; run this command for their data directories too");
     }
     if (t.all_left > 0) {
         return verb_fail(v, ERR_NONEMPTY, NULL,
-                         "keep the old disks until the accounts above have their mail. An account stays in "
-                         "this list after --to has brought its mail over");
+                         "some mail was not transferred; keep the old disks until the accounts listed above have their "
+                         "mail. An account stays in that list even after --to has transferred its mail");
     }
     if (t.cfg.only.v != 0 && t.stored + t.queued + t.scheduled + t.existed == 0) {
         return verb_fail(v, ERR_NOTFOUND, "account", "these disks have no mail of that account");
@@ -257,7 +261,8 @@ static enum err cluster_late_mail_run(struct verb *v)
 CTL_CMD(cluster_late_mail) = {
     .name = "cluster late-mail",
     .group = GROUP_CLUSTER,
-    .help = "after `cluster promote`: bring over the mail that only the old site's disks have, each message once",
+    .help = "after `cluster promote`, transfer the mail that exists only on the old site's disks, without creating "
+            "duplicates",
     .params = cluster_late_mail_params,
     .usage = "DIR... [--account N --to NAME [--force]]",
     .run = cluster_late_mail_run,

@@ -5,14 +5,19 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param cluster_promote_params[] = {
-    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "the bucket that the site follows", .label = "URL",
-     .excludes = "drill"},
-    {"force", PARAM_FLAG, PARAM_OPTION, "although backups still arrive, or the lag exceeds archive.keep",
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "URL of the backup bucket that the standby site follows.",
+     .label = "URL", .excludes = "drill"},
+    {"force", PARAM_FLAG, PARAM_OPTION,
+     "Promote the site even if backups still arrive from the first site, or the lag exceeds archive.keep.",
      .needs = "from"},
     {"replace_site", PARAM_FLAG, PARAM_OPTION,
-     "although another site has been promoted or restored, whose newer mail this site lacks", .needs = "from"},
-    {"drill", PARAM_FLAG, PARAM_OPTION, "serve for a test: the site sends no mail, and does not use the bucket"},
-    {"as_is", PARAM_FLAG, PARAM_OPTION, "load nothing more, as when the bucket is lost or damaged"},
+     "Promote this site even though another site has been promoted or restored, and has newer mail that this site "
+     "lacks.",
+     .needs = "from"},
+    {"drill", PARAM_FLAG, PARAM_OPTION,
+     "Let the site serve only as a test. It then sends no mail, and does not use the bucket."},
+    {"as_is", PARAM_FLAG, PARAM_OPTION,
+     "Promote the site with the mail that it has, without loading more. Use this if the bucket is lost or damaged."},
     {NULL},
 };
 
@@ -39,7 +44,7 @@ static enum err cluster_promote_run(struct verb *v)
 CTL_CMD(cluster_promote) = {
     .name = "cluster promote",
     .group = GROUP_CLUSTER,
-    .help = "let a standby site (`restore --follow`) serve in the place of the first site, or as a drill",
+    .help = "promote a standby site (`restore --follow`), so that it serves in place of the first site, or as a drill",
     .params = cluster_promote_params,
     .usage = "--from URL [--force] [--replace-site] [--as-is] | --drill [--as-is]",
     .run = cluster_promote_run,

@@ -22,7 +22,8 @@
 #define ARENA_BYTES ((size_t)4 << 20)
 
 static const struct verb_param cluster_recover_params[] = {
-    {"lost", PARAM_WORD, PARAM_OPTION | PARAM_REQUIRED, "all other members, or `none` for a single server",
+    {"lost", PARAM_WORD, PARAM_OPTION | PARAM_REQUIRED,
+     "IDs of all other nodes of the cluster, which must be permanently lost, or `none` for a single server.",
      .label = "NODE[,NODE]..."},
     {NULL},
 };
@@ -72,7 +73,7 @@ static bool is_named_lost(const struct recovery *r, uint64_t node)
 static enum err members_compare(struct recovery *r, const struct dir_nodes *nodes)
 {
     if (is_named_lost(r, r->id.node.v)) {
-        return EXPLAIN(&r->why, ERR_INVAL, "this very node is named as lost");
+        return EXPLAIN(&r->why, ERR_INVAL, "--lost must not name the node that is being recovered");
     }
     for (size_t i = 0; i < nodes->n; i++) {
         const Pb__NodeRow *row = nodes->rows[i];
@@ -80,8 +81,8 @@ static enum err members_compare(struct recovery *r, const struct dir_nodes *node
             continue;
         }
         return EXPLAIN(&r->why, ERR_PERM,
-                       "node %llu (%s) is a member too: start it if it has its data, since a majority "
-                       "goes on by itself; name it with --lost only if it is gone for good",
+                       "node %llu (%s) is a member too: if it still has its data, start it, because a cluster with a "
+                       "majority recovers by itself; name it with --lost only if it is gone for good",
                        (unsigned long long)row->node, row->peer);
     }
     return OK;
@@ -107,10 +108,13 @@ static enum err replica_adopt(struct recovery *r, struct shard_id shard, struct 
     const struct repl_fsm none = {0};
     enum err e = restore_adopt(&cfg, &none, out);
     if (e == ERR_NOTFOUND && shard.v == 0) {
-        return EXPLAIN(&r->why, e, "this node has no directory: only a backup can bring the cluster back");
+        return EXPLAIN(&r->why, e,
+                       "this node has no directory (shard 0), so the cluster can only be restored from a backup");
     }
     if (e == ERR_NOTFOUND) {
-        return EXPLAIN(&r->why, e, "this node has nothing of shard %u: only a backup can bring it back", shard.v);
+        return EXPLAIN(&r->why, e,
+                       "this node stores nothing of shard %u, so that shard can only be restored from a backup",
+                       shard.v);
     }
     return e;
 }
@@ -196,7 +200,7 @@ static enum err cluster_recover_run(struct verb *v)
     struct backup_restored totals = {0};
     char hex[33];
     if (strcmp(verb_text(v, "lost"), "none") != 0 && !lost_parse(&r, verb_text(v, "lost"))) {
-        return verb_misuse(v, "lost", "it is the ids of nodes, with commas between them");
+        return verb_misuse(v, "lost", "the value must be node IDs, separated by commas");
     }
     buf_init(&r.why, 4096);
     enum err e = verb_fail_why(v, open_and_recover(&r, &totals), &r.why);
@@ -218,7 +222,8 @@ static enum err cluster_recover_run(struct verb *v)
 CTL_CMD(cluster_recover) = {
     .name = "cluster recover",
     .group = GROUP_CLUSTER,
-    .help = "make a new cluster from a stopped node's data directory (--data) when all other nodes are lost for good",
+    .help =
+        "create a new cluster from a stopped node's data directory (--data) when all other nodes are permanently lost",
     .params = cluster_recover_params,
     .run = cluster_recover_run,
 };

@@ -8,7 +8,7 @@ static const struct verb_param mail_compare_params[] = {
     RUN_JOBS_PARAM,
     RUN_SOURCE_PARAMS,
     LEFT_BEHIND_PARAM,
-    {"octets", PARAM_FLAG, PARAM_OPTION, "also read and compare all bodies"},
+    {"octets", PARAM_FLAG, PARAM_OPTION, "Also read and compare the content of all messages."},
     {NULL},
 };
 

@@ -10,29 +10,33 @@
 #define EXPORT_LINE_BYTES_MAX ((size_t)64 << 10)
 
 static const struct verb_param mail_export_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"dir", PARAM_WORD, PARAM_ARG, "the Maildir: missing, empty or an earlier export; scripts go to DIR/../sieve"},
-    {"layout", PARAM_CHOICE, PARAM_OPTION, "folders as .A.B, or as A/B", .choices = "maildir++|fs",
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user whose mail is exported."},
+    {"dir", PARAM_WORD, PARAM_ARG,
+     "Maildir to write. It must not exist, be empty, or contain an earlier export. Sieve scripts are written to "
+     "DIR/../sieve."},
+    {"layout", PARAM_CHOICE, PARAM_OPTION,
+     "Directory layout of the folders: `maildir++` writes .A.B, and `fs` writes A/B.", .choices = "maildir++|fs",
      .otherwise = "maildir++"},
     {NULL},
 };
 
 static const struct verb_cell finding_cells[] = {
-    {"account", CELL_TEXT, "its address"},
-    {"message", CELL_TEXT, "what was found"},
+    {"account", CELL_TEXT, "Address of the account."},
+    {"message", CELL_TEXT, "Text of the problem or note."},
     {NULL},
 };
 
 static const struct verb_cell mail_export_fields[] = {
-    {"folders", CELL_NUMBER, "that the Maildir has now"},
-    {"messages", CELL_NUMBER, "that it has now"},
-    {"added", CELL_NUMBER, "messages that were written"},
-    {"updated", CELL_NUMBER, "messages whose flags have changed since an earlier export"},
-    {"removed", CELL_NUMBER, "messages of an earlier export that the account does not have any more"},
-    {"bytes", CELL_BYTES, "of the messages that were written"},
-    {"commands", CELL_TEXTS, "to run at Dovecot before the first login"},
-    {"problems", CELL_LIST, "what the export lacks", .cells = finding_cells},
-    {"notes", CELL_LIST, "what else the operator should know", .cells = finding_cells},
+    {"folders", CELL_NUMBER, "Number of folders in the Maildir after the export."},
+    {"messages", CELL_NUMBER, "Number of messages in the Maildir after the export."},
+    {"added", CELL_NUMBER, "Number of messages that were written."},
+    {"updated", CELL_NUMBER, "Number of messages whose flags have changed since an earlier export."},
+    {"removed", CELL_NUMBER,
+     "Number of messages of an earlier export that were removed because the account no longer has them."},
+    {"bytes", CELL_BYTES, "Total size of the messages that were written."},
+    {"commands", CELL_TEXTS, "Commands to run on the Dovecot server before the user's first login there."},
+    {"problems", CELL_LIST, "Problems that left the export incomplete.", .cells = finding_cells},
+    {"notes", CELL_LIST, "Further notes for the operator about the export.", .cells = finding_cells},
     {NULL},
 };
 
@@ -156,7 +160,7 @@ static enum err export_account_open(struct mail_export *x, struct mail_reader **
     x->address = user->name;
     TRY(verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &row));
     if (row->remote != NULL && row->remote->remote) {
-        export_report(x, READER_NOTE, "the account is remote, so this is only the copy that the last import has made");
+        export_report(x, READER_NOTE, "the account is remote, so the export contains only what the last import copied");
     }
     TRY(verb_audit_access(v, x->address, arena_printf(&v->arena, "read=mail to=%s", verb_text(v, "dir"))));
     return cluster_reader_open(v, x->address, out);
@@ -190,7 +194,7 @@ static enum err mail_export_run(struct verb *v)
 CTL_CMD(mail_export) = {
     .name = "mail export",
     .group = GROUP_MOVING_IN,
-    .help = "write a user's mail and scripts as a Maildir for Dovecot",
+    .help = "export a user's mail and Sieve scripts as a Maildir for Dovecot",
     .params = mail_export_params,
     .fields = mail_export_fields,
     .forms = FORM_JSON,

@@ -9,11 +9,13 @@ static const struct verb_param mail_import_params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
     RUN_SOURCE_PARAMS,
-    {"rate", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT, "the most that is copied in a second", .label = "BYTES"},
-    {"late", PARAM_FLAG, PARAM_OPTION, "for switched accounts: append what has reached the source since"},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only count what would change"},
+    {"rate", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT, "Maximum amount of mail to copy per second.", .label = "BYTES"},
+    {"late", PARAM_FLAG, PARAM_OPTION,
+     "For accounts that are already switched, append the mail that has reached the source since the switch."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "Only count what would change, without changing anything."},
     {"force", PARAM_FLAG, PARAM_OPTION,
-     "after `account switch --back`, remove the mail that the source lacks; with --late, pass over unreadable mail"},
+     "After `account switch --back`, remove the mail that the source lacks. With --late, skip mail that cannot be "
+     "read."},
     LEFT_BEHIND_PARAM,
     {NULL},
 };
@@ -21,7 +23,8 @@ static const struct verb_param mail_import_params[] = {
 static const struct verb_cell mail_import_fields[] = {
     RUN_ACCOUNT_CELLS,
     RUN_MESSAGE_CELLS,
-    {"attachment_percent", CELL_NUMBER, "of a dry run's bytes that the archive can take, from a sample",
+    {"attachment_percent", CELL_NUMBER,
+     "Percentage of a dry run's bytes that are attachments which can be archived, estimated from a sample.",
      .optional = true, .title = "attach %"},
     RUN_FINDING_CELLS,
     {NULL},
@@ -31,13 +34,14 @@ static void account_import_changes(struct account_job *j)
 {
     const Pb__Remote *state = &j->account->state;
     if (j->ref.id.v != 0 && !state->remote) {
-        job_problem(j, "it is not remote, and an import would remove its new mail%s",
+        job_problem(j, "the account is not remote, and an import would remove its new mail%s",
                     selection_has_source(state) ? "; --late appends what has reached the source since the switch"
                                                 : " (see `pillarbox ctl account import --source`)");
         return;
     }
     if (state->frozen) {
-        job_problem(j, "it is held; `pillarbox ctl account switch` ends that, with or without --back");
+        job_problem(
+            j, "the account is frozen (held); `pillarbox ctl account switch`, with or without --back, ends the freeze");
         return;
     }
     if (job_source_open(j, false) == OK) {
@@ -57,7 +61,7 @@ static void account_import_changes(struct account_job *j)
 static void account_import_late(struct account_job *j)
 {
     if (j->account->state.remote) {
-        job_problem(j, "it has not been switched yet; leave out --late");
+        job_problem(j, "the account has not been switched yet; leave out --late");
         return;
     }
     import_late(j);

@@ -34,28 +34,33 @@ static enum err until_check(struct verb *v, const struct verb_param *p, const ch
 }
 
 static const struct verb_param restore_params[] = {
-    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "the directory or bucket URL of a backup, or of chains",
-     .label = "DIR"},
-    {"until", PARAM_TIME, PARAM_OPTION, "restore the state at this time", .label = "TIME", .check = until_check},
-    {"nodes", PARAM_NUMBER, PARAM_OPTION, "wait until the running cluster has this many nodes", .label = "N", .min = 1,
-     .max = DIR_NODES_LIVE_MAX},
-    {"afresh", PARAM_FLAG, PARAM_OPTION, "throw away an unfinished restore of another backup or time"},
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED,
+     "Directory or bucket URL of a backup, or of the chains of `backup rotate`.", .label = "DIR"},
+    {"until", PARAM_TIME, PARAM_OPTION, "Restore the state as it was at this time.", .label = "TIME",
+     .check = until_check},
+    {"nodes", PARAM_NUMBER, PARAM_OPTION, "Wait until the running cluster has this many nodes before restoring.",
+     .label = "N", .min = 1, .max = DIR_NODES_LIVE_MAX},
+    {"afresh", PARAM_FLAG, PARAM_OPTION, "Discard an unfinished restore of another backup or point in time."},
     {"force", PARAM_FLAG, PARAM_OPTION,
-     "restore although the backup seems too large; with --damaged, take bodies that cannot be confirmed"},
-    {"follow", PARAM_FLAG, PARAM_OPTION, "make the running cluster a standby site, which loads each new backup run",
+     "Restore even if the backup seems too large for the cluster. With --damaged, also use message bodies that cannot "
+     "be confirmed to match the damaged ones."},
+    {"follow", PARAM_FLAG, PARAM_OPTION, "Make the running cluster a standby site, which loads each new backup run.",
      .excludes = "until|damaged|account"},
-    {"once", PARAM_FLAG, PARAM_OPTION, "end when the standby site has the last run", .needs = "follow"},
-    {"lag_max", PARAM_DURATION, PARAM_OPTION, "how far the standby site may be behind without an alert",
+    {"once", PARAM_FLAG, PARAM_OPTION, "Exit as soon as the standby site has loaded the latest backup run.",
+     .needs = "follow"},
+    {"lag_max", PARAM_DURATION, PARAM_OPTION, "How far the standby site may lag behind before an alert fires.",
      .label = "TIME", .otherwise = "5min", .needs = "follow"},
-    {"damaged", PARAM_FLAG, PARAM_OPTION, "only what is damaged in the running cluster, each in its place",
+    {"damaged", PARAM_FLAG, PARAM_OPTION, "Restore only the data that is damaged in the running cluster, in place.",
      .excludes = "until|nodes|afresh|account"},
-    {"account", PARAM_USER, PARAM_OPTION, "only this user's mail", .label = "NAME", .excludes = "nodes|afresh|force"},
-    {"mailbox", PARAM_TEXT, PARAM_OPTION, "only this folder", .label = "NAME", .needs = "account"},
-    {"to", PARAM_USER, PARAM_OPTION, "the user who gets the mail", .label = "NAME", .needs = "account"},
-    {"prefix", PARAM_TEXT, PARAM_OPTION, "the folder below which the mail is restored", .label = "FOLDER",
+    {"account", PARAM_USER, PARAM_OPTION, "Restore only this user's mail.", .label = "NAME",
+     .excludes = "nodes|afresh|force"},
+    {"mailbox", PARAM_TEXT, PARAM_OPTION, "Restore only this folder of the user.", .label = "NAME", .needs = "account"},
+    {"to", PARAM_USER, PARAM_OPTION, "User who receives the restored mail.", .label = "NAME", .needs = "account"},
+    {"prefix", PARAM_TEXT, PARAM_OPTION, "Folder under which the mail is restored.", .label = "FOLDER",
      .otherwise = "Restored", .needs = "account"},
-    {"tmp", PARAM_TEXT, PARAM_OPTION, "where the account, or a shard with damaged rows, is put together",
-     .label = "DIR", .needs = "account|damaged"},
+    {"tmp", PARAM_TEXT, PARAM_OPTION,
+     "Temporary directory in which the account, or a shard with damaged rows, is rebuilt.", .label = "DIR",
+     .needs = "account|damaged"},
     {NULL},
 };
 
@@ -207,8 +212,8 @@ static enum err restore_from(struct verb *v, struct backup_set *set, struct rest
     }
     if (a->has_damaged_rows) {
         return verb_fail(v, ERR_HERE(ERR_CORRUPT), NULL,
-                         "%s lacks rows, and replicas cannot do without them: restore an older backup, or this one "
-                         "into the empty data directory of a single server",
+                         "%s lacks rows that were damaged, and replicas cannot do without them: restore an older "
+                         "backup, or restore this one into the empty data directory of a single server",
                          a->from);
     }
     set->progress.add = NULL; /* it shows its own */
@@ -255,7 +260,10 @@ static enum err restore_run(struct verb *v)
         backup_say_reach(v, a.from, &set);
     }
     if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
-        verb_warn(v, "%s: " BACKUP_UNSURE ". A restore with --until does not, nor one of a sound backup", a.from);
+        verb_warn(v,
+                  "%s: " BACKUP_UNSURE
+                  ". This does not affect a restore with --until, or a restore from a consistent backup",
+                  a.from);
     }
     surrounding_place_open(v, &a, &around);
     return restore_from(v, &set, &a);
@@ -264,9 +272,9 @@ static enum err restore_run(struct verb *v)
 CTL_CMD(restore) = {
     .name = "restore",
     .group = GROUP_RUNNING,
-    .help = "restore a backup, or the newest of `backup rotate`: into a running empty cluster, as a new cluster's "
-            "first node into an empty --data DIR, or one account's mail into the running cluster, below the folder "
-            "Restored, or what is damaged there",
+    .help = "restore a backup, or the newest chain of `backup rotate`, into a running empty cluster, or into an empty "
+            "--data DIR as the first node of a new cluster; or restore one account's mail (under the folder Restored) "
+            "or only the damaged data into the running cluster",
     .params = restore_params,
     .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] [--follow [--once] [--lag-max TIME]] "
              "[--damaged [--tmp DIR]] "

@@ -91,7 +91,7 @@ static enum err unreadable_report(struct file_count *f, struct count_place place
 static const char *store_advice(const struct file_count *f, const char *without_imap)
 {
     if (f->count->beside_imap) {
-        return "; if the IMAP server shows this mail, give --leave-behind";
+        return "; if the IMAP server shows this mail, use --leave-behind";
     }
     return without_imap;
 }
@@ -346,7 +346,7 @@ static enum err directory_enter(struct file_count *f, const struct counted_direc
         return count_report(f->count, d.place, "is not counted");
     }
     if (d.depth > DEPTH_MAX) {
-        return count_report(f->count, d.place, "may hold mail, and lies too deep to be counted");
+        return count_report(f->count, d.place, "may hold mail, but is nested too deeply to be counted");
     }
     SCOPED(message_files_close) DIR *dir = message_files_open(parent->fd, name);
     if (dir == NULL) {
@@ -375,8 +375,8 @@ static enum err entry_examine(struct file_count *f, struct counted_directory *d,
     }
     if (++f->entries > ENTRIES_MAX) {
         return EXPLAIN(f->why, ERR_LIMIT,
-                       "%s: there are more than %d other files; name what is no mail by --leave-behind", d->place.shown,
-                       ENTRIES_MAX);
+                       "%s: there are more than %d other files; use --leave-behind to exclude those that are not mail",
+                       d->place.shown, ENTRIES_MAX);
     }
     if (entry->d_type == DT_DIR) {
         return directory_enter(f, d, entry->d_name);
@@ -402,7 +402,7 @@ static enum err folder_count(struct file_count *f, const struct counted_director
     }
     TRY(e);
     return count_compare(f->count, d->place, n, copied,
-                         store_advice(f, d->beside ? "; it lies outside --maildir" : "; see --layout"));
+                         store_advice(f, d->beside ? "; it is outside --maildir" : "; see --layout"));
 }
 
 static enum err directory_count(struct file_count *f, struct counted_directory *d, DIR *dir)
@@ -426,7 +426,7 @@ static enum err directory_count(struct file_count *f, struct counted_directory *
         TRY(count_report(f->count, d->place, "holds files of mdbox or sdbox: %zu%s", d->files[FILE_KIND_DBOX],
                          store_advice(f, "; only --imap can import them")));
     }
-    return count_compare(f->count, d->place, d->files[FILE_KIND_MESSAGE], NULL, "; they lie in no folder of a Maildir");
+    return count_compare(f->count, d->place, d->files[FILE_KIND_MESSAGE], NULL, "; they are not in any Maildir folder");
 }
 
 /* --- the account --- */

@@ -334,8 +334,9 @@ static enum err server_folder_count(struct imap_count *s, const struct server_fo
     if (f->counts.messages == 0 || is_second_name(s, f)) {
         return OK;
     }
-    return count_compare(s->count, place, f->counts.messages, NULL,
-                         f->named_by == NAMED_BY_LIST_ALL ? "" : "; the server's list of all folders lacks it");
+    return count_compare(
+        s->count, place, f->counts.messages, NULL,
+        f->named_by == NAMED_BY_LIST_ALL ? "" : "; the folder is missing from the server's list of all folders");
 }
 
 enum err count_imap(struct count *c, struct imap_client *client, struct buf *why)

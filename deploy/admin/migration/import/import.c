@@ -29,11 +29,10 @@ static bool import_namespace_corrects(const struct import *im)
     if (here->separator == '.' && here->prefix[0] == '\0' && j->account->state.run_error[0] != '\0') {
         return true;
     }
-    job_note(
-        j,
-        "its clients will see the prefix \"%s\" and the separator '%c', which are not the source's; `pillarbox ctl "
-        "user namespace` changes them",
-        here->prefix, here->separator);
+    job_note(j,
+             "the user's mail programs will see the prefix \"%s\" and the separator '%c', which are not the source's; "
+             "`pillarbox ctl user namespace` changes them",
+             here->prefix, here->separator);
     return false;
 }
 
@@ -171,7 +170,7 @@ static enum err import_steps(struct import *im)
     if (j->freeze_id != 0) {
         const enum err e = seen_files_read(j, &im->stored);
         if (e != ERR_UNSUPPORTED) {
-            TRY(job_fail(j, e, NULL, "the names of its files cannot be read"));
+            TRY(job_fail(j, e, NULL, "cannot read the recorded names of the account's message files"));
         }
         im->keeps_files = e == OK;
     }
@@ -186,7 +185,8 @@ static enum err import_steps(struct import *im)
     }
     im->folders_done = true;
     TRY(import_subscriptions(im));
-    TRY(job_fail(j, import_permission_check(j), NULL, "its scripts and rights are left as they are"));
+    TRY(job_fail(j, import_permission_check(j), NULL,
+                 "the account's Sieve scripts and access rights are left unchanged"));
     TRY(import_scripts(im));
     return import_rights(im);
 }
@@ -216,5 +216,5 @@ void import_run_note(struct account_job *j)
     verb_audit(j->verb, j->account->name, "",
                arena_printf(&j->verb->arena, "source=%s bytes=%" PRIu64 " problems=%zu", j->account->state.source,
                             j->bytes, j->problems));
-    job_fail(j, job_remote_set(j, op, NULL), NULL, "the run cannot be noted");
+    job_fail(j, job_remote_set(j, op, NULL), NULL, "cannot record the result of this import run");
 }

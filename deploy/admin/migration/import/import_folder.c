@@ -111,8 +111,8 @@ static bool only_copy_is_here(struct folder_import *f)
     }
     if (n > 0) {
         job_problem(f->job,
-                    "%s: %zu messages came while the account was local, and the source lacks them; `pillarbox ctl mail "
-                    "export` saves them, and `pillarbox ctl mail import --force` removes them",
+                    "%s: %zu messages arrived while the account was local, and the source lacks them; `pillarbox ctl "
+                    "mail export` saves them, and `pillarbox ctl mail import --force` removes them",
                     f->name, n);
     }
     return n > 0;
@@ -134,11 +134,11 @@ static enum err changes_flush(struct folder_import *f)
     if (op.n_changes == 0) {
         return OK;
     }
-    TRY(job_fail(j, job_call(j, rpc_import_change(&op, &done)), f->name, "its messages cannot be changed"));
+    TRY(job_fail(j, job_call(j, rpc_import_change(&op, &done)), f->name, "the folder's messages cannot be changed"));
     run_count(&j->run->counts.updated, done->updated);
     run_count(&j->run->counts.removed, done->removed);
     if (done->keywords_left_out > 0) {
-        job_problem(j, "%s: keywords are left out, since they are invalid or the folder has too many", f->name);
+        job_problem(j, "%s: some keywords are left out, because they are invalid or the folder has too many", f->name);
     }
     arena_reset(&j->verb->arena);
     return OK;
@@ -268,8 +268,8 @@ static void mailbox_refusal_tell(const struct folder_import *f, enum err e)
 {
     if (e == ERR_LIMIT) {
         job_problem(f->job,
-                    "%s: the folder cannot be stored: a name has at most %d levels of %d bytes, and an account %d "
-                    "folders; rename it at the source",
+                    "%s: the folder cannot be stored: a name may have at most %d levels of %d bytes each, and an "
+                    "account at most %d folders; rename it at the source",
                     f->name, NAME_DEPTH_MAX, NAME_COMPONENT_BYTES_MAX, TREE_NODES_MAX);
     } else {
         job_fail(f->job, e, f->name, "the folder cannot be stored");
@@ -326,8 +326,8 @@ static enum err chosen_uids_note(struct folder_import *f)
     }
     if (!f->import->keeps_files) {
         job_note(f->job,
-                 "%s has files without a UID; below level %d, `mail import --late` can miss mail to which the source "
-                 "gives the UIDs %" PRIu32 " to %" PRIu32,
+                 "%s has files without a UID; while the cluster is below level %d, `mail import --late` can miss mail "
+                 "to which the source gives the UIDs %" PRIu32 " to %" PRIu32,
                  f->name, LEVEL_LATE_FILES, uids.first, uids.end - 1);
         return OK;
     }
@@ -339,7 +339,8 @@ static enum err chosen_uids_note(struct folder_import *f)
     }
     TRY(seen_chosen_add(&facts, f->job, f->name, uids));
     TRY(buf_append_slice(&f->job->seen, buf_slice(&facts)));
-    return job_fail(f->job, seen_files_store(f->job, &facts), f->name, "the UIDs of its new files cannot be noted");
+    return job_fail(f->job, seen_files_store(f->job, &facts), f->name,
+                    "cannot record the UIDs of the folder's new files");
 }
 
 static enum err mailbox_sync(struct folder_import *f)
@@ -422,7 +423,9 @@ enum err import_folder(struct import *im, const struct reader_folder *folder)
     }
     TRY(copy_list(&f));
     if (f.source.uidvalidity == 0 && f.source.n == 0 && f.copy.n > 0 && j->freeze_id == 0) {
-        job_note(j, "%s: the source has lost its UIDs; the copy stays as it is until it has new ones", f.name);
+        job_note(j,
+                 "%s: the source has lost the folder's UIDs; the copy stays as it is until the source assigns new ones",
+                 f.name);
         return OK;
     }
     if (copy_waits_for_uids(&f)) {

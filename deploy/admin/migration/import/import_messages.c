@@ -101,7 +101,8 @@ static void outgoing_count(struct message_batch *b, const struct outgoing *o)
     }
     if (o->result.keywords_left_out > 0) {
         job_problem(j,
-                    "%s: the message with UID %" PRIu32 " lacks keywords that are invalid or too many for the folder",
+                    "%s: the message with UID %" PRIu32
+                    " is imported without some keywords, because they are invalid or the folder has too many",
                     b->to->folder->name, o->uid);
     }
     if (!o->result.existed) {

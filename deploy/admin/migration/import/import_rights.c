@@ -133,22 +133,22 @@ static enum err withdrawn_rights_remove(const struct folder_rights *f)
 static const char *entry_loss_reason(const struct acl_entry *e)
 {
     static const char *const reasons[] = {
-        [ACL_USER] = "another entry takes them away",
-        [ACL_ANYONE] = "another entry takes them away from some users",
-        [ACL_GROUP] = "there are no groups here",
+        [ACL_USER] = "another ACL entry revokes them",
+        [ACL_ANYONE] = "another ACL entry revokes them for some users",
+        [ACL_GROUP] = "groups are not supported",
         [ACL_UNKNOWN] = "no user has that address or login name",
         [ACL_REFUSED] = "they exceed a limit of sharing (for anyone, see `pillarbox ctl share anyone`)",
-        [ACL_STRANGER] = "that is no user of the owner's domain",
-        [ACL_OWNER] = "the owner has all rights here",
+        [ACL_STRANGER] = "that is not a user of the owner's domain",
+        [ACL_OWNER] = "the owner always has all rights here",
     };
     if (e->negative) {
-        return "there are no negative rights here, so those whom they may concern get less";
+        return "negative rights are not supported, so the users whom they may affect get fewer rights";
     }
     if (e->global) {
-        return "there are no global ACLs here";
+        return "global ACLs are not supported";
     }
     if (e->kind == ACL_ANYONE && e->rights == RIGHT_POST) {
-        return "mail to user+folder needs none here";
+        return "delivery to user+folder needs no rights here";
     }
     return reasons[e->kind];
 }
@@ -161,8 +161,10 @@ static void entry_loss_tell(const struct folder_rights *f, const struct acl_entr
                  rights_format(e->rights & ~e->granted, false, letters), e->identifier, entry_loss_reason(e));
     }
     if (e->kind == ACL_USER && e->granted != 0 && (of_anyone & ~e->granted) != 0) {
-        job_note(f->job, "%s: %s does not get the rights '%s' of anyone, since a user's own rights replace them",
-                 f->folder, e->identifier, rights_format(of_anyone & ~e->granted, false, letters));
+        job_note(
+            f->job,
+            "%s: %s does not get the rights '%s' that are granted to anyone, because a user's own rights replace them",
+            f->folder, e->identifier, rights_format(of_anyone & ~e->granted, false, letters));
     }
 }
 
@@ -211,7 +213,7 @@ enum err import_rights(struct import *im)
         return OK;
     }
     TRY(job_fail(j, shares_get(j->verb->backend, &j->ref, NULL, &j->arena, &all, &n_all), NULL,
-                 "its rights cannot be read"));
+                 "the account's access rights cannot be read"));
     for (size_t i = 0; i < j->at_source.n_folders; i++, arena_reset(&j->verb->arena)) {
         const struct reader_folder *folder = &j->at_source.folders[i];
         struct folder_rights f = {.job = j, .folder = folder->name};
@@ -227,7 +229,7 @@ enum err import_rights(struct import *im)
         }
         if (job_fail_why(j, e, f.folder, &why) == OK) {
             folder_copy_find(&f, all, n_all);
-            TRY(job_fail(j, folder_rights_sync(&f, lines, n), f.folder, "its rights cannot be stored"));
+            TRY(job_fail(j, folder_rights_sync(&f, lines, n), f.folder, "the folder's access rights cannot be stored"));
         }
     }
     return OK;

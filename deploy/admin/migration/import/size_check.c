@@ -107,16 +107,17 @@ static const char *doubt_reason(const struct reader_measure *doubt)
         return "it lacks its closing MIME boundary";
     }
     if (doubt_lacks_text(doubt)) {
-        return "its BODYSTRUCTURE counts more text too; if the source estimates both, give it --estimated-sizes";
+        return "its BODYSTRUCTURE counts more text too; if the source only estimates both, add --estimated-sizes to "
+               "the source";
     }
-    return "if the source estimates sizes, give it --estimated-sizes";
+    return "if the source only estimates sizes, add --estimated-sizes to the source";
 }
 
 void size_check_refuse(const struct size_check *c, const struct reader_measure *doubt)
 {
     job_problem(c->job,
-                "%s: the message with UID %" PRIu32 " may be cut short: it has come with %" PRIu32
-                " octets, and has the size %" PRIu32 "; %s",
+                "%s: the message with UID %" PRIu32 " may be cut short: %" PRIu32
+                " octets were received, but its reported size is %" PRIu32 "; %s",
                 c->folder, doubt->message->uid, doubt->octets, doubt->message->size, doubt_reason(doubt));
 }
 

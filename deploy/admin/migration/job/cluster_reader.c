@@ -254,7 +254,8 @@ static enum err cluster_list_read(struct cluster_reader *r, const struct reader_
 static enum err cluster_list(struct mail_reader *base, const struct reader_folder *folder, struct arena *arena,
                              struct reader_list *out, struct buf *why)
 {
-    return cluster_explain(cluster_list_read(cluster_of(base), folder, arena, out), "its list of messages", why);
+    return cluster_explain(cluster_list_read(cluster_of(base), folder, arena, out), "the folder's list of messages",
+                           why);
 }
 
 static enum err cluster_pop3(struct mail_reader *base, struct reader_list *inbox, struct arena *arena, struct buf *why)
@@ -267,7 +268,7 @@ static enum err cluster_pop3(struct mail_reader *base, struct reader_list *inbox
             m->uidl = arena_strdup(arena, own);
         }
         if (m->uidl == NULL) {
-            return cluster_explain(ERR_NOMEM, "its UIDLs", why);
+            return cluster_explain(ERR_NOMEM, "the POP3 UIDLs", why);
         }
     }
     return OK;

@@ -64,7 +64,7 @@ static void job_finding_add(void *user, enum reader_finding finding, const char 
         }
     }
     if (++*count == FINDINGS_TOLD_MAX + 1) {
-        text = "there are more of these, which are not shown";
+        text = "further findings of this kind are not shown";
     }
     if (!j->silent && *count <= FINDINGS_TOLD_MAX + 1) {
         run_finding_add(j->run, j->account->name, finding, text);
@@ -117,10 +117,10 @@ static const char *job_error_text(enum err e)
 {
     static const struct verb_error meanings[] = {
         {ERR_PERM, "the account is not remote any more"},
-        {ERR_LOCKED, "the account is held (see `pillarbox ctl account switch --status`)"},
-        {ERR_STALE, "the hold has ended, or another command has taken it over"},
-        {ERR_BACKLOG, "less than a quarter of a node's disk is free, and the archive has made no room for hours (see "
-                      "`pillarbox ctl archive status`); a later run goes on from here"},
+        {ERR_LOCKED, "the account is frozen (see `pillarbox ctl account switch --status`)"},
+        {ERR_STALE, "the account's freeze has ended, or another command has taken it over"},
+        {ERR_BACKLOG, "less than a quarter of a node's disk is free, and archiving has freed no space for hours (see "
+                      "`pillarbox ctl archive status`); a later run resumes from here"},
     };
     for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++) {
         if (meanings[i].err == e) {
@@ -225,10 +225,11 @@ static enum err job_reader_open(struct account_job *j, struct reader_options *io
         return EXPLAIN(why, ERR_NOTFOUND, VERB_NO_USER);
     }
     if (name[0] == '\0') {
-        return EXPLAIN(why, ERR_NOTFOUND, "it has no source (see `pillarbox ctl account import --source`)");
+        return EXPLAIN(why, ERR_NOTFOUND, "the account has no source (see `pillarbox ctl account import --source`)");
     }
     if (source == NULL) {
-        return EXPLAIN(why, ERR_NOTFOUND, "its source %s has been removed (see `pillarbox ctl source add`)", name);
+        return EXPLAIN(why, ERR_NOTFOUND, "the account's source %s has been removed (see `pillarbox ctl source add`)",
+                       name);
     }
     TRY(source_user(j->verb->backend, j->account->name, &j->arena, &io_options->login));
     io_options->password = passwords_find(&j->run->passwords, j->account->name);
@@ -299,5 +300,6 @@ enum err job_pop3_read(struct account_job *j, struct reader_list *io_inbox, cons
         }
         TRY(job_fail_why(j, j->source->ops->pop3(j->source, io_inbox, arena, &why), "INBOX", &why));
     }
-    return job_fail(j, lists_places_reduce(io_inbox, arena), "INBOX", "the order of POP3 cannot be kept");
+    return job_fail(j, lists_places_reduce(io_inbox, arena), "INBOX",
+                    "the POP3 order of the messages cannot be preserved");
 }

@@ -48,7 +48,7 @@ static enum err line_take(struct passwords *p, struct slice line, size_t number,
     struct password_entry entry = {.password = line, .line = number};
     entry.name = piece_take(&entry.password, ':');
     if (entry.name.n == 0 || entry.password.n == 0 || slice_find(line, '\0') < line.n) {
-        return EXPLAIN(why, ERR_INVAL, "--passwords: line %zu is not ADDRESS:PASSWORD", number);
+        return EXPLAIN(why, ERR_INVAL, "--passwords: line %zu must have the form ADDRESS:PASSWORD", number);
     }
     return buf_append(&p->entries, &entry, sizeof(entry));
 }

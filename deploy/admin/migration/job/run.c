@@ -14,8 +14,8 @@
 #define ACCOUNT_COST_MESSAGES 20 /* an account takes about as long as so many messages */
 
 const struct verb_cell run_finding_cells[] = {
-    {"account", CELL_TEXT, "its address"},
-    {"message", CELL_TEXT, "what was found"},
+    {"account", CELL_TEXT, "Address of the account."},
+    {"message", CELL_TEXT, "Text of the problem or note."},
     {NULL},
 };
 

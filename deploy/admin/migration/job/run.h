@@ -12,25 +12,27 @@
 
 // clang-format off
 #define RUN_JOBS_PARAM \
-    {"jobs", PARAM_NUMBER, PARAM_OPTION, "how many accounts are worked on at once", .label = "N", .otherwise = "8", \
-     .min = 1, .max = 256}
+    {"jobs", PARAM_NUMBER, PARAM_OPTION, "Number of accounts to process at the same time.", .label = "N", \
+     .otherwise = "8", .min = 1, .max = 256}
 #define RUN_SOURCE_PARAMS \
-    {"passwords", PARAM_INPUT, PARAM_OPTION, "the users' own passwords at the source, as ADDRESS:PASSWORD a line", \
-     .label = "FILE"}, \
-    {"wait", PARAM_DURATION, PARAM_OPTION, "how long an account may wait in all for a source that throttles", \
+    {"passwords", PARAM_INPUT, PARAM_OPTION, \
+     "File with the users' own passwords at the source, one ADDRESS:PASSWORD per line.", .label = "FILE"}, \
+    {"wait", PARAM_DURATION, PARAM_OPTION, \
+     "Maximum total time that each account waits for a source that throttles requests.", \
      .label = "DURATION", .otherwise = "30s"}
 #define RUN_SOURCE_USAGE "[--passwords FILE] [--wait DURATION]"
 #define RUN_ACCOUNT_CELLS \
-    {"accounts", CELL_NUMBER, "that were selected"}, \
-    {"failed", CELL_NUMBER, "of them"}
+    {"accounts", CELL_NUMBER, "Number of accounts that were selected."}, \
+    {"failed", CELL_NUMBER, "Number of selected accounts that failed."}
 #define RUN_MESSAGE_CELLS \
-    {"added", CELL_NUMBER, "messages that were copied"}, \
-    {"updated", CELL_NUMBER, "messages with other flags, another UIDL or another place in POP3"}, \
-    {"removed", CELL_NUMBER, "messages that the source does not have any more"}, \
-    {"bytes", CELL_BYTES, "of the messages that were copied"}
+    {"added", CELL_NUMBER, "Number of messages that were copied."}, \
+    {"updated", CELL_NUMBER, "Number of messages whose flags, UIDL or position in the POP3 order were updated."}, \
+    {"removed", CELL_NUMBER, "Number of messages that were removed because the source no longer has them."}, \
+    {"bytes", CELL_BYTES, "Total size of the messages that were copied."}
 #define RUN_FINDING_CELLS \
-    {"problems", CELL_LIST, "why accounts have failed", .cells = run_finding_cells, .only = FORM_JSON}, \
-    {"notes", CELL_LIST, "what else the operator should know", .cells = run_finding_cells, .only = FORM_JSON}
+    {"problems", CELL_LIST, "Problems that caused accounts to fail.", .cells = run_finding_cells, .only = FORM_JSON}, \
+    {"notes", CELL_LIST, "Further notes for the operator about the accounts.", .cells = run_finding_cells, \
+     .only = FORM_JSON}
 // clang-format on
 extern const struct verb_cell run_finding_cells[];
 

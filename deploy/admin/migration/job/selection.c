@@ -100,7 +100,7 @@ static enum err file_gather(struct verb *v, struct gathering *g)
     TRY(verb_fail_why(v, verb_read(v, "file", &text, &why), &why));
     struct slice rest = buf_slice(&text);
     if (slice_find(rest, '\0') < rest.n) {
-        return verb_fail_on(v, ERR_INVAL, "file", verb_input_label(v, "file"), "it is no text in UTF-8");
+        return verb_fail_on(v, ERR_INVAL, "file", verb_input_label(v, "file"), "the file is not UTF-8 text");
     }
     rest = bom_skip(rest);
     while (rest.n > 0) {

@@ -6,9 +6,11 @@
 
 // clang-format off
 #define SELECTION_PARAMS \
-    {"who", PARAM_WORD, PARAM_OPTIONAL_SUBJECT, "a user, or a domain", .label = "ADDRESS|DOMAIN", .excludes = "all|file"}, \
-    {"all", PARAM_FLAG, PARAM_OPTION, "the accounts of all domains", .excludes = "file"}, \
-    {"file", PARAM_INPUT, PARAM_OPTION, "a file of users and domains, one per line", .label = "FILE"}
+    {"who", PARAM_WORD, PARAM_OPTIONAL_SUBJECT, "Address of one user, or a domain to select all its users.", \
+     .label = "ADDRESS|DOMAIN", .excludes = "all|file"}, \
+    {"all", PARAM_FLAG, PARAM_OPTION, "Select the accounts of all domains.", .excludes = "file"}, \
+    {"file", PARAM_INPUT, PARAM_OPTION, "File that lists the users and domains to select, one per line.", \
+     .label = "FILE"}
 // clang-format on
 #define SELECTION_USAGE "(ADDRESS | DOMAIN | --all | --file FILE)"
 

@@ -57,8 +57,10 @@ static enum err subscription_translate(struct account_job *j, const struct reade
     const enum err e = shared_owner_take(j, &rest, &owner);
     if (e == ERR_NOTFOUND) {
         char text[JOB_WHY_BYTES_MAX];
-        (void)snprintf(text, sizeof(text),
-                       "%s: the subscription leads nowhere, since its owner is no user of this domain", *io_name);
+        (void)snprintf(
+            text, sizeof(text),
+            "%s: the subscription does not lead to a folder, because the folder's owner is not a user of this domain",
+            *io_name);
         options->report(options->user, READER_NOTE, text);
         return OK;
     }

@@ -28,7 +28,8 @@ void skipped_folders_drop(struct account_job *j, const struct reader_options *op
         } else if (folder.messages > 0) {
             char text[JOB_WHY_BYTES_MAX];
             (void)snprintf(text, sizeof(text),
-                           "%s: its %" PRIu32 " items are not imported, as the source's --skip-folders says",
+                           "%s: its %" PRIu32
+                           " items are not imported, because the source's --skip-folders excludes the folder",
                            folder.name, folder.messages);
             options->report(options->user, READER_NOTE, text);
         }

@@ -205,10 +205,10 @@ static const char *separator_seen(const struct maildir_search *s)
         return "the separator is '.', and the prefix INBOX.";
     }
     if (s->seen_at[SIGN_ESCAPED_DOT] != NULL) {
-        return "names of listescape show the separator '/'";
+        return "listescape names show that the separator is '/'";
     }
     if (s->seen_at[SIGN_ESCAPED_SLASH] != NULL) {
-        return "names of listescape show the separator '.'";
+        return "listescape names show that the separator is '.'";
     }
     if (s->seen_at[SIGN_FS] != NULL && s->seen_at[SIGN_PLUS_PLUS] == NULL) {
         return "the separator is '/' unless the server sets another";
@@ -221,7 +221,7 @@ static void sight_report(const struct maildir_search *s)
     const char *dirname = s->seen_at[SIGN_DIRNAME];
     if (s->seen_at[SIGN_MAILDIR] == NULL) {
         findings_report(s->options, s->accounts > 0 ? READER_PROBLEM : READER_NOTE,
-                        "Maildir: none is found at %s, so the options cannot be checked", s->source->maildir);
+                        "Maildir: none is found at %s, so the source's options cannot be checked", s->source->maildir);
         return;
     }
     findings_report(s->options, READER_NOTE, "Maildir: files of %s, with %s%s%s; %s (accounts looked at: %zu)",
@@ -241,13 +241,13 @@ static void misfits_report(const struct maildir_search *s)
         bool misfits;
         const char *text;
     } all[] = {
-        {SIGN_FS, !fs, " lies as in the layout fs, and is only read with --layout fs"},
-        {SIGN_PLUS_PLUS, fs, " lies as in Maildir++, which --layout fs does not fit"},
+        {SIGN_FS, !fs, " is stored in the layout fs, and is only read with --layout fs"},
+        {SIGN_PLUS_PLUS, fs, " is stored in the Maildir++ layout, which --layout fs does not fit"},
         {SIGN_ESCAPED_DOT, files_only && dot, " has a dot in its name, which needs --separator /"},
         {SIGN_FS_WITH_DOT, files_only && dot && fs, " has a dot in its name, which needs --separator /"},
         {SIGN_ESCAPED_SLASH, files_only && !dot, " has a slash in its name, which needs --separator ."},
         {SIGN_COURIER, files_only && is_of_courier(s) && (!dot || source->prefix[0] == '\0'),
-         " is Courier's, whose clients know --prefix INBOX. and --separator ."},
+         " was written by Courier, whose clients expect --prefix INBOX. and --separator ."},
         {SIGN_DBOX, true, " is mdbox or sdbox, which can only be read by --imap"},
         {SIGN_MBOX, true, " has mbox files, which can only be read by --imap"},
         {SIGN_HOME, true, " is a Maildir, but --maildir names the directory above it"},

@@ -57,7 +57,7 @@ enum err maildir_reader_open(const Pb__Source *source, const struct reader_optio
     const enum err e = tree_open_path(path.text, path.operator_bytes, &r.root, why);
     if (e == ERR_NOTFOUND) {
         return EXPLAIN(why, e,
-                       "; if the path is right and the user never had mail, let Dovecot make the Maildir with "
+                       "; if the path is right and the user never had mail, let Dovecot create the Maildir with "
                        "`doveadm mailbox status -u USER messages INBOX`");
     }
     TRY(e);
@@ -91,7 +91,7 @@ static enum err blame_option(const char *option, enum err e, const struct buf *r
 static enum err check_path_pattern(const char *pattern, struct buf *why)
 {
     if (pattern[0] == '~' || slice_istarts_with(slice_str(pattern), "maildir:")) {
-        return EXPLAIN(why, ERR_INVAL, "it takes a plain path without \"~\" or \"maildir:\", such as %s",
+        return EXPLAIN(why, ERR_INVAL, "the value must be a plain path without \"~\" or \"maildir:\", such as %s",
                        "/var/vmail/%d/%n/Maildir");
     }
     SCOPED_ARENA(arena, PATH_ARENA_BYTES);
@@ -112,11 +112,11 @@ static enum err check_uidl_format(const char *format, struct buf *why)
     TRY(pattern_uidl(format, &other, &second, why));
     const struct slice uidl = buf_slice(&first);
     if (slice_eq(uidl, buf_slice(&second))) {
-        return EXPLAIN(why, ERR_INVAL, "it needs %%u, %%f or %%g, or all messages would have the same UIDL");
+        return EXPLAIN(why, ERR_INVAL, "the format needs %%u, %%f or %%g, or all messages would have the same UIDL");
     }
     for (size_t i = 0; i < uidl.n; i++) {
         if (uidl.p[i] <= ' ' || uidl.p[i] > '~') {
-            return EXPLAIN(why, ERR_INVAL, "a UIDL has only printable ASCII characters, and no space");
+            return EXPLAIN(why, ERR_INVAL, "a UIDL must contain only printable ASCII characters, and no spaces");
         }
     }
     return OK;

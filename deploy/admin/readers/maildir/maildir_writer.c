@@ -58,7 +58,7 @@ static enum err plan_folder(struct export_run *x, struct planned_folder *p)
     }
     if (p->name.altered) {
         findings_report(&x->w.how->options, READER_NOTE,
-                        "the folder %s is written as %s, since a Maildir cannot have its name", p->folder->name,
+                        "the folder %s is written as %s, because its name is not valid in a Maildir", p->folder->name,
                         p->name.client);
     }
     return OK;
@@ -76,7 +76,8 @@ static enum err plan_folders(struct export_run *x)
     qsort(x->plan, n, sizeof(*x->plan), compare_planned);
     for (size_t i = 1; i < n; i++) {
         if (compare_planned(&x->plan[i - 1], &x->plan[i]) == 0) {
-            return EXPLAIN(x->w.why, ERR_UNSUPPORTED, "the folders %s and %s would have one name on disk; rename one",
+            return EXPLAIN(x->w.why, ERR_UNSUPPORTED,
+                           "the folders %s and %s would have the same name on disk; rename one of them",
                            x->plan[i - 1].folder->name, x->plan[i].folder->name);
         }
     }
@@ -104,8 +105,8 @@ static enum err refuse_unless_empty(const struct tree_dir *dir, const char *advi
     TRY(tree_names(dir, &names, why));
     for (const char *name = tree_next(&names); name != NULL; name = tree_next(&names)) {
         if (strcmp(name, OUTPUT_TEMPORARY) != 0 && strcmp(name, "lost+found") != 0) {
-            return EXPLAIN(why, ERR_NONEMPTY, "%s is not empty, and is no earlier export of this account%s", dir->path,
-                           advice);
+            return EXPLAIN(why, ERR_NONEMPTY, "%s is not empty, and is not an earlier export of this account%s",
+                           dir->path, advice);
         }
     }
     return OK;

@@ -101,10 +101,11 @@ static enum err find_inbox_path(struct folder_search *s)
         return OK;
     }
     if (tree_has(root, "mailboxes")) {
-        return EXPLAIN(s->why, ERR_UNSUPPORTED, "%s: it is no Maildir; mdbox and sdbox can only be read by --imap",
+        return EXPLAIN(s->why, ERR_UNSUPPORTED, "%s: this is not a Maildir; mdbox and sdbox can only be read by --imap",
                        root->path);
     }
-    return EXPLAIN(s->why, ERR_NOTFOUND, "%s: it is no Maildir, since it has no directory cur", root->path);
+    return EXPLAIN(s->why, ERR_NOTFOUND, "%s: this is not a Maildir, because it has no directory named cur",
+                   root->path);
 }
 
 /* Where the home is the Maildir, the link to the active script lies among the folders. It outlasts its script, and in
@@ -142,7 +143,8 @@ static const char *linked_folder(const struct folder_search *s, const struct wal
         return NULL;
     }
     findings_report(&s->r->options, READER_PROBLEM,
-                    "%s/%s is left out: it is a link, and not to a folder of this account", root->path, link->path);
+                    "%s/%s is left out: it is a link that does not point to a folder of this account", root->path,
+                    link->path);
     return NULL;
 }
 
@@ -154,8 +156,9 @@ static enum err add_walked(struct folder_search *s, const struct walk_entry *ent
         return OK;
     }
     if (entry->kind == WALK_DIRECTORY && !r->naming.fs) {
-        findings_report(&r->options, READER_NOTE, "%s/%s is left out: it is no mailbox, since it has no directory cur",
-                        r->root.path, path);
+        findings_report(&r->options, READER_NOTE,
+                        "%s/%s is left out: it is not a mailbox, because it has no directory named cur", r->root.path,
+                        path);
         return OK;
     }
     const char *name;
@@ -269,7 +272,7 @@ static void note_rights(const struct reading *r, const struct tree_dir *dir)
     const bool by_dovecot = tree_stat(dir, ACL_FILE, &st, &ignored) == OK && st.st_size > 0;
     if (by_dovecot || courier_may_share(dir)) {
         findings_report(&r->options, READER_NOTE,
-                        "%s has a file %s, but the rights of shared folders come only by --imap", dir->path,
+                        "%s has a file %s, but the rights of shared folders can be imported only by --imap", dir->path,
                         by_dovecot ? ACL_FILE : COURIER_ACL);
     }
 }
@@ -305,9 +308,10 @@ static enum err read_subscriptions(const struct reading *r, struct arena *arena,
     struct disk_subscriptions s;
     TRY(disk_name_subscriptions(buf_slice(&text), by_courier, r->naming, arena, &s));
     if (s.bad_line > 0) {
-        findings_report(&r->options, READER_NOTE,
-                        "%s/%s: names that no folder of this account can have are left out; the first is in line %zu",
-                        r->root.path, file, s.bad_line);
+        findings_report(
+            &r->options, READER_NOTE,
+            "%s/%s: names are left out if no folder of this account can have them; the first such name is in line %zu",
+            r->root.path, file, s.bad_line);
     }
     account->subscriptions = s.names;
     account->n_subscriptions = s.n;

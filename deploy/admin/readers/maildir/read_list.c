@@ -74,7 +74,7 @@ static void evaluate_uidlist(struct folder_listing *l, const struct file_list *s
         l->list.uidvalidity = 0;
         l->list.uidnext = 1;
     } else {
-        l->uidlist_file.loss = "it has the UIDs of all messages, so they are kept";
+        l->uidlist_file.loss = "the file still has the UIDs of all messages, so they are kept";
     }
     side_file_note_damage(&l->uidlist_file, l->uidlist.bad_line);
 }
@@ -91,8 +91,8 @@ static enum err load_letters(struct folder_listing *l)
     side_file_note_damage(&file, letters_table_parse(kept, &l->table));
     if (l->table.names[LETTERS_KEYWORDS - 1].n > 0) {
         findings_report(&l->r->options, READER_NOTE,
-                        "%s/" LETTERS_FILE " is full: if the folder has more than 26 keywords, the others come only by "
-                        "--imap",
+                        "%s/" LETTERS_FILE
+                        " is full: if the folder has more than 26 keywords, the others can be imported only by --imap",
                         l->dir->path);
     }
     return OK;
@@ -110,7 +110,8 @@ static enum err add_letter(struct folder_listing *l, unsigned letter, struct buf
             return ERR_NOMEM;
         }
         findings_report(&l->r->options, READER_NOTE,
-                        "%s/" LETTERS_FILE " has no keyword for the letter %c, so its messages get unknown-%u",
+                        "%s/" LETTERS_FILE
+                        " has no keyword for the letter %c, so messages with that letter get the keyword unknown-%u",
                         l->dir->path, 'a' + (int)letter, letter);
     }
     const enum err e = letters_keyword_add(name, list);

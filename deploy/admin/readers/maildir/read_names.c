@@ -12,12 +12,12 @@ static const char *dirname_read(const struct reading *r, const struct walk_entry
     const struct layout layout = layout_of(&r->root, entries);
     if (layout.plus_plus != NULL) {
         findings_report(&r->options, READER_PROBLEM,
-                        "%s/%s lies as in Maildir++, so --layout fs gives such folders wrong names", r->root.path,
-                        layout.plus_plus);
+                        "%s/%s is stored in the Maildir++ layout, so --layout fs gives such folders wrong names",
+                        r->root.path, layout.plus_plus);
     }
     if (layout.dirname_guessed) {
         findings_report(&r->options, READER_NOTE,
-                        "%s: its directories named %s are taken for Dovecot's DIRNAME, and not for folders",
+                        "%s: the directories named %s are treated as Dovecot's DIRNAME, and not as folders",
                         r->root.path, layout.dirname);
     }
     return layout.dirname;
@@ -55,19 +55,22 @@ static void escapes_report(const struct reading *r, const char *path, struct lis
     const char *other = namespace_separator((struct folder_namespace){.dot_separator = !r->naming.ns.dot_separator});
     if (name.misfit) {
         findings_report(&r->options, READER_PROBLEM,
-                        "%s/%s has a code of listescape for the separator, so its name needs --separator %s",
-                        r->root.path, path, other);
+                        "%s/%s has a listescape code for the separator, so its name needs --separator %s", r->root.path,
+                        path, other);
     } else if (name.doubtful) {
-        findings_report(&r->options, READER_NOTE,
-                        "%s/%s keeps its name, since no other shows that %c is the character of listescape",
-                        r->root.path, path, name.escape);
+        findings_report(
+            &r->options, READER_NOTE,
+            "%s/%s keeps its name, because no other folder name confirms that %c is the escape character of listescape",
+            r->root.path, path, name.escape);
     } else if (name.escape != '\0' && name.escape != LISTESCAPE_USUAL) {
-        findings_report(&r->options, READER_NOTE, "%s/%s: its name is read as one of listescape, with the character %c",
-                        r->root.path, path, name.escape);
-    } else if (r->naming.fs && r->naming.ns.dot_separator && path[0] != '.' && strchr(path, '.') != NULL) {
         findings_report(&r->options, READER_NOTE,
-                        "%s/%s: clients will see '/' for the dot in its name; --separator / keeps it", r->root.path,
-                        path);
+                        "%s/%s: its name is decoded as a listescape name, with the escape character %c", r->root.path,
+                        path, name.escape);
+    } else if (r->naming.fs && r->naming.ns.dot_separator && path[0] != '.' && strchr(path, '.') != NULL) {
+        findings_report(
+            &r->options, READER_NOTE,
+            "%s/%s: clients will see '/' instead of the dot in this folder's name; use --separator / to keep the dot",
+            r->root.path, path);
     }
 }
 

@@ -102,7 +102,8 @@ static enum err load_script_file(struct script_search *s, const char *file)
         return OK;
     }
     if (s->account->n_scripts == SCRIPTS_MAX) {
-        return EXPLAIN(&s->why, ERR_LIMIT, "%s/%s: an account has at most %d scripts", s->dir.path, file, SCRIPTS_MAX);
+        return EXPLAIN(&s->why, ERR_LIMIT, "%s/%s: an account may have at most %d scripts", s->dir.path, file,
+                       SCRIPTS_MAX);
     }
     struct slice text;
     TRY(tree_load(&s->dir, file, SCRIPT_TEXT_BYTES_MAX, s->arena, &text, &s->why));

@@ -114,7 +114,7 @@ static enum err refuse_foreign_mail(const struct folder_writing *f, size_t which
     for (const char *name = tree_next(&names); name != NULL; name = tree_next(&names)) {
         if (name[0] != '.' && !is_exported_file(name)) {
             return EXPLAIN(f->w->why, ERR_NONEMPTY,
-                           "%s is left as it is, since it has mail that no export wrote: %s/%s", f->dir.path,
+                           "%s is left unchanged, because it contains mail that no export wrote: %s/%s", f->dir.path,
                            message_dirs[which], name);
         }
     }
@@ -239,7 +239,7 @@ static enum err write_keywords_file(struct folder_writing *f)
     TRY(write_lists_keywords(f->list, &f->table, &text));
     if (text.len > 0) {
         findings_report(&f->w->how->options, READER_NOTE,
-                        "%s: a Maildir has only 26 keywords for a folder, so these are left out:%.*s", f->dir.path,
+                        "%s: a Maildir supports only 26 keywords per folder, so these are left out:%.*s", f->dir.path,
                         (int)text.len, (const char *)buf_slice(&text).p);
     }
     buf_reset(&text);

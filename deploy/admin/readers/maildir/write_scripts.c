@@ -28,7 +28,7 @@ static const char *file_of_script(const struct writing *w, const char *name, str
     const char *file = arena_printf(arena, "_%016llx" FILE_SUFFIX, (unsigned long long)hash_stable(name, strlen(name)));
     if (file != NULL) {
         findings_report(&w->how->options, READER_NOTE,
-                        "the script %s is written as %s, since no file can have its name", name, file);
+                        "the script %s is written as %s, because its name is not a valid file name", name, file);
     }
     return file;
 }

@@ -70,8 +70,8 @@ static enum err command_ended(struct imap_client *c, struct imap_wait *w, const 
     uint64_t tag;
     if (r->tag.p[0] != 'c' || slice_u64(slice_sub(r->tag, 1, r->tag.n), &tag) != OK ||
         tag - c->first_tag >= c->n_tags || (w->ended >> (tag - c->first_tag) & 1) != 0) {
-        return server_link_fail(&c->link, ERR_HERE(ERR_PROTOCOL), "the server answers a command that is not under way",
-                                r->tag, why);
+        return server_link_fail(&c->link, ERR_HERE(ERR_PROTOCOL),
+                                "the server sent a response to a command that is not under way", r->tag, why);
     }
     w->ended |= UINT64_C(1) << (tag - c->first_tag);
     w->n_ended++;
@@ -282,7 +282,7 @@ static enum err session_replace(struct imap_client *c, struct buf *why)
 static enum err session_ensure(struct imap_client *c, struct buf *why)
 {
     if (c->given_up) {
-        return EXPLAIN(why, ERR_THROTTLED, "IMAP: it is not read, since the server throttles");
+        return EXPLAIN(why, ERR_THROTTLED, "IMAP: reading was skipped, because the server throttles requests");
     }
     if (c->link.dial != NULL) {
         return OK;

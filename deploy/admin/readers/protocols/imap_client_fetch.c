@@ -148,7 +148,7 @@ static enum err presence_ask(struct imap_client *c, uint32_t uid, bool *out, str
 
 static enum err batch_settle(struct fetch_batch *b, size_t i, struct buf *why)
 {
-    char reason[2 * LINK_WORDS_BYTES] = "the IMAP server does not give it; its log may say why";
+    char reason[2 * LINK_WORDS_BYTES] = "the IMAP server does not return the message; its log may show why";
     bool present;
     TRY(batch_ask(b, i, i + 1, why));
     if (!b->done[i] && b->client->link.dial == NULL) {
@@ -158,14 +158,15 @@ static enum err batch_settle(struct fetch_batch *b, size_t i, struct buf *why)
         return OK;
     }
     if (b->client->refusal.text[0] != '\0') {
-        (void)snprintf(reason, sizeof(reason), "the IMAP server does not give it: %s", b->client->refusal.text);
+        (void)snprintf(reason, sizeof(reason), "the IMAP server does not return the message: %s",
+                       b->client->refusal.text);
     }
     TRY(presence_ask(b->client, batch_message(b, i)->uid, &present, why));
     if (!present) {
         return b->fetch->miss(b->fetch->user, b->first + i, ERR_EXPUNGED, NULL);
     }
     if (++*b->unreadable_in_a_row > UNREADABLE_IN_A_ROW_MAX) {
-        return EXPLAIN(why, ERR_HERE(ERR_IO), "more than %d messages in a row cannot be read; of the last one, %s",
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "more than %d messages in a row cannot be read; for the last one, %s",
                        UNREADABLE_IN_A_ROW_MAX, reason);
     }
     return b->fetch->miss(b->fetch->user, b->first + i, ERR_HERE(ERR_IO), reason);

@@ -85,7 +85,7 @@ static enum err namespaces_read(struct folder_walk *w, struct buf *why)
     }
     const struct imap_namespace *n = main_namespace(w);
     if (w->n_namespaces == 0 || n->kind != IMAP_NAMESPACE_PERSONAL) {
-        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "IMAP: the server names no personal namespace");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "IMAP: the server reports no personal namespace");
     }
     char separator[2] = "/";
     if (n->separator != '\0') {
@@ -93,7 +93,7 @@ static enum err namespaces_read(struct folder_walk *w, struct buf *why)
     }
     const struct server_words prefix = server_words_of(n->prefix);
     if (namespace_parse(prefix.text, separator, &w->names, &reason) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "IMAP: the prefix \"%s\" and the separator \"%s\" cannot be kept: %s",
+        return EXPLAIN(why, ERR_INVAL, "IMAP: the source's prefix \"%s\" and separator \"%s\" cannot be kept: %s",
                        prefix.text, server_words_of(slice_str(separator)).text,
                        server_words_of(buf_slice(&reason)).text);
     }
@@ -263,8 +263,9 @@ static void folder_add(const struct folder_walk *w, struct listed_name *name, st
     if (a->n_folders > 0 && strcmp(a->folders[a->n_folders - 1].name, name->folder.name) == 0) {
         const struct imap_client_folder *kept = a->folders[a->n_folders - 1].own;
         if (!name->folder.noselect && strcmp(kept->quoted_name, name->own.quoted_name) != 0) {
-            source_account_report(account, READER_PROBLEM, "the folder %s is left out: it would get the name of %s",
-                                  sent.text, server_words_of(slice_str(kept->quoted_name)).text);
+            source_account_report(account, READER_PROBLEM,
+                                  "the folder %s is left out: it would get the same name as the folder %s", sent.text,
+                                  server_words_of(slice_str(kept->quoted_name)).text);
         }
         return;
     }
@@ -309,8 +310,8 @@ static enum err own_folders_read(struct folder_walk *w, struct reader_account *a
         folder_add(w, &names[i], a);
     }
     if (w->n_public > 0) {
-        source_account_report(w->client->account, READER_NOTE, "public folders are not imported, and it sees %zu",
-                              w->n_public);
+        source_account_report(w->client->account, READER_NOTE,
+                              "public folders are not imported; the account can see %zu of them", w->n_public);
     }
     return OK;
 }

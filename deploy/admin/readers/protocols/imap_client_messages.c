@@ -118,7 +118,7 @@ static enum err listing_read(struct imap_client *c, const char *quoted_name, str
         return imap_client_refused(c, "FETCH", why);
     }
     return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL),
-                   "IMAP: the server counts %zu messages, and does not list as many with rising UIDs", l->n);
+                   "IMAP: the server reports %zu messages, but does not list that many with rising UIDs", l->n);
 }
 
 /* --- sizes and dates --- */
@@ -245,8 +245,8 @@ static enum err body_take(void *user, size_t i, const struct imap_fetched *fetch
     const struct body_fetch *b = user;
     if (is_exchange_report(fetched->octets)) {
         return body_miss(user, i, ERR_HERE(ERR_IO),
-                         "Exchange cannot give it as mail; if the folder holds no mail, name it in --skip-folders of "
-                         "`pillarbox ctl source add`");
+                         "Exchange cannot return this item as mail; if the folder holds no mail, name it in "
+                         "--skip-folders of `pillarbox ctl source add`");
     }
     return b->fn(b->user, &(struct reader_body){.message = b->messages[i], .octets = fetched->octets});
 }
@@ -268,7 +268,7 @@ enum err imap_client_bodies(struct imap_client *c, const struct reader_message *
         if (wanted[i]->own != NULL) {
             TRY(body_miss(&b, fetch.n, ERR_HERE(ERR_IO), wanted[i]->own));
         } else if (wanted[i]->size > STAGE_BODY_BYTES_MAX) {
-            TRY(body_miss(&b, fetch.n, ERR_LIMIT, "it has more than 512 MiB"));
+            TRY(body_miss(&b, fetch.n, ERR_LIMIT, "the message is larger than 512 MiB"));
         } else {
             fetch.n++;
         }

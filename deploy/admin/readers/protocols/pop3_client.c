@@ -190,7 +190,7 @@ static enum err pop3_top_read(struct pop3_reading *p, struct match_message *m, s
     TRY(pop3_status_read(p, &ok, &line, why));
     for (size_t bytes = 0; ok; bytes += line.n + 2) {
         if (bytes > STAGE_BODY_BYTES_MAX) {
-            return server_link_fail(&p->link, ERR_LIMIT, "a header has no end", slice_str(""), why);
+            return server_link_fail(&p->link, ERR_LIMIT, "a message header exceeds the size limit", slice_str(""), why);
         }
         TRY(server_link_line(&p->link, &line, why));
         if (slice_eq_str(line, ".")) {

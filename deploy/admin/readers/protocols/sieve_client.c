@@ -122,8 +122,9 @@ static enum err sieve_text_read(struct sieve_reading *s, struct reader_script *s
         TRY(sieve_line_read(s, &line, why));
     }
     if (line.kind == SIEVE_LINE_NO) {
-        source_account_report(s->account, READER_PROBLEM, "the ManageSieve server does not give the script \"%s\": %s",
-                              script->name, server_words_of(line.text).text);
+        source_account_report(s->account, READER_PROBLEM,
+                              "the ManageSieve server does not return the script \"%s\": %s", script->name,
+                              server_words_of(line.text).text);
         s->partial = true;
         return OK;
     }

@@ -244,7 +244,8 @@ enum err file_list_read(const struct file_dirs *dirs, const struct uidlist *uidl
             return keep_found(&r, out);
         }
     }
-    return EXPLAIN(why, ERR_UNAVAILABLE, "%s: its files are renamed faster than they can be listed", dirs->cur.path);
+    return EXPLAIN(why, ERR_UNAVAILABLE,
+                   "%s: the files in this directory are being renamed faster than they can be listed", dirs->cur.path);
 }
 
 static enum err relocate_files(struct file_list *s, const struct tree_dir *dir, bool in_new, struct buf *why)

@@ -94,9 +94,9 @@ static enum err follow_link(struct descent *d, const char *name)
         return refuse_link(&d->at, name, d->why);
     }
     if (st.st_uid != 0 && st.st_uid != geteuid()) {
-        return refuse_entry(&d->at, name, ERR_PERM,
-                            "it is a symbolic link of another user; if it is right, give it to root (chown -h)",
-                            d->why);
+        return refuse_entry(
+            &d->at, name, ERR_PERM,
+            "it is a symbolic link of another user; if the link is legitimate, make root its owner (chown -h)", d->why);
     }
     d->links_left--;
     char target[PATH_MAX];
@@ -220,7 +220,7 @@ enum err tree_names(const struct tree_dir *d, struct tree_names *out, struct buf
         uint8_t *to;
         const enum err e = buf_reserve(&out->entries, room, &to);
         if (e != OK) {
-            return refuse_entry(d, "", e, "it has too many files", why);
+            return refuse_entry(d, "", e, "the directory has too many files", why);
         }
         const ssize_t n = getdents64(d->fd, to, room);
         if (n < 0) {
@@ -286,7 +286,7 @@ static enum err read_bytes(const struct tree_dir *d, const char *name, int fd, s
 {
     uint8_t *to;
     if (size > out->limit_bytes) {
-        return refuse_entry(d, name, ERR_LIMIT, "it is too large", why);
+        return refuse_entry(d, name, ERR_LIMIT, "the file is too large", why);
     }
     if (buf_reserve(out, size, &to) != OK) {
         return refuse_entry(d, name, ERR_NOMEM, err_text(ERR_NOMEM), why);
@@ -294,7 +294,7 @@ static enum err read_bytes(const struct tree_dir *d, const char *name, int fd, s
     while (out->len < size) {
         const ssize_t n = read(fd, to + out->len, size - out->len);
         if (n == 0) {
-            return refuse_entry(d, name, ERR_HERE(ERR_IO), "it became shorter while it was read", why);
+            return refuse_entry(d, name, ERR_HERE(ERR_IO), "the file became shorter while it was being read", why);
         }
         if (n > 0) {
             buf_commit(out, (size_t)n);

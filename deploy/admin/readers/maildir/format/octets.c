@@ -245,11 +245,11 @@ enum err octets_decode(struct octets *o, struct slice file, struct slice *out, s
 {
     const struct file_format *format = file_format_of(file);
     if (format != NULL && format->decode == NULL) {
-        return EXPLAIN(why, ERR_UNSUPPORTED, "it is %s, so it can only be read by --imap", format->name);
+        return EXPLAIN(why, ERR_UNSUPPORTED, "the file is %s, so it can only be read by --imap", format->name);
     }
     const enum err e = decode_file(o, format, file, out);
     if (e == ERR_CORRUPT && format != NULL) {
-        return EXPLAIN(why, e, "it is %s, and damaged or cut off", format->name);
+        return EXPLAIN(why, e, "the file is %s, but is damaged or truncated", format->name);
     }
     if (e == ERR_LIMIT) {
         return EXPLAIN(why, e, "the message has more than %zu bytes", o->plain.limit_bytes);
