@@ -39,7 +39,8 @@ static enum err load_volume_row(struct volume *v, struct kv_txn *t)
         return volume_corrupt(e, "0 'V' (volume row): checksum");
     }
     if (e == ERR_UNSUPPORTED) {
-        log_error("volume.version", "the volume was written by another version", LOG_U64("format", get_le32(row.p)));
+        log_error("volume.version", "the volume was written by another version of Pillarbox",
+                  LOG_U64("format", get_le32(row.p)));
     }
     return e;
 }

@@ -107,7 +107,7 @@ void volume_digest_lost_write(struct volume *v, struct group *g, uint32_t rows_d
 {
     const bool is_alone = group_is_alone(g);
     if (!g->health.has_lost_write || is_alone) {
-        log_error("replica.lost_write", "this replica's rows are not those that were written",
+        log_error("replica.lost_write", "this replica's rows do not match what was written to it",
                   LOG_U64("shard", g->shard.v), LOG_U64("index", g->meta.applied));
         volume_count(&v->health.found, 1);
         g->stats.usage.digest = rows_digest + (is_alone ? 0 : row_digest_of((uint32_t)g->node.v));
@@ -252,7 +252,8 @@ static void set_disputed(struct group *g, bool disputed)
         return;
     }
     if (disputed) {
-        log_error("replica.disputed", "the replicas' states differ, and no majority has the same: none is overwritten",
+        log_error("replica.disputed",
+                  "the replicas' states differ and no majority agrees, so no replica is overwritten",
                   LOG_U64("shard", g->shard.v), LOG_U64("index", g->health.round.index));
     }
     g->health.disputed = disputed;

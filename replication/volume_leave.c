@@ -89,7 +89,7 @@ enum err volume_replica_empty(struct volume *v, struct shard_id shard, uint64_t 
     uint64_t applied = g->meta.applied;
     TRY(make_empty(v, g));
     volume_drop_partial(v, g);
-    log_info("replica.left", "this node is not in the shard's group any more: its replica is deleted",
+    log_info("replica.left", "this node has left the shard's Raft group; its replica was deleted",
              LOG_U64("shard", shard.v), LOG_U64("term", g->meta.term), LOG_U64("index", applied));
     return OK;
 }
@@ -102,7 +102,8 @@ void volume_leave_stale(struct volume *v, struct group *g)
         return;
     }
     if (make_empty(v, g) == OK) {
-        log_warn("replica.copy", "the disk has no room for the copy beside the stale replica, which is deleted",
+        log_warn("replica.copy",
+                 "the stale replica was deleted because the disk has no space for both it and its new copy",
                  LOG_U64("shard", g->shard.v));
     }
 }

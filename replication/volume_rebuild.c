@@ -100,8 +100,8 @@ void volume_rebuild_answered(struct volume *v, struct group *g, const struct hea
     if (health_has(m, HEALTH_LEADS) && m->term >= g->next.term) {
         r->needed = u64_min(r->needed, m->last_index);
     }
-    log_warn("replica.rebuild", "the replica is damaged, and is copied anew", LOG_U64("shard", g->shard.v),
-             LOG_U64("from", m->from.v));
+    log_warn("replica.rebuild", "the replica is damaged and is being rebuilt from another node",
+             LOG_U64("shard", g->shard.v), LOG_U64("from", m->from.v));
     v->garbage = true;
     enum err ignored = copy_in_begin(&v->copies.host, g, m->from, now_ms);
     (void)ignored; /* it asks again */
@@ -226,7 +226,7 @@ static void store_batches(struct volume *v, struct group *g, uint64_t now_ms)
         copy_in_aborted(g);
         end_copy(v, g, now_ms);
     } else if (copy_in_written(&v->copies.host, g, now_ms)) {
-        log_info("replica.rebuilt", "the damaged replica is replaced", LOG_U64("shard", g->shard.v));
+        log_info("replica.rebuilt", "the damaged replica was replaced with a new copy", LOG_U64("shard", g->shard.v));
         volume_count(&v->health.rebuilt, 1);
         g->health.rebuild.not_before_ms = now_ms + AGAIN_MS;
         volume_end_reader(v);

@@ -68,7 +68,7 @@ static void confirm(struct repair *r, uint32_t replica)
     r->d->found_ms = u64_max(r->now_ms, 1);
     r->d->replica = replica;
     volume_count(&r->v->health.found, 1);
-    log_error("replica.damaged", "the disk has given back other bytes than were written", LOG_DAMAGE(r));
+    log_error("replica.damaged", "data read from the disk differs from what was written", LOG_DAMAGE(r));
     if (r->g == NULL) {
         return;
     }
@@ -110,7 +110,7 @@ static void group_resume(struct volume *v, struct group *g, bool was_skipped)
 static enum err repaired(struct repair *r, const char *by)
 {
     const bool was_skipped = r->d->state != DAMAGE_REPAIRING && !row_is_chunk(key_of(r->d));
-    log_info("replica.repaired", "the damage is repaired", LOG_DAMAGE(r), LOG_STR("by", by));
+    log_info("replica.repaired", "the damaged data was repaired", LOG_DAMAGE(r), LOG_STR("by", by));
     volume_count(&r->v->health.repaired, 1);
     if (r->g != NULL) {
         group_resume(r->v, r->g, was_skipped);
@@ -121,7 +121,8 @@ static enum err repaired(struct repair *r, const char *by)
 static void stall_repair(struct repair *r, enum damage_state state)
 {
     if (r->d->state == DAMAGE_REPAIRING) {
-        log_error("replica.no_good_copy", "no good copy is at hand; `pillarbox ctl scrub status` names what is damaged",
+        log_error("replica.no_good_copy",
+                  "no intact copy of the damaged data is available; `pillarbox ctl scrub status` shows what is damaged",
                   LOG_DAMAGE(r));
     }
     damage_enter(volume_damage(r->v), r->d, state);

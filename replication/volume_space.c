@@ -103,7 +103,9 @@ static void set_watermark(struct volume *v, const struct space *r)
 {
     bool above = r->free_bytes < v->cfg.reserve_bytes;
     if (above != v->above_watermark) {
-        log_warn("volume.watermark", above ? "the disk is nearly full: what grows is refused" : "space is free again",
+        log_warn("volume.watermark",
+                 above ? "the disk is nearly full; writes that need more space are refused"
+                       : "the disk has enough free space again",
                  LOG_U64("reserve_bytes", v->cfg.reserve_bytes));
     }
     __atomic_store_n(&v->above_watermark, above, __ATOMIC_RELAXED);

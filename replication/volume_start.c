@@ -128,7 +128,7 @@ static bool has_loaded(const struct volume *v)
 
 static void start_failed(struct volume *v, enum err e, uint64_t now_ms)
 {
-    log_error("volume.start", "replicas cannot start; trying again", LOG_ERR(e));
+    log_error("volume.start", "cannot start the replicas; retrying", LOG_ERR(e));
     v->pause_until_ms = now_ms + VOLUME_RETRY_MS;
     LIST_FOREACH (it, &v->starting) {
         volume_fail_waiting(LIST_ENTRY(it, struct group, start), ERR_UNAVAILABLE);

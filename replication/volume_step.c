@@ -120,7 +120,7 @@ static void step_end(const struct volume_step *s, enum err e)
         e = group_pending_own(g); /* they are about to be answered: their bytes are not ours any more */
     }
     if (e == ERR_CORRUPT) {
-        log_error("replica.diverged", "raft refuses to go on; starting it again from the disk",
+        log_error("replica.diverged", "Raft reported an inconsistent state; restarting the replica from disk",
                   LOG_U64("shard", g->shard.v), LOG_U64("replica", g->replica));
     }
     if (e != OK) {

@@ -60,7 +60,7 @@ enum err ldapd_addresses_resolve(const char *url, struct ldapd_addresses *out, s
     (void)snprintf(port, sizeof(port), "%d", parts->lud_port);
     const int result = getaddrinfo(host, port, &hints, &found);
     if (result != 0) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the lookup of the host name: %s", gai_strerror(result));
+        return EXPLAIN(why, ERR_UNAVAILABLE, "cannot resolve the host name: %s", gai_strerror(result));
     }
     out->n = 0;
     for (const struct addrinfo *each = found; each != NULL; each = each->ai_next) {

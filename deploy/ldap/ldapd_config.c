@@ -51,7 +51,7 @@ static enum err pair_store(const yaml_node_t *name, const yaml_node_t *value, st
     const size_t line = name->start_mark.line + 1;
     if (name->type != YAML_SCALAR_NODE || value->type != YAML_SCALAR_NODE ||
         slice_find(scalar_text(value), '\0') < value->data.scalar.length) {
-        return EXPLAIN(why, ERR_INVAL, "line %zu: a key has one text as its value", line);
+        return EXPLAIN(why, ERR_INVAL, "line %zu: the value of a key must be a single string", line);
     }
     for (const struct ldapd_key *key = keys; key < keys + N_KEYS; key++) {
         if (slice_eq_str(scalar_text(name), key->name) && *key_value(io, key) == NULL) {
@@ -62,14 +62,14 @@ static enum err pair_store(const yaml_node_t *name, const yaml_node_t *value, st
             return OK;
         }
     }
-    return EXPLAIN(why, ERR_INVAL, "line %zu: this key is unknown, or is there twice", line);
+    return EXPLAIN(why, ERR_INVAL, "line %zu: this key is unknown or appears twice", line);
 }
 
 static enum err document_store(yaml_document_t *document, struct arena *arena, struct ldapd_config *io, struct buf *why)
 {
     const yaml_node_t *root = yaml_document_get_root_node(document);
     if (root == NULL || root->type != YAML_MAPPING_NODE) {
-        return EXPLAIN(why, ERR_INVAL, "it must have lines of the form 'key: value'");
+        return EXPLAIN(why, ERR_INVAL, "the configuration must consist of lines of the form 'key: value'");
     }
     for (const yaml_node_pair_t *p = root->data.mapping.pairs.start; p < root->data.mapping.pairs.top; p++) {
         TRY(pair_store(yaml_document_get_node(document, p->key), yaml_document_get_node(document, p->value), arena, io,
@@ -90,7 +90,7 @@ static enum err yaml_store(struct slice yaml, struct arena *arena, struct ldapd_
     }
     yaml_parser_set_input_string(&parser, yaml.p, yaml.n);
     if (!yaml_parser_load(&parser, &document)) {
-        return EXPLAIN(why, ERR_INVAL, "line %zu: this is no YAML", parser.problem_mark.line + 1);
+        return EXPLAIN(why, ERR_INVAL, "line %zu: invalid YAML", parser.problem_mark.line + 1);
     }
     enum err e = document_store(&document, arena, io, why);
     yaml_document_delete(&document);
@@ -139,7 +139,7 @@ static enum err probe_interval_parse(struct ldapd_config *c, struct buf *why)
 {
     uint64_t seconds = 0;
     if (slice_u64(slice_str(c->probe_interval), &seconds) != OK || seconds == 0 || seconds > PROBE_INTERVAL_S_MAX) {
-        return EXPLAIN(why, ERR_INVAL, "probe_interval takes a number of seconds, from 1 to 86400");
+        return EXPLAIN(why, ERR_INVAL, "probe_interval must be a number of seconds from 1 to 86400");
     }
     c->probe_interval_ms = seconds * 1000;
     return OK;
@@ -148,23 +148,24 @@ static enum err probe_interval_parse(struct ldapd_config *c, struct buf *why)
 static enum err values_check(struct ldapd_config *c, struct arena *arena, struct buf *why)
 {
     if (listen_parse(c, arena) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "listen takes a loopback address and a port, such as 127.0.0.1:8389");
+        return EXPLAIN(why, ERR_INVAL, "listen must be a loopback address and a port, such as 127.0.0.1:8389");
     }
     if (!urls_split(c, arena)) {
         return EXPLAIN(why, ERR_INVAL,
-                       "url takes up to 256 URLs with ldap://, ldaps:// or ldapi://, and a blank between two");
+                       "url must be a space-separated list of up to 256 ldap://, ldaps:// or ldapi:// URLs");
     }
     if (strcmp(c->tls, "verify") != 0 && strcmp(c->tls, "off") != 0) {
-        return EXPLAIN(why, ERR_INVAL, "tls takes verify or off");
+        return EXPLAIN(why, ERR_INVAL, "tls must be verify or off");
     }
     if ((c->bind_dn[0] == '\0') != (c->bind_password[0] == '\0')) {
-        return EXPLAIN(why, ERR_INVAL, "bind_dn and bind_password go together");
+        return EXPLAIN(why, ERR_INVAL, "bind_dn and bind_password must be set together");
     }
     if (!ldapd_filter_valid(c->filter)) {
-        return EXPLAIN(why, ERR_INVAL, "filter must have %%u or %%n, and may have %%d and %%%%");
+        return EXPLAIN(why, ERR_INVAL,
+                       "filter must contain %%u or %%n; the only other placeholders allowed are %%d and %%%%");
     }
     if (ldapd_filter_ignores_domain(c->filter) && c->domains[0] == '\0') {
-        return EXPLAIN(why, ERR_INVAL, "a filter with %%n and without %%d needs the key domains");
+        return EXPLAIN(why, ERR_INVAL, "the key domains must be set if the filter contains %%n but not %%d");
     }
     return probe_interval_parse(c, why);
 }

@@ -77,7 +77,8 @@ enum err ldapd_connection_setup(const struct ldapd_config *c, struct buf *why)
             options[i].value == NULL || ldap_set_option(NULL, options[i].option, options[i].value) == LDAP_OPT_SUCCESS;
     }
     if (!good) {
-        return EXPLAIN(why, ERR_TLS, "TLS cannot be set up; ca_file must be readable, and have certificates in PEM");
+        return EXPLAIN(why, ERR_TLS,
+                       "cannot set up TLS; ca_file must be readable and contain certificates in PEM format");
     }
     return OK;
 }
@@ -104,7 +105,7 @@ static enum err deadline_start(struct ldapd_connection *io, struct buf *why)
     io->watched = io->fd >= 0;
     if (!io->watched || job_start(&io->watch, "pb-ldap-limit", deadline_watch, io) != OK ||
         ldap_set_option(io->ld, LDAP_OPT_NETWORK_TIMEOUT, &none) != LDAP_OPT_SUCCESS) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "this process lacks a file descriptor or a thread");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "cannot allocate a file descriptor or a thread for the LDAP connection");
     }
     return OK;
 }
@@ -141,7 +142,7 @@ static enum err tcp_open(struct ldapd_connection *io, const char *url, const str
     SCOPED(socket_drop) int fd = socket(address->socket.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     TRY(socket_connect(fd, address, why));
     if (ldap_init_fd(fd, LDAP_PROTO_TCP, url, &io->ld) != LDAP_SUCCESS) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "libldap does not take the URL");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "libldap does not accept the URL");
     }
     fd = -1; /* libldap closes it */
     return OK;
@@ -150,7 +151,7 @@ static enum err tcp_open(struct ldapd_connection *io, const char *url, const str
 static enum err ldapi_open(struct ldapd_connection *io, const char *url, struct buf *why)
 {
     if (ldap_initialize(&io->ld, url) != LDAP_SUCCESS) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "libldap does not take the URL");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "libldap does not accept the URL");
     }
     if (ldap_connect(io->ld) != LDAP_SUCCESS) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "connect: %s", strerror(errno));

@@ -135,10 +135,10 @@ static void server_enter(const struct choice *c, enum server_state next, const s
     }
     pthread_mutex_unlock(&u->failover->lock);
     if (same && before == SERVER_UP && next == SERVER_DOWN) {
-        log_warn("ldap.server_down", "an LDAP server has failed, and is asked last", LOG_STR("url", u->text),
+        log_warn("ldap.server_down", "an LDAP server has failed and will be tried last", LOG_STR("url", u->text),
                  LOG_STR("address", c->server.address.text), LOG_SLICE("why", buf_slice(reason)));
     } else if (same && before != SERVER_UP && next == SERVER_UP) {
-        log_info("ldap.server_up", "an LDAP server answers again", LOG_STR("url", u->text),
+        log_info("ldap.server_up", "an LDAP server is responding again", LOG_STR("url", u->text),
                  LOG_STR("address", c->server.address.text));
     }
 }

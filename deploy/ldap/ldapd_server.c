@@ -86,7 +86,7 @@ static const char *request_status(const struct ldapd_server *s, const struct lda
     const struct ldapd_login login = {r->user, r->password, client_has_gone, client};
     SCOPED_BUF(why, WHY_BYTES_MAX);
     if (!bearer_is_right(r->bearer, c->token)) {
-        log_warn("ldap.token", "a request has another token than the configuration");
+        log_warn("ldap.token", "a request was refused because its token does not match the configured token");
         return STATUS_FORBIDDEN;
     }
     if (!ldapd_config_has_domain_of(c, r->user)) {
@@ -102,7 +102,7 @@ static const char *request_status(const struct ldapd_server *s, const struct lda
         return STATUS_WRONG;
     }
     if (e == ERR_CLOSED) {
-        log_info("ldap.abandoned", "a request was dropped, since its client has gone", LOG_STR("user", r->user));
+        log_info("ldap.abandoned", "a request was dropped because its client disconnected", LOG_STR("user", r->user));
         return STATUS_FAILED;
     }
     log_warn("ldap.failed", "the directory could not check a password", LOG_STR("user", r->user),

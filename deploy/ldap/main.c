@@ -37,7 +37,7 @@ static enum err serve_until_signal(const struct ldapd_config *config, struct buf
     (void)signal(SIGPIPE, SIG_IGN);
     enum err e = ldapd_server_start(&server, config, why);
     if (e == OK) {
-        log_info("ldap.ready", "pillarbox-ldap serves", LOG_STR("address", config->listen),
+        log_info("ldap.ready", "pillarbox-ldap is ready", LOG_STR("address", config->listen),
                  LOG_STR("version", PB_VERSION));
         sigwait(&stop, &which);
     }

@@ -33,33 +33,35 @@ static int version_run(const struct command *self, int argc, char **argv)
 }
 
 const struct command commands[] = {
-    {"all", CONFIG_ARGS, "storage and frontends in one process", NULL, launch_role, role_all},
-    {"storage", CONFIG_ARGS, "a storage node", NULL, launch_storage, role_storage},
-    {"frontend", CONFIG_ARGS, "SMTP, submission, LMTP, POP3, IMAP and ManageSieve frontends, and the relay", NULL,
-     launch_role, role_frontend},
-    {"mx", CONFIG_ARGS, "only SMTP from other servers, with no access to stored mail", NULL, launch_role, role_mx},
-    {"relay", CONFIG_ARGS, "only the relay, which sends queued mail to other servers", NULL, launch_role, role_relay},
-    {"api", CONFIG_ARGS, "the HTTP API and the console", NULL, launch_role, role_api},
-    {"setup", SETUP_ARGS, "gives a new server its certificate, its first domain and users", setup_more, setup_run,
+    {"all", CONFIG_ARGS, "run a storage node and the frontends in one process", NULL, launch_role, role_all},
+    {"storage", CONFIG_ARGS, "run a storage node", NULL, launch_storage, role_storage},
+    {"frontend", CONFIG_ARGS, "run the SMTP, submission, LMTP, POP3, IMAP and ManageSieve frontends and the relay",
+     NULL, launch_role, role_frontend},
+    {"mx", CONFIG_ARGS, "run only SMTP for mail from other servers, with no access to stored mail", NULL, launch_role,
+     role_mx},
+    {"relay", CONFIG_ARGS, "run only the relay, which sends queued mail to other servers", NULL, launch_role,
+     role_relay},
+    {"api", CONFIG_ARGS, "run the HTTP API and the console", NULL, launch_role, role_api},
+    {"setup", SETUP_ARGS, "set up a new server with a certificate, its first domain and users", setup_more, setup_run,
      NULL},
     {"ctl", CONFIG_ARGS " [--data DIR | --node URL] COMMAND ...",
-     "the operator's tool; `pillarbox ctl help` lists its commands", NULL, ctl_command_run, NULL},
-    {"reload", "[--config FILE | --data DIR | --pid PID]", "makes a running server read its configuration again",
+     "run an administrative command; `pillarbox ctl help` lists the commands", NULL, ctl_command_run, NULL},
+    {"reload", "[--config FILE | --data DIR | --pid PID]", "make a running server reload its configuration",
      reload_command_more, reload_command_run, NULL},
-    {"prestop", CONFIG_ARGS " [--patience TIME]", "in Kubernetes, drains a storage node whose pod is scaled away",
-     prestop_more, prestop_run, NULL},
-    {"probe", "URL...", "tries whether a server answers by SMTP, IMAP or POP3, with TLS", probe_command_more,
+    {"prestop", CONFIG_ARGS " [--patience TIME]",
+     "in Kubernetes, drain a storage node whose pod is being removed by a scale-down", prestop_more, prestop_run, NULL},
+    {"probe", "URL...", "test whether a server answers over SMTP, IMAP or POP3, with TLS", probe_command_more,
      probe_command_run, NULL},
-    {"config", CONFIG_ARGS, "prints the effective configuration with every key's documentation", NULL,
+    {"config", CONFIG_ARGS, "print the effective configuration with every key's documentation", NULL,
      config_command_run, NULL},
-    {"openapi", "", "prints the OpenAPI document of the HTTP API", NULL, openapi_command_run, NULL},
-    {"metrics", "", "prints the name, help and labels of every metric", NULL, reference_metrics_run, NULL},
-    {"commands", "", "prints these commands and those of ctl with their options, as JSON", NULL, reference_commands_run,
+    {"openapi", "", "print the OpenAPI document of the HTTP API", NULL, openapi_command_run, NULL},
+    {"metrics", "", "print the name, description and labels of every metric", NULL, reference_metrics_run, NULL},
+    {"commands", "", "print all commands of pillarbox and ctl with their options, as JSON", NULL,
+     reference_commands_run, NULL},
+    {"manual", "pillarbox.8|pillarbox-ctl.8|pillarbox.yaml.5", "print a manual page in roff format", NULL, manual_run,
      NULL},
-    {"manual", "pillarbox.8|pillarbox-ctl.8|pillarbox.yaml.5", "prints a manual page, as roff", NULL, manual_run, NULL},
-    {"completion", "bash|zsh|fish", "prints a script that completes these commands in a shell", NULL, completion_run,
-     NULL},
-    {"version", "", "prints the version", NULL, version_run, NULL},
+    {"completion", "bash|zsh|fish", "print a shell completion script", NULL, completion_run, NULL},
+    {"version", "", "print the version", NULL, version_run, NULL},
     {NULL},
 };
 
@@ -79,7 +81,7 @@ static void commands_print(FILE *out)
     for (const struct command *c = commands; c->name != NULL; c++) {
         fprintf(out, "  %-10s %s\n", c->name, c->help);
     }
-    fputs("\n`pillarbox COMMAND --help` says more.\n", out);
+    fputs("\nRun `pillarbox COMMAND --help` for details.\n", out);
 }
 
 static bool is_help(const char *word)
@@ -168,9 +170,11 @@ static enum err faults_arm(void)
     const char *spec = getenv("PILLARBOX_FAULT");
     enum err e = fault_arm(spec);
     if (e != OK) {
-        fprintf(stderr, "pillarbox: PILLARBOX_FAULT=%s: not NAME:N[:kill|error], see proto/base/fault.h\n", spec);
+        fprintf(stderr,
+                "pillarbox: PILLARBOX_FAULT=%s: the value must be NAME:N[:kill|error]; see proto/base/fault.h\n", spec);
     } else if (spec != NULL) {
-        log_warn("fault.armed", "this process will fail on purpose", LOG_STR("fault", spec));
+        log_warn("fault.armed", "fault injection is enabled, so this process will fail on purpose",
+                 LOG_STR("fault", spec));
     }
     return e;
 }

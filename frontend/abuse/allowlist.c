@@ -14,10 +14,12 @@
 #define NAME_BYTES_MAX 255
 
 #define ALLOWLIST_METRIC(var, change)                                                                                  \
-    METRIC_COUNTER_L(var, "pillarbox_guard_known_good_total", "Addresses that became known good, or lost that",        \
+    METRIC_COUNTER_L(var, "pillarbox_guard_known_good_total",                                                          \
+                     "Number of client addresses added to or removed from the automatic allowlist.",                   \
                      "change=\"" change "\"")
 #define GREYLIST_METRIC(var, result)                                                                                   \
-    METRIC_COUNTER_L(var, "pillarbox_guard_greylist_total", "Attempts of greylisted clients", "result=\"" result "\"")
+    METRIC_COUNTER_L(var, "pillarbox_guard_greylist_total",                                                            \
+                     "Number of delivery attempts by greylisted clients, by result.", "result=\"" result "\"")
 
 ALLOWLIST_METRIC(metric_added, "earned");
 ALLOWLIST_METRIC(metric_removed, "lost");
@@ -70,8 +72,8 @@ static void allowlist_add(struct abuse *g, const struct network_address *a, cons
     client_records_make(g->records, CLIENT_RECORD_ALLOWLIST, record);
     if (earlier.withdrawn) {
         metric_inc(&metric_added);
-        log_info("guard.good", "an address is known good", LOG_STR("ip", network_address_text(a, ip)),
-                 LOG_STR("why", why));
+        log_info("guard.good", "a client address was added to the automatic allowlist",
+                 LOG_STR("ip", network_address_text(a, ip)), LOG_STR("why", why));
     }
 }
 
@@ -83,8 +85,8 @@ void abuse_allowlist_remove(struct abuse *g, const struct network_address *a, co
                             (struct client_record){
                                 .key = allowlist_key(a), .at_ms = backend_wall_ms(g->cfg.backend), .withdrawn = true});
         metric_inc(&metric_removed);
-        log_info("guard.good_lost", "an address is not known good any more", LOG_STR("ip", network_address_text(a, ip)),
-                 LOG_STR("why", why));
+        log_info("guard.good_lost", "a client address was removed from the automatic allowlist",
+                 LOG_STR("ip", network_address_text(a, ip)), LOG_STR("why", why));
     }
 }
 
@@ -135,9 +137,9 @@ static bool attempt_defer(const struct abuse_greylist_attempt *t, uint64_t left_
 {
     char ip[INET6_ADDRSTRLEN];
     metric_inc(&metric_deferred);
-    log_info("guard.greylisted", "a client has to try again", LOG_STR("ip", network_address_text(t->client, ip)),
-             LOG_STR("from", t->sender), LOG_STR("to", t->recipient), LOG_STR("why", t->why),
-             LOG_U64("left_ms", left_ms));
+    log_info("guard.greylisted", "a client was greylisted and must try again later",
+             LOG_STR("ip", network_address_text(t->client, ip)), LOG_STR("from", t->sender),
+             LOG_STR("to", t->recipient), LOG_STR("why", t->why), LOG_U64("left_ms", left_ms));
     return false;
 }
 

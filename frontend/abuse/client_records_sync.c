@@ -11,7 +11,8 @@
 #define ARENA_BYTES (1024 * 1024)
 
 METRIC_GAUGE(metric_current, "pillarbox_guard_notes_current",
-             "1 while this frontend knows the cluster's good and greylisted clients; else nobody has to wait");
+             "1 while this frontend has a current copy of the cluster's allowlist and greylist. While it is 0, no "
+             "client is greylisted.");
 
 struct client_records_sync {
     struct backend *backend;

@@ -74,12 +74,13 @@ enum err dnsbl_set_parse(const char *text, struct dnsbl_set *out, struct buf *wh
             continue;
         }
         if (out->n == DNSBL_SET_MAX) {
-            return EXPLAIN(why, ERR_LIMIT, "more than %d DNS lists", DNSBL_SET_MAX);
+            return EXPLAIN(why, ERR_LIMIT, "at most %d DNSBLs can be configured", DNSBL_SET_MAX);
         }
         if (list_parse(piece, &out->list[out->n++]) != OK) {
-            return EXPLAIN(why, ERR_INVAL,
-                           "'%.*s' is no DNS list (bl.example.net*2, bl.example.org=127.0.0.2-127.0.0.9)", (int)piece.n,
-                           (const char *)piece.p);
+            return EXPLAIN(
+                why, ERR_INVAL,
+                "'%.*s' is not a valid DNSBL; examples are bl.example.net*2 and bl.example.org=127.0.0.2-127.0.0.9",
+                (int)piece.n, (const char *)piece.p);
         }
     }
     return OK;

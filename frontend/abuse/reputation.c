@@ -10,7 +10,8 @@
 #define ZONES_BYTES_MAX 1024
 
 #define LIST_METRIC(var, result)                                                                                       \
-    METRIC_COUNTER_L(var, "pillarbox_guard_dns_list_answers_total", "Answers of DNS lists", "result=\"" result "\"")
+    METRIC_COUNTER_L(var, "pillarbox_guard_dns_list_answers_total",                                                    \
+                     "Number of answers from DNSBLs and DNSWLs, by result.", "result=\"" result "\"")
 
 LIST_METRIC(metric_listed, "listed");
 LIST_METRIC(metric_unlisted, "not_listed");
@@ -28,7 +29,7 @@ static void list_failed(struct abuse *g, const struct dnsbl *l, const char *why)
 {
     metric_inc(&metric_failed);
     if (abuse_count_event(g, ABUSE_TOPIC_LOGGED, l->zone, COUNT_MINUTE_MS) == 1) {
-        log_warn("guard.list_failed", "a DNS list gives no usable answer, so clients count as not listed",
+        log_warn("guard.list_failed", "a DNSBL gives no usable answer, so clients are treated as not listed",
                  LOG_SLICE("list", l->zone), LOG_STR("why", why));
     }
 }
@@ -46,7 +47,7 @@ static bool list_has(struct abuse *g, const struct dnsbl *l, const struct networ
     }
     enum dnsbl_listing listing = dnsbl_read(l, &answer);
     if (listing == DNSBL_LISTING_ERROR) {
-        list_failed(g, l, "it answers with an error code; it may not serve this resolver");
+        list_failed(g, l, "the list returned an error code; it may refuse queries from this resolver");
         return false;
     }
     metric_inc(listing == DNSBL_LISTING_YES ? &metric_listed : &metric_unlisted);
@@ -74,7 +75,7 @@ static int32_t lists_weigh(struct abuse *g, const struct network_address *a)
         }
     }
     if (weight > 0) {
-        log_info("guard.listed", "a client is on DNS lists", LOG_STR("ip", network_address_text(a, ip)),
+        log_info("guard.listed", "a client is listed in DNSBLs", LOG_STR("ip", network_address_text(a, ip)),
                  LOG_SLICE("lists", buf_slice(&zones)), LOG_I64("weight", weight));
     }
     return weight;

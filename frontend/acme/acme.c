@@ -108,7 +108,7 @@ static void acme_main(void *arg)
 {
     enum err e = acme_run(arg);
     if (e != ERR_SHUTDOWN) {
-        log_error("acme.start", "ACME has no memory for its work, and does nothing", LOG_ERR(e));
+        log_error("acme.start", "ACME is disabled because there is not enough memory", LOG_ERR(e));
     }
 }
 
@@ -123,7 +123,8 @@ static void hostname_take(struct acme *a)
     }
     if (!domain_name_valid(slice_str(a->hostname), DOMAIN_HOST)) {
         a->hostname[0] = '\0';
-        log_warn("acme.hostname", "the host name gets no certificate: it is no full name in DNS",
+        log_warn("acme.hostname",
+                 "no certificate is ordered for the host name, because it is not a fully qualified DNS name",
                  LOG_STR("hostname", a->cfg.hostname));
     }
 }
@@ -132,7 +133,7 @@ static enum err acme_init(struct acme *a, struct buf *why)
 {
     TRY(acme_plan_init(&a->plan, a->cfg.names, a->cfg.directory, a->cfg.retry_ms));
     if (!acme_plan_extend(&a->plan, a->cfg.more_names)) {
-        log_warn("acme.names_full", "acme.names leaves no room for all names of https.listen",
+        log_warn("acme.names_full", "acme.names has too many labels to add all the names that https.listen needs",
                  LOG_STR("names", a->cfg.more_names));
     }
     TRY(tls_client_new(a->cfg.authorities, &a->tls_client, why));

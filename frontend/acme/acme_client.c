@@ -86,7 +86,7 @@ static enum err nonce_fetch(struct acme_client *c)
     TRY(acme_client_get(c, c->urls.new_nonce));
     if (c->nonce[0] == '\0') {
         c->failure_scope = ACME_SCOPE_AUTHORITY;
-        return EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL), "it gives no nonce");
+        return EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL), "its reply contains no nonce");
     }
     return OK;
 }
@@ -143,7 +143,7 @@ static enum err account_find(struct acme_client *c, const char *new_account, con
     TRY(acme_client_post(c, new_account, payload));
     TRY(acme_client_url(c, http_response_field(&c->response, "Location"), c->urls.account));
     if (c->response.status == 201) {
-        log_info("acme.account", "an account was registered, and the authority's terms of service were agreed to",
+        log_info("acme.account", "an ACME account was registered, and the authority's terms of service were accepted",
                  LOG_STR("account", c->urls.account), LOG_STR("terms", terms));
     }
     if (contact_is_ours(c)) {

@@ -3,7 +3,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
-METRIC_GAUGE(metric_leader, "pillarbox_acme_leader", "1 on the frontend that orders certificates");
+METRIC_GAUGE(metric_leader, "pillarbox_acme_leader", "1 on the frontend that currently orders ACME certificates.");
 
 bool acme_holds_lease(const struct acme *a)
 {
@@ -16,7 +16,7 @@ void acme_lease_run(struct acme *a)
     do {
         acme_log_storage_error(a, "keep the lease", lease_renew(&a->lease));
         if (acme_holds_lease(a) && !led) {
-            log_info("acme.leader", "this frontend orders the certificates");
+            log_info("acme.leader", "this frontend is now responsible for ordering certificates");
         }
         led = acme_holds_lease(a);
         metric_set(&metric_leader, led);

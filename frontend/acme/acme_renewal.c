@@ -64,7 +64,7 @@ static void window_follow(struct inquiry *q, const Pb__Setting *setting, const P
         q->again_s = acme_wall_s(a) + a->plan.retry_s;
         return;
     }
-    log_info("acme.window", "the authority has named the time for a renewal", LOG_STR("name", entry->name),
+    log_info("acme.window", "the certificate authority has suggested a renewal time", LOG_STR("name", entry->name),
              LOG_I64("seconds", m.to_s - acme_wall_s(a)),
              LOG_STR("explanation", http_json_text(q->client.json, "explanationURL")));
 }
@@ -199,8 +199,8 @@ static void inquiry_main(void *arg)
         q.again_s = INT64_MAX;
         query_again_in(&q, q.client.retry_after_s > pause_s ? q.client.retry_after_s : pause_s);
         a->renewal.paused_until_s = q.again_s;
-        log_warn("acme.no_window", "the authority cannot be asked when to renew", LOG_SLICE("why", buf_slice(&q.why)),
-                 LOG_ERR(e));
+        log_warn("acme.no_window", "cannot ask the certificate authority when to renew",
+                 LOG_SLICE("why", buf_slice(&q.why)), LOG_ERR(e));
     }
     a->renewal.busy = false;
 }

@@ -23,11 +23,11 @@
 #define ERROR_BYTES 480
 #define WHY_BYTES 4096
 
-#define ORDERS_HELP "Orders of certificates, by how they ended"
+#define ORDERS_HELP "Number of ACME certificate orders, by result."
 METRIC_COUNTER_L(metric_issued, "pillarbox_acme_orders_total", ORDERS_HELP, "result=\"issued\"");
 METRIC_COUNTER_L(metric_failed, "pillarbox_acme_orders_total", ORDERS_HELP, "result=\"failed\"");
 METRIC_COUNTER(metric_elsewhere, "pillarbox_acme_elsewhere_total",
-               "Attempts skipped because the name does not reach this server");
+               "Number of ACME orders skipped because the name does not lead to this server.");
 
 void acme_try_metrics_register(void)
 {
@@ -103,11 +103,11 @@ static enum err end_elsewhere(struct attempt *t, enum err e)
     failure_count(t, ELSEWHERE_PAUSE_S_MAX);
     metric_inc(&metric_elsewhere);
     if (relied_on) {
-        log_warn("acme.elsewhere", "no certificate is ordered", LOG_STR("name", t->next.name),
-                 LOG_STR("why", t->error));
+        log_warn("acme.elsewhere", "no certificate is ordered, because the name does not lead to this server",
+                 LOG_STR("name", t->next.name), LOG_STR("why", t->error));
     } else if (t->next.failures == 1) {
-        log_info("acme.elsewhere", "no certificate is ordered", LOG_STR("name", t->next.name),
-                 LOG_STR("why", t->error));
+        log_info("acme.elsewhere", "no certificate is ordered, because the name does not lead to this server",
+                 LOG_STR("name", t->next.name), LOG_STR("why", t->error));
     }
     return entry_store(t);
 }
@@ -118,7 +118,7 @@ static enum err end_failed(struct attempt *t, int64_t retry_after_s)
     int64_t pause_s = acme_pause_s(t->acme->plan.retry_s, t->next.failures, ACME_DAY_S);
     t->next.next_try_s = now_s + (retry_after_s > pause_s ? retry_after_s : pause_s);
     metric_inc(&metric_failed);
-    log_warn("acme.failed", "an order has failed", LOG_STR("name", t->next.name), LOG_STR("why", t->error),
+    log_warn("acme.failed", "a certificate order has failed", LOG_STR("name", t->next.name), LOG_STR("why", t->error),
              LOG_U64("failures", t->next.failures), LOG_I64("retry_seconds", t->next.next_try_s - now_s));
     return entry_store(t);
 }
@@ -189,7 +189,7 @@ static enum err order_run(struct attempt *t)
     struct acme *a = t->acme;
     TRY(acme_account_key(a, &t->account_key));
     failure_count(t, ACME_DAY_S);
-    t->next.error = (char *)(uintptr_t) "an order has begun, and not ended yet";
+    t->next.error = (char *)(uintptr_t) "an order was started and has not finished yet";
     TRY(entry_store(t));
     SCOPED(acme_client_fini) struct acme_client client;
     acme_client_init(&client, a, buf_slice(&t->account_key), &t->why);

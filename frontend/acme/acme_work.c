@@ -12,7 +12,9 @@
 #include "frontend/net/fiber.h"
 #include "proto/base/metrics.h"
 
-METRIC_GAUGE(metric_due, "pillarbox_acme_due", "Domains and host names that are due to be tried, at the leader");
+METRIC_GAUGE(metric_due, "pillarbox_acme_due",
+             "Number of domains and host names that are due for an ACME order. Reported by the frontend that orders "
+             "certificates.");
 
 static enum err setting_work(const struct acme_worker *w)
 {

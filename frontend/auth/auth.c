@@ -16,11 +16,12 @@
 #define REFUSAL_STEP_MS 50
 #define ARENA_BYTES (64 * 1024)
 
-METRIC_COUNTER_L(metric_ok, "pillarbox_auth_logins_total", "Logins by result", "result=\"ok\"");
-METRIC_COUNTER_L(metric_cached, "pillarbox_auth_logins_total", "Logins by result", "result=\"ok_cached\"");
-METRIC_COUNTER_L(metric_failed, "pillarbox_auth_logins_total", "Logins by result", "result=\"failed\"");
-METRIC_COUNTER_L(metric_throttled, "pillarbox_auth_logins_total", "Logins by result", "result=\"throttled\"");
-METRIC_COUNTER_L(metric_error, "pillarbox_auth_logins_total", "Logins by result", "result=\"error\"");
+METRIC_COUNTER_L(metric_ok, "pillarbox_auth_logins_total", "Number of logins, by result.", "result=\"ok\"");
+METRIC_COUNTER_L(metric_cached, "pillarbox_auth_logins_total", "Number of logins, by result.", "result=\"ok_cached\"");
+METRIC_COUNTER_L(metric_failed, "pillarbox_auth_logins_total", "Number of logins, by result.", "result=\"failed\"");
+METRIC_COUNTER_L(metric_throttled, "pillarbox_auth_logins_total", "Number of logins, by result.",
+                 "result=\"throttled\"");
+METRIC_COUNTER_L(metric_error, "pillarbox_auth_logins_total", "Number of logins, by result.", "result=\"error\"");
 
 /* --- life --- */
 

@@ -15,7 +15,8 @@
 #define TRIES_MAX 20 /* they outlast an election */
 #define ARENA_BYTES (64 * 1024)
 
-METRIC_COUNTER(metric_writes, "pillarbox_auth_last_login_writes_total", "Requests that store the times of logins");
+METRIC_COUNTER(metric_writes, "pillarbox_auth_last_login_writes_total",
+               "Number of storage requests that record users' last login times.");
 
 struct login_note {
     uint64_t account; /* 0: the slot is free */

@@ -197,12 +197,12 @@ enum err auth_master_login(struct auth_attempt *t, const Pb__Setting *master)
 {
     enum err e = master_enter(t, master);
     if (e != OK) {
-        log_info("auth.master_refused", "a master's login was refused", LOG_STR("master", master->name),
+        log_info("auth.master_refused", "a master user's login was refused", LOG_STR("master", master->name),
                  LOG_SLICE("user", t->address), LOG_STR("protocol", login_protocol_name(t->protocol)),
                  LOG_STR("ip", conn_peer_ip(t->conn)), LOG_ERR(e));
         return e;
     }
-    log_info("auth.master_login", "a master has logged in as a user", LOG_STR("master", master->name),
+    log_info("auth.master_login", "a master user has logged in as another user", LOG_STR("master", master->name),
              LOG_STR("user", t->account.name), LOG_STR("protocol", login_protocol_name(t->protocol)),
              LOG_STR("ip", conn_peer_ip(t->conn)));
     return OK;

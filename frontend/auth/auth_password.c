@@ -31,10 +31,10 @@ static void hash_upgrade(struct auth_attempt *t)
     }
     enum err e = auth_password_store(t);
     if (e == OK) {
-        log_info("auth.upgraded", "imported password hash replaced", LOG_STR("user", t->account.name),
+        log_info("auth.upgraded", "an imported password hash was upgraded", LOG_STR("user", t->account.name),
                  LOG_STR("ip", attempt_peer_ip(t, ip)));
     } else if (e != ERR_STALE) {
-        log_warn("auth.upgrade", "imported password hash stays", LOG_STR("user", t->account.name),
+        log_warn("auth.upgrade", "an imported password hash could not be upgraded", LOG_STR("user", t->account.name),
                  LOG_STR("ip", attempt_peer_ip(t, ip)), LOG_ERR(e));
     }
 }

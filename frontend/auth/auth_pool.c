@@ -12,8 +12,8 @@
 #include "proto/base/pool.h"
 #include "proto/base/outage.h"
 
-METRIC_COUNTER(metric_hashes, "pillarbox_auth_hashes_total", "Password hashes computed");
-METRIC_GAUGE(metric_waiting, "pillarbox_auth_queue", "Logins waiting for a hash");
+METRIC_COUNTER(metric_hashes, "pillarbox_auth_hashes_total", "Number of password hashes computed.");
+METRIC_GAUGE(metric_waiting, "pillarbox_auth_queue", "Number of logins waiting for a password hash to be computed.");
 
 /* Beside a busy event loop a hashing thread gets two thirds of its share of a CPU. A larger difference would starve
  * logins on a busy machine. */

@@ -23,8 +23,9 @@ static enum err secret_read(const char *path, uint8_t out[CREDENTIALS_KEY_BYTES]
     TRY(file_read(path, &text, why));
     struct slice secret = slice_trim(buf_slice(&text)); /* an editor's line end makes no other key */
     if (secret.n < SECRET_BYTES_MIN) {
-        (void)!buf_printf(why, "%s: a secret has at least %d characters (openssl rand -base64 48)", path,
-                          SECRET_BYTES_MIN);
+        (void)!buf_printf(
+            why, "%s: the secret must have at least %d characters; generate one with `openssl rand -base64 48`", path,
+            SECRET_BYTES_MIN);
         return ERR_INVAL;
     }
     credentials_key(secret, out);
@@ -40,7 +41,8 @@ enum err auth_key_load(const char *path, uint8_t out[CREDENTIALS_KEY_BYTES], boo
         return OK;
     }
     if (named) {
-        log_warn("auth.no_key", "there is no such key file: this frontend remembers its logins for itself",
+        log_warn("auth.no_key",
+                 "the key file does not exist, so this frontend does not share its cache of verified logins",
                  LOG_STR("file", path));
     }
     rng_fill(rng_system(), out, CREDENTIALS_KEY_BYTES);

@@ -284,12 +284,12 @@ const char *hash_problem(enum err e)
         return "does not name its scheme";
     }
     if (e == ERR_UNSUPPORTED) {
-        return "is of a scheme that is not taken";
+        return "uses a scheme that is not supported";
     }
     if (e == ERR_LIMIT) {
-        return "asks for more time or memory than a login may take";
+        return "needs more time or memory than a login may use";
     }
-    return "is cut or garbled";
+    return "is truncated or malformed";
 }
 
 /* Of the methods of crypt(3) only DES has too short a salt, and only it has no "$". */

@@ -270,7 +270,7 @@ static enum err autoconfig_serve(struct http_exchange *x)
         return http_respond_text(x, 404, "not found\n");
     }
     if (e == ERR_INVAL) {
-        return http_respond_text(x, 400, "this is no mail address or domain\n");
+        return http_respond_text(x, 400, "this is not a valid mail address or domain\n");
     }
     TRY(http_answer_field(x, "Retry-After", "10"));
     return http_respond_text(x, 503, "try again later\n");

@@ -8,7 +8,7 @@
 #define LOST_CHECK_MS 250
 
 METRIC_COUNTER(metric_cut, "pillarbox_backend_cut_total",
-               "Storage calls taken back from a node that stopped answering or leading");
+               "Number of storage calls cancelled because their node stopped responding or lost leadership.");
 
 static void answer_is_late(const struct attempt *a)
 {

@@ -25,12 +25,14 @@
 #define RISE_PAUSE_MS 25
 #define MAP_ARENA_BYTES (8 * 1024 * 1024)
 
-METRIC_COUNTER(metric_calls, "pillarbox_backend_calls_total", "Storage calls by this frontend");
-METRIC_COUNTER(metric_retries, "pillarbox_backend_retries_total", "Storage calls sent again with the same request id");
+METRIC_COUNTER(metric_calls, "pillarbox_backend_calls_total", "Number of storage calls made by this frontend.");
+METRIC_COUNTER(metric_retries, "pillarbox_backend_retries_total",
+               "Number of storage calls retried with the same request id.");
 METRIC_COUNTER(metric_moved, "pillarbox_backend_moved_total",
-               "Storage calls sent again to the shard that their account has moved to");
-METRIC_COUNTER(metric_failed, "pillarbox_backend_unavailable_total", "Storage calls given up at their deadline");
-METRIC_HISTOGRAM(metric_latency, "pillarbox_backend_seconds", "Duration of storage calls, retries included");
+               "Number of storage calls redirected because their account has moved to another shard.");
+METRIC_COUNTER(metric_failed, "pillarbox_backend_unavailable_total",
+               "Number of storage calls that failed because their deadline passed.");
+METRIC_HISTOGRAM(metric_latency, "pillarbox_backend_seconds", "Duration of storage calls, including retries.");
 
 struct call {
     struct backend *backend;

@@ -48,7 +48,7 @@ enum err gateway_link_open(struct gateway_link *g, const char *url, const struct
                        errno == ENOENT ? " (no node runs on this data directory)" : "");
     }
     if (tls == NULL && rpc_url_is_tcp(url) && wants_tls(url)) {
-        return EXPLAIN(why, ERR_TLS, "%s wants TLS", url);
+        return EXPLAIN(why, ERR_TLS, "%s requires TLS", url);
     }
     g->url = mem_strdup(url);
     TRY_ALLOC(g->url);

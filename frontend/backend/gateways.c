@@ -112,7 +112,7 @@ static void gateways_watch(void *arg)
         if (lost && !logged) {
             log_warn("backend.gateways_lost", "no storage node answers and knows a leader");
         } else if (logged && !lost) {
-            log_info("backend.gateways_back", "storage answers again");
+            log_info("backend.gateways_back", "storage is reachable again");
         }
         logged = lost;
     } while (job_sleep(&g->job, pause_ms) == OK);
@@ -184,7 +184,7 @@ static enum err gateways_start(struct gateways *g, struct slice urls, const stru
         g->n++;
     }
     if (g->n == 0) {
-        return EXPLAIN(why, ERR_INVAL, "no storage node is named");
+        return EXPLAIN(why, ERR_INVAL, "no storage node is configured");
     }
     g->outage_since_ms = clock_mono_ms(clock_system());
     return job_start(&g->job, "pb-gateways", gateways_watch, g);

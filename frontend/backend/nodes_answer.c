@@ -95,8 +95,8 @@ static void clock_absorb(struct nodes *m, const struct node *n, const Pb__ReadMa
     if (off != m->clock_told && !m->cfg.of_gateway) {
         m->clock_told = off;
         log_warn(off ? "frontend.clock_off" : "frontend.clock_right",
-                 off ? "this machine's clock is off; requests carry the cluster's time"
-                     : "this machine's clock is right again",
+                 off ? "this machine's clock differs from the cluster's time; requests use the cluster's time instead"
+                     : "this machine's clock agrees with the cluster's time again",
                  LOG_I64("ahead_ms", ahead));
     }
 }

@@ -93,7 +93,8 @@ static void choose_first(struct nodes *m, const struct party *best, uint64_t now
         nodes_poke(m);
     } else if (!m->undecided_told && now_ms - m->best_ms >= WAIT_MS && best->first != NULL) {
         m->undecided_told = true;
-        log_warn("frontend.undecided", "no cluster is named by most of frontend.storage; waiting for more nodes",
+        log_warn("frontend.undecided",
+                 "no majority of the nodes in frontend.storage has reported the same cluster; waiting for more nodes",
                  LOG_STR("rpc", best->first->rpc));
     }
 }
@@ -106,7 +107,8 @@ static void choose_again(struct nodes *m, const struct party *best, uint64_t now
     const bool gone = ours.nodes == 0 && is_credible(m, best, now_ms - m->best_ms);
     if (!m->replaced && now_ms - m->best_ms >= WAIT_MS && (outvoted || gone)) {
         __atomic_store_n(&m->replaced, true, __ATOMIC_RELEASE);
-        log_warn("frontend.cluster_replaced", "the storage nodes are another cluster now; this process starts again",
+        log_warn("frontend.cluster_replaced",
+                 "the storage nodes now belong to a different cluster; restarting this process",
                  LOG_STR("rpc", best->first->rpc));
     }
 }

@@ -62,7 +62,8 @@ void nodes_ip_rotate(struct node *n)
     const bool stood_in = n->listed;
     if (stands_in && !n->listed) {
         if (!n->map->cfg.of_gateway) {
-            log_info("frontend.node_ip", "a node's name does not lead to it yet; it is called at its IP address",
+            log_info("frontend.node_ip",
+                     "a storage node is not reachable by its name yet; using its IP address instead",
                      LOG_U64("node", n->id), LOG_STR("rpc", named->rpc), LOG_STR("ip", n->rpc));
         }
         /* In this order the node always has a slot. */

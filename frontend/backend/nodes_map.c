@@ -10,7 +10,8 @@
 #define TOLD_MS 10000
 #define WHY_BYTES_MAX 512
 
-METRIC_COUNTER(metric_routes, "pillarbox_route_changes_total", "Changes of a shard's leader that were observed");
+METRIC_COUNTER(metric_routes, "pillarbox_route_changes_total",
+               "Number of changes of a shard's leader that this process has observed.");
 
 /* --- nodes --- */
 
@@ -21,8 +22,8 @@ static void open_failed(struct nodes *m, const Pb__NodeRow *row, enum err e, con
         return;
     }
     m->open_told_ms = now;
-    log_warn("frontend.node", "a node's addresses cannot be used", LOG_U64("node", row->node), LOG_STR("rpc", row->rpc),
-             LOG_STR("events", row->events), LOG_SLICE("why", buf_slice(why)), LOG_ERR(e));
+    log_warn("frontend.node", "a storage node's addresses cannot be used", LOG_U64("node", row->node),
+             LOG_STR("rpc", row->rpc), LOG_STR("events", row->events), LOG_SLICE("why", buf_slice(why)), LOG_ERR(e));
 }
 
 /* The slot with the row's own address, or the seed in this process, which needs none. */

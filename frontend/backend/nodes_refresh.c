@@ -23,7 +23,7 @@
 #define ARENA_BYTES (8 * 1024 * 1024)
 
 METRIC_COUNTER(metric_circuits, "pillarbox_circuit_opens_total",
-               "Times that a connected storage node stopped answering");
+               "Number of times that a connected storage node stopped responding.");
 
 static void probe_done(struct rpc_call *c)
 {
@@ -78,7 +78,8 @@ static void circuit_close(struct node *n)
     if (n->circuit) {
         __atomic_store_n(&n->circuit, false, __ATOMIC_RELEASE);
         if (!n->map->cfg.of_gateway) {
-            log_info("frontend.circuit", "the node answers again", LOG_U64("node", n->id), LOG_STR("rpc", n->rpc));
+            log_info("frontend.circuit", "a storage node is responding again", LOG_U64("node", n->id),
+                     LOG_STR("rpc", n->rpc));
         }
     }
 }
@@ -89,7 +90,8 @@ static void circuit_check(struct node *n, uint64_t now)
         __atomic_store_n(&n->circuit, true, __ATOMIC_RELEASE);
         metric_inc(&metric_circuits);
         if (!n->map->cfg.of_gateway) {
-            log_warn("frontend.circuit", "the node does not answer", LOG_U64("node", n->id), LOG_STR("rpc", n->rpc));
+            log_warn("frontend.circuit", "a storage node is not responding", LOG_U64("node", n->id),
+                     LOG_STR("rpc", n->rpc));
         }
     }
 }

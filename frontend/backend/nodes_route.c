@@ -9,7 +9,7 @@
 #define LEVEL_DUE_MS 3000 /* a new cluster's first node raises the level at its next tick, within a second */
 
 METRIC_COUNTER(metric_not_leader, "pillarbox_route_not_leader_total",
-               "Storage calls that went to a node that does not lead the shard");
+               "Number of storage calls sent to a node that was not the shard's leader.");
 
 static const struct shard_route *route_of(const struct nodes *m, struct shard_id shard)
 {

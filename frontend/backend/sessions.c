@@ -21,7 +21,7 @@
 #define UPDATE_MS 2000
 #define ENDED_BYTES_MAX (32 * 1024) /* of a shard in a round; with more its list is told anew */
 
-METRIC_GAUGE(metric_sessions, "pillarbox_sessions", "Logged-in sessions, as last told to storage");
+METRIC_GAUGE(metric_sessions, "pillarbox_sessions", "Number of logged-in sessions, as last reported to storage.");
 
 /* --- life --- */
 

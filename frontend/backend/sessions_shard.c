@@ -4,16 +4,18 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
-METRIC_COUNTER(metric_updates, "pillarbox_session_reports_total", "Calls that tell storage of sessions");
+METRIC_COUNTER(metric_updates, "pillarbox_session_reports_total",
+               "Number of calls that report this process's sessions to storage.");
 METRIC_COUNTER(metric_ended, "pillarbox_sessions_ended_total",
-               "Sessions ended by a new password, a disabled or removed user, or an operator");
+               "Number of sessions ended because the password changed, the user was disabled or removed, or an "
+               "operator ended them.");
 
 void session_end(struct session *s)
 {
     if (!s->ending) {
         s->ending = true;
         metric_inc(&metric_ended);
-        log_info("session.ended", "the login is not good any more", LOG_STR("user", s->text),
+        log_info("session.ended", "a session was ended because its login is no longer valid", LOG_STR("user", s->text),
                  LOG_STR("protocol", s->protocol), LOG_STR("ip", s->address));
     }
     conn_end(s->conn);

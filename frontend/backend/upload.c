@@ -16,9 +16,9 @@
 #define RESERVE_SLACK (128u * 1024) /* room for trace headers, and for a SIZE= that was a guess */
 
 METRIC_COUNTER(metric_octets, "pillarbox_upload_octets_total",
-               "Uncompressed bytes of mail sent to storage, counted once per shard");
+               "Uncompressed bytes of mail sent to storage, counted once per shard.");
 METRIC_COUNTER(metric_bytes, "pillarbox_upload_sent_bytes_total",
-               "Bytes of mail sent to storage, after compression and with metadata");
+               "Bytes of mail sent to storage, after compression and including metadata.");
 
 enum form { FORM_OPEN, FORM_PLAIN, FORM_PACKED };
 

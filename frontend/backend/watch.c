@@ -23,8 +23,9 @@
 #define CHANGES_MIN 8
 #define CHANGES_MAX 256
 
-METRIC_COUNTER(metric_hints, "pillarbox_hints_total", "Change hints received");
-METRIC_GAUGE(metric_watches, "pillarbox_watches", "Sessions watching an account");
+METRIC_COUNTER(metric_hints, "pillarbox_hints_total",
+               "Number of account change notifications (hints) received from storage.");
+METRIC_GAUGE(metric_watches, "pillarbox_watches", "Number of sessions that are watching an account for changes.");
 
 static struct stripe *stripe_of(struct watch_registry *r, struct account_id a)
 {

@@ -38,8 +38,9 @@
 #define NEGATIVE_TTL_S_MAX 300
 #define HOST_TTL_S 10 /* /etc/hosts has no TTL, and a service's pods come and go */
 
-METRIC_COUNTER(metric_questions, "pillarbox_dns_questions_total", "DNS look-ups that the cache could not answer");
-METRIC_COUNTER(metric_failures, "pillarbox_dns_failures_total", "DNS look-ups that timed out or failed");
+METRIC_COUNTER(metric_questions, "pillarbox_dns_questions_total",
+               "Number of DNS look-ups that the cache could not answer.");
+METRIC_COUNTER(metric_failures, "pillarbox_dns_failures_total", "Number of DNS look-ups that timed out or failed.");
 
 struct dns_channel {
     ares_channel ares;
@@ -323,7 +324,8 @@ static enum err servers_set(struct dns_channel *c, struct slice list, struct buf
     }
     for (size_t i = 0; list.n > 0; i++) {
         if (i == DNS_SERVERS_MAX || server_parse(piece_take(&list, ','), &servers[i]) != OK) {
-            return EXPLAIN(why, ERR_INVAL, "dns.servers takes up to %d IP addresses, as in \"127.0.0.1:5353, ::1\"",
+            return EXPLAIN(why, ERR_INVAL,
+                           "dns.servers must be a list of up to %d IP addresses, as in \"127.0.0.1:5353, ::1\"",
                            DNS_SERVERS_MAX);
         }
         if (i > 0) {

@@ -6,8 +6,8 @@
 #define PAUSE_MS 5000
 #define LOG_PAUSE_MS 60000
 #define REMEDY                                                                                                         \
-    "see the resolver's own log. It needs a way out to port 53, or a forward-zone in unbound.conf to a resolver that " \
-    "passes DNSSEC on. Or name another resolver in dns.servers"
+    "check the resolver's own log. The resolver needs outbound access to port 53, or a forward-zone in unbound.conf "  \
+    "to a resolver that passes DNSSEC records on. Alternatively, set another resolver in dns.servers"
 
 bool dns_probe_begin(struct dns_probe *p, uint64_t now_ms, uint64_t timeout_ms)
 {

@@ -29,13 +29,15 @@ struct kind {
     {                                                                                                                  \
         .type = (TYPE), .name = (NAME), .help = (HELP), .labels = "filter=\"" #KIND "\""                               \
     }
-#define KIND(KIND)                                                                                                     \
-    {                                                                                                                  \
-#KIND, KIND##_scan,                                                                                            \
-            KIND_METRIC(METRIC_TYPE_HISTOGRAM, "pillarbox_filter_seconds", "Time that a filter took for a message",    \
-                        KIND),                                                                                         \
-            KIND_METRIC(METRIC_TYPE_COUNTER, "pillarbox_filter_failures_total",                                        \
-                        "Messages without a verdict, also those skipped while the filter was down", KIND)              \
+#define KIND(KIND)                                                                                                               \
+    {                                                                                                                            \
+#KIND, KIND##_scan,                                                                                                      \
+            KIND_METRIC(METRIC_TYPE_HISTOGRAM, "pillarbox_filter_seconds",                                                       \
+                        "Time that a content filter took to check a message.", KIND),                                            \
+            KIND_METRIC(                                                                                                         \
+                METRIC_TYPE_COUNTER, "pillarbox_filter_failures_total",                                                          \
+                "Number of messages for which a filter returned no verdict, including those skipped while the filter was down.", \
+                KIND)                                                                                                            \
     }
 
 static struct kind milter_kind = KIND(milter);
@@ -79,8 +81,9 @@ static enum err milters_add(struct filters *f, const struct filter_config *cfg, 
         struct filter_server server;
         enum err e = f->n < MILTERS_MAX ? filter_server_parse(text, &f->arena, &server) : ERR_INVAL;
         if (e != OK) {
-            return EXPLAIN(why, e, "milter.servers: '%.*s' is not host:port or unix:/PATH, or there are more than %d",
-                           (int)text.n, (const char *)text.p, MILTERS_MAX);
+            return EXPLAIN(
+                why, e, "milter.servers: '%.*s' is not host:port or unix:/PATH, or the list has more than %d servers",
+                (int)text.n, (const char *)text.p, MILTERS_MAX);
         }
         filter_add(f, &milter_kind, cfg, &server);
     }
@@ -95,7 +98,7 @@ static enum err rspamd_add(struct filters *f, const struct filter_config *cfg, s
     }
     enum err e = filter_server_parse_url(slice_str(cfg->servers), RSPAMD_PORT, &f->arena, &server);
     if (e != OK) { /* not quoted: it may have a password */
-        return EXPLAIN(why, e, "rspamd.url is not http://HOST:PORT");
+        return EXPLAIN(why, e, "rspamd.url must have the form http://HOST:PORT");
     }
     filter_add(f, &rspamd_kind, cfg, &server);
     return OK;
@@ -141,11 +144,11 @@ static void breaker_log(struct filter *one, bool succeeded)
 {
     enum breaker_change change = breaker_record(&one->breaker, succeeded, clock_mono_ms(clock_system()));
     if (change == BREAKER_OPENED) {
-        log_error("filter.down", "a filter fails, and is asked only now and then until it answers",
+        log_error("filter.down", "a filter keeps failing; it is only probed occasionally until it responds",
                   LOG_STR("filter", one->kind->name), LOG_STR("server", one->server.name),
                   LOG_STR("mail", one->cfg.fail_open ? "accepted" : "deferred"));
     } else if (change == BREAKER_CLOSED) {
-        log_info("filter.up", "a filter answers again", LOG_STR("filter", one->kind->name),
+        log_info("filter.up", "a filter is responding again", LOG_STR("filter", one->kind->name),
                  LOG_STR("server", one->server.name));
     }
 }
@@ -182,7 +185,7 @@ static enum err call_make(struct filters *f, struct filter *one, const struct fi
     dial_free(call.dial);
     metric_observe_us(&one->kind->seconds, clock_perf_us() - begin_us);
     if (e != OK) {
-        log_warn("filter.failed", "a filter did not judge a message", LOG_STR("filter", one->kind->name),
+        log_warn("filter.failed", "a filter failed to check a message", LOG_STR("filter", one->kind->name),
                  LOG_STR("server", one->server.name), LOG_STR("id", mail->id), LOG_STR("ip", mail->ip),
                  LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }

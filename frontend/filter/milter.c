@@ -73,7 +73,7 @@ static enum err follow(struct dialogue *d, const struct milter_packet *answer)
     } else if (answer->reply == MILTER_DISCARD) {
         d->out->action = FILTER_DISCARD;
     } else if (answer->reply != MILTER_ACCEPT) {
-        return EXPLAIN(d->link.why, ERR_HERE(ERR_PROTOCOL), "it has sent a packet out of turn");
+        return EXPLAIN(d->link.why, ERR_HERE(ERR_PROTOCOL), "the milter sent an unexpected packet");
     }
     return OK;
 }
@@ -160,7 +160,7 @@ static enum err send_recipients(struct dialogue *d)
         if (refusal.action != FILTER_DEFER) {
             milter_packet_refusal(&answer, &refusal);
         }
-        milter_text_append(d->out->note, slice_str(refused++ == 0 ? "refused in vain: " : ", "));
+        milter_text_append(d->out->note, slice_str(refused++ == 0 ? "refusal ignored for: " : ", "));
         milter_text_append(d->out->note, slice_str(d->mail->recipients[i]));
     }
     if (refusal.action == FILTER_DEFER || refused == d->mail->n_recipients) {

@@ -84,7 +84,7 @@ enum err milter_draft_commit(struct milter_draft *d, struct buf *why)
 {
     const struct spooled_message before = *d->original;
     if (d->failure != OK) {
-        return EXPLAIN(why, d->failure, "its change of %s cannot be made", d->wrong);
+        return EXPLAIN(why, d->failure, "the milter's change of %s cannot be applied", d->wrong);
     }
     if (d->field_changes > 0) {
         d->original->header = d->copy.header;

@@ -78,7 +78,7 @@ static enum err link_take(struct milter_link *l, struct milter_packet *out)
     struct slice input = dial_peek(l->call->dial);
     struct slice rest = input;
     if (milter_packet_take(&rest, out) != OK) {
-        return EXPLAIN(l->why, ERR_HERE(ERR_PROTOCOL), "its reply is no packet of a milter");
+        return EXPLAIN(l->why, ERR_HERE(ERR_PROTOCOL), "the reply is not a valid milter packet");
     }
     l->taken_bytes = input.n - rest.n;
     return OK;
@@ -130,8 +130,8 @@ enum err milter_link_negotiate(struct milter_link *l)
         return EXPLAIN(l->why, e, ", before it had agreed to the actions on offer");
     }
     if (p.reply != MILTER_OPTIONS || p.version < VERSION_OLDEST || p.version > VERSION_NEWEST) {
-        return EXPLAIN(l->why, ERR_HERE(ERR_PROTOCOL), "it does not speak a version from %d to %d", VERSION_OLDEST,
-                       VERSION_NEWEST);
+        return EXPLAIN(l->why, ERR_HERE(ERR_PROTOCOL), "the milter does not support a protocol version from %d to %d",
+                       VERSION_OLDEST, VERSION_NEWEST);
     }
     l->steps = p.steps;
     if (p.version < VERSION_WITH_DATA) {

@@ -29,7 +29,8 @@
 
 #define LEARN_JOBS_COUNTER(result)                                                                                     \
     METRIC_COUNTER_L(learn_jobs_##result, "pillarbox_rspamd_lessons_total",                                            \
-                     "Messages that users moved into or out of Junk", "result=\"" #result "\"")
+                     "Number of messages that users moved into or out of Junk for Rspamd to learn, by result.",        \
+                     "result=\"" #result "\"")
 LEARN_JOBS_COUNTER(spam);
 LEARN_JOBS_COUNTER(ham);
 LEARN_JOBS_COUNTER(skipped);
@@ -128,7 +129,7 @@ static void log_failure(struct rspamd_learn *t, const struct rspamd_learn_readin
 {
     if (!fiber_job_stopping(&t->job) && loop_mono_ms(t->job.loop) >= t->logged_ms) {
         t->logged_ms = loop_mono_ms(t->job.loop) + LOG_EVERY_MS;
-        log_warn("rspamd.learn", "Rspamd cannot be taught", LOG_STR("server", t->controller.name),
+        log_warn("rspamd.learn", "cannot train Rspamd with a message", LOG_STR("server", t->controller.name),
                  LOG_STR("user", r->account.name), LOG_SLICE("why", why), LOG_ERR(e));
     }
 }
@@ -227,7 +228,7 @@ static enum err url_parse(const char *url, struct arena *arena, struct filter_se
 {
     enum err e = filter_server_parse_url(slice_str(url), CONTROLLER_PORT, arena, out);
     if (e != OK) { /* not quoted: it may have a password */
-        return EXPLAIN(why, e, "rspamd.controller_url is not http://HOST:PORT");
+        return EXPLAIN(why, e, "rspamd.controller_url must have the form http://HOST:PORT");
     }
     return OK;
 }

@@ -281,7 +281,7 @@ static enum err write_source(struct fetch *f, const struct http_source *source)
         struct slice piece;
         TRY(source->read(source->user, offset, &piece));
         if (piece.n == 0 || piece.n > source->bytes - offset) {
-            return EXPLAIN(f->why, ERR_HERE(ERR_CORRUPT), "the content has another length than was announced");
+            return EXPLAIN(f->why, ERR_HERE(ERR_CORRUPT), "the content's length differs from the announced length");
         }
         TRY(dial_write(f->dial, piece));
         offset += piece.n;

@@ -94,7 +94,7 @@ static enum err fields_check(struct http_request *r)
     }
     for (size_t i = 0; i < sizeof(single) / sizeof(single[0]); i++) {
         if (fields_named(r->fields, single[i]) > 1) {
-            return request_refuse(r, 400, "A header field that may stand once stands twice.");
+            return request_refuse(r, 400, "A header field that may appear only once appears twice.");
         }
     }
     return OK;
@@ -104,13 +104,13 @@ static enum err fields_check(struct http_request *r)
 static enum err host_field_read(struct http_request *r, bool http_1_1)
 {
     if (http_1_1 && fields_named(r->fields, "Host") == 0) {
-        return request_refuse(r, 400, "HTTP/1.1 needs the field Host.");
+        return request_refuse(r, 400, "HTTP/1.1 requires the Host header field.");
     }
     if (r->host.n == 0) {
         r->host = http_request_field(r, "Host");
     }
     if (!is_printable_without(r->host, "\"#,/<>?@\\^`{|}")) {
-        return request_refuse(r, 400, "The host is no host name.");
+        return request_refuse(r, 400, "The host is not a valid host name.");
     }
     return OK;
 }
@@ -121,16 +121,16 @@ static enum err framing_read(struct http_request *r, bool http_1_1)
     const bool has_length = fields_named(r->fields, "Content-Length") > 0;
     if (fields_named(r->fields, "Transfer-Encoding") > 0) {
         if (has_length || !http_1_1) {
-            return request_refuse(r, 400, "Transfer-Encoding goes neither with Content-Length nor with HTTP/1.0.");
+            return request_refuse(r, 400, "Transfer-Encoding cannot be combined with Content-Length or with HTTP/1.0.");
         }
         if (!slice_ieq_str(http_request_field(r, "Transfer-Encoding"), "chunked")) {
-            return request_refuse(r, 501, "The only Transfer-Encoding is chunked.");
+            return request_refuse(r, 501, "The only supported Transfer-Encoding is chunked.");
         }
         http_body_in_chunks(&r->framing, HTTP_HEAD_BYTES_MAX + r->body.limit_bytes);
         return OK;
     }
     if (has_length && slice_u64(http_request_field(r, "Content-Length"), &length) != OK) {
-        return request_refuse(r, 400, "Content-Length is no number.");
+        return request_refuse(r, 400, "Content-Length is not a number.");
     }
     if (length > r->body.limit_bytes) {
         return request_refuse(r, 413, TOO_LARGE);
@@ -145,7 +145,7 @@ static enum err wishes_read(struct http_request *r)
     r->keep_alive = !http_field_lists(r->fields, "Connection", "close");
     r->expects_continue = slice_ieq_str(expect, "100-continue");
     if (expect.n > 0 && !r->expects_continue) {
-        return request_refuse(r, 417, "The only expectation is 100-continue.");
+        return request_refuse(r, 417, "The only supported Expect value is 100-continue.");
     }
     return OK;
 }
@@ -166,7 +166,7 @@ static enum err head_parse(struct http_request *r)
     }
     const bool http_1_1 = slice_eq_str(version, "HTTP/1.1");
     if (!http_1_1 && !slice_eq_str(version, "HTTP/1.0")) {
-        return request_refuse(r, 505, "This server speaks HTTP/1.1.");
+        return request_refuse(r, 505, "This server supports only HTTP/1.0 and HTTP/1.1.");
     }
     r->fields = lines;
     TRY(fields_check(r));
@@ -185,7 +185,7 @@ static enum err head_append(struct http_request *r, struct slice *input)
 {
     const struct slice part = slice_sub(*input, 0, slice_find(*input, '\n') + 1);
     if (r->head.len == 0 && !http_token_valid(slice_sub(part, 0, 1))) {
-        return request_refuse(r, 400, "This is no HTTP request."); /* TLS, perhaps, which may never end a line */
+        return request_refuse(r, 400, "This is not an HTTP request."); /* TLS, perhaps, which may never end a line */
     }
     if (part.n > HTTP_HEAD_BYTES_MAX - r->head.len) {
         if (slice_find(buf_slice(&r->head), '\n') == r->head.len) {

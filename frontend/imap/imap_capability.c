@@ -247,7 +247,7 @@ enum err imap_hidden_check(const char *hidden, struct buf *why)
         if (slice_ieq_str(word, "IMAP4rev1") || slice_ieq_str(word, "LOGINDISABLED")) {
             fault = "cannot be hidden";
         } else if (!imap_capability_exists(word)) {
-            fault = "is no capability of this program";
+            fault = "is not a capability of this server";
         }
         if (fault != NULL) {
             return EXPLAIN(why, ERR_INVAL, "imap.hide_capabilities: '%.*s' %s", (int)word.n, (const char *)word.p,

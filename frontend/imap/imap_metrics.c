@@ -9,12 +9,13 @@
 
 #define COMMANDS_MAX 64
 
-METRIC_GAUGE(sessions, "pillarbox_imap_sessions", "IMAP connections now");
-METRIC_COUNTER_L(logins_ok, "pillarbox_imap_logins_total", "IMAP logins by result", "result=\"ok\"");
-METRIC_COUNTER_L(logins_failed, "pillarbox_imap_logins_total", "IMAP logins by result", "result=\"failed\"");
+METRIC_GAUGE(sessions, "pillarbox_imap_sessions", "Number of open IMAP connections.");
+METRIC_COUNTER_L(logins_ok, "pillarbox_imap_logins_total", "Number of IMAP logins, by result.", "result=\"ok\"");
+METRIC_COUNTER_L(logins_failed, "pillarbox_imap_logins_total", "Number of IMAP logins, by result.",
+                 "result=\"failed\"");
 /* Each command has a copy of this one. */
-METRIC_HISTOGRAM_L(any_command, "pillarbox_imap_command_seconds", "Time from a complete command to its tagged reply",
-                   "command=\"\"");
+METRIC_HISTOGRAM_L(any_command, "pillarbox_imap_command_seconds",
+                   "Time from receiving a complete IMAP command to sending its tagged reply.", "command=\"\"");
 
 static struct metric commands[COMMANDS_MAX];
 static char labels[COMMANDS_MAX][48];

@@ -208,7 +208,7 @@ static void session_drained(struct imap_session *s)
 static void check_ends(struct imap_session *s)
 {
     if (s->state == IMAP_STATE_NOT_AUTHENTICATED && loop_mono_ms(conn_loop(s->conn)) > s->login_by_ms) {
-        imap_bye(s, "Log in sooner", "login timeout");
+        imap_bye(s, "Login timed out", "login timeout");
     } else if (conn_draining(s->conn) && imap_frame_idle(&s->frame)) {
         session_drained(s);
     }

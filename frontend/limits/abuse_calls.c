@@ -4,7 +4,7 @@
 #include "proto/base/metrics.h"
 
 METRIC_COUNTER(metric_failed, "pillarbox_guard_exchanges_failed_total",
-               "Exchanges of counts and notes about clients with storage that failed");
+               "Number of failed exchanges of abuse counters, allowlist records and greylist records with storage.");
 
 uint32_t abuse_calls_shards(const struct backend *b)
 {

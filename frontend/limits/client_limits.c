@@ -11,7 +11,7 @@
         .topic = (abuse_topic), .window_ms = (window), .name = (word), .refusals = {                                   \
             .type = METRIC_TYPE_COUNTER,                                                                               \
             .name = "pillarbox_guard_limited_total",                                                                   \
-            .help = "Refusals of clients that are over a limit",                                                       \
+            .help = "Number of times that a client was refused for exceeding a limit, by limit.",                      \
             .labels = "limit=\"" word "\""                                                                             \
         }                                                                                                              \
     }
@@ -135,7 +135,7 @@ static void refusal_log(struct client_limits *l, const struct client *c, const s
         .window_ms = COUNT_MINUTE_MS};
     metric_inc(&measures[m->measure].refusals);
     if (counters_add(l->counters, &lines, clock_mono_ms(clock_system())) == 1) {
-        log_info("guard.limited", "a client is over a limit", LOG_STR("ip", network_address_text(&c->address, ip)),
+        log_info("guard.limited", "a client has exceeded a limit", LOG_STR("ip", network_address_text(&c->address, ip)),
                  LOG_U64("account", c->user.v), LOG_STR("limit", measures[m->measure].name),
                  LOG_STR("by", subject_names[m->subjects[i]]), LOG_U64("max", m->counts[i].limit));
     }

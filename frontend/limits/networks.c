@@ -125,13 +125,13 @@ enum err networks_parse(const char *text, struct networks *out, struct buf *why)
             continue;
         }
         if (out->n == NETWORKS_MAX) {
-            (void)!buf_printf(why, "more than %d networks", NETWORKS_MAX);
+            (void)!buf_printf(why, "at most %d networks can be listed", NETWORKS_MAX);
             return ERR_LIMIT;
         }
         enum err e = network_parse(piece, &out->list[out->n].address, &out->list[out->n].bits);
         if (e != OK) {
-            (void)!buf_printf(why, "'%.*s' is no network (10.0.0.0/8, 2001:db8::/32)", (int)piece.n,
-                              (const char *)piece.p);
+            (void)!buf_printf(why, "'%.*s' is not a valid network; examples are 10.0.0.0/8 and 2001:db8::/32",
+                              (int)piece.n, (const char *)piece.p);
             return e;
         }
         out->n++;

@@ -13,7 +13,7 @@
 #define CORRECTION_MS 3000 /* a client or a report waits meanwhile */
 
 METRIC_COUNTER(metric_holds, "pillarbox_limit_holds_total",
-               "Accounts that were held because their mail exceeded a limit");
+               "Number of times that an account's outgoing mail was put on hold for exceeding a sending limit.");
 
 /* The limits that apply to the users of a domain. `count` names the totals that have one. */
 struct policy {
@@ -143,8 +143,8 @@ static enum err totals_correct(struct backend *b, const Pb__OpSendCount *count)
 static void log_uncorrected(const Pb__QueueMessage *message, enum err e)
 {
     if (e != OK) {
-        log_warn("limit.count", "the totals of a domain could not be corrected", LOG_STR("user", message->originator),
-                 LOG_STR("id", message->id), LOG_ERR(e));
+        log_warn("limit.count", "a domain's sending totals could not be corrected",
+                 LOG_STR("user", message->originator), LOG_STR("id", message->id), LOG_ERR(e));
     }
 }
 
@@ -353,6 +353,6 @@ void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint
 void send_limits_log_held(const Pb__QueueMessage *message, const char *reason)
 {
     metric_inc(&metric_holds);
-    log_warn("limit.held", "an account's mail is held: see `pillarbox ctl queue status`",
+    log_warn("limit.held", "an account's outgoing mail is held; see `pillarbox ctl queue status`",
              LOG_STR("user", message->originator), LOG_STR("id", message->id), LOG_STR("reason", reason));
 }

@@ -7,8 +7,9 @@
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 
-METRIC_COUNTER(metric_logins, "pillarbox_managesieve_logins_total", "ManageSieve logins");
-METRIC_COUNTER(metric_login_failures, "pillarbox_managesieve_login_failures_total", "ManageSieve logins that failed");
+METRIC_COUNTER(metric_logins, "pillarbox_managesieve_logins_total", "Number of successful ManageSieve logins.");
+METRIC_COUNTER(metric_login_failures, "pillarbox_managesieve_login_failures_total",
+               "Number of failed ManageSieve logins.");
 
 void managesieve_login_forget(struct managesieve_session *s)
 {
@@ -117,7 +118,7 @@ enum err managesieve_login_respond(struct managesieve_session *s, struct slice b
     }
     enum err e = sasl_respond(&s->sasl, buf_slice(&response), &login);
     if (e != OK) {
-        return managesieve_reply_bad(s, "The response does not fit the mechanism");
+        return managesieve_reply_bad(s, "The response is not valid for this mechanism");
     }
     if (!login.complete) {
         return managesieve_login_challenge(s);

@@ -11,9 +11,9 @@
 #define UNCHARGED_BYTES (32 * 1024)
 
 METRIC_COUNTER(metric_changes, "pillarbox_managesieve_changes_total",
-               "Scripts that were stored, activated, renamed or deleted by ManageSieve");
+               "Number of scripts stored, activated, renamed or deleted through ManageSieve.");
 METRIC_COUNTER(metric_invalid, "pillarbox_managesieve_invalid_scripts_total",
-               "Scripts that ManageSieve refused for a mistake in them");
+               "Number of scripts that ManageSieve refused because they contain an error.");
 
 static uint64_t charged_bytes; /* of all sessions; atomic */
 

@@ -13,7 +13,8 @@
 #define LOGGED_IN_BYTES_MAX (SIEVE_SCRIPT_BYTES_MAX + SIEVE_NAME_BYTES_MAX)
 #define LOGGED_IN_SKIP_BYTES_MAX (64 * SIEVE_SCRIPT_BYTES_MAX)
 
-METRIC_COUNTER(metric_connections, "pillarbox_managesieve_connections_total", "ManageSieve connections");
+METRIC_COUNTER(metric_connections, "pillarbox_managesieve_connections_total",
+               "Number of ManageSieve connections accepted.");
 
 void managesieve_config_init(struct managesieve_config *cfg)
 {
@@ -40,7 +41,7 @@ static enum err bye_for_drain(struct managesieve_session *s)
 static enum err bye_for_time(struct managesieve_session *s)
 {
     if (s->state == MANAGESIEVE_ANONYMOUS) {
-        return managesieve_reply_bye(s, NULL, "Log in sooner");
+        return managesieve_reply_bye(s, NULL, "Login timed out");
     }
     if (s->frame.line_bytes > 0) {
         return managesieve_reply_bye(s, NULL, "The command has taken too long");

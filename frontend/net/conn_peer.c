@@ -50,7 +50,7 @@ static void header_failed(struct conn *c, const char *reason)
     static uint64_t logged_ms;
     metric_inc(&net_metric_proxy_bad);
     if (net_log_due(&logged_ms, c->loop->now_ms)) {
-        log_warn("net.proxy_header", "a balancer's connection has no good PROXY header",
+        log_warn("net.proxy_header", "a connection from a load balancer has no valid PROXY header",
                  LOG_STR("protocol", c->env->proto->name), LOG_STR("balancer", c->peer_ip), LOG_STR("reason", reason));
     }
     conn_abort(c);

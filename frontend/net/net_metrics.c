@@ -8,35 +8,38 @@
     struct metric var = {kind, metric_name, metric_help, metric_labels, 0, 0, 0, {0}, NULL, 0};                        \
     METRIC_LIST(var)
 
-DEFINE(net_metric_connections, METRIC_TYPE_GAUGE, "pillarbox_connections", "Client connections open now", NULL);
-DEFINE(net_metric_accepted, METRIC_TYPE_COUNTER, "pillarbox_connections_accepted_total", "Client connections accepted",
-       NULL);
+DEFINE(net_metric_connections, METRIC_TYPE_GAUGE, "pillarbox_connections", "Number of open client connections.", NULL);
+DEFINE(net_metric_accepted, METRIC_TYPE_COUNTER, "pillarbox_connections_accepted_total",
+       "Number of client connections accepted.", NULL);
 DEFINE(net_metric_refused, METRIC_TYPE_COUNTER, "pillarbox_connections_refused_total",
-       "Client connections refused over a limit", NULL);
-DEFINE(net_metric_evicted, METRIC_TYPE_COUNTER, "pillarbox_connections_evicted_total",
-       "Client connections cut because the client took no data, or was the slowest when memory was short", NULL);
+       "Number of client connections refused because a limit was reached.", NULL);
+DEFINE(
+    net_metric_evicted, METRIC_TYPE_COUNTER, "pillarbox_connections_evicted_total",
+    "Number of client connections closed because the client stopped reading, or was the slowest when memory was low.",
+    NULL);
 DEFINE(net_metric_buffer_bytes, METRIC_TYPE_GAUGE, "pillarbox_connection_buffer_bytes",
-       "Memory of downloads and uploads, and of output that waits", NULL);
+       "Memory used by connections for downloads, uploads and output that is waiting to be sent.", NULL);
 DEFINE(net_metric_buffer_budget, METRIC_TYPE_GAUGE, "pillarbox_connection_buffer_budget_bytes",
-       "The limit of the connections' buffers (frontend.buffer_budget)", NULL);
+       "Memory limit for the buffers of all connections (frontend.buffer_budget).", NULL);
 DEFINE(net_metric_proxy_client, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
-       "Connections to the ports for balancers", "result=\"client\"");
+       "Number of connections to the PROXY protocol ports for load balancers, by result.", "result=\"client\"");
 DEFINE(net_metric_proxy_local, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
-       "Connections to the ports for balancers", "result=\"local\"");
+       "Number of connections to the PROXY protocol ports for load balancers, by result.", "result=\"local\"");
 DEFINE(net_metric_proxy_bad, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
-       "Connections to the ports for balancers", "result=\"bad\"");
+       "Number of connections to the PROXY protocol ports for load balancers, by result.", "result=\"bad\"");
 DEFINE(net_metric_proxy_untrusted, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
-       "Connections to the ports for balancers", "result=\"stranger\"");
-DEFINE(net_metric_tls_handshakes, METRIC_TYPE_COUNTER, "pillarbox_tls_handshakes_total", "TLS handshakes completed",
-       NULL);
+       "Number of connections to the PROXY protocol ports for load balancers, by result.", "result=\"stranger\"");
+DEFINE(net_metric_tls_handshakes, METRIC_TYPE_COUNTER, "pillarbox_tls_handshakes_total",
+       "Number of completed TLS handshakes.", NULL);
 DEFINE(net_metric_tls_failures, METRIC_TYPE_COUNTER, "pillarbox_tls_failures_total",
-       "TLS handshakes and sessions that failed", NULL);
-DEFINE(net_metric_bytes_in, METRIC_TYPE_COUNTER, "pillarbox_bytes_in_total", "Bytes received from clients", NULL);
-DEFINE(net_metric_bytes_out, METRIC_TYPE_COUNTER, "pillarbox_bytes_out_total", "Bytes sent to clients", NULL);
-DEFINE(net_metric_fibers, METRIC_TYPE_GAUGE, "pillarbox_fibers", "Commands in progress", NULL);
-DEFINE(net_metric_backend_io_uring, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "1 for the I/O backend in use",
+       "Number of TLS handshakes and sessions that failed.", NULL);
+DEFINE(net_metric_bytes_in, METRIC_TYPE_COUNTER, "pillarbox_bytes_in_total", "Bytes received from clients.", NULL);
+DEFINE(net_metric_bytes_out, METRIC_TYPE_COUNTER, "pillarbox_bytes_out_total", "Bytes sent to clients.", NULL);
+DEFINE(net_metric_fibers, METRIC_TYPE_GAUGE, "pillarbox_fibers",
+       "Number of running fibers. Each command in progress runs in one fiber.", NULL);
+DEFINE(net_metric_backend_io_uring, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "1 for the I/O backend in use.",
        "backend=\"io_uring\"");
-DEFINE(net_metric_backend_epoll, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "1 for the I/O backend in use",
+DEFINE(net_metric_backend_epoll, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "1 for the I/O backend in use.",
        "backend=\"epoll\"");
 
 void net_metrics_register(void)

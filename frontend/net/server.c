@@ -56,8 +56,8 @@ static enum err listener_bind(struct server_listener *l, unsigned index, bool sh
     }
     SCOPED_BUF(reason, REASON_BYTES_MAX);
     if (server_address_listen(a, shared, out_fd, &reason) != OK) {
-        log_warn("net.left_out", "the server starts without this listener", LOG_STR("protocol", l->env.proto->name),
-                 LOG_SLICE("why", buf_slice(&reason)));
+        log_warn("net.left_out", "a listener could not be opened; the server starts without it",
+                 LOG_STR("protocol", l->env.proto->name), LOG_SLICE("why", buf_slice(&reason)));
         l->n_addresses = 0;
         *out_fd = -1;
     }
@@ -127,7 +127,7 @@ static enum err loop_init(struct server *s, unsigned index, struct buf *why)
     const struct loop_config cfg = {.backend = s->backend, .fibers_max = s->cfg.fibers_max, .index = index};
     enum err e = loop_new(&cfg, &sl->loop);
     if (e != OK) {
-        return server_explain(why, "an event loop could not be made", e);
+        return server_explain(why, "cannot create an event loop", e);
     }
     sl->sockets = mem_calloc(count_addresses(s), sizeof(*sl->sockets));
     if (sl->sockets == NULL) {
@@ -160,7 +160,7 @@ static enum err loop_thread_start(struct server *s, unsigned i, struct buf *why)
     char name[THREAD_NAME_BYTES];
     (void)snprintf(name, sizeof(name), "pb-loop-%u", i % 1000);
     if (thread_create(name, thread_main, sl, &sl->thread) != OK) {
-        return server_explain(why, "a thread could not be made", ERR_LIMIT);
+        return server_explain(why, "cannot create a thread", ERR_LIMIT);
     }
     sl->started = true;
     (void)__atomic_add_fetch(&s->accepting, 1, __ATOMIC_RELAXED);
@@ -302,7 +302,8 @@ void server_drain(struct server *s, uint64_t grace_ms)
         loop_post(s->loops[i].loop, &s->loops[i].task_force);
     }
     if (!wait_gone(s, FORCE_MS_MAX)) {
-        log_warn("net.drain", "sessions did not end", LOG_U64("connections", server_connections(s)));
+        log_warn("net.drain", "some sessions did not end in time during shutdown",
+                 LOG_U64("connections", server_connections(s)));
     }
 }
 

@@ -178,7 +178,7 @@ static void untrusted_refuse(const struct server_socket *ss, int fd, const struc
     metric_inc(&net_metric_proxy_untrusted);
     if (net_log_due(&logged_ms, ss->owner->loop->now_ms)) {
         peer_text(peer, ip);
-        log_warn("net.proxy_stranger", "a port for balancers was reached from outside of proxy.networks",
+        log_warn("net.proxy_stranger", "a client outside proxy.networks connected to a PROXY protocol port",
                  LOG_STR("protocol", ss->listener->env.proto->name), LOG_STR("ip", ip));
     }
     (void)close(fd);

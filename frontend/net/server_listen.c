@@ -155,8 +155,8 @@ static bool place_good(const struct server_place *places, size_t i, struct buf *
     buf_truncate(why, before);
     for (size_t k = 0; k < i; k++) {
         if (place_meets(&places[k], p->owner, &own)) {
-            (void)!buf_printf(why, "%s %s and %s %s are one address\n", places[k].owner, places[k].address, p->owner,
-                              p->address);
+            (void)!buf_printf(why, "%s %s and %s %s use the same address\n", places[k].owner, places[k].address,
+                              p->owner, p->address);
             return false;
         }
     }

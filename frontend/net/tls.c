@@ -102,7 +102,7 @@ static enum err file_add_or_keep(struct loading *l, const struct tls_certificate
 
 static void warn_of_shared_name(const char *name, const char *served, const char *other)
 {
-    log_warn("tls.name_shared", "two certificate files have the same name", LOG_STR("name", name),
+    log_warn("tls.name_shared", "two certificate files are valid for the same host name", LOG_STR("name", name),
              LOG_STR("served", served), LOG_STR("other", other));
 }
 

@@ -50,7 +50,9 @@ static enum err trusting_find(struct tls_clients *t, struct slice pem, struct tr
         }
     }
     if (t->n == TLS_CLIENTS_MAX) {
-        return EXPLAIN(why, ERR_LIMIT, "this process has used %d sets of authorities; restart it", TLS_CLIENTS_MAX);
+        return EXPLAIN(why, ERR_LIMIT,
+                       "this process has reached its limit of %d sets of certificate authorities; restart it",
+                       TLS_CLIENTS_MAX);
     }
     if (pem.n == 0) {
         TRY(tls_client_new(t->system_path, &io->client, why));

@@ -75,7 +75,8 @@ const struct tls_identity *tls_legacy_rsa(struct tls_context *ctx)
     if (!ctx->rsa_tried) {
         ctx->rsa_tried = true;
         enum err e = rsa_make(ctx->hostname, &ctx->rsa);
-        log_info("tls.rsa", "a sender has only RSA, and gets a self-signed certificate", LOG_ERR(e));
+        log_info("tls.rsa", "a sending server supports only RSA, so a self-signed RSA certificate is generated for it",
+                 LOG_ERR(e));
     }
     (void)pthread_mutex_unlock(&ctx->rsa_lock);
     return ctx->rsa;

@@ -19,7 +19,7 @@
 #define SPOOL_SHARE 4        /* Downloads use the spool only while less than one part in this many is taken. */
 #define COLLECT_MS_MAX 10000 /* After this time the client gets its +OK, and the rest is streamed. */
 
-METRIC_COUNTER(metric_octets, "pillarbox_pop3_octets_total", "Octets of messages sent by RETR and TOP");
+METRIC_COUNTER(metric_octets, "pillarbox_pop3_octets_total", "Bytes of messages sent by POP3 RETR and TOP.");
 
 struct sender {
     struct pop3_session *s;

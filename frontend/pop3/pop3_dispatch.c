@@ -45,7 +45,7 @@ static enum err run_command(struct pop3_session *s, struct slice line)
         return pop3_reply_bad(s, "unknown command");
     }
     if ((c->states & (unsigned)s->state) == 0) {
-        return pop3_reply_bad(s, s->state == POP3_STATE_AUTHORIZATION ? "log in first" : "not after the login");
+        return pop3_reply_bad(s, s->state == POP3_STATE_AUTHORIZATION ? "log in first" : "not allowed after login");
     }
     size_t n = slice_trim(args).n;
     if ((c->args == POP3_ARGS_NONE && n > 0) || (c->args == POP3_ARGS_REQUIRED && args.n == 0)) {

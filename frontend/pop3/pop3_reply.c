@@ -45,7 +45,7 @@ struct pop3_status pop3_status_of(enum err e)
         return (struct pop3_status){temporary, "temporarily unavailable, try again later"};
     case ERR_CORRUPT:
     case ERR_IO:
-        return (struct pop3_status){permanent, "the maildrop needs its operator"};
+        return (struct pop3_status){permanent, "the maildrop cannot be read, contact the administrator"};
     case ERR_PERM:
     case ERR_UNSUPPORTED:
         return (struct pop3_status){permanent, "not permitted"};

@@ -10,7 +10,7 @@
 #define LINE_BYTES_CAP 4096
 #define IN_BYTES_MAX (32 * 1024)
 
-METRIC_COUNTER(metric_connections, "pillarbox_pop3_connections_total", "POP3 connections");
+METRIC_COUNTER(metric_connections, "pillarbox_pop3_connections_total", "Number of POP3 connections accepted.");
 
 void pop3_server_config_init(struct pop3_server_config *cfg)
 {

@@ -5,9 +5,10 @@
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 
-METRIC_COUNTER(metric_logins, "pillarbox_pop3_logins_total", "POP3 logins");
-METRIC_COUNTER(metric_login_failures, "pillarbox_pop3_login_failures_total", "POP3 logins that failed");
-METRIC_COUNTER(metric_in_use, "pillarbox_pop3_in_use_total", "POP3 logins refused because the maildrop was locked");
+METRIC_COUNTER(metric_logins, "pillarbox_pop3_logins_total", "Number of successful POP3 logins.");
+METRIC_COUNTER(metric_login_failures, "pillarbox_pop3_login_failures_total", "Number of failed POP3 logins.");
+METRIC_COUNTER(metric_in_use, "pillarbox_pop3_in_use_total",
+               "Number of POP3 logins refused because the maildrop was locked.");
 
 enum err pop3_session_enter(struct pop3_session *s, enum pop3_state state)
 {
@@ -20,7 +21,7 @@ enum err pop3_session_enter(struct pop3_session *s, enum pop3_state state)
         s->state = state;
         return OK;
     }
-    log_error("pop3.state", "a command entered a state that may not follow", LOG_U64("from", s->state),
+    log_error("pop3.state", "a command attempted an invalid session state transition", LOG_U64("from", s->state),
               LOG_U64("to", state), LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)));
     return pop3_reply_close(s, ERR_INVAL);
 }
@@ -132,7 +133,7 @@ enum err pop3_session_message(struct pop3_session *s, struct slice number, uint3
     uint64_t n = 0;
     *out_found = false;
     if (slice_u64(slice_trim(number), &n) != OK) {
-        return pop3_reply_bad(s, "that is no message number");
+        return pop3_reply_bad(s, "invalid message number");
     }
     if (n == 0 || n > s->drop.n || s->drop.deleted[n - 1] != 0) {
         return pop3_reply_bad(s, "no such message");

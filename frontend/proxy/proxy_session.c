@@ -12,11 +12,15 @@
 #define IDLE_MS (60 * 60 * 1000)
 #define ARENA_BYTES (1024 * 1024)
 
-METRIC_GAUGE(metric_sessions, "pillarbox_remote_sessions", "Sessions that are passed to a source");
-METRIC_COUNTER(metric_logins, "pillarbox_remote_logins_total", "Logins that were passed to a source");
-METRIC_COUNTER(metric_failures, "pillarbox_remote_login_failures_total", "Right logins that a source did not take");
+METRIC_GAUGE(
+    metric_sessions, "pillarbox_remote_sessions",
+    "Number of open sessions that are proxied to a source, the old server from which an account is migrating.");
+METRIC_COUNTER(metric_logins, "pillarbox_remote_logins_total",
+               "Number of logins that were proxied to a source, the old server from which an account is migrating.");
+METRIC_COUNTER(metric_failures, "pillarbox_remote_login_failures_total",
+               "Number of valid logins that could not be proxied to the account's source server.");
 METRIC_COUNTER(metric_expired, "pillarbox_remote_leases_expired_total",
-               "Proxied sessions that ended because storage did not answer");
+               "Number of proxied sessions that ended because storage did not respond.");
 
 struct proxy {
     struct conn_splice splice; /* first */
@@ -119,7 +123,7 @@ enum err proxy_session_open(struct proxies *p, const struct proxy_wish *wish, st
         return e;
     }
     metric_inc(&metric_failures);
-    log_warn("remote.login_failed", "the login was right, but cannot be passed to the source",
+    log_warn("remote.login_failed", "the login was valid, but cannot be proxied to the source server",
              LOG_STR("user", wish->account->name), LOG_STR("source", wish->source),
              LOG_STR("protocol", conn_proto(wish->conn)->name), LOG_STR("ip", conn_peer_ip(wish->conn)),
              LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));

@@ -54,7 +54,8 @@ static void relay_drain(struct relay *r)
 {
     while (r->n_parcels > 0 || loop_fibers(r->loop) > 1) {
         if (!r->abandoned && r->n_parcels > 0 && relay_mono_ms(r) >= r->drain_deadline_ms + LAST_COMMITS_MS) {
-            log_warn("relay.unreported", "storage does not take these results, so their mail may be sent again",
+            log_warn("relay.unreported",
+                     "storage has not accepted some delivery results, so their mail may be sent again",
                      LOG_U64("parcels", r->n_parcels));
             r->abandoned = true;
         }
@@ -86,7 +87,7 @@ static void relay_main(void *arg)
 static void relay_on_start(struct loop *l, struct loop_task *t)
 {
     if (fiber_spawn(l, relay_main, LIST_ENTRY(t, struct relay, start_task)) != OK) {
-        log_error("relay.start", "a relay has no memory for its stack, and sends nothing");
+        log_error("relay.start", "a relay cannot allocate its stack, and sends no mail");
         loop_stop(l);
     }
 }

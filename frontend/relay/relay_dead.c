@@ -104,7 +104,7 @@ static enum err deliveries_refused(struct relay_dead_delivery *d, size_t n, enum
     if (e == ERR_CORRUPT && !is_late) {
         return e;
     }
-    log_warn("relay.unreported", "storage refuses a dead relay's result, so its mail may be sent again",
+    log_warn("relay.unreported", "storage refused a dead relay's delivery result, so its mail may be sent again",
              LOG_U64("shard", d->what.shard), LOG_ERR(e));
     d->settled = true;
     return OK;
@@ -167,7 +167,7 @@ static void dead_main(void *arg)
     while (!r->draining) {
         enum err failure = OK;
         if (relay_lock_dir_scan(dir, relay_mono_ms(r))) {
-            log_info("relay.dead_found", "relays have died and left their lock files",
+            log_info("relay.dead_found", "found lock files of relays that have died",
                      LOG_STR("dir", r->config.lock_dir), LOG_U64("relays", dir->n_dead));
             relay_pollers_wake(r);
         }
@@ -178,7 +178,9 @@ static void dead_main(void *arg)
             }
         }
         if (failure != OK && !failing) {
-            log_warn("relay.report", "a shard takes no results of a dead relay, whose mail waits", LOG_ERR(failure));
+            log_warn("relay.report",
+                     "a shard does not accept a dead relay's delivery results, so that relay's mail waits",
+                     LOG_ERR(failure));
         }
         failing = failure != OK;
         if (!r->draining) {

@@ -172,7 +172,7 @@ static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResu
     for (size_t i = 0; i < answer->n_work; i++) {
         enum err e = relay_intake_accept(p->relay, &p->owners, answer->work[i], holder, asked_ms);
         if (e != OK) {
-            log_error("relay.take", "a parcel cannot be kept; it is tried again when its lease ends",
+            log_error("relay.take", "the relay cannot accept a parcel; the parcel is retried when its lease expires",
                       LOG_U64("node", p->node), LOG_ERR(e));
         }
     }
@@ -245,7 +245,7 @@ static void poll_once(struct relay_poller *p)
     /* Nodes come and go, which the map logs. relay_id_change has logged ERR_STALE. */
     bool usual = p->answers || e == ERR_UNAVAILABLE || e == ERR_CLOSED || e == ERR_NOTFOUND || e == ERR_STALE;
     if (!usual && e != p->failure) {
-        log_warn("relay.take", "a storage node gives no work", LOG_U64("node", p->node), LOG_ERR(e));
+        log_warn("relay.take", "cannot fetch queued mail from a storage node", LOG_U64("node", p->node), LOG_ERR(e));
     }
     p->failure = e;
     if ((withdrawn || !p->answers) && !r->draining) {

@@ -6,8 +6,9 @@
 
 #define SUMS_BYTES_MAX (16 * 1024 * 1024)
 
-METRIC_COUNTER(metric_dropped, "pillarbox_report_dmarc_dropped_total",
-               "Messages for DMARC reports whose counts did not reach the directory");
+METRIC_COUNTER(
+    metric_dropped, "pillarbox_report_dmarc_dropped_total",
+    "Number of messages missing from DMARC reports because their counts could not be stored in the directory.");
 
 struct dmarc_counter {
     struct report_counter *sums;

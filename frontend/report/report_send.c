@@ -20,7 +20,8 @@ enum outcome { OUTCOME_SENT, OUTCOME_UNWANTED, OUTCOME_DEFERRED, OUTCOMES };
 
 #define OUTCOME(kind, result)                                                                                          \
     {                                                                                                                  \
-        .type = METRIC_TYPE_COUNTER, .name = "pillarbox_reports_total", .help = "Tries to send a report",              \
+        .type = METRIC_TYPE_COUNTER, .name = "pillarbox_reports_total",                                                \
+        .help = "Number of attempts to send a DMARC or TLS report, by kind and result.",                               \
         .labels = "kind=\"" kind "\",result=\"" result "\""                                                            \
     }
 
@@ -69,7 +70,7 @@ static enum err find_addresses(struct attempt *a)
     if (e == OK && a->to.unknown > 0 && (waited_ms < TIMEOUT_MS || a->to.addresses.n == 0)) {
         e = ERR_UNAVAILABLE;
     }
-    a->why = "DNS does not say who gets it";
+    a->why = "its recipients cannot be looked up in DNS";
     if (e != OK && e != ERR_SHUTDOWN && waited_ms >= GIVE_UP_MS) {
         return ERR_NOTFOUND;
     }
@@ -88,9 +89,9 @@ static const char *why_not_queued(enum err e)
         return "the domain of reports.sender has no DKIM key that signs";
     }
     if (e == ERR_NOTFOUND) {
-        return "nobody in our domains has its address";
+        return "its recipient address is in a local domain, but does not exist";
     }
-    return "storage does not take its mail";
+    return "storage does not accept its message";
 }
 
 /* ERR_NOTFOUND: it is not to be sent. */
@@ -108,7 +109,7 @@ static enum err queue_mail(struct attempt *a)
     enum err e = report_read(&directory, a->which, a->arena, &report);
     a->why = e == ERR_NOTFOUND ? "another frontend has sent it" : "it cannot be read";
     TRY(e);
-    a->why = "its counts have found no room";
+    a->why = "there was no space to store its counts";
     if (report.n_rows + report.n_counts == 0) {
         return ERR_NOTFOUND;
     }
@@ -145,17 +146,18 @@ static void log_outcome(const struct attempt *a, enum err e)
     report_mail_id(a->which, id);
     if (e != OK) {
         metric_inc(&outcomes[a->which->kind][OUTCOME_DEFERRED]);
-        log_warn("report.deferred", "a report is tried again later", LOG_STR("kind", kind), LOG_STR("day", day),
-                 LOG_STR("domain", a->which->domain), LOG_STR("why", a->why), LOG_ERR(e));
+        log_warn("report.deferred", "a DMARC or TLS report could not be sent and will be retried",
+                 LOG_STR("kind", kind), LOG_STR("day", day), LOG_STR("domain", a->which->domain),
+                 LOG_STR("why", a->why), LOG_ERR(e));
     } else if (a->sent) {
         metric_inc(&outcomes[a->which->kind][OUTCOME_SENT]);
-        log_info("report.sent", "a report is in the queue", LOG_STR("kind", kind), LOG_STR("day", day),
+        log_info("report.sent", "a DMARC or TLS report was queued", LOG_STR("kind", kind), LOG_STR("day", day),
                  LOG_STR("domain", a->which->domain), LOG_STR("id", id), LOG_U64("count", a->which->count),
                  LOG_U64("omitted", a->which->omitted), LOG_U64("addresses", a->to.addresses.n),
                  LOG_U64("left_out", a->to.refused + a->to.unknown));
     } else {
         metric_inc(&outcomes[a->which->kind][OUTCOME_UNWANTED]);
-        log_info("report.unwanted", "a report is dropped", LOG_STR("kind", kind), LOG_STR("day", day),
+        log_info("report.unwanted", "a DMARC or TLS report was dropped", LOG_STR("kind", kind), LOG_STR("day", day),
                  LOG_STR("domain", a->which->domain), LOG_STR("why", a->why));
     }
 }

@@ -16,7 +16,7 @@
 #define LOOK_MS_MAX 1000
 #define RETRY_MS_MAX (4u * 3600 * 1000)
 
-METRIC_GAUGE(metric_leader, "pillarbox_report_leader", "1 on the frontend that sends reports");
+METRIC_GAUGE(metric_leader, "pillarbox_report_leader", "1 on the frontend that currently sends DMARC and TLS reports.");
 
 /* All of it belongs to the reporter's thread. */
 struct reporter {
@@ -112,7 +112,7 @@ static void run_round(struct reporter *r)
     enum err e = report_read_list(&directory, start_if_due, r);
     bool whole = e == OK || e == ERR_NOTFOUND;
     if (!whole && e != ERR_STALE && e != ERR_SHUTDOWN) {
-        log_warn("report.storage", "the reports that wait cannot be listed now", LOG_ERR(e));
+        log_warn("report.storage", "cannot list the pending DMARC and TLS reports now", LOG_ERR(e));
     }
     while (r->workers > 0) {
         fiber_sleep(PACE_MS);
@@ -145,10 +145,10 @@ static void keep_lease(struct reporter *r)
     bool held = lease_held(&r->lease);
     enum err e = lease_renew(&r->lease);
     if (e != OK && e != ERR_STALE) {
-        log_warn("report.storage", "the lease for reports cannot be kept now", LOG_ERR(e));
+        log_warn("report.storage", "cannot renew the lease for sending reports now", LOG_ERR(e));
     }
     if (lease_held(&r->lease) && !held) {
-        log_info("report.leader", "this frontend sends the reports");
+        log_info("report.leader", "this frontend is now responsible for sending DMARC and TLS reports");
         r->new_lease = true;
     }
     metric_set(&metric_leader, lease_held(&r->lease));
@@ -180,7 +180,7 @@ static void reporter_run(void *arg)
     }
     enum err e = fiber_spawn(r->job.loop, work_fiber, r);
     if (e != OK) {
-        log_error("report.start", "this frontend has no memory for sending reports", LOG_ERR(e));
+        log_error("report.start", "this frontend cannot send reports because there is not enough memory", LOG_ERR(e));
         return;
     }
     do {

@@ -26,16 +26,16 @@ static enum err options_check(const struct smarthost_options *o, struct buf *why
     bool off = strcmp(o->tls, "off") == 0;
     bool login = o->user[0] != '\0';
     if (!off && strcmp(o->tls, "may") != 0 && strcmp(o->tls, "require") != 0 && strcmp(o->tls, "verify") != 0) {
-        return EXPLAIN(why, ERR_INVAL, "TLS is one of verify, require, may and off");
+        return EXPLAIN(why, ERR_INVAL, "the TLS mode must be verify, require, may or off");
     }
     if (login != (o->password_file[0] != '\0')) {
         return EXPLAIN(why, ERR_INVAL, "a login needs both a user and a password file");
     }
     if (login && off) {
-        return EXPLAIN(why, ERR_INVAL, "a password is never sent without TLS");
+        return EXPLAIN(why, ERR_INVAL, "a smarthost login requires TLS, because a password is never sent without TLS");
     }
     if (strlen(o->user) > USER_BYTES_MAX || has_control(slice_str(o->user))) {
-        return EXPLAIN(why, ERR_INVAL, "a user is one line of up to %d bytes", USER_BYTES_MAX);
+        return EXPLAIN(why, ERR_INVAL, "the user name must be one line of up to %d bytes", USER_BYTES_MAX);
     }
     return OK;
 }
@@ -84,7 +84,8 @@ static enum err smarthost_parse(struct slice text, Pb__Smarthost s, struct arena
         endpoint.port = SMARTHOST_IMPLICIT_TLS_PORT;
     }
     if (endpoint_parse(text, endpoint.port, &endpoint) != OK) { /* not quoted: it may be a URL with a password */
-        return EXPLAIN(why, ERR_INVAL, "a smarthost is host, host:port or [IPv6]:port, with commas between several");
+        return EXPLAIN(why, ERR_INVAL,
+                       "a smarthost must be host, host:port or [IPv6]:port; separate several with commas");
     }
     s.host = arena_slice_str(arena, endpoint.host);
     s.port = endpoint.port;
@@ -109,7 +110,7 @@ enum err smarthosts_parse(const struct smarthost_options *options, struct arena 
     TRY_ALLOC(route->smarthosts);
     for (route->n_smarthosts = 0; list.n > 0; route->n_smarthosts++) {
         if (route->n_smarthosts == SMARTHOSTS_MAX) {
-            return EXPLAIN(why, ERR_LIMIT, "there can be up to %d smarthosts", SMARTHOSTS_MAX);
+            return EXPLAIN(why, ERR_LIMIT, "at most %d smarthosts can be configured", SMARTHOSTS_MAX);
         }
         TRY(smarthost_parse(piece_take(&list, ','), common, arena, &route->smarthosts[route->n_smarthosts], why));
     }

@@ -41,7 +41,8 @@ static void store_policy(const struct policy_search *s, const struct sts_policy 
     }
     enum err e = settings_set(s->router->cfg.backend, &op);
     if (e != OK && e != ERR_NOTFOUND) {
-        log_warn("route.sts_not_kept", "only this process knows the domain's new MTA-STS policy",
+        log_warn("route.sts_not_kept",
+                 "the domain's new MTA-STS policy could not be stored, so only this process knows it",
                  LOG_STR("domain", s->domain), LOG_ERR(e));
     }
 }
@@ -59,7 +60,7 @@ static enum err download(const struct policy_search *s, struct arena *arena, str
     TRY(sts_fetch(s->router, s->domain, &text, why));
     enum err e = parse_copy(buf_slice(&text), arena, out);
     if (e == ERR_INVAL) {
-        return EXPLAIN(why, e, "the document is no valid policy");
+        return EXPLAIN(why, e, "the document is not a valid MTA-STS policy");
     }
     return e;
 }

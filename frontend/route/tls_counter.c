@@ -10,7 +10,8 @@
 #define RESULT_METRIC(policy, result)                                                                                  \
     {                                                                                                                  \
         .type = METRIC_TYPE_COUNTER, .name = "pillarbox_relay_tls_results_total",                                      \
-        .help = "TLS sessions with MX hosts, and policies that could not be used",                                     \
+        .help =                                                                                                        \
+            "Number of TLS sessions with MX hosts and of TLS policies that could not be used, by policy and result.",  \
         .labels = "policy=\"" policy "\",result=\"" result "\""                                                        \
     }
 #define POLICY(word)                                                                                                   \
@@ -30,7 +31,7 @@ METRIC_LIST_COLUMN(policies, successes);
 METRIC_LIST_COLUMN(policies, failures);
 
 METRIC_COUNTER(metric_dropped, "pillarbox_relay_tls_results_dropped_total",
-               "TLS results for reports that did not reach the directory");
+               "Number of TLS results missing from reports because they could not be stored in the directory.");
 
 const char *tls_counter_failure(enum tls_verdict verdict)
 {

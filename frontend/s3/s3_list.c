@@ -70,7 +70,7 @@ static enum err pager_check(void *ctx, const struct http_response *response, str
     struct pager *p = ctx;
     const struct slice text = buf_slice(response->body);
     if (response->status != 200 || (text.n > 0 && memmem(text.p, text.n, ROOT_TAG, strlen(ROOT_TAG)) == NULL)) {
-        return EXPLAIN(why, ERR_HERE(ERR_IO), "the answer is no listing of S3 (check the URL's endpoint)");
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "the answer is not an S3 listing (check the URL's endpoint)");
     }
     const struct bucket_listing dry_run = {.prefix = p->prefix, .visit = pager_note_item, .ctx = p};
     const enum err e = s3_page_read(text, &dry_run, p->token);

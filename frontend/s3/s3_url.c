@@ -54,7 +54,7 @@ static enum err url_take_scheme(struct slice *io_text, struct s3_url *url, struc
         return EXPLAIN(why, ERR_INVAL,
                        "s3:// names no server: write " URL_FORM ", where AWS's endpoint is s3.REGION.amazonaws.com");
     } else {
-        return EXPLAIN(why, ERR_INVAL, "a bucket's URL has the form " URL_FORM);
+        return EXPLAIN(why, ERR_INVAL, "the bucket URL must have the form " URL_FORM);
     }
     *io_text = slice_sub(*io_text, strlen(url->scheme), io_text->n);
     return OK;
@@ -84,7 +84,7 @@ static enum err url_set_bucket(struct slice name, struct s3_url *url, struct buf
         return EXPLAIN(why, ERR_INVAL, "the URL names no bucket: write " URL_FORM);
     }
     if (name.n >= sizeof(url->bucket) || !s3_url_name_valid(name) || !s3_url_path_valid(name)) {
-        return EXPLAIN(why, ERR_INVAL, "the URL's bucket has no valid name");
+        return EXPLAIN(why, ERR_INVAL, "the bucket name in the URL is not valid");
     }
     memcpy(url->bucket, name.p, name.n);
     return OK;
@@ -119,7 +119,7 @@ enum err s3_url_parse(struct slice text, struct s3_url *out, struct buf *why)
     struct s3_url url = {0};
     TRY(url_take_scheme(&text, &url, why));
     if (slice_find(text, '?') < text.n || slice_find(text, '#') < text.n) {
-        return EXPLAIN(why, ERR_INVAL, "a bucket's URL has no query or fragment; in a prefix, write %%3F or %%23");
+        return EXPLAIN(why, ERR_INVAL, "the bucket URL must not contain `?` or `#`; in a prefix, write %%3F or %%23");
     }
     while (text.n > 0 && text.p[text.n - 1] == '/') {
         text.n--;

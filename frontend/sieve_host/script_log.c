@@ -22,7 +22,7 @@ enum action_kind {
         NAME,                                                                                                          \
         {                                                                                                              \
             .type = METRIC_TYPE_COUNTER, .name = "pillarbox_sieve_actions_total",                                      \
-            .help = "Actions that Sieve scripts have asked for", .labels = "action=\"" NAME "\""                       \
+            .help = "Number of actions requested by Sieve scripts, by action.", .labels = "action=\"" NAME "\""        \
         }                                                                                                              \
     }
 
@@ -34,12 +34,13 @@ static struct {
                                         ACTION_KIND("discard")};
 METRIC_LIST_COLUMN(counted_actions, metric);
 
-METRIC_COUNTER(metric_runs, "pillarbox_sieve_runs_total", "Messages that the Sieve scripts of a user were run on");
+METRIC_COUNTER(metric_runs, "pillarbox_sieve_runs_total",
+               "Number of messages on which a user's Sieve scripts were run.");
 METRIC_COUNTER(metric_problems, "pillarbox_sieve_problems_total",
-               "Runs in which a script went wrong, so that the message was kept");
+               "Number of Sieve runs in which a script failed, so that the message was kept.");
 METRIC_COUNTER(metric_unsent, "pillarbox_sieve_unsent_total",
-               "Replies and notifications of scripts that were left out");
-METRIC_COUNTER(metric_waits, "pillarbox_sieve_waits_total", "Runs of scripts delayed by the concurrency limit");
+               "Number of replies and notifications requested by Sieve scripts that were not sent.");
+METRIC_COUNTER(metric_waits, "pillarbox_sieve_waits_total", "Number of Sieve runs delayed by the concurrency limit.");
 
 void script_metrics_register(void)
 {
@@ -85,7 +86,7 @@ static void log_script_problem(const struct script_plan *p)
     static const char *const locations[] = {
         [SIEVE_PERSONAL] = "personal", [SIEVE_GLOBAL] = "global", [SIEVE_VACATION] = "vacation"};
     metric_inc(&metric_problems);
-    log_warn("sieve.problem", "a script went wrong, and the message is kept", LOG_STR("id", p->mail->id),
+    log_warn("sieve.problem", "a Sieve script failed, so the message is kept", LOG_STR("id", p->mail->id),
              LOG_STR("account", p->host->account->name), LOG_STR("location", locations[p->failed->location]),
              LOG_STR("script", p->failed->name), LOG_U64("line", p->problem.line), LOG_STR("problem", p->problem.text));
 }
@@ -93,8 +94,8 @@ static void log_script_problem(const struct script_plan *p)
 static void log_actions(const struct script_plan *p, const struct buf *line)
 {
     metric_inc(&metric_runs);
-    log_info("sieve.run", "scripts have run", LOG_STR("id", p->mail->id), LOG_STR("account", p->host->account->name),
-             LOG_SLICE("actions", buf_slice(line)));
+    log_info("sieve.run", "Sieve scripts were run on a message", LOG_STR("id", p->mail->id),
+             LOG_STR("account", p->host->account->name), LOG_SLICE("actions", buf_slice(line)));
 }
 
 void script_log_answer(const struct script_plan *p, const struct sieve_generated *reply)
@@ -134,8 +135,9 @@ void script_log_unsent(const struct script_plan *p, const char *to, enum err why
         reason = "it has too many recipients";
     }
     metric_inc(&metric_unsent);
-    log_info("sieve.unsent", "a reply or notification is left out", LOG_STR("id", p->mail->id),
-             LOG_STR("account", p->host->account->name), LOG_STR("to", to), LOG_STR("why", reason));
+    log_info("sieve.unsent", "a reply or notification requested by a Sieve script was not sent",
+             LOG_STR("id", p->mail->id), LOG_STR("account", p->host->account->name), LOG_STR("to", to),
+             LOG_STR("why", reason));
 }
 
 void script_log_waiting(void)

@@ -158,7 +158,7 @@ static enum err find_base64(const char *text, struct slice *out, struct buf *why
     begin += strlen(mark);
     const char *end = strstr(begin, mark);
     if (end != NULL && strstr(end + 1, mark) != NULL) {
-        return EXPLAIN(why, ERR_INVAL, "the file has several private keys; give each a file of its own");
+        return EXPLAIN(why, ERR_INVAL, "the file has several private keys; put each key in a separate file");
     }
     *out = slice_make(begin, strcspn(begin, "-"));
     return OK;
@@ -176,7 +176,7 @@ static enum err parse_text(struct slice file, EVP_PKEY **out, struct buf *why)
         k = parse_decoded(buf_slice(&bytes));
     }
     if (k == NULL) {
-        return EXPLAIN(why, ERR_INVAL, "the file has no whole private RSA or Ed25519 key (is it the public one?)");
+        return EXPLAIN(why, ERR_INVAL, "the file has no complete private RSA or Ed25519 key (is it the public one?)");
     }
     *out = k;
     return OK;
@@ -194,11 +194,11 @@ enum err dkim_key_import(struct slice file, struct arena *arena, Pb__DkimKey *ke
         return store_private(k, arena, key);
     }
     if (EVP_PKEY_id(k) != EVP_PKEY_RSA) {
-        return EXPLAIN(why, ERR_INVAL, "DKIM knows only RSA and Ed25519 keys");
+        return EXPLAIN(why, ERR_INVAL, "DKIM supports only RSA and Ed25519 keys");
     }
     if (EVP_PKEY_bits(k) < RSA_BITS_MIN || EVP_PKEY_bits(k) > RSA_BITS_MAX) {
-        return EXPLAIN(why, ERR_INVAL, "the key has %d bits; receivers take %d to %d", EVP_PKEY_bits(k), RSA_BITS_MIN,
-                       RSA_BITS_MAX);
+        return EXPLAIN(why, ERR_INVAL, "the key has %d bits; receivers accept only %d to %d", EVP_PKEY_bits(k),
+                       RSA_BITS_MIN, RSA_BITS_MAX);
     }
     key->algorithm = PB__DKIM_KEY__ALGORITHM__RSA;
     return store_private(k, arena, key);

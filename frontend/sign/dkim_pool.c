@@ -16,9 +16,11 @@
 #define NICENESS 2
 #define CACHE_SLOTS 1024
 
-METRIC_COUNTER(metric_signatures, "pillarbox_dkim_signatures_total", "DKIM signatures made, usually two per message");
-METRIC_COUNTER(metric_seals, "pillarbox_arc_seals_total", "ARC sets made");
-METRIC_GAUGE(metric_waiting, "pillarbox_dkim_queue", "Messages waiting to be signed; beyond 2048, mail is deferred");
+METRIC_COUNTER(metric_signatures, "pillarbox_dkim_signatures_total",
+               "Number of DKIM signatures created, usually two per message.");
+METRIC_COUNTER(metric_seals, "pillarbox_arc_seals_total", "Number of ARC sets created.");
+METRIC_GAUGE(metric_waiting, "pillarbox_dkim_queue",
+             "Number of messages waiting to be signed. Above 2048, mail is deferred.");
 
 struct dkim_pool {
     struct pool *threads;

@@ -65,7 +65,8 @@ enum err srs_senders_put(struct backend *b, const struct srs *srs, struct slice 
     if (e == OK || e == ERR_UNAVAILABLE || e == ERR_TIMEOUT || e == ERR_OVERLOAD) { /* the client tries again */
         return e;
     }
-    log_warn("srs.not_kept", "the sender of a forward cannot be kept, so the mail leaves with the null sender",
+    log_warn("srs.not_kept",
+             "the original sender of a forwarded message cannot be stored, so the message is sent with the null sender",
              LOG_SLICE("domain", domain), LOG_STR("from", sender), LOG_ERR(e));
     return ERR_LIMIT;
 }

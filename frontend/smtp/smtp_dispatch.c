@@ -50,8 +50,9 @@ static enum err dispatch_run(struct smtp_session *s, const struct smtp_command *
         return smtp_reply_status(s, st);
     }
     if (sent_ahead(s, c)) {
-        log_info("smtp.pipelining", "input ahead of a reply", LOG_STR("role", smtp_role_name(s->role)),
-                 LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("command", c->name));
+        log_info("smtp.pipelining", "the client sent input without waiting for a reply",
+                 LOG_STR("role", smtp_role_name(s->role)), LOG_STR("ip", conn_peer_ip(s->conn)),
+                 LOG_STR("command", c->name));
         return smtp_reply_close(s, 554, "5.5.0", "protocol synchronization error");
     }
     if ((c->args == SMTP_ARGS_NONE && args.n > 0) || (c->args == SMTP_ARGS_REQUIRED && args.n == 0)) {
@@ -72,9 +73,9 @@ enum err smtp_dispatch(struct smtp_session *s, struct slice line)
         return dispatch_run(s, c, slice_trim(slice_sub(line, space, line.n)));
     }
     if (is_web(name)) {
-        log_info("smtp.web", "HTTP on a mail port", LOG_STR("role", smtp_role_name(s->role)),
+        log_info("smtp.web", "a client sent an HTTP request to a mail port", LOG_STR("role", smtp_role_name(s->role)),
                  LOG_STR("ip", conn_peer_ip(s->conn)));
-        return smtp_reply_close(s, 221, "2.7.0", "this is no web server");
+        return smtp_reply_close(s, 221, "2.7.0", "this is not a web server");
     }
     return smtp_reply(s, 500, "5.5.1", "unknown command");
 }

@@ -102,8 +102,9 @@ void smtp_greet_name(struct smtp_session *s, struct slice name, bool extended)
     uint8_t text[SMTP_HELO_BYTES_MAX];
     struct slice clean = clean_name(name, text);
     if (s->state == SMTP_STATE_START && !domain_name_valid(name, DOMAIN_SMTP_OR_LITERAL)) {
-        log_info("smtp.helo", "the client's name for itself is no host name", LOG_STR("role", smtp_role_name(s->role)),
-                 LOG_SLICE("helo", clean), LOG_STR("ip", conn_peer_ip(s->conn)));
+        log_info("smtp.helo", "the client's HELO name is not a valid host name",
+                 LOG_STR("role", smtp_role_name(s->role)), LOG_SLICE("helo", clean),
+                 LOG_STR("ip", conn_peer_ip(s->conn)));
     }
     smtp_session_greet(s, clean, extended);
 }

@@ -63,8 +63,8 @@ static enum smtp_role role_of(struct conn *c)
 static enum err server_greet(struct smtp_session *s)
 {
     if (conn_peek(s->conn).n > 0 && !smtp_abuse_is_allowlisted(s)) {
-        log_info("smtp.pregreet", "input before the banner", LOG_STR("role", smtp_role_name(s->role)),
-                 LOG_STR("ip", conn_peer_ip(s->conn)));
+        log_info("smtp.pregreet", "the client sent input before the greeting banner",
+                 LOG_STR("role", smtp_role_name(s->role)), LOG_STR("ip", conn_peer_ip(s->conn)));
         return smtp_reply_close(s, 554, "5.5.0", "protocol synchronization error");
     }
     s->greeted = true;
@@ -155,7 +155,7 @@ static enum err line_take(struct smtp_session *s, uint8_t *copy, size_t max, boo
     struct slice line = slice_make(NULL, 0);
     size_t used = 0;
     if (!s->line.skipping && is_foreign(in)) {
-        return smtp_reply_close(s, 221, "2.7.0", "this is no mail command");
+        return smtp_reply_close(s, 221, "2.7.0", "this is not an SMTP command");
     }
     enum line_result r = line_next(&s->line, in, max, &line, &used);
     *out_more = r != LINE_MORE;

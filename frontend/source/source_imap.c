@@ -99,7 +99,7 @@ static enum err imap_mailbox_listed(struct source_dialogue *d, struct slice resp
     }
     if (!r.ok) {
         const enum err e = source_busy_of(r.text).kind == SOURCE_THROTTLES ? ERR_UNAVAILABLE : ERR_AUTH;
-        return source_fail(d, e, "took the login, and shows no mailbox", response);
+        return source_fail(d, e, "accepted the login, but shows no mailbox", response);
     }
     return imap_logged_in(d);
 }
@@ -219,7 +219,7 @@ static enum err imap_greeted(struct source_dialogue *d, struct slice response)
     struct imap_response r;
     TRY(imap_response_read(d, response, &r));
     if (!slice_eq_str(r.tag, "*") || !r.ok) {
-        return source_fail(d, ERR_HERE(ERR_PROTOCOL), "sent no greeting of IMAP", response);
+        return source_fail(d, ERR_HERE(ERR_PROTOCOL), "sent no IMAP greeting", response);
     }
     if (!r.capabilities) {
         return imap_capabilities_ask(d);

@@ -121,10 +121,10 @@ enum err source_log_in(struct sources *s, const Pb__Source *source, const struct
         return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no server for %s", login->protocol->name);
     }
     if (login->password.n == 0 && source->user[0] == '\0') {
-        return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no master user, and the user's password is not at hand");
+        return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no master user, and the user's password is not available");
     }
     if (s->cfg.logins_max != 0 && waiting >= s->cfg.logins_max) {
-        return EXPLAIN(why, ERR_OVERLOAD, "too many logins wait for sources");
+        return EXPLAIN(why, ERR_OVERLOAD, "too many logins are waiting for source servers");
     }
     SCOPED_BUF(unused, SOURCE_ANSWER_BYTES_MAX);
     if (answer == NULL) {

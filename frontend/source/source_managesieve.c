@@ -75,7 +75,7 @@ static enum err sieve_greeted(struct source_dialogue *d, struct slice response)
         return OK;
     }
     if (!sieve_is_ok(response)) {
-        return source_fail(d, ERR_HERE(ERR_PROTOCOL), "sent no greeting of ManageSieve", response);
+        return source_fail(d, ERR_HERE(ERR_PROTOCOL), "sent no ManageSieve greeting", response);
     }
     TRY(source_wants_tls(d, &tls));
     if (tls) {

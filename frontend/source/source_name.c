@@ -12,7 +12,7 @@ enum err source_name_write(const char *format, const char *master, const char *u
     const struct slice values[] = {slice_str(user), parts.local, parts.domain, slice_str(master), slice_str("%")};
     bool names_user = false;
     if (strpbrk(user, NAME_SEPARATORS) != NULL) {
-        return EXPLAIN(why, ERR_INVAL, "the user's name has one of %s, and could stand for another account",
+        return EXPLAIN(why, ERR_INVAL, "the user's name contains one of %s, and could stand for another account",
                        NAME_SEPARATORS);
     }
     for (const char *p = format; *p != '\0'; p++) {
@@ -22,7 +22,7 @@ enum err source_name_write(const char *format, const char *master, const char *u
         }
         const size_t i = slice_find(codes, (uint8_t) * ++p);
         if (i == codes.n) {
-            return EXPLAIN(why, ERR_INVAL, "the codes of a login's format are %%u, %%n, %%d and %%m");
+            return EXPLAIN(why, ERR_INVAL, "a login format may contain only the codes %%u, %%n, %%d and %%m");
         }
         names_user = names_user || *p == 'u' || *p == 'n';
         TRY(buf_append_slice(out, values[i]));

@@ -119,7 +119,7 @@ static enum err pop3_capabilities_ask(struct source_dialogue *d)
 static enum err pop3_greeted(struct source_dialogue *d, struct slice response)
 {
     if (!pop3_is_ok(response)) {
-        return source_fail(d, ERR_HERE(ERR_PROTOCOL), "sent no greeting of POP3", response);
+        return source_fail(d, ERR_HERE(ERR_PROTOCOL), "sent no POP3 greeting", response);
     }
     d->offers_client = slice_ieq_str(pop3_code_of(response), "XCLIENT");
     return pop3_capabilities_ask(d);

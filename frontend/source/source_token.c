@@ -48,7 +48,7 @@ static enum err issuer_ask(struct sources *s, const Pb__Source *source, struct s
     Pb__SourceServer server = PB__SOURCE_SERVER__INIT;
     SCOPED(dial_drop) struct dial *dial = NULL;
     if (external_url_parse(source->token_url, &url) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "its URL is neither HTTPS nor on this machine");
+        return EXPLAIN(why, ERR_INVAL, "the token URL must use HTTPS unless it points to this machine");
     }
     verified.tls = PB__SOURCE__TLS__VERIFY;
     server.host = url.at.host;

@@ -19,7 +19,8 @@
 #define STOP_MS 2000
 #define CRASH_MS 1000
 
-METRIC_COUNTER(metric_dropped, "pillarbox_log_dropped_total", "Log lines dropped because stderr was not read");
+METRIC_COUNTER(metric_dropped, "pillarbox_log_dropped_total",
+               "Number of log lines dropped because stderr was not being read.");
 
 static struct {
     pthread_mutex_t lock;
@@ -76,8 +77,10 @@ static void log_dropped(uint64_t room)
     if (out.dropped == out.told) {
         return;
     }
-    size_t n = log_line_make(line, LOG_LEVEL_WARN, "log.dropped",
-                             "stderr was not read: so many lines were dropped since the start", &lines, 1);
+    size_t n = log_line_make(
+        line, LOG_LEVEL_WARN, "log.dropped",
+        "log lines were dropped because stderr was not being read; the count is the total since the process started",
+        &lines, 1);
     if (n <= room) {
         ring_put(line, n);
         out.told = out.dropped;

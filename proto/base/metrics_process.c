@@ -16,11 +16,11 @@
 #define STATUS_BYTES_MAX (1024 * 1024) /* The line with the process's groups can be long. */
 
 /* These are never registered: their values are read for each request. */
-METRIC_GAUGE_L(build_info, "pillarbox_build_info", "1, with the program's version as a label", "version=\"\"");
-METRIC_GAUGE(start_time, "process_start_time_seconds", "Start of the process, in seconds since 1970");
-METRIC_COUNTER(cpu_time, "process_cpu_seconds_total", "Processor time used, in user and system mode");
-METRIC_GAUGE(resident, "process_resident_memory_bytes", "Resident memory, mapped files included");
-METRIC_GAUGE(page_tables, "pillarbox_page_tables_bytes", "Kernel memory that the process's page tables take");
+METRIC_GAUGE_L(build_info, "pillarbox_build_info", "Always 1. The label holds the program's version.", "version=\"\"");
+METRIC_GAUGE(start_time, "process_start_time_seconds", "Start time of the process, as a Unix timestamp.");
+METRIC_COUNTER(cpu_time, "process_cpu_seconds_total", "Total CPU time used by the process, in user and system mode.");
+METRIC_GAUGE(resident, "process_resident_memory_bytes", "Resident memory of the process, including mapped files.");
+METRIC_GAUGE(page_tables, "pillarbox_page_tables_bytes", "Kernel memory used by the process's page tables.");
 
 static uint64_t started_ms;
 

@@ -9,7 +9,9 @@
 #define RETRY_MS (300 * MINUTE_MS) /* longer than the default of relay.retry_max */
 
 METRIC_TOP(metric_outages, "pillarbox_outage_seconds",
-           "Time from the first to the latest failure, while clients are refused or no mail gets out", "cause");
+           "Time from the first to the latest failure of an ongoing outage in which clients are refused or no mail can "
+           "be sent, by cause.",
+           "cause");
 
 /* Without traffic nobody knows whether a cause persists. Both times count from the latest failure. */
 static const struct {

@@ -12,7 +12,7 @@
 
 #define DIGITS (2 * KEYRING_SECRET_BYTES)
 #define FILE_BYTES_MAX 65536
-#define HOW "a key is 64 hex digits, as `openssl rand -hex 32` prints them"
+#define HOW "a key must be 64 hex digits, as printed by `openssl rand -hex 32`"
 
 static bool key_decode(struct slice text, struct keyring_key *out)
 {

@@ -27,10 +27,11 @@ enum login_protocol {
 const char *login_protocol_name(enum login_protocol protocol);
 /* A login name is printable ASCII without spaces. It has no "*", which would name a master, and no "," or ";", which
  * separate the names in an imported file. */
-#define LOGIN_NAME_RULE "one has up to 128 ASCII characters, and none of * , ; and space"
+#define LOGIN_NAME_RULE "a login name must have at most 128 ASCII characters, and must not contain * , ; or a space"
 bool login_name_valid(struct slice name);
 /* The name of a master or an application password has small letters, digits, and "-", "_" or "." between them. */
-#define LOGIN_LABEL_RULE "a name has up to 32 small letters and digits, with - _ or . between them"
+#define LOGIN_LABEL_RULE                                                                                               \
+    "the name must have at most 32 lower-case letters and digits, optionally with - _ or . between them"
 bool login_label_valid(struct slice name);
 /* How a session names its application password: by the first bytes of the digest. Never 0. */
 uint64_t app_password_id(const Pb__AppPassword *p);

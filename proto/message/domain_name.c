@@ -57,7 +57,7 @@ static const char *label_scan(struct slice text, unsigned allow, size_t *out_byt
         return "a part of the domain is too long: DNS allows 63 characters between two dots";
     }
     if ((allow & ALLOW_OUTER_HYPHENS) == 0 && (text.p[0] == '-' || text.p[at - 1] == '-')) {
-        return "no part of a domain begins or ends with a dash";
+        return "a part of a domain must not begin or end with a dash";
     }
     return NULL;
 }
@@ -67,7 +67,7 @@ static const char *labels_problem(struct slice name, unsigned allow, size_t byte
     for (size_t at = 0, n = 0; at <= name.n; at += n + 1) {
         const char *problem = label_scan(slice_sub(name, at, name.n), allow, &n);
         if (at + n < name.n && name.p[at + n] != '.') {
-            return "a domain has only letters, digits, dashes and dots, as example.org does";
+            return "a domain must contain only letters, digits, dashes and dots, as in example.org";
         }
         if (problem != NULL) {
             return problem;
@@ -123,7 +123,7 @@ size_t domain_name_scan(struct slice text)
 static const char *host_label_problem(struct slice name)
 {
     if (slice_find(name, '.') < name.n) {
-        return "it is one part of a name, without a dot";
+        return "the name must be a single DNS label, without a dot";
     }
     return labels_problem(name, 0, DOMAIN_LABEL_BYTES_MAX);
 }
@@ -136,7 +136,7 @@ static const char *host_problem(struct slice name)
         (void)piece_cut(&last, '.');
     }
     if (last.n == name.n || slice_u64(last, &number) == OK) {
-        return "a host name has a dot, and does not end in a number";
+        return "a host name must contain a dot and must not end in a number";
     }
     return labels_problem(name, 0, DOMAIN_DNS_BYTES_MAX);
 }
@@ -147,7 +147,7 @@ static const char *smtp_or_literal_problem(struct slice name)
         return labels_problem(name, LABELS_SMTP, DOMAIN_BYTES_MAX);
     }
     if (literal_scan(name) != name.n) {
-        return "an IP address is written as [192.0.2.1] or [IPv6:2001:db8::1]";
+        return "an IP address must be written as [192.0.2.1] or [IPv6:2001:db8::1]";
     }
     return NULL;
 }
@@ -155,11 +155,11 @@ static const char *smtp_or_literal_problem(struct slice name)
 static const char *stored_problem(struct slice name)
 {
     if (slice_find(name, '@') < name.n) {
-        return "a domain has no @";
+        return "a domain must not contain @";
     }
     if (slice_find(name, '*') < name.n) {
-        return "there are no wildcards: each subdomain is added by itself, and all addresses of one domain are "
-               "`alias add @DOMAIN TARGET`";
+        return "wildcards are not supported: add each subdomain separately, and use `alias add @DOMAIN TARGET` for all "
+               "addresses of one domain";
     }
     if (name.p[name.n - 1] == '.') {
         return "write the domain without the dot at its end";
@@ -168,10 +168,10 @@ static const char *stored_problem(struct slice name)
         return empty_label;
     }
     if (slice_find(name, ' ') < name.n || slice_find(name, '\t') < name.n) {
-        return "a domain has no spaces";
+        return "a domain must not contain spaces";
     }
     if (name.p[0] == '-') {
-        return "a domain does not begin with a dash";
+        return "a domain must not begin with a dash";
     }
     return NULL;
 }
@@ -185,7 +185,7 @@ static const char *remote_problem(struct slice name)
         return smtp_or_literal_problem(name);
     }
     if (idn_to_ascii(&scratch, name, &name) == ERR_INVAL) {
-        return "DNS has no spelling for the domain (IDNA 2008)";
+        return "the domain cannot be converted to its ASCII form for DNS (IDNA 2008)";
     }
     return labels_problem(name, LABELS_SMTP, DOMAIN_BYTES_MAX);
 }

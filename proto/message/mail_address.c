@@ -160,7 +160,7 @@ static const char *plain_problem(struct mail_address a)
         return "the part before the @ must be up to 64 ASCII characters that need no quotes";
     }
     if (domain_name_parse(&scratch, a.domain, DOMAIN_DNS, &ascii) == ERR_INVAL || slice_find(ascii, '.') == ascii.n) {
-        return "what follows the @ is no domain of the internet";
+        return "the part after the @ must be an internet domain";
     }
     return domain_name_problem(ascii, DOMAIN_SMTP);
 }
@@ -169,7 +169,7 @@ static const char *remote_address_problem(struct mail_address a)
 {
     SCOPED_BUF(unquoted, MAIL_LOCAL_BYTES_MAX);
     if (mail_local_scan(a.local) != a.local.n) {
-        return "the part before the @ has a space, a bracket or a separator, and is not in quotes";
+        return "the part before the @ must be quoted if it contains a space, a bracket or a separator";
     }
     if (a.local.n > MAIL_LOCAL_BYTES_MAX && mail_local_unquote(a.local, &unquoted) == ERR_LIMIT) {
         return "the part before the @ is too long";
@@ -180,10 +180,10 @@ static const char *remote_address_problem(struct mail_address a)
 static const char *stored_address_problem(struct mail_address a)
 {
     if (mail_address_has_at(a.local)) {
-        return "an address has one @";
+        return "an address must contain exactly one @";
     }
     if (slice_eq_str(a.local, "*")) {
-        return "all addresses of a domain are `alias add @DOMAIN TARGET`, without the *";
+        return "to match all addresses of a domain, use `alias add @DOMAIN TARGET`, without the *";
     }
     return domain_name_problem(a.domain, DOMAIN_STORED);
 }
@@ -198,7 +198,7 @@ static const char *hosted_address_problem(struct mail_address a)
         return problem;
     }
     if (a.local.n > MAIL_LOCAL_HOSTED_BYTES_MAX) {
-        return "the part before the @ is too long: it may have 128 bytes";
+        return "the part before the @ is too long: the limit is 128 bytes";
     }
     bool utf8 = utf8_is_ascii(a.local) || normal_casefold(&scratch, a.local, &folded) != ERR_INVAL;
     if (!utf8 || folded.n == 0 || slice_find(folded, ' ') < folded.n) {
@@ -208,7 +208,7 @@ static const char *hosted_address_problem(struct mail_address a)
         return "write the part before the @ without quotes";
     }
     if (folded.p[0] != '"' && mail_address_is_srs(folded)) {
-        return "addresses that begin with SRS0= or SRS1= are kept for the bounces of forwarded mail";
+        return "addresses that begin with SRS0= or SRS1= are reserved for the bounces of forwarded mail";
     }
     return domain_name_problem(a.domain, DOMAIN_HOSTED);
 }
@@ -217,10 +217,10 @@ const char *mail_address_problem(struct slice text, enum mail_address_syntax syn
 {
     struct mail_address a = mail_address_split(text);
     if (!a.has_at) {
-        return "an address is user@domain";
+        return "an address must have the form user@domain";
     }
     if (has_control(text) || (syntax != MAIL_ADDRESS_REMOTE && has_c1_control(text))) {
-        return "an address has no control characters";
+        return "an address must not contain control characters";
     }
     if (a.local.n == 0) {
         return "there is no user before the @";

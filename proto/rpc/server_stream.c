@@ -22,7 +22,8 @@
 #define UNIDENTIFIED_MAX 256
 
 #define METRIC_CONNECTIONS(var, labels)                                                                                \
-    METRIC_GAUGE_L(var, "pillarbox_rpc_connections", "Connections of callers, by nng (sp) or the old protocol", labels)
+    METRIC_GAUGE_L(var, "pillarbox_rpc_connections",                                                                   \
+                   "Number of RPC connections from callers, by port and wire protocol (sp for nng, or old).", labels)
 METRIC_CONNECTIONS(metric_calls_sp, "port=\"calls\",wire=\"sp\"");
 METRIC_CONNECTIONS(metric_calls_old, "port=\"calls\",wire=\"old\"");
 METRIC_CONNECTIONS(metric_hints_sp, "port=\"hints\",wire=\"sp\"");

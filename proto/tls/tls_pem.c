@@ -40,7 +40,7 @@ static enum err refuse_at(struct buf *why, const char *path, const char *what, s
     for (size_t i = 0; i < offset; i++) {
         line += pem.p[i] == '\n';
     }
-    (void)snprintf(text, sizeof(text), "%s in what begins at line %u", what, line);
+    (void)snprintf(text, sizeof(text), "%s in the PEM block that begins at line %u", what, line);
     return refuse_ssl(why, path, text);
 }
 
@@ -166,11 +166,11 @@ enum err tls_pem_parse_key(const char *path, struct slice pem, const X509 *leaf,
     TRY_ALLOC(bio);
     EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
     if (key == NULL) {
-        return refuse_ssl(why, path, "no private key without passphrase");
+        return refuse_ssl(why, path, "no private key without a passphrase was found");
     }
     if (leaf != NULL && X509_check_private_key((X509 *)(uintptr_t)leaf, key) != 1) {
         EVP_PKEY_free(key);
-        return refuse_ssl(why, path, "the key does not fit the certificate");
+        return refuse_ssl(why, path, "the key does not match the certificate");
     }
     *out = key;
     return OK;

@@ -160,8 +160,8 @@ enum err copy_in_begin(const struct copy_host *h, struct group *g, struct node_i
     c->replica = g->partial;
     c->progress_ms = now_ms;
     g->copy_in = c;
-    log_info("replica.copy", "catching up by a copy", LOG_U64("shard", g->shard.v), LOG_U64("from", from.v),
-             LOG_U64("resumed", g->partial != 0));
+    log_info("replica.copy", "copying the replica from another node to catch up", LOG_U64("shard", g->shard.v),
+             LOG_U64("from", from.v), LOG_U64("resumed", g->partial != 0));
     pull_batches(h, g, false, now_ms);
     return OK;
 }
@@ -303,8 +303,8 @@ enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, ui
     /* While the library waits for a snapshot it votes for nobody, and the others may need that vote. */
     bool no_leader = is_rebuild(g) || raft_driver_silent_ms(g->raft, now_ms) > MOVE_ON_MS;
     if (now_ms > c->progress_ms + GIVE_UP_MS || (stands_still && no_leader)) {
-        log_warn("replica.copy", "the copy does not go on: giving up", LOG_U64("shard", g->shard.v),
-                 LOG_U64("from", c->from.v));
+        log_warn("replica.copy", "the copy of the replica was abandoned because it made no progress",
+                 LOG_U64("shard", g->shard.v), LOG_U64("from", c->from.v));
         return COPY_IN_FAILED;
     }
     if (stands_still && g->copied == 0 && copy_in_source(g).v != c->from.v) {
@@ -449,7 +449,8 @@ bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms
     g->copy_counted = c->is_counted ? c->replica : 0;
     g->copy_usage = c->usage;
     if (c->is_refused) {
-        log_warn("replica.copy", "the copy is refused: its source's rows are not those that were written",
+        log_warn("replica.copy",
+                 "the copy of the replica was rejected: the source's rows do not match what was written",
                  LOG_U64("shard", g->shard.v), LOG_U64("from", c->from.v));
         g->partial = 0;
         return false;
@@ -458,8 +459,8 @@ bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms
         pull_batches(h, g, false, now_ms);
         return false;
     }
-    log_info("replica.copy", "caught up by a copy", LOG_U64("shard", g->shard.v), LOG_U64("from", c->from.v),
-             LOG_U64("index", c->meta.applied));
+    log_info("replica.copy", "the replica has caught up by copying from another node", LOG_U64("shard", g->shard.v),
+             LOG_U64("from", c->from.v), LOG_U64("index", c->meta.applied));
     __atomic_store_n(&g->replica, c->replica, __ATOMIC_RELEASE); /* readers look (volume_state_prefix) */
     g->meta = c->meta;
     return true;

@@ -93,7 +93,7 @@ static enum err check_chunk(struct walk *w, struct slice key, struct slice row)
     struct body_walk *b = &w->body;
     struct slice data;
     if (body_chunk_decode(key, row, &data) != OK) {
-        chunk_problem(w, "body chunk: wrong checksum, place or size", key);
+        chunk_problem(w, "body chunk: wrong checksum, position or size", key);
         return OK;
     }
     uint64_t index = get_be64(key.p + KEY_HEAD_BYTES);
@@ -106,7 +106,7 @@ static enum err check_chunk(struct walk *w, struct slice key, struct slice row)
         b->next_chunk = chunk & BODY_SHORT_FIRST;
     }
     if (chunk != b->next_chunk || b->short_chunk) {
-        chunk_problem(w, "body chunk: one before it is missing or too short", key);
+        chunk_problem(w, "body chunk: an earlier chunk is missing or too short", key);
     }
     b->next_chunk = chunk + 1;
     b->bytes += data.n;
@@ -136,7 +136,7 @@ static enum err check_entry(struct walk *w, struct slice key)
         return e;
     }
     if (r->has_meta && (index != r->entries_next || index > r->meta.log_last)) {
-        problem(w, "log entry: one before it is missing, or it is outside of the log", key);
+        problem(w, "log entry: an earlier entry is missing, or this entry is outside the log", key);
     }
     r->entries_next = index + 1;
     w->totals->entries++;
@@ -147,7 +147,7 @@ static void check_meta(struct walk *w, struct slice key)
 {
     const struct replica_walk *r = &w->replica;
     if (key.n == KEY_HEAD_BYTES && r->has_meta && r->entries_next != r->meta.log_last + 1) {
-        problem(w, "meta row: the log ends earlier", key);
+        problem(w, "meta row: the log ends earlier than this row records", key);
     }
 }
 
@@ -211,7 +211,7 @@ static void end_replica(struct walk *w)
     }
     key_state_prefix(w->replica.number, prefix);
     if (!replica_is_loading(w, prefix)) {
-        problem(w, "pieces of staged bodies that nothing names", repl_key_slice(&meta));
+        problem(w, "pieces of staged bodies are not referenced by anything", repl_key_slice(&meta));
     }
 }
 
@@ -268,7 +268,7 @@ static enum err check_volume_row(struct walk *w, struct slice key, struct slice 
     struct volume_owner owner;
     if (key.p[4] == 'I') {
         if (key.n != KEY_HEAD_BYTES || volume_owner_decode(row, &owner) != OK) {
-            problem(w, "volume row: whose the volume is cannot be read", key);
+            problem(w, "volume row: the volume's owner cannot be read", key);
         }
         return OK;
     }

@@ -181,7 +181,8 @@ static enum err check_with_records(struct archiver *x)
         }
     }
     x->verdict = ARCHIVE_UNKNOWN;
-    return EXPLAIN(&x->why, ERR_UNAVAILABLE, "other nodes keep changing the record of who owns the archive");
+    return EXPLAIN(&x->why, ERR_UNAVAILABLE,
+                   "cannot update the archive's ownership record because other nodes keep changing it");
 }
 
 /* Below LEVEL_OWNERSHIP the object `owner` decides. Records can then only come from an upgraded copy or successor. */
@@ -192,7 +193,7 @@ static enum err check_without_records(struct archiver *x)
     struct archive_records records;
     TRY(archive_records_list(x->buckets.at[0], &records, &x->why));
     if (records.newest.epoch > x->claim.claimed_ms || u128_eq(&records.newest.cluster, &x->host.cluster_id)) {
-        return EXPLAIN(&x->why, ERR_AUTHZ, "a cluster of a higher level uses the archive: finish the upgrade");
+        return EXPLAIN(&x->why, ERR_AUTHZ, "a cluster at a higher level uses the archive; finish the upgrade");
     }
     return OK;
 }
@@ -202,8 +203,8 @@ enum err archiver_claim_check(struct archiver *x)
     if (x->reads_only) {
         x->verdict = ARCHIVE_READ_ONLY;
         x->claim_status = EXPLAIN(&x->why, ERR_AUTHZ,
-                                  "a standby site, a drill, a cluster with cluster.copy, and a cluster that is being "
-                                  "restored or upgraded only read the archive");
+                                  "the archive is read-only for a standby site, a drill, a cluster with cluster.copy, "
+                                  "and a cluster that is being restored or upgraded");
     } else if (x->has_records) {
         x->claim_status = check_with_records(x);
     } else if ((x->claim_status = check_without_records(x)) == OK) {
@@ -242,8 +243,8 @@ static enum err urls_check(struct archiver *x)
         if (c->read(c->ctx, (struct shard_id){shard}, rpc_archive_status(&req, &m), &arena) == OK && m->messages > 0) {
             return EXPLAIN(
                 &x->why, ERR_INVAL,
-                "this cluster has archived mail, but archive.url leads to no pack. "
-                "Correct the URL. Only if the packs are lost for good, run `pillarbox ctl archive claim --force`");
+                "this cluster has archived mail, but no pack was found at archive.url. "
+                "Correct the URL. Only if the packs are permanently lost, run `pillarbox ctl archive claim --force`");
         }
     }
     return OK;

@@ -133,7 +133,8 @@ static enum err holes_compare(const struct replacement *r, struct archive_window
         TRY(archiver_read(r->x, r->email.number, frame, &stored));
         TRY(archive_frame_read(&pack->reader, r->x->account, r->location, frame, &uploaded));
         if (!slice_eq(buf_slice(&stored), buf_slice(&uploaded))) {
-            return EXPLAIN(&r->x->why, ERR_HERE(ERR_CORRUPT), "%s differs from a message, which stays as it is",
+            return EXPLAIN(&r->x->why, ERR_HERE(ERR_CORRUPT),
+                           "%s differs from a stored message, so that message was not archived",
                            archive_object_of(&pack->range.pack).key);
         }
     }
@@ -179,7 +180,8 @@ static enum err copies_count(struct archiver *x, struct archive_window *w, struc
         if (e == OK || planted(PLANT_ARCHIVE_UNREAD)) {
             pack->copies++;
         } else if (e == ERR_NOTFOUND || e == ERR_CORRUPT) {
-            archiver_fail(x, EXPLAIN(&x->why, e, "the bucket of %s has lost or changed the upload %s; its mail stays",
+            archiver_fail(x, EXPLAIN(&x->why, e,
+                                     "the bucket of %s has lost or changed the upload %s; its mail stays on the nodes",
                                      archive_bucket_name(i), archive_object_of(&pack->name).key));
         } else if (clock_wall_ms(x->host.clock) > archive_close_due_ms(x, pack) + GIVE_UP_MS) {
             archiver_fail(x, e);

@@ -8,7 +8,7 @@
 #define BATCH_PACKS_MAX 256
 
 METRIC_COUNTER(metric_cold_objects, "pillarbox_archive_cold_objects_total",
-               "Checks that found a copy of a pack in a storage class that cannot be read at once");
+               "Number of checks that found a copy of a pack in a storage class that cannot be read immediately.");
 
 /* Packs of one account. */
 struct batch {

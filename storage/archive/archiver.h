@@ -78,7 +78,7 @@ static inline bool archive_buckets_differ(enum archive_verdict verdict)
 
 #define ARCHIVE_DISPUTE_TEXT                                                                                           \
     "two copies of this cluster have used the archive, so no pack is deleted. Run `pillarbox ctl archive claim "       \
-    "--force` on the one that serves your users, and stop the other one or give it cluster.copy"
+    "--force` on the one that serves your users, and stop the other one or set cluster.copy on it"
 
 /* It must stay where it is. */
 struct archiver {

@@ -177,7 +177,7 @@ enum err backup_branches_explain(const struct backup_branches *all, const char *
         listed++;
     }
     return EXPLAIN(why, ERR_LOCKED,
-                   "To restore now, name one of these chains in --from. To end the doubt, run `pillarbox ctl backup "
-                   "claim %s` on the cluster that serves your users, or delete the chains of the others",
+                   "To restore now, name one of these chains in --from. To resolve the conflict, run `pillarbox ctl "
+                   "backup claim %s` on the cluster that serves your users, or delete the other clusters' chains",
                    place);
 }

@@ -221,7 +221,7 @@ enum err backup_dir_lock(const char *dir, int *out_fd, struct buf *why)
     }
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         (void)close(fd);
-        return explain(why, ERR_LOCKED, dir, "another process works on this backup");
+        return explain(why, ERR_LOCKED, dir, "another process is working on this backup");
     }
     *out_fd = fd;
     return OK;

@@ -134,10 +134,10 @@ static enum err parse_file(struct parsing *p, struct slice line, struct backup_s
     struct backup_entry f;
     memset(&f, 0, sizeof(f));
     if (!parse_fields(line, s->shards, &f)) {
-        return damaged(p, "not what a file line looks like");
+        return damaged(p, "malformed file line");
     }
     if (!backup_entry_continues(&f, backup_set_tip(s, f.shard))) {
-        return damaged(p, "a log that does not go on where the one before ends");
+        return damaged(p, "a log file does not continue where the previous file ends");
     }
     return backup_set_add(s, &f);
 }
@@ -163,7 +163,7 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
     uint64_t shards;
     if (!next_line(p, &line) || !slice_eq_str(piece_cut(&line, ' '), VERSION_LINE) ||
         !number(&line, UINT32_MAX, &version)) {
-        return damaged(p, "this is no backup's manifest");
+        return damaged(p, "this is not a backup manifest");
     }
     if (version < BACKUP_MANIFEST_VERSION || version > BACKUP_MANIFEST_VERSION + BACKUP_MANIFEST_PLUS_UNSURE +
                                                            BACKUP_MANIFEST_PLUS_LACKS + BACKUP_MANIFEST_PLUS_BRANCH) {
@@ -195,7 +195,7 @@ static enum err parse_end(struct parsing *p, struct slice line, uint32_t crc, co
         return damaged(p, "the manifest is damaged: its checksum is wrong");
     }
     if (p->at != p->text.n) {
-        return damaged(p, "something follows the end");
+        return damaged(p, "unexpected data follows the end");
     }
     return OK;
 }
@@ -219,7 +219,7 @@ static enum err parse_lines(struct parsing *p, struct backup_set *s)
             continue;
         }
         if (!slice_eq_str(kind, "file")) {
-            return damaged(p, "not a file's line");
+            return damaged(p, "a file line is expected");
         }
         TRY(parse_file(p, line, s));
     }

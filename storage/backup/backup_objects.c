@@ -91,8 +91,8 @@ enum err backup_objects_get(const struct backup_objects *o, const char *name, st
         return backup_objects_key_lacks(o, key_id, why);
     }
     if (e == ERR_CORRUPT || e == ERR_AUTH || e == ERR_LIMIT) {
-        return backup_objects_explain(o, name, ERR_HERE(ERR_CORRUPT), "is damaged: it was changed, cut or swapped",
-                                      why);
+        return backup_objects_explain(o, name, ERR_HERE(ERR_CORRUPT),
+                                      "is damaged: it was modified, truncated or swapped with another object", why);
     }
     return e;
 }

@@ -90,7 +90,7 @@ static enum err part_download(struct backup_parts *p)
     TRY(e);
     if (p->object.len != u64_min(p->objects->object_bytes, p->bytes - p->offset)) {
         return backup_objects_explain(p->objects, p->name, ERR_HERE(ERR_CORRUPT),
-                                      "has another size than the manifest says", p->why);
+                                      "does not have the size that the manifest records", p->why);
     }
     return OK;
 }

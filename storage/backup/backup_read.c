@@ -63,10 +63,10 @@ static enum err decode_head(struct backup_reader *r, const uint8_t *b, struct bu
 {
     struct backup_head *h = &r->head;
     if (memcmp(b, BACKUP_MAGIC, BACKUP_MAGIC_BYTES) != 0) {
-        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "this is no file of a backup");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "this is not a backup file");
     }
     if (get_le32(b + 64) != crc32c(0, b, 64)) {
-        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "the head is damaged");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "the file header is damaged");
     }
     if (get_le32(b + 8) != BACKUP_FILE_VERSION) {
         return backup_read_explain(r, why, ERR_UNSUPPORTED, 0, "written by another version of Pillarbox");
@@ -80,7 +80,7 @@ static enum err decode_head(struct backup_reader *r, const uint8_t *b, struct bu
     h->term_before = get_le64(b + 56);
     if (kind < BACKUP_FULL || kind > BACKUP_MANIFEST || h->shards == 0 || h->shards > SHARDS_MAX ||
         h->shard.v > h->shards || (kind == BACKUP_LOG) != (h->first >= 2)) {
-        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "the head contradicts itself");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "the file header is inconsistent");
     }
     h->kind = (enum backup_kind)kind;
     return OK;
@@ -95,7 +95,7 @@ static enum err read_head(struct backup_reader *r, struct buf *why)
         return ERR_NOTFOUND;
     }
     if (got < sizeof(b)) {
-        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "the head is cut short");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), 0, "the file header is cut short");
     }
     r->crc = crc32c(0, b, sizeof(b));
     return decode_head(r, b, why);
@@ -142,7 +142,7 @@ static enum err read_block(struct backup_reader *r, const uint8_t *b, struct sli
     size_t raw_n = get_le32(b + 4);
     size_t stored_n = get_le32(b + 8);
     if (raw_n == 0 || raw_n > BACKUP_BLOCK_BYTES_MAX || stored_n > r->stored_max || get_le32(b + 12) != r->blocks) {
-        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at, "the head of a block is damaged");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at, "the header of a block is damaged");
     }
     TRY(read_all(r, r->stored, stored_n, "a block is cut short", why));
     if (get_le32(b + 16) != crc32c(crc32c(0, b, 16), r->stored, stored_n)) {
@@ -187,7 +187,7 @@ enum err backup_reader_next(struct backup_reader *r, struct slice *out, struct b
         return read_end(r, b, why);
     }
     if (b[0] != BACKUP_TAG_BLOCK) {
-        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at, "neither a block nor the end");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), r->block_at, "a block or the end record is expected");
     }
     return read_block(r, b, out, why);
 }
@@ -204,7 +204,7 @@ enum err backup_reader_expect_eof(struct backup_reader *r, struct buf *why)
     uint64_t at = r->bytes;
     TRY(read_some(r, &one, 1, at, &got, why));
     if (got > 0) {
-        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), at, "something follows the end");
+        return backup_read_explain(r, why, ERR_HERE(ERR_CORRUPT), at, "unexpected data follows the end");
     }
     return OK;
 }

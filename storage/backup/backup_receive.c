@@ -134,7 +134,7 @@ static enum err take_manifest(struct receiving *x, struct backup_reader *r)
     TRY(backup_set_print(x->set, &received));
     if (!slice_eq(buf_slice(&said), buf_slice(&received))) {
         return backup_receive_explain(x, ERR_HERE(ERR_CORRUPT),
-                                      "the manifest at its end is not that of the files before it");
+                                      "the manifest at its end does not match the files that were received");
     }
     return OK;
 }

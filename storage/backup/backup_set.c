@@ -167,12 +167,13 @@ static enum err explain_unreached(const struct backup_set *s, const struct backu
         later = f;
     }
     if (later == NULL) {
-        return explain_time(why, reached->shard, "the backup reaches up to", reached->wall_ms);
+        return explain_time(why, reached->shard, "the backup only reaches up to", reached->wall_ms);
     }
     backup_time_text(reached->wall_ms, begin);
     backup_time_text(later->wall_ms + 999, end); /* the first whole second that can be restored */
     return EXPLAIN(why, ERR_INVAL,
-                   "shard %u: the time lies in a gap of the backup, from %s to %s; choose one before or after it",
+                   "shard %u: the time falls in a gap of the backup, from %s to %s; choose a time before or "
+                   "after the gap",
                    reached->shard.v, begin, end);
 }
 
@@ -210,7 +211,7 @@ enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint
     const struct backup_entry *f = NULL;
     find_full(s, backup_set_tip(s, shard), until_ms, &p, &f);
     if (p.full == NULL) {
-        return EXPLAIN(why, ERR_NOTFOUND, "shard %u: the backup has nothing of it", shard.v);
+        return EXPLAIN(why, ERR_NOTFOUND, "shard %u: the backup contains no data for this shard", shard.v);
     }
     if (p.full->wall_ms > until_ms) {
         return explain_time(why, shard, "the earliest time that the backup reaches back to is", p.full->wall_ms);

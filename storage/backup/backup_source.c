@@ -53,7 +53,7 @@ static enum err source_begin(const char *dir, struct backup_source *s, struct bu
     TRY(e);
     if (!head_agrees(backup_reader_head(s->reader), s->set, s->entry)) {
         return backup_source_explain(why, ERR_HERE(ERR_CORRUPT), s->path,
-                                     "at byte 0: another file than the manifest says");
+                                     "at byte 0: the file does not match the manifest");
     }
     return OK;
 }
@@ -78,7 +78,7 @@ static enum err compare_end(struct backup_source *s, struct buf *why)
     bool same = end->index == f->index && end->term == f->term && (end->wall_ms == f->wall_ms || f->may_merge) &&
                 backup_reader_bytes(s->reader) == f->bytes && backup_reader_crc(s->reader) == f->crc;
     if (!same) {
-        return backup_source_explain(why, ERR_HERE(ERR_CORRUPT), s->path, "another file than the manifest says");
+        return backup_source_explain(why, ERR_HERE(ERR_CORRUPT), s->path, "the file does not match the manifest");
     }
     return ERR_NOTFOUND;
 }

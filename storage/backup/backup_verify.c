@@ -76,7 +76,7 @@ static enum err check_all(struct backup_source *s, struct verified *v, struct bu
     enum err e = backup_source_next(s, &block, why);
     while (e == OK) {
         if (check_block(v, block) != OK) {
-            return complain(s, why, "its content is no state and no log");
+            return complain(s, why, "the block contains neither valid rows nor valid log entries");
         }
         e = backup_source_next(s, &block, why);
     }
@@ -84,7 +84,7 @@ static enum err check_all(struct backup_source *s, struct verified *v, struct bu
         return e;
     }
     if (!end_agrees(v, backup_reader_end(s->reader))) {
-        return complain(s, why, "the end says something else");
+        return complain(s, why, "the end record does not match the file's content");
     }
     return OK;
 }

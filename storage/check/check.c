@@ -117,16 +117,16 @@ static enum err known_table(void *ctx, const struct key *prefix, struct slice re
     }
     if (rest.n == 0 || !is_shard_table(rest.p[0]) ||
         (rest.n > 1 && (rest.p[0] == SHARD_KEPT_TOTAL || rest.p[0] == SHARD_QUEUE_TOTAL))) {
-        check_problem_row(r, prefix, rest, "a row of no known table");
+        check_problem_row(r, prefix, rest, "a row belongs to no known table");
         return OK;
     }
     if ((rest.p[0] == SHARD_REVOCATIONS && (rest.n != 9 || value.n != sizeof(struct revocation))) ||
         (rest.p[0] == SHARD_DOMAIN_REMOVALS && (rest.n != 3 || value.n != sizeof(struct domain_removal)) &&
          !departures_row_valid(slice_sub(rest, 1, rest.n), value))) {
-        check_problem_row(r, prefix, rest, "a revocation of no known form");
+        check_problem_row(r, prefix, rest, "a revocation has an unknown format");
     }
     if (rest.p[0] == SHARD_ACCOUNTS && (rest.n < 10 || !is_account_table(rest.p[9]))) {
-        check_problem_row(r, prefix, rest, "an account's row of no known table");
+        check_problem_row(r, prefix, rest, "an account's row belongs to no known table");
     }
     return OK;
 }

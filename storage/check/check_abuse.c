@@ -35,7 +35,7 @@ static enum err abuse_row_check(void *ctx, const struct key *prefix, struct slic
     } else if (table == ABUSE_TABLE_KEYS) {
         w->keys[rest.p[0]]++;
     } else {
-        check_problem_row(w->run, prefix, rest, "a row about clients of no known form");
+        check_problem_row(w->run, prefix, rest, "an allowlist or greylist row has an unknown format");
     }
     return OK;
 }
@@ -49,7 +49,7 @@ enum err check_abuse(struct check_run *r)
     for (enum client_record_kind kind = 0; kind < CLIENT_RECORD_KINDS; kind++) {
         if (w.keys[kind] != w.heads[kind].records || w.times[kind] != w.heads[kind].records) {
             abuse_rows_key(&k, &r->store, kind, ABUSE_TABLE_HEAD);
-            check_problem(r, &k, "the number of notes about clients differs from their rows");
+            check_problem(r, &k, "the stored number of allowlist or greylist records differs from their rows");
         }
     }
     return OK;

@@ -30,7 +30,7 @@ static enum err indexed_row(void *ctx, const struct key *prefix, struct slice re
         subscription_index_key(&k, store, s->a->id, name, id);
     }
     if (!found || value.n != 0 || !slice_eq(slice_sub(key_slice(&k), prefix->n, k.n), rest)) {
-        check_problem_row(s->a->run, prefix, rest, "a name in the index of subscriptions that is not subscribed");
+        check_problem_row(s->a->run, prefix, rest, "the subscription index contains a name that is not subscribed");
     }
     return OK;
 }
@@ -40,7 +40,7 @@ static enum err subscription_row(void *ctx, const struct key *prefix, struct sli
     struct subscriptions *s = ctx;
     s->n++;
     if (rest.n != 9 || get_be64(rest.p) != hash_stable(value.p, value.n)) {
-        check_problem_row(s->a->run, prefix, rest, "a subscription under another name's hash");
+        check_problem_row(s->a->run, prefix, rest, "a subscription is stored under another name's hash");
     }
     return OK;
 }
@@ -66,12 +66,12 @@ static enum err dedupe_row(void *ctx, const struct key *prefix, struct slice res
 {
     struct check_account *a = ctx;
     if (rest.n != 22 || (get_be16(rest.p + 20) == 0 && value.n < 4)) {
-        check_problem_row(a->run, prefix, rest, "a dedupe record that cannot be read");
+        check_problem_row(a->run, prefix, rest, "a dedupe record cannot be read");
         return OK;
     }
     uint32_t bucket = get_be32(rest.p);
     if (bucket < a->row.dedupe_from || bucket > a->row.dedupe_to) {
-        check_problem_row(a->run, prefix, rest, "a dedupe record outside of the account's bounds");
+        check_problem_row(a->run, prefix, rest, "a dedupe record is outside the account's bounds");
     }
     return OK;
 }
@@ -98,7 +98,7 @@ static enum err index_switch_row(void *ctx, const struct key *prefix, struct sli
 {
     struct check_account *a = ctx;
     if (rest.n != 0 || value.n != 0) {
-        check_problem_row(a->run, prefix, rest, "a switch of the full-text index that cannot be read");
+        check_problem_row(a->run, prefix, rest, "an account's full-text index setting cannot be read");
     }
     return OK;
 }
@@ -114,7 +114,7 @@ static enum err fence_timeouts_row_check(void *ctx, const struct key *prefix, st
 {
     struct check_account *a = ctx;
     if (rest.n != 0 || value.n != sizeof(struct fence_timeouts_row)) {
-        check_problem_row(a->run, prefix, rest, "a count of abandoned moves that cannot be read");
+        check_problem_row(a->run, prefix, rest, "a count of abandoned moves cannot be read");
     }
     return OK;
 }
@@ -194,7 +194,7 @@ static enum err check_arrival(struct check_run *r, struct account_id id, const s
     }
     if (e == ERR_CORRUPT || (e == OK) != arrives ||
         (arrives && (arrival.ready != 0) != (row->state == ACCOUNT_ARRIVED))) {
-        check_problem(r, row_key, "an account that arrives without the row of its move, or the other way round");
+        check_problem(r, row_key, "an account is marked as arriving but has no arrival row, or the reverse");
     }
     return OK;
 }
@@ -209,7 +209,7 @@ static enum err check_fence(struct check_run *r, struct account_id id, const str
     }
     TRY(check_found(move_get(&r->store, id, &move), &found));
     if (!found || move.state != MOVE_FENCED) {
-        check_problem(r, row_key, "an account that is fenced for no move");
+        check_problem(r, row_key, "an account is fenced, but no move is in progress");
     }
     return OK;
 }
@@ -242,12 +242,12 @@ enum err check_account(struct check_run *r, struct account_id id)
     key_account(&k, &r->store, id, ACCOUNT_ROW);
     TRY(check_found(account_get(&r->store, id, &a.row), &found));
     if (!found) {
-        check_problem(r, &k, "an account's rows without its own, or that cannot be read");
+        check_problem(r, &k, "an account has rows, but its account row is missing or cannot be read");
         return OK;
     }
     bool is_shard = a.row.state == ACCOUNT_SHARD;
     if (is_shard != (id.v == 0) || a.row.state < ACCOUNT_LIVE || a.row.state > ACCOUNT_RESTORABLE) {
-        check_problem(r, &k, "an account in no known state");
+        check_problem(r, &k, "an account is in an unknown state");
         return OK;
     }
     r->totals.accounts += id.v != 0;
@@ -275,14 +275,15 @@ static enum err tree_row(void *ctx, const struct key *prefix, struct slice rest,
     bool found;
     w->nodes++;
     if (rest.n <= 4 || value.n != 8) {
-        check_problem_row(a->run, prefix, rest, "a row of the folder tree that cannot be read");
+        check_problem_row(a->run, prefix, rest, "a row of the folder tree cannot be read");
         return OK;
     }
     uint32_t node = get_le32(value.p);
     uint32_t mailbox = get_le32(value.p + 4);
     struct counted *m = counts_find(&a->mailboxes, mailbox, 0);
     if (mailbox != 0 && (m == NULL || m->value != node || m->seen)) {
-        check_problem_row(a->run, prefix, rest, "the folder tree names a mailbox that does not hang there");
+        check_problem_row(a->run, prefix, rest,
+                          "the folder tree names a mailbox that does not belong at that position");
     } else if (m != NULL) {
         m->seen = true;
     }
@@ -290,7 +291,7 @@ static enum err tree_row(void *ctx, const struct key *prefix, struct slice rest,
     TRY(check_get(a->run, &k, &up, &found));
     if (!found || up.n != rest.n || get_le32(up.p) != get_be32(rest.p) ||
         !slice_eq(slice_sub(up, 4, up.n), slice_sub(rest, 4, rest.n))) {
-        check_problem_row(a->run, prefix, rest, "a folder whose way up does not lead back");
+        check_problem_row(a->run, prefix, rest, "a folder's link to its parent does not match the folder tree");
     }
     return OK;
 }
@@ -302,13 +303,13 @@ static enum err node_row(void *ctx, const struct key *prefix, struct slice rest,
     bool found;
     w->node_rows++;
     if (rest.n != 4 || value.n <= 4 || value.n > 4 + NAME_COMPONENT_BYTES_MAX) {
-        check_problem_row(w->a->run, prefix, rest, "a node that cannot be read");
+        check_problem_row(w->a->run, prefix, rest, "a folder tree node cannot be read");
         return OK;
     }
     struct slice name = slice_sub(value, 4, value.n);
     TRY(check_found(tree_child(&w->a->run->store, w->a->id, get_le32(value.p), name, &entry), &found));
     if (!found || entry.node != get_be32(rest.p)) {
-        check_problem_row(w->a->run, prefix, rest, "a node that the folder tree does not know");
+        check_problem_row(w->a->run, prefix, rest, "a folder node is missing from the folder tree");
     }
     return OK;
 }
@@ -324,13 +325,13 @@ static enum err check_reached(struct check_account *a)
         const struct counted *m = HMAP_ENTRY(n, struct counted, node);
         if (!m->seen) {
             key_mailbox(&k, &a->run->store, a->id, ACCOUNT_MAILBOXES, (uint32_t)m->a);
-            check_problem(a->run, &k, "a mailbox that the folder tree does not reach");
+            check_problem(a->run, &k, "a mailbox is not reachable from the folder tree");
         }
     }
     TRY(check_found(tree_child(&a->run->store, a->id, 0, slice_str("INBOX"), &inbox), &found));
     if (!found || inbox.mailbox == 0 || inbox.mailbox != a->row.inbox) {
         key_account(&k, &a->run->store, a->id, ACCOUNT_ROW);
-        check_problem(a->run, &k, "INBOX is not where the account says");
+        check_problem(a->run, &k, "INBOX is missing or differs from the mailbox that the account row names");
     }
     return OK;
 }

@@ -47,13 +47,13 @@ static enum err annotation_row(void *ctx, const struct key *prefix, struct slice
         return annotation_totals_get(&w->a->run->store, w->a->id, &w->totals);
     }
     if (annotation_piece_decode(slice_sub(rest, 4, rest.n), &piece) != OK || !name_is_stored_form(piece.name)) {
-        check_problem_row(w->a->run, prefix, rest, "an annotation that cannot be read");
+        check_problem_row(w->a->run, prefix, rest, "an annotation cannot be read");
         return OK;
     }
     annotation_use_add(&w->sum, &piece, value);
     TRY(piece_has_owner(w->a, prefix, rest, piece.number, &held));
     if (!held) {
-        check_problem_row(w->a->run, prefix, rest, "an annotation without its folder or its beginning");
+        check_problem_row(w->a->run, prefix, rest, "an annotation lacks its folder or its first piece");
     }
     return OK;
 }

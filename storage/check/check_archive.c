@@ -38,11 +38,11 @@ static enum err archive_row(void *ctx, const struct key *prefix, struct slice re
     struct archive_pack pack;
     bool fits;
     if (!archive_row_is_valid(rest, value)) {
-        check_problem_row(w->a->run, prefix, rest, "a row of the archive that cannot be read");
+        check_problem_row(w->a->run, prefix, rest, "a row of the archive cannot be read");
     } else if (rest.p[0] == ARCHIVE_LOCATIONS && get_be16(rest.p + 9) == 0) {
         TRY(check_found(location_count(w, get_be64(rest.p + 1)), &fits));
         if (!fits) {
-            check_problem_row(w->a->run, prefix, rest, "a location in the archive without its email or its pack");
+            check_problem_row(w->a->run, prefix, rest, "a location in the archive lacks its email or its pack");
         }
     } else if (rest.p[0] == ARCHIVE_PACKS) {
         const struct counted *c = counts_get(&w->packs, get_le64(rest.p + 1), get_le64(rest.p + 9));
@@ -72,7 +72,7 @@ enum err check_archived_email(struct check_run *r, const struct email_row *email
     SCOPED_ARENA(arena, ARCHIVE_ARENA_BYTES);
     TRY(check_found(archive_location_get(&r->store, email, &arena, &l), &fits));
     if (!fits) {
-        check_problem_row(r, prefix, rest, "an archived email whose stub and holes do not add up");
+        check_problem_row(r, prefix, rest, "the stub and the archived parts of an email do not add up to its size");
     }
     return OK;
 }

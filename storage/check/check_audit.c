@@ -72,7 +72,7 @@ static enum err audit_row_check(void *ctx, const struct key *prefix, struct slic
     if (table == AUDIT_BY_OWNER || table == AUDIT_BY_DOMAIN || table == AUDIT_BY_USER) {
         w->in_lists++;
     } else {
-        check_problem_row(w->run, prefix, rest, "a row of the audit log of no known form");
+        check_problem_row(w->run, prefix, rest, "a row of the audit log has an unknown format");
     }
     return OK;
 }
@@ -83,7 +83,7 @@ static enum err audit_tables_check(struct audit_walk *w)
     key_shard(&k, &w->run->store, SHARD_AUDIT);
     TRY(check_walk(w->run, &k, w, audit_row_check));
     if (w->in_lists != w->listed) {
-        check_problem(w->run, &k, "the lists of the audit log differ from its lines");
+        check_problem(w->run, &k, "the indexes of the audit log differ from its lines");
     }
     struct hmap_iter it = hmap_iter_make(&w->owners.map);
     for (struct hmap_node *n = hmap_iter_next(&it); n != NULL; n = hmap_iter_next(&it)) {

@@ -45,7 +45,7 @@ static enum err referrer_count(void *ctx, const struct key *prefix, struct slice
     struct counted *body = counts_get(&c->bodies, ref.index, ref.ordinal);
     TRY_ALLOC(body);
     if (body->refs > 0 && (body->value != ref.bytes || body->blob != ref.blob)) {
-        check_problem_row(c->run, prefix, rest, "a body with two sizes or forms");
+        check_problem_row(c->run, prefix, rest, "a body is referenced with two different sizes or formats");
     }
     body->refs++;
     body->value = ref.bytes;
@@ -62,12 +62,12 @@ static enum err ref_row(void *ctx, const struct key *prefix, struct slice rest, 
     }
     struct counted *body = counts_find(&c->bodies, get_be64(rest.p), get_be16(rest.p + 8));
     if (body == NULL || value.n != 4) {
-        check_problem_row(c->run, prefix, rest, "a body count that nothing refers to");
+        check_problem_row(c->run, prefix, rest, "a reference count exists for a body that nothing refers to");
         return OK;
     }
     body->seen = true;
     if (get_le32(value.p) != body->refs || body->refs < 2) {
-        check_problem_row(c->run, prefix, rest, "a body count is wrong");
+        check_problem_row(c->run, prefix, rest, "a body's reference count is wrong");
     }
     return OK;
 }
@@ -111,7 +111,7 @@ static enum err check_content(struct check_run *r, const struct counted *b, cons
         return log_damage(r, b, k);
     }
     if (e == ERR_NOTFOUND) {
-        check_problem(r, k, "a body that is referred to is not all there");
+        check_problem(r, k, "a referenced body is missing or incomplete");
         return OK;
     }
     return e;
@@ -137,7 +137,7 @@ static enum err check_body(struct check_run *r, const struct counted *b)
         return log_damage(r, b, &k);
     }
     if (e == ERR_CORRUPT || (e == OK && bytes != b->value)) {
-        check_problem(r, &k, "a body has another size than what refers to it says");
+        check_problem(r, &k, "a body's size differs from the size in its reference");
         return OK;
     }
     if (e != OK || r->cfg->skip_bodies) {
@@ -160,7 +160,7 @@ static enum err stored_body(struct recount *c, uint64_t index, uint16_t ordinal)
     TRY(check_get(r, &k, &v, &dead));
     if (!dead) {
         check_body_key(r, 'B', index, ordinal, &k);
-        check_problem(r, &k, "a body that nothing refers to");
+        check_problem(r, &k, "a body is stored that nothing refers to");
     }
     return OK;
 }

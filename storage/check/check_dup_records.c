@@ -21,14 +21,14 @@ static enum err check_dup_record_row(void *ctx, const struct key *prefix, struct
     }
     w->dup_records++;
     if (rest.n != OUTCOME_KEY_BYTES || value.n != sizeof(row)) {
-        check_problem_row(r, prefix, rest, "a mark that cannot be read");
+        check_problem_row(r, prefix, rest, "a Sieve duplicate-tracking record cannot be read");
         return OK;
     }
     memcpy(&row, value.p, sizeof(row));
     dup_record_time_key(&k, &r->store, w->a->id, rest.p, row.expires_ms);
     TRY(check_get(r, &k, &counts, &found));
     if (!found || counts.n != 1 || counts.p[0] != row.counts) {
-        check_problem_row(r, prefix, rest, "a mark that is not listed under its time");
+        check_problem_row(r, prefix, rest, "a Sieve duplicate-tracking record is missing from the expiry index");
     }
     return OK;
 }
@@ -55,7 +55,7 @@ enum err check_dup_records(struct check_account *a)
     TRY(check_walk(a->run, &k, &w, check_dup_record_row));
     TRY(check_found(dup_records_total(&a->run->store, a->id, &total), &readable));
     if (!readable || total != w.dup_records || total != w.times) {
-        check_problem(a->run, &k, "the number of marks is wrong");
+        check_problem(a->run, &k, "the number of Sieve duplicate-tracking records is wrong");
     }
     return OK;
 }

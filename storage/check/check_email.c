@@ -29,9 +29,9 @@ static enum err check_email_record(struct email_walk *w, const struct key *prefi
     bool found;
     TRY(check_found(email_reader_record(&w->reader, email, PACK_NEED_ALL, &row, &m), &found));
     if (!found) {
-        check_problem_row(w->a->run, prefix, rest, "an email whose record cannot be read");
+        check_problem_row(w->a->run, prefix, rest, "an email's record cannot be read");
     } else if (m.size_bytes != email_bytes(&row)) {
-        check_problem_row(w->a->run, prefix, rest, "an email of another size than its record");
+        check_problem_row(w->a->run, prefix, rest, "an email's size differs from the size in its record");
     }
     return OK;
 }
@@ -43,24 +43,24 @@ static enum err check_email(struct email_walk *w, const struct key *prefix, stru
     bool found;
     TRY(check_found(email_reader_row(&w->reader, email, &row), &found));
     if (!found) {
-        check_problem_row(a->run, prefix, rest, "an email that cannot be read");
+        check_problem_row(a->run, prefix, rest, "an email cannot be read");
         return OK;
     }
     struct counted *refs = counts_find(&a->emails, email, 0);
     if (refs != NULL) {
         refs->seen = true;
     } else if (counts_covers(&a->emails, email, 0)) {
-        check_count_problem(a->run, prefix, rest, "an email that no message refers to");
+        check_count_problem(a->run, prefix, rest, "an email is stored that no message refers to");
     }
     if (refs != NULL && refs->value != email_bytes(&row)) {
-        check_count_problem(a->run, prefix, rest, "an email of another size than its messages");
+        check_count_problem(a->run, prefix, rest, "an email's size differs from the size of its messages");
     }
     TRY(check_email_record(w, prefix, rest, email));
     if (email_is_archived(&row)) {
         TRY(check_archived_email(a->run, &row, prefix, rest));
     }
     if (email >= a->row.next_email) {
-        check_problem_row(a->run, prefix, rest, "an email number that was not given out");
+        check_problem_row(a->run, prefix, rest, "an email has a number that was never assigned");
     }
     check_body_take(a->run, email_body(&row));
     TRY(take_thread(a, row.thread_own, row.thread_subject));
@@ -81,7 +81,7 @@ static enum err check_chunk(struct check_run *r, const struct key *prefix, struc
         TRY(check_get(r, &k, &before, &found));
     }
     if (!found || before.n != KV_CHUNK_BYTES) {
-        check_problem_row(r, prefix, rest, "a chunk of an email that does not continue it");
+        check_problem_row(r, prefix, rest, "a chunk of an email does not continue the previous chunk");
     }
     return OK;
 }
@@ -97,7 +97,7 @@ static enum err check_email_row(void *ctx, const struct key *prefix, struct slic
     if (rest.n == 9) {
         return check_chunk(w->a->run, prefix, rest);
     }
-    check_problem_row(w->a->run, prefix, rest, "an email with a bad key");
+    check_problem_row(w->a->run, prefix, rest, "an email has an invalid key");
     return OK;
 }
 

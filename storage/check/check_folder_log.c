@@ -34,7 +34,7 @@ static enum err log_row(void *ctx, const struct key *prefix, struct slice rest, 
     }
     c->bytes += value.n + FOLDER_LOG_ROW_BYTES;
     if (rest.n != FOLDER_LOG_KEY_BYTES || get_be64(rest.p) <= c->head.floor || get_be64(rest.p) > c->a->row.modseq) {
-        check_problem_row(c->a->run, prefix, rest, "a folder event outside the log's MODSEQs");
+        check_problem_row(c->a->run, prefix, rest, "a folder event is outside the MODSEQ range of the folder log");
         return OK;
     }
     return event_check(&c->a->run->store, prefix, rest);

@@ -19,7 +19,7 @@ static enum err check_time(struct check_account *a, const struct key *prefix, st
     key_u64(&k, a->id.v);
     TRY(check_get(a->run, &k, &v, &found));
     if (!found) {
-        check_problem_row(a->run, prefix, rest, "a kept message of a time that the shard does not know");
+        check_problem_row(a->run, prefix, rest, "a kept message is missing from the shard's time index");
     }
     return OK;
 }
@@ -31,7 +31,7 @@ static enum err take_email(struct kept_check *c, const struct kept_row *row, con
     TRY_ALLOC(email);
     email->refs++;
     if (email->refs > 1 && email->value != row->size) {
-        check_count_problem(c->a->run, prefix, rest, "a kept message of another size than its copies");
+        check_count_problem(c->a->run, prefix, rest, "a kept message's size differs from the size of its copies");
     }
     email->value = row->size;
     c->have.messages++;
@@ -66,11 +66,11 @@ static enum err check_message(struct kept_check *c, const struct key *prefix, st
         return take_part(c, prefix, rest);
     }
     if (!found) {
-        check_problem_row(c->a->run, prefix, rest, "a kept message that cannot be read");
+        check_problem_row(c->a->run, prefix, rest, "a kept message cannot be read");
         return OK;
     }
     if (at.uid == 0 || at.mailbox == 0 || (!c->parts && at.mailbox >= c->a->row.next_mailbox)) {
-        check_problem_row(c->a->run, prefix, rest, "a kept message of a mailbox or UID that never was");
+        check_problem_row(c->a->run, prefix, rest, "a kept message names a mailbox or UID that never existed");
     }
     TRY(take_email(c, &kept.row, prefix, rest));
     return check_time(c->a, prefix, rest);
@@ -86,7 +86,7 @@ static enum err check_piece(struct kept_check *c, const struct key *prefix, stru
     key_u16(&before, (uint16_t)(get_be16(rest.p + 16) - 1));
     TRY(check_get(c->a->run, &before, &v, &found));
     if (!found || v.n != KV_CHUNK_BYTES) {
-        check_problem_row(c->a->run, prefix, rest, "a piece of a kept message that does not continue it");
+        check_problem_row(c->a->run, prefix, rest, "a piece of a kept message does not continue the previous piece");
     }
     return OK;
 }
@@ -96,7 +96,7 @@ static enum err kept_message_row(void *ctx, const struct key *prefix, struct sli
     struct kept_check *c = ctx;
     (void)value;
     if (rest.n != 18) {
-        check_problem_row(c->a->run, prefix, rest, "a kept message with a bad key");
+        check_problem_row(c->a->run, prefix, rest, "a kept message has an invalid key");
         return OK;
     }
     if (get_be16(rest.p + 16) == 0) {
@@ -143,7 +143,7 @@ static enum err time_row(void *ctx, const struct key *prefix, struct slice rest,
         TRY(store_range_empty(&r->store, &k, &empty));
     }
     if (empty) {
-        check_problem_row(r, prefix, rest, "a time of kept messages without any");
+        check_problem_row(r, prefix, rest, "the time index of kept messages has an entry without messages");
     }
     return OK;
 }

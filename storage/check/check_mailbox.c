@@ -87,7 +87,7 @@ static enum err stored_set_row(void *ctx, const struct key *prefix, struct slice
     bool readable;
     TRY(check_found(stored_set_add(s, rest, value), &readable));
     if (!readable) {
-        mailbox_problem(s->m, prefix, rest, "a row of the summary that cannot be read");
+        mailbox_problem(s->m, prefix, rest, "a row of the mailbox summary cannot be read");
     }
     return OK;
 }
@@ -156,18 +156,18 @@ static enum err message_row(void *ctx, const struct key *prefix, struct slice re
     struct message_row row;
     uint32_t uid;
     if (message_decode(rest, value, &uid, &row) != OK) {
-        mailbox_problem(m, prefix, rest, "a message row that cannot be read");
+        mailbox_problem(m, prefix, rest, "a message row cannot be read");
         return OK;
     }
     if (uid == 0 || uid >= m->row.uidnext) {
-        mailbox_problem(m, prefix, rest, "a UID that was not given out");
+        mailbox_problem(m, prefix, rest, "a message has a UID that was never assigned");
     }
     if (row.modseq > m->row.modseq || row.created_modseq > row.modseq || row.created_modseq < m->last_created ||
         row.created_modseq == 0) {
-        mailbox_problem(m, prefix, rest, "a MODSEQ out of order");
+        mailbox_problem(m, prefix, rest, "a MODSEQ is out of order");
     }
     if (!flags_known(m, row.flags)) {
-        mailbox_problem(m, prefix, rest, "flags that the mailbox does not know");
+        mailbox_problem(m, prefix, rest, "a message has flags that the mailbox does not define");
     }
     m->last_created = row.created_modseq;
     count_message(m, uid, &row);
@@ -178,7 +178,7 @@ static enum err message_row(void *ctx, const struct key *prefix, struct slice re
     TRY_ALLOC(email);
     email->refs++;
     if (email->refs > 1 && email->value != row.size) {
-        check_count_problem(m->a->run, prefix, rest, "copies of one email with different sizes");
+        check_count_problem(m->a->run, prefix, rest, "copies of one email have different sizes");
     }
     email->value = row.size;
     return count_uses(m, uid, &row);
@@ -193,12 +193,12 @@ static enum err change_row(void *ctx, const struct key *prefix, struct slice res
     bool found;
     m->change_rows++;
     if (rest.n != 12 || value.n != 0) {
-        mailbox_problem(m, prefix, rest, "a row of the change index that cannot be read");
+        mailbox_problem(m, prefix, rest, "a row of the change index cannot be read");
         return OK;
     }
     TRY(check_found(message_get(&m->a->run->store, m->a->id, m->id, get_be32(rest.p + 8), &row), &found));
     if (!found || row.modseq != get_be64(rest.p) || row.modseq == row.created_modseq) {
-        mailbox_problem(m, prefix, rest, "the change index names a message that did not change then");
+        mailbox_problem(m, prefix, rest, "the change index names a message that did not change at that MODSEQ");
     }
     return OK;
 }
@@ -212,12 +212,13 @@ static enum err overflow_row(void *ctx, const struct key *prefix, struct slice r
     m->overflow_rows++;
     if (rest.n != 4 || (value.n != FLAG_OVERFLOW_BYTES && value.n != sizeof(none)) ||
         memcmp(value.p, none, value.n) == 0) {
-        mailbox_problem(m, prefix, rest, "keywords beside a message that cannot be read");
+        mailbox_problem(m, prefix, rest, "a message's keyword overflow row cannot be read");
         return OK;
     }
     TRY(check_found(message_get(&m->a->run->store, m->a->id, m->id, get_be32(rest.p), &row), &found));
     if (!found || (row.flags & FLAG_OVERFLOW) == 0) {
-        mailbox_problem(m, prefix, rest, "keywords beside a message that does not know of them");
+        mailbox_problem(m, prefix, rest,
+                        "a keyword overflow row exists for a message that is missing or not marked as having one");
     }
     return OK;
 }
@@ -249,12 +250,12 @@ static enum err history_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(uidset_decode(&uids, value, SIZE_MAX), &readable));
     }
     if (!readable || !history_fits(m, get_be64(rest.p), &uids)) {
-        mailbox_problem(m, prefix, rest, "a row of expunge history that is wrong");
+        mailbox_problem(m, prefix, rest, "a row of the expunge history is invalid");
         return OK;
     }
     TRY(any_exists(m, &uids, &exists));
     if (exists) {
-        mailbox_problem(m, prefix, rest, "the expunge history names a message that is there");
+        mailbox_problem(m, prefix, rest, "the expunge history names a message that still exists");
     }
     return OK;
 }
@@ -263,7 +264,7 @@ static enum err keyword_row(void *ctx, const struct key *prefix, struct slice re
 {
     struct check_mailbox *m = ctx;
     if (rest.n != 2 || get_be16(rest.p) != m->keyword_rows || keyword_check(value) != OK) {
-        mailbox_problem(m, prefix, rest, "a keyword out of order or with a bad name");
+        mailbox_problem(m, prefix, rest, "a keyword is out of order or has an invalid name");
     }
     m->keyword_rows++;
     return OK;
@@ -274,7 +275,7 @@ static enum err use_row(void *ctx, const struct key *prefix, struct slice rest, 
     struct check_mailbox *m = ctx;
     if (rest.n != 2 || get_be16(rest.p) >= m->row.keywords || get_be16(rest.p) >= KEYWORDS_MAX || value.n != 4 ||
         get_le32(value.p) == 0) {
-        mailbox_problem(m, prefix, rest, "a count of a keyword that cannot be read");
+        mailbox_problem(m, prefix, rest, "a keyword's usage count cannot be read");
         return OK;
     }
     m->uses[get_be16(rest.p)] -= get_le32(value.p);
@@ -298,7 +299,7 @@ static void compare(struct check_mailbox *m)
         "the number of \\Recent messages is wrong",
         "the mailbox's size is wrong",
         "the change index is incomplete",
-        "keywords beside messages are missing",
+        "keyword overflow rows are missing",
         "the number of rows of expunge history is wrong",
         "the number of keywords is wrong",
         "the number of messages with a keyword is wrong",
@@ -349,7 +350,7 @@ static enum err check_deleted(struct check_mailbox *m)
     TRY(check_get(m->a->run, &queued, &v, &found));
     if (!found && check_is_whole(m->a)) {
         prefix_of(m, &k, ACCOUNT_MAILBOXES);
-        check_problem(m->a->run, &k, "a deleted mailbox that is not in the purge queue");
+        check_problem(m->a->run, &k, "a deleted mailbox is not in the purge queue");
     }
     return OK;
 }
@@ -364,14 +365,15 @@ static enum err mailbox_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(mailbox_get(&m.a->run->store, m.a->id, m.id, &m.row), &found));
     }
     if (!found || (m.row.state != MAILBOX_LIVE && m.row.state != MAILBOX_DELETED)) {
-        check_problem_row(m.a->run, prefix, rest, "a mailbox row that cannot be read");
+        check_problem_row(m.a->run, prefix, rest, "a mailbox row cannot be read");
         return OK;
     }
     m.a->run->totals.mailboxes++;
     const bool high = m.row.imported != 0 && m.row.uidvalidity >= IMPORTED_UIDVALIDITY_HIGH;
     if (m.id >= m.a->row.next_mailbox || (m.row.uidvalidity > m.a->row.uidvalidity && !high) ||
         m.row.modseq > m.a->row.modseq) {
-        check_problem_row(m.a->run, prefix, rest, "a mailbox beyond the account's counters");
+        check_problem_row(m.a->run, prefix, rest,
+                          "a mailbox's id, UIDVALIDITY or MODSEQ exceeds the account's counters");
     }
     TRY(walk_tables(&m));
     if (m.row.state == MAILBOX_DELETED) {
@@ -398,7 +400,7 @@ static enum err owned_row(void *ctx, const struct key *prefix, struct slice rest
         TRY(check_found(mailbox_get(&a->run->store, a->id, get_be32(rest.p), &row), &found));
     }
     if (!found) {
-        check_problem_row(a->run, prefix, rest, "a row of a mailbox that is not there");
+        check_problem_row(a->run, prefix, rest, "a row belongs to a mailbox that does not exist");
     }
     return OK;
 }

@@ -22,8 +22,7 @@ enum err check_restorable(struct check_account *a, const struct key *row_key)
         TRY(check_get(a->run, &k, &value, &found));
     }
     if (found != (a->row.state == ACCOUNT_RESTORABLE)) {
-        check_problem(a->run, row_key,
-                      "an account that is kept without the rows of its removal, or the other way round");
+        check_problem(a->run, row_key, "an account is marked as restorable but has no removal record, or the reverse");
     }
     return OK;
 }
@@ -38,7 +37,7 @@ static enum err removed_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(account_get(&r->store, (struct account_id){get_be64(rest.p)}, &row), &found));
     }
     if (!found || row.state != ACCOUNT_RESTORABLE) {
-        check_problem_row(r, prefix, rest, "a removal of no account that is kept");
+        check_problem_row(r, prefix, rest, "a removal record belongs to no restorable account");
     }
     return OK;
 }
@@ -54,12 +53,13 @@ static enum err removed_time_row(void *ctx, const struct key *prefix, struct sli
         TRY(check_found(restorable_get(&r->store, (struct account_id){get_be64(rest.p + 8)}, &kept), &found));
     }
     if (!found || kept.removed_ms != get_be64(rest.p)) {
-        check_problem_row(r, prefix, rest, "a time at which no account that is kept was removed");
+        check_problem_row(r, prefix, rest,
+                          "the index of removal times has an entry that matches no restorable account");
         return OK;
     }
     TRY(check_found(restorable_index_verify(&r->store, &kept, &hash), &found));
     if (!found) {
-        check_problem_row(r, prefix, rest, "a removed account that the index of names lacks");
+        check_problem_row(r, prefix, rest, "a removed account is missing from the index of names");
     }
     return OK;
 }
@@ -85,7 +85,8 @@ static enum err removed_name_row(void *ctx, const struct key *prefix, struct sli
     bool found;
     TRY(check_found(removed_name_verify(r, rest, value), &found));
     if (!found) {
-        check_problem_row(r, prefix, rest, "a name that no account that is kept has had");
+        check_problem_row(r, prefix, rest,
+                          "the index of removed names has an entry that matches no restorable account");
     }
     return OK;
 }
@@ -108,7 +109,7 @@ static enum err renamed_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(renamed_account(r, (struct account_id){get_be64(rest.p)}, &named), &found));
     }
     if (!found || named.account.v != get_be64(rest.p)) {
-        check_problem_row(r, prefix, rest, "a renamed account whose name is not its own");
+        check_problem_row(r, prefix, rest, "the record of a renamed account does not match the account's name");
     }
     return OK;
 }
@@ -135,7 +136,7 @@ static enum err origin_row(void *ctx, const struct key *prefix, struct slice res
     (void)value;
     TRY(check_found(origin_verify(r, rest), &found));
     if (!found) {
-        check_problem_row(r, prefix, rest, "an origin that cannot be read, or of no alias");
+        check_problem_row(r, prefix, rest, "an alias's origin cannot be read, or its alias does not exist");
     }
     return OK;
 }
@@ -151,7 +152,7 @@ static enum err alias_part_row(void *ctx, const struct key *prefix, struct slice
         TRY(check_found(dir_alias_part_get(&r->store, get_be64(rest.p), &arena, &targets), &readable));
     }
     if (!readable) {
-        check_problem_row(r, prefix, rest, "a staged part of a list that cannot be read");
+        check_problem_row(r, prefix, rest, "a staged part of a list cannot be read");
     }
     return OK;
 }

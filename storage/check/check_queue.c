@@ -24,7 +24,7 @@ static enum err check_has_parcel(struct check_account *a, uint64_t email, const 
     key_u64(&parcels, email);
     TRY(store_range_empty(&a->run->store, &parcels, &none));
     if (none && (check_is_whole(a) || a->id.v == 0)) { /* a purge deletes the parcels first */
-        check_problem_row(a->run, prefix, rest, "a queued message without parcels");
+        check_problem_row(a->run, prefix, rest, "a queued message has no parcels");
     }
     return OK;
 }
@@ -53,7 +53,7 @@ static enum err queued_piece(void *ctx, const struct key *prefix, struct slice r
     struct check_account *a = ctx;
     struct queued_row row;
     if (rest.n != QUEUED_KEY_BYTES) {
-        check_problem_row(a->run, prefix, rest, "a queued message with a bad key");
+        check_problem_row(a->run, prefix, rest, "a queued message has an invalid key");
         return OK;
     }
     if (get_be16(rest.p + 8) == 0) {
@@ -76,7 +76,7 @@ static enum err check_indexed(struct check_run *r, const struct parcel *p)
     queue_index_key(&k, &r->store, &entry);
     TRY(check_get(r, &k, &value, &found));
     if (!found) {
-        check_problem(r, &k, "a parcel is missing in the queue's index");
+        check_problem(r, &k, "a parcel is missing from the queue's index");
     }
     return OK;
 }
@@ -91,7 +91,8 @@ static enum err check_turn(struct check_account *a, const struct parcel *p, cons
     TRY(source_queue_get(&a->run->store, a->id, &queue));
     bool in_line = p->row.state == PARCEL_WAITING && p->row.due_ms == QUEUE_DUE_NEVER && queue.turn != 0;
     if (queue.turn != p->id.email && !in_line) {
-        check_problem_row(a->run, prefix, rest, "mail for a remote account that neither has the turn nor is in line");
+        check_problem_row(a->run, prefix, rest,
+                          "mail for a remote account is neither next to be sent nor waiting in line");
     }
     return OK;
 }
@@ -109,7 +110,7 @@ static enum err source_queue_row(void *ctx, const struct key *prefix, struct sli
     TRY(source_queue_get(&a->run->store, a->id, &queue));
     TRY(check_found(parcel_get(&a->run->store, source_queue_parcel(a->id, queue.turn), &p), &found));
     if (queue.turn != 0 && check_is_whole(a) && (!found || !parcel_is_source_mail(&p.row))) {
-        check_problem_row(a->run, prefix, rest, "the turn of a remote account's mail is with no such message");
+        check_problem_row(a->run, prefix, rest, "a remote account's next message to be sent is not in the queue");
     }
     return OK;
 }
@@ -127,7 +128,7 @@ static enum err parcel_row_check(void *ctx, const struct key *prefix, struct sli
     TRY(parcel_unpack(&p, &arena, &content));
     TRY(check_found(queued_get_row(&a->run->store, a->id, p.id.email, &message), &found));
     if (!is_partial(a) && (!found || p.id.number >= message.next_parcel)) {
-        check_problem_row(a->run, prefix, rest, "a parcel that no queued message has given out");
+        check_problem_row(a->run, prefix, rest, "a parcel belongs to no queued message");
     }
     TRY(check_turn(a, &p, prefix, rest));
     return check_indexed(a->run, &p);
@@ -157,7 +158,7 @@ static enum err hold_row(void *ctx, const struct key *prefix, struct slice rest,
     (void)value;
     TRY(check_found(hold_next(&a->run->store, a->id.v, &listed), &found));
     if (rest.n != 0 || !found || listed.v != a->id.v) {
-        check_problem_row(a->run, prefix, rest, "a hold that the shard does not list");
+        check_problem_row(a->run, prefix, rest, "a hold is missing from the shard's list");
     }
     return OK;
 }
@@ -166,7 +167,7 @@ static enum err send_counts_row(void *ctx, const struct key *prefix, struct slic
 {
     struct check_account *a = ctx;
     if (rest.n != 0 || value.n != sizeof(struct send_counter)) {
-        check_problem_row(a->run, prefix, rest, "counters of sent mail that cannot be read");
+        check_problem_row(a->run, prefix, rest, "the counters of sent mail cannot be read");
     }
     return OK;
 }
@@ -175,7 +176,7 @@ static enum err scheduled_row(void *ctx, const struct key *prefix, struct slice 
 {
     struct check_account *a = ctx;
     if (rest.n != 0 || value.n != sizeof(struct future_release)) {
-        check_problem_row(a->run, prefix, rest, "counters of scheduled mail that cannot be read");
+        check_problem_row(a->run, prefix, rest, "the counters of scheduled mail cannot be read");
     }
     return OK;
 }
@@ -225,7 +226,7 @@ static enum err index_row(void *ctx, const struct key *prefix, struct slice rest
     struct queue_index_entry want = queue_index_entry_of(p.id, &p.row);
     if (is.site != want.site || is.subqueue != want.subqueue || is.due_ms != want.due_ms ||
         is.aged_ms != want.aged_ms) {
-        check_problem_row(r, prefix, rest, "a row of the queue's index that does not fit its parcel");
+        check_problem_row(r, prefix, rest, "a row of the queue's index does not match its parcel");
     }
     return OK;
 }
@@ -238,7 +239,7 @@ static enum err listed_hold_row(void *ctx, const struct key *prefix, struct slic
         TRY(hold_get(&r->store, (struct account_id){get_be64(rest.p)}, &hold));
     }
     if (!hold.on) {
-        check_problem_row(r, prefix, rest, "the shard lists a hold that is not there");
+        check_problem_row(r, prefix, rest, "the shard lists a hold that does not exist");
     }
     return OK;
 }

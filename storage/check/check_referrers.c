@@ -40,7 +40,7 @@ static enum err referrer_row(void *ctx, const struct key *prefix, struct slice r
     const uint64_t hash = hash_stable(rest.p, rest.n);
     if (!is_state && counts_covers(&w->derived, hash, rest.n) &&
         (value.n != 0 || counts_find(&w->derived, hash, rest.n) == NULL)) {
-        check_count_problem(w->run, prefix, rest, "a referrer that no alias or grant calls for");
+        check_count_problem(w->run, prefix, rest, "the index of referrers has an entry that matches no alias or grant");
     }
     return OK;
 }

@@ -25,9 +25,9 @@ static enum err imported_row(void *ctx, const struct key *prefix, struct slice r
         TRY(check_found(imported_get(&c->a->run->store, c->a->id, id, &row, &f), &readable));
     }
     if (!readable || name_split(f.name, &path) != OK || f.mark == 0) {
-        check_problem_row(c->a->run, prefix, rest, "an imported folder that cannot be read");
+        check_problem_row(c->a->run, prefix, rest, "an imported folder cannot be read");
     } else if (c->remote == NULL || f.id.mailbox == 0 || f.id.mailbox >= c->a->row.next_mailbox) {
-        check_problem_row(c->a->run, prefix, rest, "an imported folder that no import has made");
+        check_problem_row(c->a->run, prefix, rest, "a folder is recorded as imported, but no import created it");
     }
     return OK;
 }
@@ -36,9 +36,9 @@ static enum err imported_file_row(void *ctx, const struct key *prefix, struct sl
 {
     const struct check_remote *c = ctx;
     if (rest.n != IMPORT_FILE_KEY_BYTES || value.n != IMPORTED_FILE_VALUE_BYTES) {
-        check_problem_row(c->a->run, prefix, rest, "an imported file that cannot be read");
+        check_problem_row(c->a->run, prefix, rest, "the record of an imported file cannot be read");
     } else if (c->remote == NULL) {
-        check_problem_row(c->a->run, prefix, rest, "an imported file that no import has seen");
+        check_problem_row(c->a->run, prefix, rest, "a file is recorded as imported, but the account has no import");
     }
     return OK;
 }
@@ -66,20 +66,20 @@ static enum err pop3_row(void *ctx, const struct key *prefix, struct slice rest,
     const struct check_remote *c = ctx;
     struct pop3_entry entry;
     if (rest.n != 8 || pop3_entry_decode(value, &entry) != OK) {
-        check_problem_row(c->a->run, prefix, rest, "a POP3 entry that cannot be read");
+        check_problem_row(c->a->run, prefix, rest, "a POP3 entry cannot be read");
         return OK;
     }
-    return imported_message_require(c, prefix, rest, "a POP3 entry without an imported message");
+    return imported_message_require(c, prefix, rest, "a POP3 entry has no imported message");
 }
 
 static enum err estimate_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     const struct check_remote *c = ctx;
     if (rest.n != 8 || value.n != SIZE_ESTIMATE_BYTES) {
-        check_problem_row(c->a->run, prefix, rest, "a size estimate that cannot be read");
+        check_problem_row(c->a->run, prefix, rest, "a size estimate cannot be read");
         return OK;
     }
-    return imported_message_require(c, prefix, rest, "a size estimate without an imported message");
+    return imported_message_require(c, prefix, rest, "a size estimate has no imported message");
 }
 
 /* check_mailboxes reports a row that cannot be read. */
@@ -102,7 +102,8 @@ static enum err imported_mailbox_row(void *ctx, const struct key *prefix, struct
         TRY(check_found(imported_get(&c->a->run->store, c->a->id, id, &row, &f), &found));
     }
     if (!found || c->remote == NULL || mailbox.imported > c->remote->period) {
-        check_problem_row(c->a->run, prefix, rest, "an imported mailbox of which the account knows nothing");
+        check_problem_row(c->a->run, prefix, rest,
+                          "a mailbox is marked as imported, but the account has no matching import record");
     }
     return OK;
 }
@@ -124,7 +125,7 @@ enum err check_remote(struct check_account *a)
     TRY(check_found(remote_get(&a->run->store, a->id, 0, &arena, &c.remote), &readable));
     if (!readable || (c.remote != NULL && c.remote->remote && (c.remote->source[0] == '\0' || c.remote->period == 0))) {
         key_account(&k, &a->run->store, a->id, ACCOUNT_REMOTE);
-        check_problem(a->run, &k, "an account's source and hold cannot be read");
+        check_problem(a->run, &k, "an account's source and freeze state cannot be read");
         return OK;
     }
     for (size_t i = 0; i < sizeof(walks) / sizeof(walks[0]); i++) {

@@ -55,7 +55,7 @@ static enum err room_row(void *ctx, const struct key *prefix, struct slice rest,
 {
     struct reports_walk *w = ctx;
     if (rest.n != sizeof(uint32_t) + sizeof(uint16_t) || value.n != sizeof(uint64_t)) {
-        check_problem_row(w->run, prefix, rest, "a count of the reports' bytes that cannot be read");
+        check_problem_row(w->run, prefix, rest, "a count of the reports' bytes cannot be read");
     }
     return OK;
 }
@@ -71,7 +71,7 @@ enum err check_reports(struct check_run *r)
     dir_key(&prefix, &r->store, DIRECTORY_REPORT_ROWS);
     TRY(check_walk(r, &prefix, &w, count_row));
     if (w.rows != w.rows_of_reports) {
-        check_problem(r, &prefix, "rows of a DMARC report that does not exist");
+        check_problem(r, &prefix, "rows belong to a DMARC report that does not exist");
     }
     return OK;
 }

@@ -49,7 +49,8 @@ static enum err right_row(void *ctx, const struct key *prefix, struct slice rest
     w->sum.rows++;
     TRY(node_may_have_rights(w->a, row.node, &held));
     if (!held || row.grantee == w->a->id.v) {
-        check_problem_row(w->a->run, prefix, rest, "a right without its mailbox, or of the owner");
+        check_problem_row(w->a->run, prefix, rest,
+                          "an access right names a missing mailbox, or is granted to the owner");
     }
     return OK;
 }
@@ -74,7 +75,8 @@ static enum err pointer_row(void *ctx, const struct key *prefix, struct slice re
 {
     struct rights_walk *w = ctx;
     if (!share_pointer_is_valid(rest, value) || ++w->pointers > SHARE_POINTERS_MAX) {
-        check_problem_row(w->a->run, prefix, rest, "a pointer to an owner that cannot be read, or one too many");
+        check_problem_row(w->a->run, prefix, rest,
+                          "a pointer to an owner of shared folders cannot be read, or there are too many pointers");
     }
     return OK;
 }

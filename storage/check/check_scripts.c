@@ -24,7 +24,7 @@ static enum err script_content_row(void *ctx, const struct key *prefix, struct s
             return OK;
         }
     }
-    check_problem_row(w->run, prefix, rest, "a piece that fits no Sieve script");
+    check_problem_row(w->run, prefix, rest, "a piece of script content belongs to no Sieve script");
     return OK;
 }
 
@@ -37,18 +37,18 @@ static void check_script_rows(const struct scripts_walk *w, const struct key *pr
         struct key k = *prefix;
         key_u64(&k, s->version);
         if (w->found_bytes[i] != s->filled_bytes) {
-            check_problem(w->run, &k, "a Sieve script that lacks a piece");
+            check_problem(w->run, &k, "a Sieve script lacks a piece");
         }
         if (script_is_draft(s)) {
             continue;
         }
         if (scripts_find(&w->all, s->name, &named) != OK || named != s) {
-            check_problem(w->run, &k, "two Sieve scripts of one name");
+            check_problem(w->run, &k, "two Sieve scripts have the same name");
         }
         active_found = active_found || s->version == w->all.active;
     }
     if (!active_found) {
-        check_problem(w->run, prefix, "the active Sieve script is not there");
+        check_problem(w->run, prefix, "the active Sieve script does not exist");
     }
 }
 
@@ -63,7 +63,7 @@ enum err check_scripts(struct check_account *a)
     key_account(&contents, &a->run->store, a->id, ACCOUNT_SCRIPT_DATA);
     TRY(check_found(scripts_load(&a->run->store, a->id, &arena, &w.all), &readable));
     if (!readable) {
-        check_problem(a->run, &rows, "Sieve scripts that cannot be read");
+        check_problem(a->run, &rows, "the Sieve scripts cannot be read");
         return OK;
     }
     TRY(check_walk(a->run, &contents, &w, script_content_row));

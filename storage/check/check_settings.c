@@ -34,7 +34,7 @@ static enum err setting_row(void *ctx, const struct key *prefix, struct slice re
     struct settings_walk *w = ctx;
     (void)value;
     if (slice_find(rest, 0) + 1 + PIECE_BYTES != rest.n) {
-        check_problem_row(w->run, prefix, rest, "a setting with a bad key");
+        check_problem_row(w->run, prefix, rest, "a setting has an invalid key");
         return OK;
     }
     if (get_be16(rest.p + rest.n - PIECE_BYTES) != 0) {
@@ -43,11 +43,11 @@ static enum err setting_row(void *ctx, const struct key *prefix, struct slice re
     w->count++;
     enum err e = setting_verify(w, (const char *)rest.p);
     if (e == ERR_CORRUPT) {
-        check_problem_row(w->run, prefix, rest, "a setting that cannot be read");
+        check_problem_row(w->run, prefix, rest, "a setting cannot be read");
         return OK;
     }
     if (e == ERR_NOTFOUND) {
-        check_problem_row(w->run, prefix, rest, "a setting of a domain or user that is not there");
+        check_problem_row(w->run, prefix, rest, "a setting belongs to a domain or user that does not exist");
         return OK;
     }
     return e;

@@ -36,7 +36,7 @@ static enum err check_handoff(struct check_run *r, const struct key *prefix, str
     SCOPED_BUF(value, SIZE_MAX / 2);
     TRY(store_get_long(&r->store, &k, &value));
     if (handoff_decode(buf_slice(&value), &head, &op) != OK || !handoff_readable(&head, op)) {
-        check_problem(r, &k, "a handoff that cannot be read");
+        check_problem(r, &k, "a handoff cannot be read");
         return OK;
     }
     check_body_take(r, handoff_body(&head));
@@ -53,7 +53,7 @@ static enum err check_handoff_piece(struct check_run *r, const struct key *prefi
     key_u16(&before, (uint16_t)(get_be16(rest.p + 12) - 1));
     TRY(check_get(r, &before, &v, &found));
     if (!found || v.n != KV_CHUNK_BYTES) {
-        check_problem_row(r, prefix, rest, "a piece of a handoff that does not continue it");
+        check_problem_row(r, prefix, rest, "a piece of a handoff does not continue the previous piece");
     }
     return OK;
 }
@@ -63,7 +63,7 @@ static enum err handoff_row(void *ctx, const struct key *prefix, struct slice re
     struct check_run *r = ctx;
     (void)value;
     if (rest.n != 14) {
-        check_problem_row(r, prefix, rest, "a handoff with a bad key");
+        check_problem_row(r, prefix, rest, "a handoff has an invalid key");
         return OK;
     }
     if (get_be16(rest.p + 12) == 0) {
@@ -75,7 +75,7 @@ static enum err handoff_row(void *ctx, const struct key *prefix, struct slice re
 static enum err check_shard_receipt_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     if (!handoff_receipt_row_is_valid(rest, value)) {
-        check_problem_row(ctx, prefix, rest, "a receipt of a handoff that cannot be read");
+        check_problem_row(ctx, prefix, rest, "a receipt of a handoff cannot be read");
     }
     return OK;
 }
@@ -87,7 +87,7 @@ static enum err staged_row(void *ctx, const struct key *prefix, struct slice res
     struct check_run *r = ctx;
     struct stage_row row;
     if (rest.n != 8 || !stage_decode(value, &row)) {
-        check_problem_row(r, prefix, rest, "a reservation of a bad size");
+        check_problem_row(r, prefix, rest, "an upload reservation has an invalid size");
         return OK;
     }
     struct counted *mine = counts_get(&r->staged, row.account, 0);
@@ -119,7 +119,7 @@ static enum err staged_mail_row(void *ctx, const struct key *prefix, struct slic
     (void)value;
     struct counted *upload = rest.n == 10 ? counts_find(&r->uploads, get_be64(rest.p), 0) : NULL;
     if (upload == NULL) {
-        check_problem_row(r, prefix, rest, "a staged message without its reservation");
+        check_problem_row(r, prefix, rest, "a staged message has no reservation");
         return OK;
     }
     TRY(store_optional(stage_mail_get(&r->store, upload->a, &request)));
@@ -129,7 +129,7 @@ static enum err staged_mail_row(void *ctx, const struct key *prefix, struct slic
     }
     const Pb__OpAppend *op = e == OK ? (const Pb__OpAppend *)m : NULL;
     if (op == NULL || op->body == NULL || op->body->size != upload->value) {
-        check_problem_row(r, prefix, rest, "a staged message that cannot be read, or has another size than its body");
+        check_problem_row(r, prefix, rest, "a staged message cannot be read, or its size differs from its body's");
         return OK;
     }
     upload->blob = (op->packed & PACKED_BODY) != 0;
@@ -147,7 +147,8 @@ static enum err cross_copies_row(void *ctx, const struct key *prefix, struct sli
         TRY(cross_copy_none(&r->store, (struct account_id){get_be64(rest.p)}, &none));
     }
     if (none) {
-        check_problem_row(r, prefix, rest, "neither a cause nor an account with cross copies");
+        check_problem_row(r, prefix, rest,
+                          "a row is neither a valid cause record nor an entry for an account with cross copies");
     }
     return OK;
 }
@@ -157,21 +158,21 @@ static enum err copy_row(void *ctx, const struct key *prefix, struct slice rest,
     struct check_run *r = ctx;
     struct copy_record record;
     if (rest.n != 24 || copy_record_decode(value, &record) != OK) {
-        check_problem_row(r, prefix, rest, "a copy record that cannot be read");
+        check_problem_row(r, prefix, rest, "a copy record cannot be read");
         return OK;
     }
     struct account_row account;
     struct account_id a = {get_be64(rest.p)};
     enum err e = account_get(&r->store, a, &account);
     if (e == ERR_NOTFOUND) {
-        check_problem_row(r, prefix, rest, "a copy record of an account that is not there");
+        check_problem_row(r, prefix, rest, "a copy record belongs to an account that does not exist");
         return OK;
     }
     TRY(e);
     uint32_t last = 0;
     for (uint32_t i = 0; i < record.n; i++) {
         if (record.runs[i].first <= last || record.runs[i].last < record.runs[i].first) {
-            check_problem_row(r, prefix, rest, "a copy record whose UIDs do not ascend");
+            check_problem_row(r, prefix, rest, "the UIDs of a copy record are not in ascending order");
             return OK;
         }
         last = record.runs[i].last;
@@ -201,13 +202,13 @@ static enum err purge_row(void *ctx, const struct key *prefix, struct slice rest
     bool found;
     bool deleted = false;
     if (rest.n != 12 || value.n < 8) {
-        check_problem_row(r, prefix, rest, "a place in the purge queue that cannot be read");
+        check_problem_row(r, prefix, rest, "an entry of the purge queue cannot be read");
         return OK;
     }
     struct account_id a = {get_be64(rest.p)};
     TRY(check_found(is_deleted(r, a, get_be32(rest.p + 8), &deleted), &found));
     if (!found || !deleted) {
-        check_problem_row(r, prefix, rest, "the purge queue names what is not deleted");
+        check_problem_row(r, prefix, rest, "the purge queue names a mailbox or account that is not deleted");
     }
     return OK;
 }
@@ -218,14 +219,14 @@ static enum err move_row_check(void *ctx, const struct key *prefix, struct slice
     struct move_row row;
     struct account_row account;
     if (rest.n != 8 || move_decode(value, &row) != OK) {
-        check_problem_row(r, prefix, rest, "a move that cannot be read");
+        check_problem_row(r, prefix, rest, "the record of an account move cannot be read");
         return OK;
     }
     enum err e = account_get(&r->store, (struct account_id){get_be64(rest.p)}, &account);
     bool fenced = e == OK && account.state == ACCOUNT_FENCED;
     bool moved = e == OK && account.state == ACCOUNT_MOVED && account.inbox == row.to;
     if (fenced != (row.state == MOVE_FENCED) || (row.state == MOVE_SEALED && !moved)) {
-        check_problem_row(r, prefix, rest, "a move whose account is in another state");
+        check_problem_row(r, prefix, rest, "an account's state does not match the state of its move");
     }
     return store_optional(e);
 }
@@ -236,12 +237,12 @@ static enum err arrival_row_check(void *ctx, const struct key *prefix, struct sl
     struct arrival_row row;
     struct account_row account;
     if (rest.n != 8 || arrival_decode(value, &row) != OK) {
-        check_problem_row(r, prefix, rest, "an arrival that cannot be read, or of no account");
+        check_problem_row(r, prefix, rest, "an arrival record cannot be read, or its account does not exist");
         return OK;
     }
     enum err e = account_get(&r->store, (struct account_id){get_be64(rest.p)}, &account);
     if (e == ERR_NOTFOUND) {
-        check_problem_row(r, prefix, rest, "an arrival that cannot be read, or of no account");
+        check_problem_row(r, prefix, rest, "an arrival record cannot be read, or its account does not exist");
         return OK;
     }
     return e;
@@ -266,16 +267,16 @@ static enum err name_row(void *ctx, const struct key *prefix, struct slice rest,
     bool exists = false;
     if (dir_key_split(DIRECTORY_NAMES, rest, &name, &seq) != OK || dir_account_decode(value, &account) != OK ||
         account.shard.v == 0 || account.shard.v > SHARDS_MAX) {
-        check_problem_row(d->run, prefix, rest, "a directory name that cannot be read");
+        check_problem_row(d->run, prefix, rest, "a name in the directory cannot be read");
         return OK;
     }
     d->counts[account.shard.v]++;
     if (account.account.v >= d->stored.next_account) {
-        check_problem_row(d->run, prefix, rest, "an account id above the counter");
+        check_problem_row(d->run, prefix, rest, "an account id is above the directory's counter");
     }
     TRY(dir_domain_exists(&d->run->store, name.domain, &exists));
     if (!exists) {
-        check_problem_row(d->run, prefix, rest, "a name in a domain that is not there");
+        check_problem_row(d->run, prefix, rest, "a name belongs to a domain that does not exist");
     }
     return OK;
 }
@@ -297,12 +298,12 @@ static enum err alias_row(void *ctx, const struct key *prefix, struct slice rest
     uint8_t seq;
     bool exists = false;
     if (dir_key_split(DIRECTORY_ALIASES, rest, &name, &seq) != OK || !alias_value_is_valid(seq, value)) {
-        check_problem_row(d->run, prefix, rest, "an alias that cannot be read");
+        check_problem_row(d->run, prefix, rest, "an alias cannot be read");
         return OK;
     }
     TRY(dir_domain_exists(&d->run->store, name.domain, &exists));
     if (!exists) {
-        check_problem_row(d->run, prefix, rest, "an alias in a domain that is not there");
+        check_problem_row(d->run, prefix, rest, "an alias belongs to a domain that does not exist");
     }
     return OK;
 }
@@ -320,11 +321,11 @@ static enum err check_nodes(struct check_run *r)
         return OK;
     }
     if (dir_nodes_live(&nodes) > DIR_NODES_LIVE_MAX) {
-        check_problem(r, &k, "too many nodes");
+        check_problem(r, &k, "the node table has too many nodes");
     }
     for (size_t i = 0; i < nodes.n; i++) {
         if (!nodes.rows[i]->removed && dir_nodes_find_peer(&nodes, nodes.rows[i]->peer) != nodes.rows[i]) {
-            check_problem(r, &k, "two nodes with one peer address");
+            check_problem(r, &k, "two nodes have the same peer address");
         }
     }
     return OK;

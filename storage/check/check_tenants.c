@@ -49,7 +49,7 @@ static enum err hosted_domain_row(void *ctx, const struct key *prefix, struct sl
         TRY(tenants_row_exists(w->run, &k, rest, &sound));
     }
     if (!sound || w->domain.generation > w->serials.last) {
-        check_problem_row(w->run, prefix, rest, "a domain that cannot be read, or that its owner does not list");
+        check_problem_row(w->run, prefix, rest, "a domain cannot be read, or its owner does not list it");
     } else if (w->domain.counted) {
         return domain_counts_check(w, prefix, rest);
     }
@@ -65,7 +65,7 @@ static enum err pending_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(dir_domain_get(&w->run->store, rest, &w->domain), &found));
     }
     if (!found || !dir_state_is_open(w->domain.proof.state)) {
-        check_problem_row(w->run, prefix, rest, "a domain is listed as pending, and is not");
+        check_problem_row(w->run, prefix, rest, "a domain is listed as pending, but is not pending");
     }
     return OK;
 }
@@ -84,7 +84,7 @@ static enum err reservation_row(void *ctx, const struct key *prefix, struct slic
         TRY(check_found(dir_domain_get(&w->run->store, name.domain, &w->domain), &found));
     }
     if (!found || !w->domain.counted) {
-        check_problem_row(w->run, prefix, rest, "a reserved quota of no user in a counted domain");
+        check_problem_row(w->run, prefix, rest, "a quota reservation belongs to no user in a counted domain");
     }
     return OK;
 }
@@ -138,7 +138,7 @@ static enum err tenant_row(void *ctx, const struct key *prefix, struct slice res
         TRY(check_found(tenant_verify(w->run, get_be64(rest.p), &t), &sound));
     }
     if (!sound || t.id > w->serials.last) {
-        check_problem_row(w->run, prefix, rest, "a tenant that cannot be read or found");
+        check_problem_row(w->run, prefix, rest, "a tenant cannot be read or found");
         return OK;
     }
     w->tenant = t.id;
@@ -159,7 +159,8 @@ static enum err tenant_name_row(void *ctx, const struct key *prefix, struct slic
     (void)value;
     TRY(check_found(dir_tenant_find(&w->run->store, rest, &t), &found));
     if (!found || !slice_eq_str(rest, t.name)) {
-        check_problem_row(w->run, prefix, rest, "a name that its tenant does not have");
+        check_problem_row(w->run, prefix, rest,
+                          "the index of tenant names has an entry that does not match its tenant");
     }
     return OK;
 }
@@ -175,7 +176,8 @@ static enum err external_id_row(void *ctx, const struct key *prefix, struct slic
         TRY(check_found(dir_tenant_find(&w->run->store, slice_sub(rest, end + 1, rest.n), &t), &found));
     }
     if (!found || !slice_eq_str(slice_sub(rest, 0, end), t.external_id)) {
-        check_problem_row(w->run, prefix, rest, "an external id that its tenant does not have");
+        check_problem_row(w->run, prefix, rest,
+                          "the index of external ids has an entry that does not match its tenant");
     }
     return OK;
 }
@@ -190,7 +192,7 @@ static enum err tenant_domain_row(void *ctx, const struct key *prefix, struct sl
         TRY(check_found(dir_tenant_get(&w->run->store, get_be64(rest.p), &t), &found));
     }
     if (!found) {
-        check_problem_row(w->run, prefix, rest, "a domain of no tenant");
+        check_problem_row(w->run, prefix, rest, "a domain is listed under a tenant that does not exist");
     }
     return OK;
 }

@@ -17,7 +17,7 @@ static enum err tls_count_row(void *ctx, const struct key *prefix, struct slice 
     w->rows++;
     TRY(check_found(dir_tls_count_decode(rest, value, &arena, &count), &readable));
     if (!readable) {
-        check_problem_row(w->run, prefix, rest, "a TLS count that cannot be read");
+        check_problem_row(w->run, prefix, rest, "a TLS count cannot be read");
     }
     return OK;
 }

@@ -18,7 +18,7 @@ static enum err trace_row_check(void *ctx, const struct key *prefix, struct slic
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     TRY(trace_row_decode(rest, value, &row));
     if (w->end != 0 && row.start != w->end) {
-        check_problem_row(w->run, prefix, rest, "a trace that does not continue the history");
+        check_problem_row(w->run, prefix, rest, "a trace row does not continue the previous row");
     }
     w->end = row.end;
     return trace_row_event(&row, &arena, &event);
@@ -27,7 +27,7 @@ static enum err trace_row_check(void *ctx, const struct key *prefix, struct slic
 static enum err dropped_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     if (rest.n != 0 || value.n != sizeof(uint64_t)) {
-        check_problem_row(ctx, prefix, rest, "a time of dropped traces of a bad size");
+        check_problem_row(ctx, prefix, rest, "the row that records when traces were dropped has an invalid size");
     }
     return OK;
 }
@@ -41,7 +41,7 @@ static enum err send_total_check(void *ctx, const struct key *prefix, struct sli
         TRY(dir_domain_exists(&r->store, slice_sub(rest, passed_on, rest.n), &exists));
     }
     if (!exists || value.n != sizeof(struct send_counter)) {
-        check_problem_row(r, prefix, rest, "a counter of sent mail of a bad size, or of no domain");
+        check_problem_row(r, prefix, rest, "a counter of sent mail has an invalid size, or its domain does not exist");
     }
     return OK;
 }

@@ -6,7 +6,7 @@
 static enum err mail_count_check(void *run, const struct key *prefix, struct slice rest, struct slice value)
 {
     if (!mail_counts_row_valid(rest, value)) {
-        check_problem_row(run, prefix, rest, "a count of mail that cannot be read");
+        check_problem_row(run, prefix, rest, "a count of mail cannot be read");
     }
     return OK;
 }
@@ -16,7 +16,7 @@ static enum err usage_row_check(void *run, const struct key *prefix, struct slic
     bool readable;
     TRY(check_found(dir_usage_row_check(rest, value), &readable));
     if (!readable) {
-        check_problem_row(run, prefix, rest, "a usage record that cannot be read");
+        check_problem_row(run, prefix, rest, "a usage record cannot be read");
     }
     return OK;
 }

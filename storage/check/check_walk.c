@@ -72,7 +72,7 @@ enum err check_walk(struct check_run *r, const struct key *prefix, void *ctx,
         TRY(row_detach(prefix, &copy, &rest, &value));
         e = row(ctx, prefix, rest, value);
         if (e == ERR_CORRUPT) {
-            check_problem_row(r, prefix, rest, "a row that leads to one that cannot be read");
+            check_problem_row(r, prefix, rest, "a row refers to another row that cannot be read");
         } else {
             TRY(e);
         }

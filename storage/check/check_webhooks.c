@@ -49,7 +49,7 @@ static enum err webhook_row_check(void *ctx, const struct key *prefix, struct sl
     if (table == WEBHOOK_BY_STATE) {
         w->index_rows++;
     } else if (table != WEBHOOK_ROWS) {
-        check_problem_row(w->run, prefix, rest, "a row of the webhooks of no known form");
+        check_problem_row(w->run, prefix, rest, "a webhook row has an unknown format");
     }
     return OK;
 }

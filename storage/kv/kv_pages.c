@@ -85,7 +85,7 @@ static bool page_load(struct walk *w, uint64_t page, uint16_t kind, uint64_t ref
         return false;
     }
     if (!page_is(out, page, kind)) {
-        finding(w, page, "is not the page that it should be");
+        finding(w, page, "has the wrong page number or type");
         return false;
     }
     if (!lmdb_page_has_bounds(out, w->page_bytes)) {
@@ -107,7 +107,7 @@ static bool node_at(struct walk *w, uint64_t number, const uint8_t *page, unsign
 {
     uint32_t at = page_node_offset(page, i);
     if (at < page_upper(page) || at + NODE_HEAD > w->page_bytes) {
-        finding(w, number, "has a node outside of it");
+        finding(w, number, "has a node outside the page");
         return false;
     }
     size_t key_n = node_key(page + at).n;
@@ -155,7 +155,7 @@ static bool overflow_check(struct walk *w, uint64_t number, uint64_t first, uint
     }
     uint32_t n = overflow_pages(scratch);
     if (!page_is(scratch, first, P_OVERFLOW) || n < overflow_pages_needed(w->page_bytes, value_n)) {
-        finding(w, first, "is not the page of a large value");
+        finding(w, first, "is not a valid overflow page");
         return false;
     }
     w->now->overflow += n;

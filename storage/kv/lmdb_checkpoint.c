@@ -248,7 +248,7 @@ static enum err state_restore(struct lmdb_kv *kv, const char *path, bool *out_kn
     }
     if (!found && (store_id != 0 || file_beside(path, "-wal0"))) {
         return complain(why, ERR_HERE(ERR_CORRUPT), path,
-                        "has a write-ahead log, but its checkpoint is gone: put it back");
+                        "has a write-ahead log, but its checkpoint file is missing; put that file back");
     }
     *out_known = found && (store_id != 0 || last->seq != 0);
     if (!*out_known) {
@@ -256,11 +256,12 @@ static enum err state_restore(struct lmdb_kv *kv, const char *path, bool *out_kn
     }
     e = checkpoint_restore(kv->lock_fd, last);
     if (e != OK) {
-        return complain(why, e, path, "cannot go back to its checkpoint (are the files beside it of another volume?)");
+        return complain(why, e, path,
+                        "cannot roll back to its checkpoint (do the files beside it belong to another volume?)");
     }
     e = checkpoint_affirm(&kv->checkpointer.file, last); /* its flush may have failed, and ended the last process */
     if (e != OK) {
-        return complain(why, e, path, "cannot write its checkpoint again");
+        return complain(why, e, path, "cannot rewrite its checkpoint");
     }
     return OK;
 }
@@ -352,7 +353,7 @@ static enum err log_replay(struct lmdb_kv *kv, const char *path, struct buf *why
         mdb_txn_abort(r.txn); /* only after an error */
     }
     if (e != OK) {
-        return complain(why, e, path, "its write-ahead log cannot be carried out");
+        return complain(why, e, path, "its write-ahead log cannot be replayed");
     }
     /* Voided records need a checkpoint too. The next commit overwrites them, which would leave a gap in the log. */
     if (wal_seq(kv->wal) == kv->checkpointer.last.seq) {
@@ -362,8 +363,8 @@ static enum err log_replay(struct lmdb_kv *kv, const char *path, struct buf *why
         return ERR_NOMEM;
     }
     checkpoint_make(kv);
-    log_info("kv.recovered", "the store was not closed; its log was carried out", LOG_STR("path", path),
-             LOG_U64("transactions", r.records));
+    log_info("kv.recovered", "the store was not closed cleanly; its write-ahead log was replayed",
+             LOG_STR("path", path), LOG_U64("transactions", r.records));
     return OK;
 }
 
@@ -406,11 +407,11 @@ static enum err pin_last(struct lmdb_kv *kv, const char *path, struct buf *why)
     }
     pid_t pid = other_user(path);
     if (pid == 0) {
-        return complain(why, ERR_HERE(ERR_CORRUPT), path, "is not in the state of its checkpoint");
+        return complain(why, ERR_HERE(ERR_CORRUPT), path, "does not match its checkpoint");
     }
     return EXPLAIN(why, ERR_LOCKED,
-                   "%s: process %ld reads it (mdb_stat, mdb_copy?), and after a crash it cannot be "
-                   "opened beside that; nothing is lost: end that process and start again",
+                   "%s: process %ld is reading it (mdb_stat or mdb_copy?), which prevents recovery after a crash; "
+                   "nothing is lost: end that process and start again",
                    path, (long)pid);
 }
 
@@ -420,7 +421,8 @@ static enum err wal_begin_use(struct lmdb_kv *kv, const char *path, bool known, 
 {
     struct wal_config cfg = {.path = path, .store = kv->checkpointer.last.store};
     if (known && !(file_beside(path, "-wal0") && file_beside(path, "-wal1"))) {
-        return complain(why, ERR_HERE(ERR_CORRUPT), path, "its write-ahead log (-wal0, -wal1) is gone: put it back");
+        return complain(why, ERR_HERE(ERR_CORRUPT), path,
+                        "its write-ahead log (-wal0, -wal1) is missing; put those files back");
     }
     TRY(wal_open(&cfg, &kv->wal, why));
     TRY(lmdb_sync_parent(path));

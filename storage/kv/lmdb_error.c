@@ -51,7 +51,7 @@ void lmdb_stop(const char *what, enum err e)
         kv_lmdb_stop_damaged();
     }
     if (e == ERR_FULL) { /* the blocks were taken before; but a wrong number in the free list looks the same */
-        lmdb_fatal(what, "no room. If the disk has some, the store is damaged: " LMDB_REMEDY, (int)e);
+        lmdb_fatal(what, "no space left. If the disk does have free space, the store is damaged: " LMDB_REMEDY, (int)e);
     }
     lmdb_fatal_error(what, e, (int)e);
 }

@@ -22,7 +22,7 @@
 #define HIDDEN_PAGES_MAX 4096
 
 METRIC_COUNTER(metric_publishes, "pillarbox_store_publishes_total",
-               "Times that the pages which commits had changed were written to the store's file");
+               "Number of times that pages changed by commits were written to the store's file.");
 
 /* --- readers --- */
 
@@ -207,7 +207,7 @@ static enum err changes_carry_out(struct lmdb_kv *kv, MDB_cursor *cursor, struct
             return OK;
         }
         TRY(e);
-        TRY(lmdb_error("carry out", change_carry_out(kv, cursor, &change)));
+        TRY(lmdb_error("replay", change_carry_out(kv, cursor, &change)));
     }
 }
 
@@ -232,7 +232,7 @@ static void hidden_restore(struct lmdb_kv *kv)
 {
     enum err e = hidden_carry_out(kv);
     if (e != OK) {
-        lmdb_stop("restore of what was committed", e);
+        lmdb_stop("restore of committed changes", e);
     }
     lmdb_publish(&kv->base);
 }
@@ -398,7 +398,7 @@ void lmdb_publish(struct kv *base)
     ASSERT(!kv->writer.busy && is_writer(kv)); /* LMDB's writer is one thread's */
     enum err e = txn_publish(kv, kv->last_commit);
     if (e != OK) {
-        lmdb_stop("publish of what was committed", e); /* the next start carries out the log */
+        lmdb_stop("publish of committed changes", e); /* the next start carries out the log */
     }
     lmdb_checkpoint_tick(kv);
 }

@@ -27,7 +27,7 @@
 #define SMALL_FILE_WATCH_MS 1000
 
 METRIC_COUNTER(metric_remaps, "pillarbox_store_remaps_total",
-               "Times that parts of a store's file were mapped again to free their page tables");
+               "Number of times that parts of a store's file were remapped to free their page tables.");
 
 static bool page_tables_are_negligible(const struct page_tables *t, uint64_t mapped_bytes)
 {

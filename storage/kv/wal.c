@@ -22,7 +22,7 @@
 #define RECORD_KEPT_BYTES ((size_t)16 << 20)
 
 METRIC_HISTOGRAM(metric_flush, "pillarbox_store_flush_seconds",
-                 "Time to write and flush a record of the write-ahead log");
+                 "Time to write and flush one record of the write-ahead log.");
 
 uint64_t wal_record_bytes(size_t payload_n)
 {

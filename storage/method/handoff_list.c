@@ -204,9 +204,9 @@ static enum err wait_explain(struct draft *d, const struct handoff_due *due)
     if (d->item.state == PB__QUEUE_ITEM__STATE__SCHEDULED) {
         d->reply.text = (char *)(uintptr_t) "its sender has asked for later delivery";
     } else if (d->filter->scope != NULL) {
-        d->reply.text = (char *)(uintptr_t) "the recipient's storage has not taken it yet";
+        d->reply.text = (char *)(uintptr_t) "the recipient's storage has not accepted the message yet";
     } else {
-        d->reply.text = arena_printf(d->arena, "shard %u has not taken it yet", due->to.v);
+        d->reply.text = arena_printf(d->arena, "shard %u has not accepted the message yet", due->to.v);
     }
     return d->reply.text == NULL ? ERR_NOMEM : OK;
 }

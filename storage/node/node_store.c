@@ -24,7 +24,8 @@
 #define SOLE_LOG_BYTES_MIN ((uint64_t)1 << 20)
 #define SOLE_LOG_ENTRY_BYTES 16384 /* smaller entries count as this much: each delays a walk, whatever its size */
 
-METRIC_GAUGE(metric_reserve, "pillarbox_store_reserve_bytes", "With less free, mail is refused (storage.reserve)");
+METRIC_GAUGE(metric_reserve, "pillarbox_store_reserve_bytes",
+             "Value of storage.reserve. Mail is refused when less space than this is free.");
 
 static uint64_t disk_free(void *ctx)
 {
@@ -68,7 +69,8 @@ static enum err owner_check(const struct node_common *n, struct kv *kv, struct b
         return owner_put(kv, &want);
     }
     if (e != OK) {
-        (void)!buf_printf(why, "%s: volume.mdb does not say whose it is: %s", n->data_dir, err_text(e));
+        (void)!buf_printf(why, "%s: cannot read from volume.mdb which node it belongs to: %s", n->data_dir,
+                          err_text(e));
         return e;
     }
     if (u128_eq(&have.cluster, &want.cluster) && have.node.v == want.node.v) {
@@ -101,7 +103,7 @@ static enum err checked_open(const struct node_common *n, const struct node_conf
     }
     if (e == ERR_CORRUPT) {
         (void)!buf_printf(why,
-                          "%s is damaged beyond repair: empty the directory and let the node join anew (`pillarbox ctl "
+                          "%s is damaged beyond repair; empty the directory and let the node rejoin (`pillarbox ctl "
                           "node add --replace`), or restore a backup",
                           path);
     }
@@ -165,11 +167,11 @@ enum err node_store_whole(const struct node_common *n, struct buf *why)
     if (found >= n->replicas_always) {
         return OK;
     }
-    enum err e = buf_printf(why,
-                            "%s: the store has %zu of %u replicas, and with the others this node's votes are gone: put "
-                            "the store back, or empty the directory and let the node join anew (`pillarbox ctl node "
-                            "add --replace`)",
-                            n->data_dir, found, n->replicas_always);
+    enum err e =
+        buf_printf(why,
+                   "%s: the store has %zu of %u replicas, and this node's votes in the missing ones are lost; put the "
+                   "store back, or empty the directory and let the node rejoin (`pillarbox ctl node add --replace`)",
+                   n->data_dir, found, n->replicas_always);
     (void)e; /* a courtesy */
     return ERR_HERE(ERR_CORRUPT);
 }

@@ -29,7 +29,8 @@
 #define ARENA_BYTES ((size_t)64 * 1024)
 #define WHY_BYTES_MAX 2048
 
-METRIC_GAUGE(metric_ready, "pillarbox_node_ready", "1 while this node is ready: the next node may stop");
+METRIC_GAUGE(metric_ready, "pillarbox_node_ready",
+             "1 while this node is ready, which means that it is safe to stop the next node.");
 
 static const char *const fault_texts[READY_FAULTS] = {
     [READY_NO_LEADER] = "no leader is known",
@@ -391,9 +392,10 @@ static bool members_evaluate(struct readiness *r, struct buf *why)
     }
     const bool ready = r->ready ? !serious : readiness_mono_ms(r) - r->last_fault_ms >= WELL_MS;
     if (ready && !r->ready) {
-        log_info("node.ready", "this node does its part in all shards; the next node may stop");
+        log_info("node.ready", "this node is fully participating in all its shards; it is safe to stop the next node");
     } else if (!ready && r->ready) {
-        log_warn("node.unready", "this node is no longer ready; stop no other node", LOG_SLICE("why", buf_slice(why)));
+        log_warn("node.unready", "this node is no longer ready; do not stop any other node",
+                 LOG_SLICE("why", buf_slice(why)));
     }
     return ready;
 }

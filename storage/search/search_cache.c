@@ -14,7 +14,7 @@
 _Static_assert(SEARCH_CACHE_VALUE_BYTES_MAX <= UINT16_MAX / BLOCK_EMAILS, "offsets have 16 bits");
 
 METRIC_GAUGE(metric_bytes, "pillarbox_storage_search_cache_bytes",
-             "Memory of the dates and header fields that are kept for SEARCH");
+             "Memory used by the cache of dates and header fields for SEARCH.");
 
 struct search_cache_block {
     struct hmap_node by_key;

@@ -18,18 +18,23 @@
 #define NAME_BYTES 256
 
 METRIC_TOP(metric_expiry, "pillarbox_tls_certificate_expiry_timestamp_seconds",
-           "When the certificates in use that expire first do so, in Unix time", "name");
-METRIC_GAUGE(metric_in_use, "pillarbox_tls_certificates", "Certificates in use for clients");
+           "Expiry time of the client-facing certificates that expire soonest, as a Unix timestamp.", "name");
+METRIC_GAUGE(metric_in_use, "pillarbox_tls_certificates", "Number of certificates in use for client connections.");
 METRIC_TOP(metric_cluster_expiry, "pillarbox_cluster_certificate_expiry_timestamp_seconds",
-           "When the first certificate of each file for TLS between processes expires, in Unix time", "key");
+           "Earliest expiry time of the certificates in each file for TLS between processes, as a Unix timestamp.",
+           "key");
 METRIC_TOP(metric_start, "pillarbox_tls_certificate_start_timestamp_seconds",
-           "When the certificates in use that are not valid yet become so, in Unix time", "name");
-METRIC_TOP(metric_cluster_start, "pillarbox_cluster_certificate_start_timestamp_seconds",
-           "When the files for TLS between processes that are not valid yet become so, in Unix time", "key");
+           "Time at which each client-facing certificate that is not yet valid becomes valid, as a Unix timestamp.",
+           "name");
+METRIC_TOP(
+    metric_cluster_start, "pillarbox_cluster_certificate_start_timestamp_seconds",
+    "Time at which each not yet valid certificate file for TLS between processes becomes valid, as a Unix timestamp.",
+    "key");
 METRIC_TOP(metric_lifetime, "pillarbox_tls_certificate_lifetime_seconds",
-           "The lifetime of the certificates in use that expire first", "name");
+           "Total validity period of the client-facing certificates that expire soonest.", "name");
 METRIC_TOP(metric_cluster_lifetime, "pillarbox_cluster_certificate_lifetime_seconds",
-           "The lifetime of the certificate that expires first in each file for TLS between processes", "key");
+           "Total validity period of the certificate that expires first in each file for TLS between processes.",
+           "key");
 
 /* The certificates that expire first. Urgent ones come before all others, so that fresh short-lived certificates cannot
  * displace them. */

@@ -51,7 +51,7 @@ static enum err add_pairs(struct files *f, const char *pairs, struct buf *why)
     for (char *p = strtok_r(text, ", ", &save); p != NULL; p = strtok_r(NULL, ", ", &save)) {
         char *colon = strchr(p, ':');
         if (colon == NULL) {
-            return EXPLAIN(why, ERR_INVAL, "tls.more must be chain:key pairs separated by commas, and has %s", p);
+            return EXPLAIN(why, ERR_INVAL, "tls.more must be chain:key pairs separated by commas, but contains %s", p);
         }
         *colon = '\0';
         TRY(files_add(f, p, colon + 1, NULL));

@@ -90,10 +90,11 @@ static void changed_files_read(struct certificate_watch *w)
     SCOPED_BUF(why, WHY_BYTES_MAX);
     enum err e = watch_read(w, &w->config, w->seen, &why);
     if (e == OK) {
-        log_info("tls.changed", "changed certificate files are in use", LOG_STR("keys", w->source->keys));
+        log_info("tls.changed", "the certificate files changed and were reloaded", LOG_STR("keys", w->source->keys));
     } else if (!w->refusal_logged) {
         w->refusal_logged = true;
-        log_error("tls.change_refused", "changed certificate files cannot be used, and the old certificates stay",
+        log_error("tls.change_refused",
+                  "the changed certificate files cannot be used; the old certificates remain in use",
                   LOG_STR("keys", w->source->keys), LOG_SLICE("why", slice_trim(buf_slice(&why))), LOG_ERR(e));
     }
 }

@@ -15,8 +15,8 @@
 
 #define REASONS_BYTES_MAX (16 * 1024 * 1024)
 
-METRIC_TOP(metric_missing, "pillarbox_tls_certificate_missing", "1 while clients need a certificate, and get none",
-           "reason");
+METRIC_TOP(metric_missing, "pillarbox_tls_certificate_missing",
+           "1 while clients need a TLS certificate and the server has none to offer.", "reason");
 
 struct certificates {
     bool by_acme;            /* ACME is configured */
@@ -62,7 +62,8 @@ static enum err files_read(void *user, const struct config *c, struct buf *why)
     struct certificates *all = user;
     struct config present = *c;
     if (acme_configured(c) && !all->has_default && certificate_files_absent(c)) {
-        log_info("tls.absent", "tls.certificate or tls.key is not there yet, and is read when it appears",
+        log_info("tls.absent",
+                 "the file in tls.certificate or tls.key does not exist yet; it will be loaded when it appears",
                  LOG_STR("path", c->tls_certificate));
         present.tls_certificate = "";
     }
@@ -159,10 +160,11 @@ enum err certificates_reload(struct certificates *all, const struct config *c, s
         return e;
     }
     if (e != OK) {
-        log_error("tls.reload", "the old certificates stay in use", LOG_SLICE("why", buf_slice(why)));
+        log_error("tls.reload", "cannot reload the certificates; the old certificates remain in use",
+                  LOG_SLICE("why", buf_slice(why)));
         return e;
     }
-    log_info("tls.reload", "certificates read again");
+    log_info("tls.reload", "the certificates were reloaded");
     return OK;
 }
 
@@ -235,7 +237,8 @@ enum err certificates_acme_open(struct certificates *all, const struct config *c
     }
     if (c->acme_listen[0] == '\0' && c->acme_proxy_listen[0] == '\0' && c->http_listen[0] == '\0' &&
         c->http_proxy_listen[0] == '\0') {
-        log_warn("acme.no_listener", "this frontend answers no challenges", LOG_STR("remedy", "acme.listen: \"*:80\""));
+        log_warn("acme.no_listener", "this frontend has no HTTP listener, so it cannot answer ACME challenges",
+                 LOG_STR("remedy", "acme.listen: \"*:80\""));
     }
     return acme_attach(all, acme_config_of(c), backend, why);
 }

@@ -11,9 +11,9 @@
 #define WHY_BYTES_MAX 2048
 
 const char probe_command_more[] =
-    "A URL is smtp://, smtps://, imap://, imaps://, pop3:// or pop3s://, and HOST or HOST:PORT. The command reads the "
-    "greeting, asks for the capabilities and starts TLS. It takes any certificate, does not log in, and sends no mail. "
-    "It prints a line for each URL, and the exit status is 1 if one has failed.";
+    "A URL consists of smtp://, smtps://, imap://, imaps://, pop3:// or pop3s://, followed by HOST or HOST:PORT. The "
+    "command reads the greeting, requests the capabilities and starts TLS. It accepts any certificate, does not log "
+    "in, and sends no mail. It prints one line for each URL. The exit status is 1 if any probe fails.";
 
 static const struct scheme {
     const char *prefix;
@@ -66,7 +66,7 @@ int probe_command_run(const struct command *self, int argc, char **argv)
         SCOPED_BUF(why, WHY_BYTES_MAX);
         const struct scheme *scheme = url_parse(argv[i], &endpoint);
         if (scheme == NULL) {
-            fputs("pillarbox probe: a URL is such as smtp://HOST or imaps://HOST:PORT\n", stderr);
+            fputs("pillarbox probe: a URL must have a form such as smtp://HOST or imaps://HOST:PORT\n", stderr);
             return COMMAND_USAGE;
         }
         if (server_try(scheme, &endpoint, &why) == OK) {

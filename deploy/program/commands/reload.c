@@ -11,12 +11,12 @@
 #include "proto/base/scope.h"
 
 const char reload_command_more[] =
-    "The process reads the same file, environment and `--set` as at its start, and its certificates. The command "
-    "prints which keys were applied, which need a restart, and what was refused. A file with a mistake changes no key. "
-    "After a refusal the exit status is 1. Only root and the server's user may reload.\n"
-    "The first of these names the processes: `--pid`; `$MAINPID` in a unit's `ExecReload=`; `--config` (all that were "
-    "started with this file); `--data` or `$PILLARBOX_DATA_DIR`; ./pillarbox-data if it exists; " INSTALLED_FOLDER
-    "/" INSTALLED_NAME ".";
+    "The process rereads its certificates and the configuration file, environment and `--set` options that it was "
+    "started with. The command prints which keys were applied, which need a restart, and what was refused. If the file "
+    "contains an error, no key is changed. The exit status is 1 if anything was refused. Only root and the server's "
+    "user may reload.\nThe processes to reload are selected by the first of the following that applies: `--pid`; "
+    "`$MAINPID` in a unit's `ExecReload=`; `--config` (all processes that were started with this file); `--data` or "
+    "`$PILLARBOX_DATA_DIR`; ./pillarbox-data if it exists; " INSTALLED_FOLDER "/" INSTALLED_NAME ".";
 
 struct search {
     struct control_name wanted;
@@ -71,11 +71,11 @@ static void none_found_say(const struct search *s)
 {
     struct control_name others[CONTROL_FOUND_MAX];
     size_t n = control_find(&(struct control_name){0}, others);
-    fprintf(stderr, "pillarbox reload: no process serves with the %s %s\n", s->how, s->what);
+    fprintf(stderr, "pillarbox reload: no running server uses the %s %s\n", s->how, s->what);
     if (n == 0) {
         return;
     }
-    fputs("pillarbox reload: --pid names one of those that do serve:", stderr);
+    fputs("pillarbox reload: use --pid to select one of the running servers:", stderr);
     for (size_t i = 0; i < n; i++) {
         fprintf(stderr, " %" PRIu64, others[i].pid);
     }
@@ -92,7 +92,7 @@ static bool process_reload(const struct control_name *name)
         return false;
     }
     if (outcome == CONTROL_DENIED) {
-        fprintf(stderr, "pillarbox reload: process %" PRIu64 " is another user's: run the command with sudo\n",
+        fprintf(stderr, "pillarbox reload: process %" PRIu64 " belongs to another user; run the command with sudo\n",
                 name->pid);
         return false;
     }

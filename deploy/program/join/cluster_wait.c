@@ -53,21 +53,24 @@ static void say_refusal(struct claimant *j, const char *seed, enum err e)
     }
     j->said = e;
     if (e == ERR_NOTFOUND) {
-        log_info("cluster.wait", "the cluster does not know this peer address yet: pillarbox ctl node add",
+        log_info("cluster.wait", "the cluster does not know this peer address yet; run `pillarbox ctl node add`",
                  LOG_STR("peer", j->self.peer), LOG_STR("seed", seed));
     } else if (e == ERR_UNSUPPORTED) {
-        log_warn("cluster.wait", "the cluster uses what this program does not know yet: run its version",
-                 LOG_U64("knows", LEVEL_NOW), LOG_STR("seed", seed));
+        log_warn(
+            "cluster.wait",
+            "the cluster uses features that this program does not support; upgrade this node to the cluster's version",
+            LOG_U64("knows", LEVEL_NOW), LOG_STR("seed", seed));
     } else if (e == ERR_EXISTS) {
         log_warn("cluster.wait",
-                 "another data directory has this peer address; if that is lost: pillarbox ctl node add --replace",
+                 "another data directory has this peer address; if that directory is lost, run `pillarbox ctl node add "
+                 "--replace`",
                  LOG_STR("peer", j->self.peer), LOG_STR("seed", seed));
     } else if (e == ERR_PERM) {
         log_warn("cluster.wait",
-                 "the cluster refuses this node: cluster.certificate must be a node's, not a frontend's",
+                 "the cluster refuses this node: cluster.certificate must be a node's certificate, not a frontend's",
                  LOG_STR("seed", seed));
     } else {
-        log_info("cluster.wait", "no seed took this node; they will be asked again", LOG_STR("seed", seed), LOG_ERR(e));
+        log_info("cluster.wait", "no seed has accepted this node; retrying", LOG_STR("seed", seed), LOG_ERR(e));
     }
 }
 
@@ -78,8 +81,8 @@ enum err cluster_adopt(const struct config *c, const struct node_identity *id, s
     TRY(cluster_addresses(c, &self));
     TRY(node_dir_adopt(c->data_dir, id, why));
     u128_hex(&id->cluster, hex);
-    log_info("cluster.joined", "this data directory is a node of the cluster", LOG_STR("cluster", hex),
-             LOG_U64("node", id->node.v), LOG_STR("peer", self.peer));
+    log_info("cluster.joined", "this node has joined the cluster", LOG_STR("cluster", hex), LOG_U64("node", id->node.v),
+             LOG_STR("peer", self.peer));
     return OK;
 }
 
@@ -137,7 +140,8 @@ static enum err claimant_init(struct claimant *j, const struct config *c, struct
         return EXPLAIN(why, e, "an address of this node is too long");
     }
     if (c->cluster_seeds[0] != '\0' && j->self.peer[0] == '\0') {
-        return EXPLAIN(why, ERR_INVAL, "cluster.seeds needs cluster.peer_listen: its address is this node's name");
+        return EXPLAIN(why, ERR_INVAL,
+                       "cluster.seeds needs cluster.peer_listen, because the peer address identifies this node");
     }
     if (c->cluster_seeds[0] == '\0') {
         return OK;
@@ -165,9 +169,9 @@ enum err cluster_wait(const struct config *c, const struct rpc_tls *tls, struct 
 {
     struct claimant j = {.cfg = c, .tls = tls, .said = OK};
     TRY(claimant_init(&j, c, why));
-    const char *waits = "waits for `pillarbox ctl cluster init` here";
+    const char *waits = "waiting for `pillarbox ctl cluster init` to be run on this node";
     if (c->cluster_seeds[0] != '\0') {
-        waits = "waits for `pillarbox ctl node add` on the seeds' cluster";
+        waits = "waiting for `pillarbox ctl node add` to be run on the cluster that cluster.seeds names";
     }
     notify_status(waits, slice_str(""));
     log_info("cluster.wait", waits, LOG_STR("data_dir", c->data_dir), LOG_STR("peer", j.self.peer),

@@ -58,7 +58,7 @@ static enum err keys_check(const struct config *c, struct buf *why)
                        c->cluster_start);
     }
     if (c->cluster_statefulset[0] != '\0' && !kubernetes_ordinal(c, self.rpc, &ordinal)) {
-        return EXPLAIN(why, ERR_INVAL, "cluster.rpc_address (%s) names no pod of the StatefulSet %s", self.rpc,
+        return EXPLAIN(why, ERR_INVAL, "cluster.rpc_address (%s) does not name a pod of the StatefulSet %s", self.rpc,
                        c->cluster_statefulset);
     }
     return OK;
@@ -106,7 +106,8 @@ static struct join_step survey_run(struct join *j)
 static enum err lost_self_remove(struct rpc_client *client, struct node_id node)
 {
     TRY(join_remove(client, node));
-    log_warn("cluster.replaced", "the node that had this address has lost its data; its id is removed",
+    log_warn("cluster.replaced",
+             "the node that previously had this address lost its data and was removed from the cluster",
              LOG_U64("node", node.v));
     return OK;
 }
@@ -180,7 +181,7 @@ static enum err found(const struct join *j, struct buf *why)
     char hex[33];
     TRY(node_dir_found(j->cfg->data_dir, (uint32_t)j->cfg->storage_shards, &id, why));
     u128_hex(&id.cluster, hex);
-    log_info("cluster.founded", "every seed and pod has answered that it has no cluster; this node is the first of one",
+    log_info("cluster.founded", "no seed or pod belongs to a cluster, so this node has founded a new one",
              LOG_STR("cluster", hex), LOG_U64("shards", id.shards), LOG_U64("asked", j->last.n));
     return OK;
 }
@@ -189,7 +190,8 @@ static enum err set_aside(const struct join *j, struct buf *why)
 {
     char folder[NODE_DIR_ASIDE_BYTES_MAX];
     TRY(node_dir_set_aside(j->cfg->data_dir, clock_wall_ms(clock_system()), folder, why));
-    log_warn("cluster.removed", "this node was removed from the cluster; its data is set aside, and it joins anew",
+    log_warn("cluster.removed",
+             "this node was removed from the cluster; its data was moved aside, and it will rejoin as a new node",
              LOG_STR("data_dir", j->cfg->data_dir), LOG_STR("folder", folder));
     return OK;
 }
@@ -327,7 +329,7 @@ void join_close(struct join *j)
     job_stop(&j->job);
     SCOPED_BUF(why, 4096);
     if (j->sets_aside && set_aside(j, &why) != OK) {
-        log_error("cluster.removed", "this node was removed, but its data could not be set aside",
+        log_error("cluster.removed", "this node was removed from the cluster, but its data could not be moved aside",
                   LOG_SLICE("why", buf_slice(&why)));
     }
     survey_close(j->survey);

@@ -8,48 +8,61 @@ static const struct reason {
     bool usual; /* a start in which nothing is wrong may meet it */
     const char *text;
 } reasons[JOIN_REASONS] = {
-    [JOIN_REASON_UNFINISHED] = {true, "the data directory has a store but no node.id: waits for the restore to end"},
-    [JOIN_REASON_RESTORE] = {true, "no node has a cluster: waits for one to be restored"},
-    [JOIN_REASON_NOT_FIRST] = {true, "no node that answers has a cluster: waits for the first node to found one"},
-    [JOIN_REASON_NO_FIRST] = {false, "no node is the first of its own cluster.seeds, so none founds a cluster"},
-    [JOIN_REASON_TWO_FIRST] = {false, "another node takes itself for the first, too: give all the same cluster.seeds"},
-    [JOIN_REASON_PODS_UNKNOWN] = {false, "founds no cluster while the number of pods is not known"},
-    [JOIN_REASON_SILENT] = {true, "founds no cluster while a seed or pod does not answer: it may have one"},
-    [JOIN_REASON_MISNAMED] = {false, "founds no cluster while an address is answered under another one: the name is "
-                                     "stale, or cluster.seeds spells it otherwise than that node"},
-    [JOIN_REASON_BUSY] = {true, "founds no cluster while another node is joining one, or waits for a restore"},
-    [JOIN_REASON_LISTENS] = {true, "no seed or pod has a cluster: founds one unless a member of one calls"},
-    [JOIN_REASON_LEAVING] = {true, "this pod is scaled away, and joins no cluster"},
-    [JOIN_REASON_TWO_CLUSTERS] = {false, "the nodes have data of different clusters: empty the data directories of "
-                                         "the wrong one"},
+    [JOIN_REASON_UNFINISHED] = {true,
+                                "the data directory has a store but no node.id; waiting for the restore to finish"},
+    [JOIN_REASON_RESTORE] = {true, "no node belongs to a cluster; waiting for a cluster to be restored"},
+    [JOIN_REASON_NOT_FIRST] = {true, "no reachable node belongs to a cluster; waiting for the first node to found one"},
+    [JOIN_REASON_NO_FIRST] = {false,
+                              "no node can found a cluster, because no node is listed first in its own cluster.seeds"},
+    [JOIN_REASON_TWO_FIRST] =
+        {false, "another node also considers itself the first seed; set the same cluster.seeds on all nodes"},
+    [JOIN_REASON_PODS_UNKNOWN] = {false, "cannot found a cluster while the number of pods is not known"},
+    [JOIN_REASON_SILENT] =
+        {true, "cannot found a cluster while a seed or pod does not answer, because it may already belong to one"},
+    [JOIN_REASON_MISNAMED] =
+        {false, "cannot found a cluster while a node answers under another address than the one dialed; the DNS name "
+                "is stale, or cluster.seeds spells the address differently than that node does"},
+    [JOIN_REASON_BUSY] = {true, "cannot found a cluster while another node is joining one or waiting for a restore"},
+    [JOIN_REASON_LISTENS] = {true, "no seed or pod belongs to a cluster; this node will found one unless a member of "
+                                   "an existing cluster contacts it"},
+    [JOIN_REASON_LEAVING] = {true, "this pod is being removed by a scale-down, so it does not join a cluster"},
+    [JOIN_REASON_TWO_CLUSTERS] =
+        {false,
+         "the nodes hold data of different clusters; empty the data directories that belong to the wrong cluster"},
     [JOIN_REASON_NO_TABLE] =
-        {true, "waits for the first node to enter itself in the node table; it needs cluster.peer_listen"},
-    [JOIN_REASON_NO_LEADER] = {false, "there is a cluster, but no majority of its nodes answers: start them. If their "
-                                      "data is lost: pillarbox ctl cluster recover, or a restore"},
+        {true, "waiting for the first node to add itself to the node table; that node needs cluster.peer_listen"},
+    [JOIN_REASON_NO_LEADER] = {false, "a cluster exists, but no majority of its nodes answers; start them. If their "
+                                      "data is lost, run `pillarbox ctl cluster recover` or restore a backup"},
     [JOIN_REASON_REFUSED] = {false, "the cluster refuses this node"},
-    [JOIN_REASON_HOLDER_UP] = {true, "a node that is not down has this peer address: replaces it only once it is"},
-    [JOIN_REASON_HOLDER_ELSEWHERE] = {false, "a node that is down has this peer address, and its RPC address does not "
-                                             "lead here yet: it may be alive, and is not replaced"},
-    [JOIN_REASON_HOLDER_NEEDED] = {false, "a node that is down has this peer address, but a shard has no majority "
-                                          "without it: it is not replaced"},
-    [JOIN_REASON_FOREIGN] = {false, "the data directory is of another cluster than most nodes: serves nothing. It may "
-                                    "have the only copy of mail, so see first which cluster has your users"},
-    [JOIN_REASON_REMOVED_LEAVING] = {true, "this node was removed, and its pod is scaled away: does not join anew"},
-    [JOIN_REASON_REMOVED_PODS_UNKNOWN] = {false, "this node was removed: joins anew once the number of pods is known"},
-    [JOIN_REASON_REMOVED_NEEDED] = {false, "this node was removed: joins anew once every shard's group has let it go"},
+    [JOIN_REASON_HOLDER_UP] =
+        {true, "a node that is not down has this peer address; this node will replace it only once it is down"},
+    [JOIN_REASON_HOLDER_ELSEWHERE] = {false, "a node that is down has this peer address, but it is not replaced: its "
+                                             "RPC address does not lead to this node yet, so it may still be running"},
+    [JOIN_REASON_HOLDER_NEEDED] = {false, "a node that is down has this peer address, but it is not replaced, because "
+                                          "a shard has no majority without it"},
+    [JOIN_REASON_FOREIGN] =
+        {false, "the data directory belongs to a different cluster than most nodes, so this node serves nothing. It "
+                "may hold the only copy of some mail, so first check which cluster has your users"},
+    [JOIN_REASON_REMOVED_LEAVING] =
+        {true, "this node was removed and its pod is being removed by a scale-down, so it does not rejoin"},
+    [JOIN_REASON_REMOVED_PODS_UNKNOWN] = {false,
+                                          "this node was removed; it will rejoin once the number of pods is known"},
+    [JOIN_REASON_REMOVED_NEEDED] =
+        {false, "this node was removed; it will rejoin once it has left the Raft group of every shard"},
 };
 
 static const char *text_of(const struct join_step *step)
 {
     const enum err e = step->refusal;
     if (e == ERR_PERM) {
-        return "the cluster refuses this node: cluster.certificate must be a node's, not a frontend's";
+        return "the cluster refuses this node: cluster.certificate must be a node's certificate, not a frontend's";
     }
     if (e == ERR_UNSUPPORTED) {
-        return "the cluster uses what this program does not know yet: run its version";
+        return "the cluster uses features that this program does not support; upgrade this node to the cluster's "
+               "version";
     }
     if (e == ERR_LIMIT) {
-        return "the cluster refuses this node: it has as many nodes as it can have";
+        return "the cluster refuses this node: it already has the maximum number of nodes";
     }
     return reasons[step->reason].text;
 }

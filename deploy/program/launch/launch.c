@@ -66,7 +66,7 @@ static int role_prepare_and_run(const struct command *self, struct service *s, c
 {
     enum err e = service_prepare(s, command_line);
     if (e != OK) {
-        log_error("service.start", "the monitor's process or the watchdog's thread could not be made", LOG_ERR(e));
+        log_error("service.start", "cannot start the monitor process or the watchdog thread", LOG_ERR(e));
         return 1;
     }
     return self->role(s);

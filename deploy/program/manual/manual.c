@@ -27,13 +27,14 @@ static void commands_section(void)
 static void systemd_section(void)
 {
     roff_section("SYSTEMD");
-    roff_text("The roles are made for `Type=notify`. They report that they are ready when their ports are open and "
-              "storage answers, or five seconds after the ports are open: a node of a cluster may need others that "
-              "start after it. `systemctl status` says whether storage answers, and why a start waits or has failed. A "
-              "start that replays a log, or waits for room on the disk or for its cluster, asks for more time.\n"
-              "With `WatchdogSec=` (10 seconds or more) systemd ends a process in which an event loop or the store's "
-              "writer stands still. A slow disk or a lost majority does not count as that.\n"
-              "In the journal each line has its priority, so `journalctl -p warning` finds warnings and errors.");
+    roff_text(
+        "The server roles are designed for `Type=notify`. A process reports that it is ready when its ports are open "
+        "and storage answers, or at the latest five seconds after the ports are open, because a cluster node may "
+        "depend on nodes that start after it. `systemctl status` shows whether storage answers, and why startup is "
+        "waiting or has failed. A process extends the startup timeout while it replays a log, or waits for free disk "
+        "space or for its cluster.\nIf `WatchdogSec=` is set (10 seconds or more), systemd terminates a process in "
+        "which an event loop or the store's writer is stuck. A slow disk or a lost majority does not count as being "
+        "stuck.\nEach line in the journal has a priority, so `journalctl -p warning` finds warnings and errors.");
 }
 
 static void program_page(void)
@@ -43,22 +44,23 @@ static void program_page(void)
     roff_text("`pillarbox` COMMAND [`--config` FILE] [`--set` KEY=VALUE]... [ARGUMENT]...");
     roff_section("DESCRIPTION");
     roff_text("Pillarbox receives, stores and sends mail, on one machine or as a cluster. The commands `all`, "
-              "`storage`, `frontend` and `relay` are its roles: they serve in the foreground, and log JSON lines to "
-              "standard error.");
+              "`storage`, `frontend`, `mx`, `relay` and `api` are its server roles. They run in the foreground and log "
+              "JSON lines to standard error.");
     commands_section();
     roff_section("OPTIONS");
     roff_item("--config", "FILE");
-    roff_text("The configuration, as `pillarbox.yaml`(5) describes it. A role reads no file without this option.");
+    roff_text("The configuration file, described in `pillarbox.yaml`(5). Without this option, a server role reads no "
+              "configuration file.");
     roff_item("--set", "KEY=VALUE");
-    roff_text("Sets a key, whatever the file and the environment say.");
+    roff_text("Sets a key, overriding the file and the environment.");
     roff_section("SIGNALS");
     roff_item("SIGTERM, SIGINT", "");
-    roff_text("Stop accepting clients, let running commands end, and exit.");
+    roff_text("Stop accepting clients, let running commands finish, and exit.");
     roff_item("SIGHUP", "");
-    roff_text("Do what `pillarbox reload` does, and log the outcome.");
+    roff_text("Reload the configuration as `pillarbox reload` does, and log the outcome.");
     systemd_section();
     roff_section("EXIT STATUS");
-    roff_text("0: done. 1: it failed. 2: the command line or the configuration was refused.");
+    roff_text("0: success. 1: failure. 2: the command line or the configuration is invalid.");
     roff_section("SEE ALSO");
     roff_text("`pillarbox.yaml`(5), `pillarbox-ctl`(8)");
 }
@@ -68,19 +70,19 @@ static void program_page(void)
 static void search_section(void)
 {
     roff_section("FINDING THE NODE");
-    roff_text("The first of these decides:");
+    roff_text("The storage node is selected by the first of the following that applies:");
     roff_item("--node", "URL");
     roff_text("The RPC address of a storage node, such as tcp://127.0.0.1:2100.");
     roff_item("--data", "DIR");
-    roff_text("A data directory. The node is called through the socket in it. `--set data_dir=`DIR and the variable "
-              "`PILLARBOX_DATA_DIR` do the same.");
+    roff_text("A data directory. The node is contacted through the socket in this directory. `--set data_dir=`DIR and "
+              "the variable `PILLARBOX_DATA_DIR` have the same effect.");
     roff_item("--config", "FILE");
     roff_text("The data directory that this file names.");
     roff_item("./pillarbox-data", "");
     roff_text("This data directory, if it exists.");
     roff_item(INSTALLED_FILE, "");
-    roff_text("The data directory that this file names, if the file exists. The variable `PILLARBOX_ETC` names another "
-              "folder than " INSTALLED_FOLDER ".");
+    roff_text("The data directory that this file names, if the file exists. Set the variable `PILLARBOX_ETC` to look "
+              "for the file in a directory other than " INSTALLED_FOLDER ".");
 }
 
 static void ctl_page(void)
@@ -89,8 +91,8 @@ static void ctl_page(void)
     roff_section("SYNOPSIS");
     roff_text("`pillarbox ctl` [`--data` DIR | `--node` URL] COMMAND [ARGUMENT]...");
     roff_section("DESCRIPTION");
-    roff_text("The operator's tool. It calls a storage node, prints results on standard output and problems on "
-              "standard error. Only root and the server's user may use the socket in a data directory.");
+    roff_text("The administration tool. It sends requests to a storage node, and prints results on standard output and "
+              "problems on standard error. Only root and the server's user may use the socket in a data directory.");
     search_section();
     roff_section("COMMANDS");
     for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
@@ -99,8 +101,8 @@ static void ctl_page(void)
         roff_text(p->help);
     }
     roff_section("EXIT STATUS");
-    roff_text("0: done. 1: refused or failed. 2: the command line or the configuration was refused. "
-              "3: a check could not be made. 4: `health` has found warnings.");
+    roff_text("0: success. 1: the command was refused or failed. 2: the command line or the configuration is invalid. "
+              "3: a check could not be performed. 4: `health` found warnings.");
     roff_section("SEE ALSO");
     roff_text("`pillarbox.yaml`(5), `pillarbox`(8)");
 }
@@ -125,14 +127,16 @@ static void keys_page(void)
     roff_section("SYNOPSIS");
     roff_text(INSTALLED_FILE);
     roff_section("DESCRIPTION");
-    roff_text("The file is a YAML mapping. A key is written with dots, or nested. These two mean the same:");
+    roff_text("The file is a YAML mapping. A key can be written with dots or nested. The following two forms are "
+              "equivalent:");
     roff_example("imap.idle_timeout: 20 min\nimap:\n  idle_timeout: 20 min");
-    roff_text("Later sources win: the default, the file, the environment, `--set` KEY=VALUE.\n"
-              "Sizes are whole numbers with B, KiB, MiB, GiB or TiB, and times with ms, s, min, h or d. Several values "
-              "are separated by commas. A text key without a value is empty; any other keeps its default.\n"
-              "Unknown keys, values that are not allowed and an empty file are refused. `pillarbox config --config` "
-              "FILE names each mistake, or prints what is in force.\n"
-              "`pillarbox reload` applies the keys that say so below. All others need a restart.");
+    roff_text("Values are taken from the default, the file, the environment and `--set` KEY=VALUE, in that order. "
+              "Later sources override earlier ones.\nSizes are whole numbers with B, KiB, MiB, GiB or TiB, and times "
+              "are whole numbers with ms, s, min, h or d. Several values are separated by commas. A text key without a "
+              "value is set to the empty string; any other key without a value keeps its default.\nUnknown keys, "
+              "invalid values and an empty file are refused. `pillarbox config --config` FILE reports each error, or "
+              "prints the effective configuration.\n`pillarbox reload` applies the keys that are marked accordingly "
+              "below. All other keys need a restart.");
     keys_section();
     roff_section("SEE ALSO");
     roff_text("`pillarbox`(8), `pillarbox-ctl`(8)");

@@ -31,7 +31,8 @@ static enum err room_check(const struct config *c, struct buf *why)
     if (c->storage_map_bytes == 0 || c->storage_reserve_bytes <= c->storage_map_bytes / 2) {
         return OK;
     }
-    return EXPLAIN(why, ERR_INVAL, "storage.reserve is more than half of storage.map_size: hardly any mail would fit");
+    return EXPLAIN(why, ERR_INVAL,
+                   "storage.reserve must not be more than half of storage.map_size, or hardly any mail would fit");
 }
 
 static enum err scrub_rate_check(const struct config *c, struct buf *why)

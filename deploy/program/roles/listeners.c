@@ -85,7 +85,7 @@ static enum err balancers_check(const struct config *c, const struct places *p, 
     TRY(listeners_balancers(c, &balancers, why));
     for (size_t i = 0; i < p->n && balancers.n == 0; i++) {
         if (is_for_balancers(p->list[i].owner)) {
-            return EXPLAIN(why, ERR_INVAL, "%s needs proxy.networks: the addresses of the balancers\n",
+            return EXPLAIN(why, ERR_INVAL, "%s needs proxy.networks to be set to the addresses of the load balancers\n",
                            p->list[i].owner);
         }
     }

@@ -114,7 +114,8 @@ static enum err api_listeners_add(struct api_role *r, const char *key, const cha
         struct listener_config l = kind;
         l.address = arena_slice_str(&r->texts, piece_take(&rest, ','));
         if (l.address == NULL || r->n_listeners == LISTENERS_MAX) {
-            return EXPLAIN(why, ERR_LIMIT, "%s: too many addresses: the API may have %d", key, LISTENERS_MAX);
+            return EXPLAIN(why, ERR_LIMIT, "%s: too many addresses: the API can listen on at most %d", key,
+                           LISTENERS_MAX);
         }
         if (!l.operators && address_needs_tls(r->config, l.address)) {
             l.tls = certificates_tls(r->certificates);
@@ -144,7 +145,8 @@ static enum err api_listeners_make(struct api_role *r, struct buf *why)
     TRY(api_listeners_add(r, "api.admin_listen", c->api_admin_listen, admin, why));
     TRY(listeners_balancers(c, &r->balancers, why));
     if (c->api_proxy_listen[0] != '\0' && r->balancers.n == 0) {
-        return EXPLAIN(why, ERR_INVAL, "api.proxy_listen needs proxy.networks: the addresses of the balancers");
+        return EXPLAIN(why, ERR_INVAL,
+                       "api.proxy_listen needs proxy.networks to be set to the addresses of the load balancers");
     }
     return server_places_check(r->places, r->n_listeners, why);
 }
@@ -266,7 +268,7 @@ int role_api(struct service *s)
         log_error("api.start", "the API could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
-    log_info("api.ready", "the API serves", LOG_STR("listen", s->config->api_listen), LOG_STR("storage", r.storage),
+    log_info("api.ready", "the API is ready", LOG_STR("listen", s->config->api_listen), LOG_STR("storage", r.storage),
              LOG_STR("version", PB_VERSION));
     s->user = &r;
     s->ready = api_role_ready;

@@ -122,13 +122,16 @@ static enum err listeners_of_key(struct frontend *f, const char *name, const cha
     kind.tls = kind.operators ? NULL : certificates_tls(f->certificates);
     if (kind.implicit_tls && kind.tls == NULL) {
         if (list[0] != '\0') {
-            log_warn("frontend.no_tls", "listener left out: no certificate is configured", LOG_STR("key", key));
+            log_warn("frontend.no_tls", "a TLS listener was not opened because no certificate is configured",
+                     LOG_STR("key", key));
         }
         return OK;
     }
     if (listeners_add(f, list, kind, service_find(name)) != OK) {
-        return EXPLAIN(why, ERR_LIMIT, "%s: too many addresses: a frontend may have %d, of %d bytes together", key,
-                       LISTENERS_MAX, TEXT_BYTES_MAX);
+        return EXPLAIN(
+            why, ERR_LIMIT,
+            "%s: too many addresses: a frontend can listen on at most %d, with a total length of at most %d bytes", key,
+            LISTENERS_MAX, TEXT_BYTES_MAX);
     }
     return OK;
 }
@@ -140,7 +143,7 @@ static enum err listeners_of_key(struct frontend *f, const char *name, const cha
 static const char *managesieve_addresses(const struct config *c)
 {
     if (listeners_overlap(c)) { /* listeners_check has allowed that for this key only */
-        log_warn("frontend.port_shared", "managesieve.listen is left out: another key has its port",
+        log_warn("frontend.port_shared", "managesieve.listen is ignored because another listener uses its port",
                  LOG_STR("address", c->managesieve_listen));
         return "";
     }
@@ -668,7 +671,7 @@ static int frontend_serve(const struct config *c, enum frontend_kind kind, struc
         log_error("frontend.start", "the frontend could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
-    log_info("frontend.ready", "frontend serves", LOG_STR("storage", c->frontend_storage),
+    log_info("frontend.ready", "the frontend is ready", LOG_STR("storage", c->frontend_storage),
              LOG_STR("version", PB_VERSION));
     s->user = f;
     s->ready = frontend_ready;

@@ -45,7 +45,7 @@
 #define ADMIN_OUT_BYTES_HIGH (1024 * 1024)
 
 METRIC_GAUGE(metric_backup_age_max, "pillarbox_backup_age_max_seconds",
-             "storage.backup_age_max; 0: no backups are expected");
+             "Value of storage.backup_age_max. 0 means that no backups are expected.");
 
 /* cluster.host, or else this machine's name. Nodes that listen on loopback all share one machine, and need no name. */
 static const char *host_find(const struct config *c, char room[DIR_NODE_ADDRESS_BYTES_MAX + 1])
@@ -62,7 +62,7 @@ static const char *host_find(const struct config *c, char room[DIR_NODE_ADDRESS_
 enum err storage_tls(const struct config *c, struct storage *s, struct buf *why)
 {
     if (c->data_dir[0] == '\0') {
-        return EXPLAIN(why, ERR_INVAL, "data_dir is empty: a storage node needs a folder");
+        return EXPLAIN(why, ERR_INVAL, "data_dir is empty: a storage node needs a data directory");
     }
     TRY(config_check_storage(c, why));
     TRY(open_ports_storage(c, cluster_is_new(c), why));
@@ -81,9 +81,9 @@ static enum err node_start_when_space(const struct node_config *cfg, struct node
     notify_status("opening the store", slice_str(cfg->data_dir));
     while ((e = node_start(cfg, out, why)) == ERR_FULL) {
         if (!said) {
-            log_warn("storage.full", "no space to open the store; it is tried again until there is some",
+            log_warn("storage.full", "not enough disk space to open the store; retrying until space is available",
                      LOG_SLICE("why", buf_slice(why)));
-            notify_status("waiting for room on the disk", buf_slice(why));
+            notify_status("waiting for free disk space", buf_slice(why));
             said = true;
         }
         buf_reset(why);
@@ -288,7 +288,7 @@ static bool role_storage_ready(void *user, struct buf *why)
     const struct storage_role *r = user;
     const struct node *n = __atomic_load_n(&r->storage.node, __ATOMIC_ACQUIRE);
     if (n == NULL) {
-        (void)!buf_append_str(why, "this node opens its store, or waits to join a cluster\n"); /* a courtesy */
+        (void)!buf_append_str(why, "this node is opening its store or waiting to join a cluster\n"); /* a courtesy */
         return false;
     }
     return !fallback_explain(why) && node_ready(n, why) && (r->join == NULL || join_belongs(r->join));
@@ -379,7 +379,7 @@ static enum err role_run(struct service *s)
         return e;
     }
     if (e == OK) {
-        log_info("storage.ready", "storage node serves", LOG_STR("data_dir", c->data_dir),
+        log_info("storage.ready", "the storage node is ready", LOG_STR("data_dir", c->data_dir),
                  LOG_STR("listen", c->storage_listen), LOG_STR("version", PB_VERSION));
         s->data_dir = c->data_dir;
         s->user = &r;

@@ -55,7 +55,7 @@ static enum err room_check(struct verb *v, const Pb__NodeRow *row, uint64_t perc
     const uint64_t need_bytes = s.used_bytes / 100 * percent;
     const uint64_t room_bytes = u64_minus(s.free_bytes, s.reserve_bytes);
     if (s.free_bytes != 0 && need_bytes > room_bytes) {
-        return EXPLAIN(why, ERR_FULL, "node %" PRIu64 " has room for %" PRIu64 " MiB, and would get about %" PRIu64,
+        return EXPLAIN(why, ERR_FULL, "node %" PRIu64 " has room for %" PRIu64 " MiB, but would receive about %" PRIu64,
                        row->node, room_bytes >> MIB_SHIFT, (need_bytes >> MIB_SHIFT) + 1);
     }
     return OK;
@@ -68,7 +68,7 @@ enum err drain_check(struct verb *v, const struct config *cfg, const Pb__ReadMap
     for (size_t i = 0; i < map->n_nodes; i++) {
         const Pb__NodeRow *row = map->nodes[i];
         if (stays(cfg, row, pods) && verb_node_is_down(map, row)) {
-            return EXPLAIN(why, ERR_UNAVAILABLE, "node %" PRIu64 " would stay, and is down", row->node);
+            return EXPLAIN(why, ERR_UNAVAILABLE, "node %" PRIu64 " would stay in the cluster, but is down", row->node);
         }
         staying += stays(cfg, row, pods);
     }

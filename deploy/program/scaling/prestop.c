@@ -35,15 +35,14 @@
 #define TEXT_BYTES_MAX 4096
 
 const char prestop_more[] =
-    "It asks the Kubernetes API for the scale of `cluster.statefulset`. If this pod's ordinal is below that, as in an "
-    "eviction or a rollout, it drains nothing. Otherwise it drains the node, waits, and removes it from the cluster. "
-    "It deletes no data.\n"
-    "It does not drain if fewer than three nodes would stay. It waits while a node that would stay is down or lacks "
-    "room. After `--patience` (10 min) without progress it undoes the drain, and ends with status 1. So it does if the "
-    "scale is not known for 10 s.\n"
-    "But it does not end undrained while that would cost a shard its majority, counting the other pods that are being "
-    "stopped: the node serves on, and the hook keeps trying. The node's log has each step, as an audit line with the "
-    "verb prestop.";
+    "The command asks the Kubernetes API for the replica count of `cluster.statefulset`. If this pod's ordinal is "
+    "below that count, as in an eviction or a rollout, it does not drain the node. Otherwise it drains the node, waits "
+    "for the drain to finish, and removes the node from the cluster. It deletes no data.\nThe command does not drain "
+    "if fewer than three nodes would remain. It waits while a remaining node is down or lacks free space. After "
+    "`--patience` (10 min) without progress, it cancels the drain and exits with status 1. It also does so if the "
+    "replica count cannot be read for 10 s.\nHowever, the command does not exit with the node undrained if a shard "
+    "would then lose its majority, counting the other pods that are being stopped. In that case the node keeps serving "
+    "and the command keeps trying. Each step appears in the node's log as an audit line with the verb prestop.";
 
 /* Why the pod is stopped, by the API server's last answer. */
 enum cause {

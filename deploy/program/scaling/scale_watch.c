@@ -27,11 +27,12 @@
 #define NAMED_MAX 8 /* of the pods that are missing */
 
 METRIC_GAUGE(metric_api, "pillarbox_kubernetes_api_up",
-             "1 if the Kubernetes API told the StatefulSet's scale last time");
+             "1 if the last attempt to read the StatefulSet's replica count from the Kubernetes API succeeded.");
 METRIC_GAUGE(metric_scaled_away, "pillarbox_nodes_scaled_away",
-             "Nodes beyond the StatefulSet's scale that are not yet removed");
+             "Number of nodes whose pods are beyond the StatefulSet's replica count, but that are still members of the "
+             "cluster.");
 METRIC_GAUGE(metric_stop_delayed, "pillarbox_node_stop_delayed",
-             "1 while this pod is being stopped, and serves on since a shard needs it for its majority");
+             "1 while this pod is being stopped but keeps serving, because a shard needs it for its majority.");
 
 struct scale_watch {
     const struct config *cfg;
@@ -58,7 +59,8 @@ static void members_count(struct scale_watch *w, uint32_t pods)
         n += r.claimed && !r.removed && is_scaled_away(w, r.peer, pods);
     }
     if (n != w->scaled_away) {
-        log_info("kubernetes.scaled_away", "so many members are beyond the StatefulSet's scale, and not yet removed",
+        log_info("kubernetes.scaled_away",
+                 "the number of cluster members beyond the StatefulSet's replica count has changed",
                  LOG_I64("members", n), LOG_U64("pods", pods));
     }
     w->scaled_away = n;
@@ -116,7 +118,8 @@ void scale_watch_notes(const struct scale_watch *w, struct buf *out)
         (void)!buf_append_str(out, "\n");
     }
     if (stop_mark_is_delayed(w->cfg->data_dir)) {
-        (void)!buf_append_str(out, "this pod is being stopped, and serves on: a shard needs it for its majority\n");
+        (void)!buf_append_str(
+            out, "this pod is being stopped, but keeps serving because a shard needs it for its majority\n");
     }
 }
 
@@ -164,7 +167,7 @@ static bool scale_watch_drain_undo(const struct config *c)
 {
     enum err e = undo_send(c);
     if (e == OK) {
-        log_info("kubernetes.returned", "this pod was scaled away and is back; its node takes replicas again");
+        log_info("kubernetes.returned", "this pod is back after a scale-down; its node accepts replicas again");
     } else if (e != ERR_NOTFOUND) {
         return false;
     }
@@ -178,8 +181,8 @@ static void hook_look(struct scale_watch *w)
 {
     const bool delayed = stop_mark_is_delayed(w->cfg->data_dir);
     if (delayed && !w->delayed) {
-        log_warn("kubernetes.stop_delayed", "this pod is being stopped, and serves on: a shard needs it for its "
-                                            "majority. Bring the missing pods back before its grace period ends");
+        log_warn("kubernetes.stop_delayed", "this pod is being stopped, but keeps serving because a shard needs it for "
+                                            "its majority; bring the missing pods back before its grace period ends");
     }
     w->delayed = delayed;
     metric_set(&metric_stop_delayed, delayed);
@@ -193,7 +196,8 @@ static uint64_t scale_look(struct scale_watch *w)
     SCOPED_BUF(why, TEXT_BYTES_MAX);
     const bool silent = kubernetes_scale_get(c, &w->job.stopping, &scale, &why) != OK;
     if (silent && !w->silent && !job_stopping(&w->job)) {
-        log_warn("kubernetes.silent", "the StatefulSet's scale is not known; a pod that is scaled away cannot drain",
+        log_warn("kubernetes.silent",
+                 "cannot read the StatefulSet's replica count; a pod that is removed by a scale-down cannot drain",
                  LOG_SLICE("why", buf_slice(&why)));
     }
     w->silent = silent;

@@ -27,8 +27,9 @@ static int denied_open(const char *name)
         return monitor_open(name);
     }
     if (__atomic_fetch_add(&refusals, 1, __ATOMIC_RELAXED) < REFUSALS_LOGGED_MAX) {
-        log_error("confine.refused", "a file was refused", LOG_STR("path", name),
-                  LOG_STR("remedy", "restart the process; if no key names the file, add it to confine.read_paths"));
+        log_error("confine.refused", "the confinement blocked access to a file", LOG_STR("path", name),
+                  LOG_STR("remedy",
+                          "restart the process; if no configuration key names the file, add it to confine.read_paths"));
     }
     errno = EACCES;
     return -1;
@@ -38,7 +39,7 @@ static bool part_works(const char *part, int error)
 {
     if (error != 0) {
         log_warn("confine.missing",
-                 "the kernel lacks or forbids a part of the confinement; the process runs without it",
+                 "a confinement feature is unavailable or forbidden in this kernel; the process runs without it",
                  LOG_STR("part", part), LOG_STR("why", strerror(error)));
     }
     return error == 0;

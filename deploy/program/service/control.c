@@ -111,7 +111,7 @@ int control_accept(int listener, enum control_request *out_request)
     }
     timeout_set(fd, REQUEST_S_MAX);
     if (recv(fd, &request, 1, 0) != 1 || (request != CONTROL_RELOAD && request != CONTROL_RESTART)) {
-        control_answer(fd, CONTROL_REFUSED, slice_str("refused: this version does not know the request\n"));
+        control_answer(fd, CONTROL_REFUSED, slice_str("refused: this version does not support the request\n"));
         return -1;
     }
     *out_request = (enum control_request)request;

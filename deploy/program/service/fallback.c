@@ -21,8 +21,9 @@
 #define REASON_BYTES_MAX 1024
 #define SERVE_MS_MAX 60000
 
-METRIC_GAUGE(metric_fallback, "pillarbox_config_fallback",
-             "1 while a storage node runs with its former configuration, because the given one does not work");
+METRIC_GAUGE(
+    metric_fallback, "pillarbox_config_fallback",
+    "1 while a storage node runs with its previous configuration, because the new configuration does not work.");
 
 static struct {
     const char *folder; /* NULL: nothing is kept */
@@ -185,7 +186,8 @@ bool fallback_explain(struct buf *why)
     if (state.reason[0] == '\0') {
         return false;
     }
-    (void)!buf_printf(why, "this node serves with its former configuration, since the given one did not work: %s\n",
+    (void)!buf_printf(why,
+                      "this node is running with its former configuration, because the given one did not work: %s\n",
                       state.reason); /* a courtesy */
     return true;
 }

@@ -163,7 +163,7 @@ static int child_wait(int requests)
 
 static void restart_failure_log(void)
 {
-    log_error("service.restart", "the program could not be started again", LOG_STR("why", strerror(errno)));
+    log_error("service.restart", "the program could not be restarted", LOG_STR("why", strerror(errno)));
 }
 
 static int monitor_run(char **argv, pid_t main_process)
@@ -239,7 +239,8 @@ static bool monitor_call(struct monitor_message *m, int *out_fd)
     const bool answered = message_send(m, -1) && message_receive(m, out_fd);
     (void)pthread_mutex_unlock(&monitor.lock);
     if (!answered && !__atomic_exchange_n(&logged, true, __ATOMIC_RELAXED)) {
-        log_error("confine.monitor", "the monitor has ended: replaced files cannot be read until a restart");
+        log_error("confine.monitor",
+                  "the monitor process has exited; replaced files cannot be read until the server is restarted");
     }
     return answered;
 }

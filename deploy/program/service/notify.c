@@ -50,7 +50,7 @@ bool notify_open(void)
         manager.fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     }
     if (manager.fd < 0) {
-        log_warn("service.notify", "systemd cannot be told how this process is", LOG_STR("socket", text),
+        log_warn("service.notify", "cannot send status notifications to systemd", LOG_STR("socket", text),
                  LOG_STR("why", strerror(errno)));
         return false;
     }

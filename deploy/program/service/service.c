@@ -119,7 +119,7 @@ static void client_serve(struct serving *v)
     } else if (request == CONTROL_RELOAD) {
         serving_reload(v, client);
     } else {
-        log_info("service.restart", "`pillarbox setup` asks for a restart");
+        log_info("service.restart", "restarting at the request of `pillarbox setup`");
         control_answer(client, CONTROL_DONE, slice_str(""));
         v->service->restart = v->stop = true;
     }
@@ -177,7 +177,7 @@ void service_run(struct service *s)
     confinement_complete();
     struct serving v = {.service = s, .control = control_listen(s->options->file, s->data_dir)};
     if (v.control < 0) {
-        log_warn("service.control", "`pillarbox reload` cannot reach this process; SIGHUP does the same",
+        log_warn("service.control", "`pillarbox reload` cannot reach this process; send SIGHUP to reload it instead",
                  LOG_STR("why", strerror(errno)));
     }
     reload_init(&v.reload, s);

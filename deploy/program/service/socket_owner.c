@@ -93,7 +93,7 @@ static bool cgroup_find(char path[PATH_MAX], uint64_t id, unsigned depth)
 static void members_describe(const char *group, struct buf *out)
 {
     char path[PATH_MAX + 16];
-    const char *separator = ", in which run ";
+    const char *separator = ", which contains ";
     uint64_t pid;
     SCOPED_BUF(list, FILE_BYTES_MAX);
     snprintf(path, sizeof(path), "%s/cgroup.procs", group);

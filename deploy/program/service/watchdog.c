@@ -59,7 +59,7 @@ static void liveness_check(void)
         watchdog.missed = 0;
         notify_send("WATCHDOG=1");
     } else if (++watchdog.missed == LOOKS - 2) {
-        log_error("service.stuck", "a thread does not turn; systemd will end this process unless it goes on",
+        log_error("service.stuck", "a thread is stuck; systemd will terminate this process unless the thread resumes",
                   LOG_STR("thread", silent), LOG_U64("ms", watchdog.limit_ms / LOOKS * watchdog.missed));
     }
 }

@@ -17,8 +17,8 @@ static enum err ctl_step(struct setup *s, const char *const words[4], const char
 {
     enum err e = child_ctl(s, words, input, out);
     if (e != OK) {
-        return EXPLAIN(&s->why, e, "`pillarbox ctl %s %s %s` failed; another run of setup goes on from there", words[0],
-                       words[1], words[2]);
+        return EXPLAIN(&s->why, e, "`pillarbox ctl %s %s %s` failed; run setup again to continue from this step",
+                       words[0], words[1], words[2]);
     }
     return OK;
 }

@@ -65,10 +65,11 @@ static void dns_advise(const struct setup *s)
 static void certificate_advise(const struct setup *s)
 {
     if (s->config.acme_directory[0] != '\0') {
-        printf("\nThe authority's certificate comes by itself once port 80 of %s leads here.\n", s->answers.hostname);
+        printf("\nThe certificate will be obtained automatically once port 80 of %s reaches this server.\n",
+               s->answers.hostname);
     } else if (settings_self_signed(s)) {
-        puts("\nThe certificate is self-signed, so mail programs will ask whether to trust it.\n"
-             "Once DNS leads here, this gets one from Let's Encrypt:\n");
+        puts("\nThe certificate is self-signed, so mail programs will ask whether to trust it.\nOnce DNS points to "
+             "this server, run this command to get one from Let's Encrypt:\n");
         command_begin(s, "setup", "");
         puts(" --acme YOUR-MAIL-ADDRESS");
     } else if (s->answers.certificate_file != NULL) {
@@ -83,10 +84,11 @@ static void mx_advise(const struct setup *s)
     }
     printf("\nOther servers deliver to %s, so publish this machine's address for that name too.\n", s->answers.mx);
     if (s->config.acme_directory[0] == '\0') {
-        puts("They get the certificate " SETUP_MX_FILES ".pem, which is self-signed unless you have put one there.");
+        puts("Those servers are shown the certificate " SETUP_MX_FILES
+             ".pem, which is self-signed unless you have put one there.");
     }
     if (s->config.lmtp_listen[0] != '\0') {
-        puts("Empty lmtp.listen unless you use it: an intruder on port 25 could reach it.");
+        puts("Set lmtp.listen to an empty value unless you use it: an intruder on port 25 could reach it.");
         puts("Then run `pillarbox ctl service retire lmtp`.");
     }
 }
@@ -109,7 +111,7 @@ static void clients_advise(const struct setup *s)
                  {"SMTP", c->submission_listen, c->submission_proxy_listen, "587", "STARTTLS"},
                  {"ManageSieve", c->managesieve_listen, c->managesieve_proxy_listen, "4190", "STARTTLS"}};
     char address[ADDRESS_BYTES_MAX];
-    puts("\nMail programs log in with the whole address as the user's name:\n");
+    puts("\nMail programs log in with the full address as the user name:\n");
     for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++) {
         bool balanced = ports[i].proxy_listen[0] != '\0';
         const char *port = balanced ? ports[i].balancer_port : listener_address(ports[i].listen, address);
@@ -128,7 +130,7 @@ static void first_mail_advise(const struct setup *s)
         listener_address(s->config.imaps_listen, imaps) == NULL) {
         return;
     }
-    puts("\nSend a first mail on this machine, and read it:\n");
+    puts("\nTo send a test message on this machine and read it, run:\n");
     printf("    printf 'Subject: Hello\\r\\n\\r\\nIt works.\\r\\n' | curl -sS -T - 'smtp://%s/localhost' --mail-rcpt",
            smtp);
     shell_word_print(user);
@@ -147,7 +149,7 @@ void advice_print(struct setup *s)
     if (s->answers.n_users > 0) {
         first_mail_advise(s);
     } else {
-        puts("\nThis adds a user, who is also the postmaster if there is none:\n");
+        puts("\nRun this command to add a user, who also becomes the postmaster if there is none yet:\n");
         command_begin(s, "setup", "");
         puts(" --user NAME");
     }

@@ -135,7 +135,7 @@ static enum err passwords_read(struct setup *s, const char *file, size_t n, cons
         struct slice line = piece_cut(&rest, '\n');
         line = slice_sub(line, 0, slice_find(line, '\r'));
         if (line.n == 0 || line.n > PASSWORD_BYTES_MAX || slice_find(line, '\0') < line.n) {
-            return EXPLAIN(&s->why, ERR_INVAL, "%s: line %zu must be a password, in UTF-8, of at most %d bytes", file,
+            return EXPLAIN(&s->why, ERR_INVAL, "%s: line %zu must be a password in UTF-8 of at most %d bytes", file,
                            i + 1, PASSWORD_BYTES_MAX);
         }
         out[i] = arena_slice_str(&s->arena, line);

@@ -15,7 +15,7 @@ void console_start(struct setup *s)
     s->console_started =
         child_run((const char *[]){"systemctl", "--quiet", "enable", "--now", API_UNIT, NULL}, "", NULL) == OK;
     if (!s->console_started) {
-        puts("The console does not start. `journalctl -u " API_UNIT "` says why.");
+        puts("The console failed to start. Run `journalctl -u " API_UNIT "` to see why.");
     }
 }
 
@@ -26,8 +26,9 @@ static void exposure_advise(const struct setup *s)
     if (open == NULL) {
         return;
     }
-    printf("It listens on %.*s, so other machines reach it and the HTTP API. To turn both off, empty api.listen in %s",
-           (int)n, open, s->file);
+    printf(
+        "It listens on %.*s, so other machines can reach it and the HTTP API. To turn both off, empty api.listen in %s",
+        (int)n, open, s->file);
     if (s->console_started) {
         fputs(", and run `systemctl disable --now " API_UNIT "`", stdout);
     }
@@ -41,7 +42,7 @@ void console_advise(struct setup *s)
         return;
     }
     if (console_url(&s->config, &s->arena, &url) != OK || url == NULL) {
-        printf("\nThe web console is off. For it, add api.listen: \"" SETUP_API_LISTEN
+        printf("\nThe web console is off. To enable it, add api.listen: \"" SETUP_API_LISTEN
                "\" to %s, and run setup again.\n",
                s->file);
         return;
@@ -52,8 +53,8 @@ void console_advise(struct setup *s)
     }
     puts(".");
     exposure_advise(s);
-    fputs("This link signs you in as the operator, once and within an hour. `pillarbox ctl console link` makes "
-          "another.\n\n    ",
+    fputs("This link signs you in as the operator. It works once and expires in an hour. `pillarbox ctl console link` "
+          "creates a new one.\n\n    ",
           stdout);
     fflush(stdout);
     const char *const argv[] = {

@@ -39,11 +39,9 @@ static enum err certificate_ask(struct setup *s)
 {
     struct setup_answers *a = &s->answers;
     const char *choice;
-    fputs("Logins need a certificate:\n"
-          "  1  make a self-signed one; mail programs will ask whether to trust it\n"
-          "  2  get one from Let's Encrypt, and agree to its terms (https://letsencrypt.org/repository/);\n"
-          "     the host name and its port 80 must lead to this machine\n"
-          "  3  use files that you have\n",
+    fputs("Logins need a certificate:\n  1  create a self-signed one; mail programs will ask whether to trust it\n  2  "
+          "get one from Let's Encrypt, and agree to its terms (https://letsencrypt.org/repository/);\n     the host "
+          "name must point to this machine, and port 80 must be reachable\n  3  use existing certificate files\n",
           stderr);
     do {
         TRY(ask(s, "Certificate (1, 2 or 3)", "1", &choice));

@@ -57,7 +57,7 @@ enum err separate_share_password(struct setup *s)
     }
     const struct group *relay = getgrnam(SETUP_RELAY_USER);
     if (relay == NULL || chown(file, st.st_uid, relay->gr_gid) != 0 || chmod(file, 0640) != 0) {
-        return EXPLAIN(&s->why, ERR_HERE(ERR_IO), "%s cannot be given to the group " SETUP_RELAY_USER, file);
+        return EXPLAIN(&s->why, ERR_HERE(ERR_IO), "cannot change the group of %s to " SETUP_RELAY_USER, file);
     }
     return OK;
 }
@@ -90,7 +90,8 @@ enum err separate_start(struct setup *s)
     }
     puts("restarting " SETUP_UNIT ", with " SETUP_MX_USER " and " SETUP_RELAY_USER);
     if (SYSTEMCTL("restart", SETUP_UNIT) != OK || SYSTEMCTL("start", OTHER_UNITS) != OK) {
-        return EXPLAIN(&s->why, ERR_UNAVAILABLE, "a unit does not start; `journalctl -t pillarbox -p err` says why");
+        return EXPLAIN(&s->why, ERR_UNAVAILABLE,
+                       "a unit failed to start; run `journalctl -t pillarbox -p err` to see why");
     }
     return OK;
 }
@@ -104,6 +105,6 @@ void separate_undo(struct setup *s)
     (void)!child_ctl(s, (const char *[4]){"public", "remove", "frontends"}, "", NULL);
     if (unlink(DROP_IN) == 0 && SYSTEMCTL("daemon-reload") == OK && SYSTEMCTL("stop", OTHER_UNITS) == OK &&
         SYSTEMCTL("restart", SETUP_UNIT) == OK) {
-        puts(SETUP_UNIT " has port 25 again");
+        puts(SETUP_UNIT " listens on port 25 again");
     }
 }

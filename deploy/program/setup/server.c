@@ -32,7 +32,7 @@ static enum err unit_start(struct setup *s)
         (void)!child_run((const char *[]){"journalctl", "-q", "-u", SETUP_UNIT, "-p", "err", "-n", "3", "-o", "cat",
                                           "--no-pager", NULL},
                          "", NULL);
-        return EXPLAIN(&s->why, ERR_UNAVAILABLE, SETUP_UNIT " does not start; mend that, and run setup again");
+        return EXPLAIN(&s->why, ERR_UNAVAILABLE, SETUP_UNIT " does not start; fix the problem and run setup again");
     }
     if (child_run((const char *[]){"systemctl", "--quiet", "is-enabled", SETUP_UNIT, NULL}, "", NULL) != OK) {
         puts("It will not start at boot until you run: systemctl enable " SETUP_UNIT);
@@ -64,7 +64,7 @@ static enum err process_ask(struct setup *s, const struct control_name *name, en
         return EXPLAIN(&s->why, e, "process %" PRIu64 " did not answer: %s", name->pid, err_text(e));
     }
     if (outcome == CONTROL_DENIED) {
-        return EXPLAIN(&s->why, ERR_PERM, "the server is another user's: run the command with sudo");
+        return EXPLAIN(&s->why, ERR_PERM, "the server runs as another user; run the command with sudo");
     }
     if (outcome == CONTROL_PARTLY) {
         printf("%.*s", (int)out_report->len, (const char *)buf_slice(out_report).p);
@@ -109,8 +109,8 @@ static enum err restart_wait(struct setup *s, const struct control_name *old)
         (void)poll(NULL, 0, RESTART_POLL_MS);
     }
     return EXPLAIN(&s->why, ERR_UNAVAILABLE,
-                   "the server did not start with the new settings, and its log says why (journalctl -p err). "
-                   "Start it again, unless systemd does that.");
+                   "the server did not start with the new settings; see its log for the reason (journalctl -p err). "
+                   "Start it again, unless systemd restarts it.");
 }
 
 static enum err process_update(struct setup *s, const struct control_name *name)
@@ -130,7 +130,7 @@ enum err setup_server_update(struct setup *s)
     struct control_name found[CONTROL_FOUND_MAX];
     size_t n = processes_find(s, 0, found);
     if (n == 0) {
-        return EXPLAIN(&s->why, ERR_UNAVAILABLE, "the server has stopped meanwhile");
+        return EXPLAIN(&s->why, ERR_UNAVAILABLE, "the server stopped while setup was running");
     }
     for (size_t i = 0; i < n; i++) {
         TRY(process_update(s, &found[i]));

@@ -91,7 +91,8 @@ static enum err configuration_replace(struct setup *s, struct slice text)
 enum err settings_check_unedited(struct setup *s)
 {
     if (!file_has(s->file, buf_slice(&s->before))) {
-        return EXPLAIN(&s->why, ERR_INVAL, "%s was edited meanwhile, and is left as it is; run setup again", s->file);
+        return EXPLAIN(&s->why, ERR_INVAL,
+                       "%s was edited while setup was running, so setup did not change it; run setup again", s->file);
     }
     return OK;
 }
@@ -143,8 +144,8 @@ static enum err key_write(struct edit *e, const char *key, const char *value)
     enum err edited = config_edit(e->text, key, value);
     if (edited != OK) {
         return EXPLAIN(&s->why, edited,
-                       "%s has a form that setup cannot change; set %s to '%s' there, and run it again", s->file, key,
-                       value);
+                       "%s has a form that setup cannot edit; set %s to '%s' in the file, and run setup again", s->file,
+                       key, value);
     }
     return OK;
 }

@@ -12,38 +12,36 @@
 #define ARENA_BYTES (16 * 1024 * 1024)
 
 const char setup_more[] =
-    "It gives the server a host name and a certificate, adds the domain with DKIM keys, the users, and an alias "
-    "postmaster for the first of them. Then it prints the DNS records, the settings of mail programs and a command for "
-    "the first mail, and the console's address with a link that signs in. The first run of the installed service "
-    "opens " SETUP_API_LISTEN " for the console and the API. On a terminal it asks for what the options "
-    "leave open; otherwise it takes the defaults. Another run adds what is missing, and changes no password.\n"
-    "`--config` FILE: the configuration of a running server. The default is " INSTALLED_FOLDER "/" INSTALLED_NAME
-    ", whose service is started if need be. Only the values of the keys hostname, tls.*, acme.*, relay.* and, at the "
-    "first run, api.listen, confine.enabled and rspamd.forward_junk are changed there.\n"
-    "The server restarts if they need that.\n"
-    "`--hostname` NAME: this server's name in DNS. The default is the configured one, else the machine's if it lies in "
-    "the domain, else mail.DOMAIN.\n"
-    "`--mx` NAME: port 25 and the relay run as users of their own, which cannot read stored mail. NAME is this "
-    "machine's name in MX records, and becomes public.mx and cluster.mx_hosts. An empty smtp.authserv_id becomes the "
-    "host name. A first run also empties lmtp.listen. "
-    "The installed service restarts.\n"
-    "`--user` NAME: an account, NAME@DOMAIN. `--passwords` FILE has a line for each of them; - is standard input. "
-    "Without "
-    "that file and without a terminal, passwords are made up and printed.\n"
-    "`--self-signed`: makes a certificate that mail programs ask about. This is the default if there is none.\n"
-    "`--certificate` FILE `--key` FILE: your own chain and key, as PEM. They are copied to where the server can read "
-    "them, "
-    "so run the same command after each renewal.\n"
-    "`--acme` CONTACT: gets certificates from Let's Encrypt, or from the authority at `--acme-directory`. By that you "
-    "agree to its terms of service. CONTACT is your mail address. Port 80 must be free, and reachable from outside.\n"
-    "`--smarthost` HOST[:PORT]: sends mail for other domains through this server, and logs in as `--smarthost-user` "
-    "with "
-    "the password in the file `--smarthost-password`. `--direct` sends it straight to its recipients' servers.";
+    "The command configures the server's host name and certificate. It adds the domain with DKIM keys, the users, and "
+    "a postmaster alias for the first user. It then prints the DNS records, the settings for mail programs, a command "
+    "that sends a test message, and the console's address with a sign-in link. For the installed service, the first "
+    "run opens " SETUP_API_LISTEN
+    " for the console and the API. On a terminal, the command prompts for values that the options do not give; "
+    "otherwise it uses the defaults. A later run adds what is missing and changes no password.\n`--config` FILE: the "
+    "configuration of a running server. The default is " INSTALLED_FOLDER "/" INSTALLED_NAME
+    ", whose service is started if necessary. The command changes only the keys hostname, tls.*, acme.*, relay.* and, "
+    "on the first run, api.listen, confine.enabled and rspamd.forward_junk.\nThe server is restarted if a changed key "
+    "requires it.\n`--hostname` NAME: this server's name in DNS. The default is the configured host name. If there is "
+    "none, the default is the machine's name if that is within the domain, and mail.DOMAIN otherwise.\n`--mx` NAME: "
+    "runs the SMTP server on port 25 and the relay as separate system users, which cannot read stored mail. NAME is "
+    "this machine's name in MX records, and is stored in public.mx and cluster.mx_hosts. If smtp.authserv_id is empty, "
+    "it is set to the host name. A first run also clears lmtp.listen. The installed service is restarted.\n`--user` "
+    "NAME: creates the account NAME@DOMAIN. `--passwords` FILE has one password per line for these users; - means "
+    "standard input. Without that file and without a terminal, passwords are generated and printed.\n`--self-signed`: "
+    "creates a self-signed certificate, which mail programs will ask the user to trust. This is the default if the "
+    "server has no certificate.\n`--certificate` FILE `--key` FILE: your own chain and key in PEM format. They are "
+    "copied to a location that the server can read, so run the same command again after each renewal.\n`--acme` "
+    "CONTACT: obtains certificates from Let's Encrypt, or from the authority at `--acme-directory`. By using this "
+    "option you agree to the authority's terms of service. CONTACT is your mail address. Port 80 must be free and "
+    "reachable from outside.\n`--smarthost` HOST[:PORT]: sends mail for other domains through this host, and logs in "
+    "as `--smarthost-user` with the password in the file `--smarthost-password`. `--direct` sends that mail straight "
+    "to the recipients' servers.";
 
 static enum err setup_load(struct setup *s)
 {
     if (!s->file_named && access(s->file, F_OK) != 0) {
-        return EXPLAIN(&s->why, ERR_NOTFOUND, "there is no %s: name the server's configuration with --config", s->file);
+        return EXPLAIN(&s->why, ERR_NOTFOUND,
+                       "%s does not exist; specify the server's configuration file with --config", s->file);
     }
     TRY(config_load(&s->config, s->file, NULL, 0, &s->why));
     buf_reset(&s->why); /* ctl does not warn; the server does */
@@ -63,7 +61,7 @@ static enum err setup_undo(struct setup *s, enum err cause)
     bool restored = settings_undo(s);
     separate_undo(s);
     if (restored) {
-        return EXPLAIN(&s->why, cause, "\n%s is as it was before", s->file);
+        return EXPLAIN(&s->why, cause, "\n%s was restored to its previous content", s->file);
     }
     return cause;
 }

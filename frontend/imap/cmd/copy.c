@@ -29,10 +29,10 @@ static enum err copy_steps(struct imap_session *s, struct copy_request req, cons
 static void end_incomplete(struct imap_session *s, struct imap_command *cmd, const struct imap_failed_copy *c,
                            enum err why)
 {
-    log_warn("imap.copy_incomplete", "a COPY has failed, and its copies stay", LOG_STR("user", s->account.name),
-             LOG_STR("mailbox", c->req.folder), LOG_U64("messages", uidset_count(&c->copied->dest)),
-             LOG_STR("step", err_text(c->error)), LOG_STR("ip", conn_peer_ip(s->conn)),
-             LOG_U64("conn", conn_id(s->conn)), LOG_ERR(why));
+    log_warn("imap.copy_incomplete", "a COPY failed, and the messages that it had already copied could not be removed",
+             LOG_STR("user", s->account.name), LOG_STR("mailbox", c->req.folder),
+             LOG_U64("messages", uidset_count(&c->copied->dest)), LOG_STR("step", err_text(c->error)),
+             LOG_STR("ip", conn_peer_ip(s->conn)), LOG_U64("conn", conn_id(s->conn)), LOG_ERR(why));
     imap_bye(s, "[UNAVAILABLE] The COPY is incomplete: some of the messages may be in the destination", "unavailable");
     cmd->reply = (struct imap_reply){.status = IMAP_STATUS_NO, .silent = true};
 }

@@ -149,7 +149,7 @@ static enum err stream_chunk(void *user, struct slice bytes)
 void imap_body_end_early(struct imap_fetch_run *run, const struct imap_row *row, enum err e)
 {
     if (e != OK && run->out->err == OK) {
-        log_warn("imap.body", "a message's bytes ended early; closing the connection",
+        log_warn("imap.body", "a message's content could not be read completely; closing the connection",
                  LOG_STR("user", run->s->account.name), LOG_STR("ip", conn_peer_ip(run->s->conn)),
                  LOG_U64("uid", row->uid), LOG_ERR(e));
         run->out->err = ERR_CLOSED;

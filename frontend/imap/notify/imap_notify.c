@@ -9,7 +9,7 @@
 extern const struct imap_fetch_item imap_fetch_modseq;
 
 METRIC_COUNTER(metric_overflows, "pillarbox_imap_notify_overflows_total",
-               "IMAP sessions whose NOTIFY ended because they had fallen behind");
+               "Number of IMAP sessions whose NOTIFY was ended because they had fallen behind.");
 
 static void notify_timer_fired(struct loop *l, struct loop_timer *t)
 {

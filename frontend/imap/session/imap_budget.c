@@ -11,9 +11,10 @@
 
 #define WAIT_STEP_MS 10
 
-METRIC_GAUGE(metric_used, "pillarbox_imap_budget_used_bytes", "Memory that sorting, threading and inflating hold now");
+METRIC_GAUGE(metric_used, "pillarbox_imap_budget_used_bytes",
+             "Memory currently used for IMAP sorting, threading and decompression.");
 METRIC_COUNTER(metric_refused, "pillarbox_imap_budget_refusals_total",
-               "Times that imap.memory_budget had no room for a session");
+               "Number of times that a session was refused memory because imap.memory_budget was exhausted.");
 
 /* An account that holds memory. Its id is its hash. */
 struct holder {

@@ -25,7 +25,7 @@ static void event_fini(struct event *ev)
 static void event_log_problem(struct event *ev, const char *problem)
 {
     if (!ev->logged) {
-        log_info("imap.sieve", "a script has failed at an event", LOG_STR("user", ev->run.s->account.name),
+        log_info("imap.sieve", "a Sieve script failed during an IMAP event", LOG_STR("user", ev->run.s->account.name),
                  LOG_STR("script", ev->script), LOG_STR("cause", ev->run.cause), LOG_STR("problem", problem),
                  LOG_STR("ip", conn_peer_ip(ev->run.s->conn)), LOG_U64("conn", conn_id(ev->run.s->conn)));
     }

@@ -5,7 +5,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 
-METRIC_GAUGE(metric_bytes, "pillarbox_imap_sort_cache_bytes", "Memory of the keys that are kept for SORT and THREAD");
+METRIC_GAUGE(metric_bytes, "pillarbox_imap_sort_cache_bytes", "Memory used by the cache of keys for SORT and THREAD.");
 
 static struct {
     pthread_mutex_t lock;

@@ -12,7 +12,7 @@
 #define TEXT_BYTES_LIKELY 64
 
 METRIC_COUNTER(metric_keys, "pillarbox_imap_sort_keys_total",
-               "Messages whose keys SORT and THREAD had to read from storage");
+               "Number of messages whose keys for SORT and THREAD had to be read from storage.");
 
 void sort_work_metrics_register(void)
 {

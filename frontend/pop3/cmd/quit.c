@@ -2,14 +2,14 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
-METRIC_COUNTER(metric_deleted, "pillarbox_pop3_deleted_total", "Messages deleted by QUIT");
+METRIC_COUNTER(metric_deleted, "pillarbox_pop3_deleted_total", "Number of messages deleted by POP3 QUIT.");
 
 /* The client has its messages, so a failure is only logged. */
 static void quit_set_seen(struct pop3_session *s)
 {
     enum err err = pop3_drop_set_seen(&s->drop, s->cfg->backend, &s->account);
     if (err != OK) {
-        log_warn("pop3.mark_seen", "retrieved messages stay unseen", LOG_STR("user", s->account.name),
+        log_warn("pop3.mark_seen", "retrieved messages could not be marked as seen", LOG_STR("user", s->account.name),
                  LOG_STR("ip", conn_peer_ip(s->conn)), LOG_ERR(err));
     }
 }

@@ -10,7 +10,7 @@ static enum err user_run(struct pop3_session *s, struct slice args)
         return pop3_reply_bad(s, "encryption required: STLS first");
     }
     if (name.n == 0 || name.n >= sizeof(s->user) || slice_find(name, '\0') != name.n) {
-        return pop3_reply_bad(s, "that is no user name");
+        return pop3_reply_bad(s, "invalid user name");
     }
     memcpy(s->user, name.p, name.n);
     s->user[name.n] = '\0';

@@ -40,8 +40,8 @@ static void end_notice(struct relay_parcel *p, enum err e)
         relay_status_set_all(&p->statuses, status, "no mailbox takes the notice", "", false);
         relay_scheduler_finish(p);
     } else {
-        log_info("relay.notice_waits", "a notice cannot be delivered now", LOG_STR("id", p->work->message->id),
-                 LOG_ERR(e));
+        log_info("relay.notice_waits", "a delivery status notification cannot be delivered now",
+                 LOG_STR("id", p->work->message->id), LOG_ERR(e));
         const char *status =
             e == ERR_UNAVAILABLE || e == ERR_TIMEOUT ? "4.3.0" : "4.2.0"; /* the first is retried soon */
         relay_status_set_all(&p->statuses, status, err_text(e), "", false);

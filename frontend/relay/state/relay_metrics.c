@@ -3,21 +3,24 @@
 #include "proto/base/metrics.h"
 
 #define RECIPIENTS "pillarbox_relay_recipients_total"
-#define RECIPIENTS_HELP "Attempts to deliver queued mail to a recipient, by their result"
+#define RECIPIENTS_HELP "Number of attempts to deliver queued mail to a recipient, by result."
 #define SESSIONS "pillarbox_relay_sessions_total"
-#define SESSIONS_HELP "Connections to other mail servers, by whether they came as far as MAIL"
+#define SESSIONS_HELP "Number of connections to other mail servers, by whether they got as far as the MAIL command."
 
 METRIC_COUNTER_L(metric_deferred, RECIPIENTS, RECIPIENTS_HELP, "result=\"deferred\"");
 METRIC_COUNTER_L(metric_delivered, RECIPIENTS, RECIPIENTS_HELP, "result=\"delivered\"");
 METRIC_COUNTER_L(metric_failed, RECIPIENTS, RECIPIENTS_HELP, "result=\"failed\"");
 METRIC_COUNTER_L(metric_opened, SESSIONS, SESSIONS_HELP, "result=\"opened\"");
 METRIC_COUNTER_L(metric_not_opened, SESSIONS, SESSIONS_HELP, "result=\"failed\"");
-METRIC_COUNTER(metric_pauses, "pillarbox_relay_pauses_total", "Pauses that began since a server asked us to slow down");
-METRIC_GAUGE(metric_connections, "pillarbox_relay_connections", "Connections to other mail servers");
+METRIC_COUNTER(metric_pauses, "pillarbox_relay_pauses_total",
+               "Number of delivery pauses started because a receiving server asked for slower delivery.");
+METRIC_GAUGE(metric_connections, "pillarbox_relay_connections", "Number of open connections to other mail servers.");
 METRIC_GAUGE(metric_nodes, "pillarbox_relay_nodes",
-             "Storage nodes that answer calls for work, counted for each relay thread");
-METRIC_GAUGE(metric_parcels, "pillarbox_relay_parcels", "Parcels that this process has taken from the queue");
-METRIC_HISTOGRAM(metric_delay, "pillarbox_relay_delay_seconds", "Time from a message's acceptance to its delivery");
+             "Number of storage nodes that respond to requests for queued mail, counted once for each relay thread.");
+METRIC_GAUGE(metric_parcels, "pillarbox_relay_parcels",
+             "Number of parcels that this process has currently taken from the queue for delivery.");
+METRIC_HISTOGRAM(metric_delay, "pillarbox_relay_delay_seconds",
+                 "Time from a message's acceptance to its delivery by the relay.");
 
 void relay_metrics_register(void)
 {

@@ -11,9 +11,12 @@
 #define PROBES 8 /* slots that are searched for a site */
 #define MINUTES 5
 
-METRIC_TOP(top_deferred, "pillarbox_relay_site_deferred", "Recipients deferred in the last 5 minutes", "site");
-METRIC_TOP(top_delivered, "pillarbox_relay_site_delivered", "Recipients delivered in the last 5 minutes", "site");
-METRIC_TOP(top_failed, "pillarbox_relay_site_failed", "Recipients that failed in the last 5 minutes", "site");
+METRIC_TOP(top_deferred, "pillarbox_relay_site_deferred",
+           "Number of recipients deferred in the last 5 minutes, by destination site.", "site");
+METRIC_TOP(top_delivered, "pillarbox_relay_site_delivered",
+           "Number of recipients delivered in the last 5 minutes, by destination site.", "site");
+METRIC_TOP(top_failed, "pillarbox_relay_site_failed",
+           "Number of recipients that failed in the last 5 minutes, by destination site.", "site");
 
 struct site_counts {
     uint64_t site;

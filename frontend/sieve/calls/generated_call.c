@@ -14,7 +14,7 @@ static enum err parse_from_tag(struct sieve_call *call, struct arena *arena, str
     const struct sieve_argument *from = sieve_tag(call, "from");
     enum err e = sieve_given_address_parse(from->text, arena, out);
     if (e == ERR_INVAL) {
-        return sieve_fail_at(call, from, 0, ":from is no mail address: \"%.*s\"", SIEVE_SHOWN(from->text));
+        return sieve_fail_at(call, from, 0, ":from is not a mail address: \"%.*s\"", SIEVE_SHOWN(from->text));
     }
     return e;
 }
@@ -92,7 +92,7 @@ enum err generated_call_author(struct sieve_call *call, struct slice usual, stru
             return sieve_fail(call, "the account has no address to send from");
         }
         TRY(e);
-        sieve_trace(call, "the letter is from %s, since the owner may not send from another address here",
+        sieve_trace(call, "the message is sent from %s, since the owner may not send from another address here",
                     owner.address);
         author.address = owner.address;
     }

@@ -66,10 +66,10 @@ static const char *why_by_field(struct slice name, struct slice value)
         return "the message comes from a mailing list";
     }
     if (slice_ieq_str(name, "Precedence") && lists_any(value, bulk_precedences)) {
-        return "the message is bulk mail, by its Precedence";
+        return "the message is bulk mail, according to its Precedence field";
     }
     if (slice_ieq_str(name, "X-Auto-Response-Suppress") && lists_any(value, suppress_values)) {
-        return "the message asks for none, by X-Auto-Response-Suppress";
+        return "the message's X-Auto-Response-Suppress field asks for no automatic replies";
     }
     return NULL;
 }
@@ -82,7 +82,7 @@ const char *generated_why_impersonal(struct slice sender, struct slice header)
         return "the sender is the address of a program";
     }
     if (generated_is_auto_submitted(header)) {
-        return "the message is automatic, by its Auto-Submitted";
+        return "the message is automatic, according to its Auto-Submitted field";
     }
     while (why == NULL && msg_header_next(&header, &name, &value, &line)) {
         why = why_by_field(name, value);

@@ -75,7 +75,7 @@ static enum err zone_argument_read(struct sieve_call *call, const struct sieve_a
     uint64_t digits = 0;
     bool has_sign = zone->text.n == 5 && (zone->text.p[0] == '+' || zone->text.p[0] == '-');
     if (!has_sign || slice_u64(slice_sub(zone->text, 1, 5), &digits) != OK || digits % 100 >= 60) {
-        return sieve_fail_at(call, zone, 0, "\"%.*s\" is no time zone: write it as \"+0100\" or \"-0530\"",
+        return sieve_fail_at(call, zone, 0, "\"%.*s\" is not a time zone: write it as \"+0100\" or \"-0530\"",
                              SIEVE_SHOWN(zone->text));
     }
     int minutes = (int)(digits / 100 * 60 + digits % 100);
@@ -95,8 +95,8 @@ enum err sieve_date_check(struct sieve_call *call, const struct sieve_argument *
     }
     if (sieve_is_constant(part, 0) && date_part_format(part->text) == NULL) {
         return sieve_fail_at(call, part, 0,
-                             "\"%.*s\" is no date part: there are year, month, day, date, julian, hour, minute, "
-                             "second, time, iso8601, std11, zone and weekday",
+                             "\"%.*s\" is not a date part: use year, month, day, date, julian, hour, minute, second, "
+                             "time, iso8601, std11, zone or weekday",
                              SIEVE_SHOWN(part->text));
     }
     return OK;

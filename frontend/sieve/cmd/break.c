@@ -22,10 +22,11 @@ static enum err break_loop(struct sieve_call *call)
         loop = loop->outer;
     }
     if (loop == NULL && name != NULL) {
-        return sieve_fail_at(call, name, 0, "\"break\" is in no loop with the name \"%.*s\"", SIEVE_SHOWN(name->text));
+        return sieve_fail_at(call, name, 0, "\"break\" is not inside a loop with the name \"%.*s\"",
+                             SIEVE_SHOWN(name->text));
     }
     if (loop == NULL) {
-        return sieve_fail(call, "\"break\" is in no loop");
+        return sieve_fail(call, "\"break\" is not inside a loop");
     }
     if (call->eval != NULL) {
         sieve_block_leave(call, loop);

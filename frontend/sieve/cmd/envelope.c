@@ -15,7 +15,7 @@ static enum err envelope_check(struct sieve_call *call)
     const struct sieve_argument *parts = &call->positions[0];
     for (uint32_t i = 0; i < parts->n_strings; i++) {
         if (sieve_is_constant(parts, i) && !is_envelope_part(parts->strings[i])) {
-            return sieve_fail_at(call, parts, i, "\"%.*s\" is no part of the envelope: there are from, to and auth",
+            return sieve_fail_at(call, parts, i, "\"%.*s\" is not an envelope part: use from, to or auth",
                                  SIEVE_SHOWN(parts->strings[i]));
         }
     }

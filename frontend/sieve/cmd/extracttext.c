@@ -54,7 +54,7 @@ static enum err extract_from(struct sieve_call *call, uint32_t part, struct buf 
 static enum err extracttext_check(struct sieve_call *call)
 {
     if (sieve_call_loops_around(call) == 0) {
-        return sieve_fail(call, "\"extracttext\" must stand inside of \"foreverypart\"");
+        return sieve_fail(call, "\"extracttext\" must be inside \"foreverypart\"");
     }
     return OK;
 }

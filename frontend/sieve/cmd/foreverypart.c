@@ -13,7 +13,7 @@ static const struct sieve_tag foreverypart_tags[] = {
 static enum err loop_depth_check(struct sieve_call *call, uint32_t loops_around)
 {
     if (loops_around >= LOOPS_MAX) {
-        return sieve_fail(call, "at most %d loops may stand inside each other", LOOPS_MAX);
+        return sieve_fail(call, "loops cannot be nested more than %d deep", LOOPS_MAX);
     }
     return OK;
 }

@@ -8,7 +8,7 @@ static enum err global_check(struct sieve_call *call)
     TRY(sieve_bind_variable_names(call, names));
     for (uint32_t i = 0; i < names->n_strings; i++) {
         if (slice_find(names->strings[i], '.') < names->strings[i].n) {
-            return sieve_fail_at(call, names, i, "\"global\" takes names without a namespace");
+            return sieve_fail_at(call, names, i, "the names after \"global\" must not have a namespace");
         }
     }
     return OK;

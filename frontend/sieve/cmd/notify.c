@@ -239,7 +239,7 @@ static enum err notify_run(struct sieve_call *call)
     TRY(read_notify_method(call, &uri));
     TRY(check_notify_tags(call));
     if (generated_is_auto_submitted(call->eval->header)) {
-        sieve_trace(call, "no notification: the message is automatic, by its Auto-Submitted");
+        sieve_trace(call, "no notification: the message is automatic, according to its Auto-Submitted field");
         return OK;
     }
     TRY(address_notification(call, &uri, &generated));

@@ -59,13 +59,14 @@ static enum err redirect_read_dsn(struct sieve_call *call, struct sieve_address 
         to->notify = notify_spelling(notify->text);
     }
     if (to->notify == NULL) {
-        return sieve_fail_at(call, notify, 0, ":notify takes NEVER, or any of SUCCESS, FAILURE and DELAY with commas");
+        return sieve_fail_at(call, notify, 0,
+                             ":notify must be NEVER, or any of SUCCESS, FAILURE and DELAY, separated by commas");
     }
     if (ret != NULL && sieve_is_constant(ret, 0)) {
         to->ret = ret_spelling(ret->text);
     }
     if (to->ret == NULL) {
-        return sieve_fail_at(call, ret, 0, ":ret takes FULL or HDRS");
+        return sieve_fail_at(call, ret, 0, ":ret must be FULL or HDRS");
     }
     return OK;
 }

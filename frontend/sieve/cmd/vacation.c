@@ -216,7 +216,7 @@ static enum err put_reply_body(struct buf *out, struct sieve_call *call)
     }
     enum err e = generated_put_entity(out, reason->text, &why);
     if (e == ERR_INVAL) {
-        return sieve_fail_at(call, reason, 0, "the text is not fit for :mime: %s", why);
+        return sieve_fail_at(call, reason, 0, "the text is not valid for :mime: %s", why);
     }
     return e;
 }

@@ -72,7 +72,7 @@ static enum err read_mailto_addresses(struct mailto_reader *r, enum mailto_role 
         }
         enum err e = sieve_given_address_parse(take_listed_address(&list), r->arena, &to->all[to->n++]);
         if (e == ERR_INVAL) {
-            return mailto_refuse(r, "a recipient is no mail address");
+            return mailto_refuse(r, "a recipient is not a mail address");
         }
         TRY(e);
     }
@@ -111,7 +111,7 @@ static enum err read_mailto_field(struct mailto_reader *r, struct slice field)
     TRY(mailto_unescape(r, piece_cut(&field, '='), &name));
     TRY(mailto_unescape(r, field, &value));
     if (!has_value || !is_mailto_field_name(name)) {
-        return mailto_refuse(r, "behind the \"?\" it must have header fields, as subject=Hello");
+        return mailto_refuse(r, "the \"?\" must be followed by header fields, such as subject=Hello");
     }
     for (enum mailto_role role = MAILTO_TO; role < MAILTO_ROLES; role++) {
         if (slice_ieq_str(name, roles[role])) {

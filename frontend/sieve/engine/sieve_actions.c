@@ -202,7 +202,7 @@ enum err sieve_dup_record_add(struct sieve_call *call, struct sieve_dup_record d
         }
     }
     if (decision->n_dup_records >= call->eval->limits->actions) {
-        return sieve_fail(call, "too many things to remember of one message: the limit is %u",
+        return sieve_fail(call, "too many duplicate-tracking records for one message: the limit is %u",
                           call->eval->limits->actions);
     }
     if (decision->n_dup_records == decision->dup_records_room) {

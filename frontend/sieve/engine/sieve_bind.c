@@ -38,11 +38,11 @@ static enum err variable_name_check(const struct sieve_call *call, const struct 
         return sieve_bind_extension(call, argument, SIEVE_EXT_INCLUDE, "a global variable");
     }
     if (name->prefix.n > 0 && !is_dialect_prefix(call, name->prefix)) {
-        return sieve_fail_at(call, argument, index, "no variable \"%.*s\" can be in the namespace \"%.*s\"",
+        return sieve_fail_at(call, argument, index, "the variable \"%.*s\" cannot be in the namespace \"%.*s\"",
                              SIEVE_SHOWN(name->name), SIEVE_SHOWN(name->prefix));
     }
     if (name->is_number && (slice_u64(name->name, &number) != OK || number >= SIEVE_CAPTURES_MAX)) {
-        return sieve_fail_at(call, argument, index, "the last match variable is ${%d}", SIEVE_CAPTURES_MAX - 1);
+        return sieve_fail_at(call, argument, index, "the highest match variable is ${%d}", SIEVE_CAPTURES_MAX - 1);
     }
     return OK;
 }
@@ -93,7 +93,7 @@ static enum err literal_value(const struct sieve_call *call, const struct sieve_
     }
     enum err err = sieve_string_decode(literal->text, call->scratch, out);
     if (err == ERR_INVAL) {
-        return REFUSE_WORD(call, literal, "${unicode:...} has a number that is no Unicode character");
+        return REFUSE_WORD(call, literal, "${unicode:...} has a number that is not a Unicode character");
     }
     return err;
 }
@@ -254,7 +254,7 @@ static enum err bind_positions(struct sieve_call *call, const struct sieve_word 
             continue;
         }
         if (word == NULL) {
-            return sieve_fail(call, "\"%s\" lacks its %s", command->name, position->name);
+            return sieve_fail(call, "\"%s\" is missing its %s", command->name, position->name);
         }
         if (!word_has_type(word, position->type)) {
             return REFUSE_WORD(call, word, "the %s of \"%s\" must be %s", position->name, command->name,

@@ -56,7 +56,7 @@ static enum err match_of_call(const struct sieve_call *call, struct sieve_match 
     }
     if (type != NULL && sieve_tags_match[how.type].type != SIEVE_NOTHING &&
         sieve_relation_find(type->text, &how.relation) != OK) {
-        return sieve_fail_at(call, type, 0, "\"%.*s\" is none of \"eq\", \"ne\", \"lt\", \"le\", \"gt\" and \"ge\"",
+        return sieve_fail_at(call, type, 0, "\"%.*s\" must be one of \"eq\", \"ne\", \"lt\", \"le\", \"gt\" and \"ge\"",
                              SIEVE_SHOWN(type->text));
     }
     *out = how;

@@ -56,7 +56,7 @@ static enum err shape_check(struct sieve_compiler *compiler, const struct sieve_
     }
     if (node->tests != NULL) {
         return REFUSE_NODE(compiler, node->tests,
-                           "\"%.*s\" is no argument of \"%.*s\": is a \";\", \",\" or a quote missing?",
+                           "\"%.*s\" is not an argument of \"%.*s\": is a \";\", \",\" or a quote missing?",
                            SIEVE_SHOWN(node->tests->name), SIEVE_SHOWN(node->name));
     }
     if (node->has_block && !takes_block) {

@@ -81,8 +81,8 @@ static enum err call_load(struct reader *code, uint8_t operation, struct sieve_r
     }
     uint64_t lacking = io->needs & ~machine->frame->extensions;
     if (lacking != 0) {
-        return sieve_fail(call, "\"%s\" needs the extension \"%s\", which no ihave has found yet", call->command->name,
-                          sieve_extension_name((enum sieve_extension)__builtin_ctzll(lacking)));
+        return sieve_fail(call, "\"%s\" needs the extension \"%s\", which no ihave test has enabled yet",
+                          call->command->name, sieve_extension_name((enum sieve_extension)__builtin_ctzll(lacking)));
     }
     if (call->command->delivery_only && call->eval->facts->occasion == SIEVE_AT_IMAP_EVENT) {
         return sieve_fail(call, "\"%s\" cannot be used at an IMAP event", call->command->name);
@@ -117,7 +117,7 @@ static enum err call_perform(struct sieve_call *call, bool *io_truth)
     sieve_trace_command(call);
     const char *reason = reason_to_pass(call);
     if (reason != NULL) {
-        sieve_trace(call, "this is passed over, since %s", reason);
+        sieve_trace(call, "this is skipped, since %s", reason);
         return OK;
     }
     TRY(sieve_effect_record(call));

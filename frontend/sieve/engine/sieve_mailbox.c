@@ -56,7 +56,7 @@ enum err sieve_special_uses_check(struct sieve_call *call, const struct sieve_ar
     for (uint32_t i = 0; i < uses->n_strings; i++) {
         struct slice use = uses->strings[i];
         if (sieve_is_constant(uses, i) && !(slice_istarts_with(use, "\\") && sieve_is_atom(slice_sub(use, 1, use.n)))) {
-            return sieve_fail_at(call, uses, i, "\"%.*s\" is no special use; write one as \"\\\\Junk\"",
+            return sieve_fail_at(call, uses, i, "\"%.*s\" is not a special-use attribute; write one as \"\\\\Junk\"",
                                  SIEVE_SHOWN(use));
         }
     }

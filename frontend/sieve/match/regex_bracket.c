@@ -3,7 +3,7 @@
 #include "frontend/sieve/match/regex.h"
 
 #define UNCLOSED "the regular expression has a [ without its ]"
-#define BAD_RANGE "the regular expression has a bad range in [ ]; a plain - must stand first or last"
+#define BAD_RANGE "the regular expression has a bad range in [ ]; a literal - must come first or last"
 
 struct bracket {
     struct slice key;
@@ -88,7 +88,7 @@ static enum err bracket_read_character(struct bracket *b, uint32_t *out)
         *out = nfa_read(b->nfa, name, &used);
     }
     if (name.n == 0 || used < name.n) {
-        return bracket_refuse(b, "the regular expression has not just one character in [. .] or [= =]");
+        return bracket_refuse(b, "the regular expression must have exactly one character in [. .] or [= =]");
     }
     return OK;
 }

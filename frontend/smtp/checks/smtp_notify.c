@@ -45,7 +45,7 @@ static struct smtp_status check_requiretls_forward(struct smtp_session *s)
 /* The next server of a forward must not send the notice either. */
 static void withhold_success(const struct smtp_session *s, struct smtp_rcpt_options *options)
 {
-    log_info("smtp.no_notice", "a sender who is not proven has asked for a notice of delivery",
+    log_info("smtp.no_notice", "an unverified sender requested a success notification, which will not be sent",
              LOG_STR("id", s->envelope.id), LOG_STR("from", s->envelope.reverse_path),
              LOG_STR("ip", conn_peer_ip(s->conn)));
     options->notify = queue_notify_without_success(options->notify);

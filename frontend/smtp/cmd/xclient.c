@@ -45,8 +45,9 @@ static enum err client_become(struct smtp_session *s, const struct smtp_xclient 
     }
     told_keep(s, client);
     smtp_session_forget(s);
-    log_info("smtp.xclient", "a server has told its client", LOG_STR("role", smtp_role_name(s->role)),
-             LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("name", s->xclient.name), LOG_STR("via", via));
+    log_info("smtp.xclient", "a trusted server has identified its client with XCLIENT",
+             LOG_STR("role", smtp_role_name(s->role)), LOG_STR("ip", conn_peer_ip(s->conn)),
+             LOG_STR("name", s->xclient.name), LOG_STR("via", via));
     struct smtp_status st = smtp_abuse_client(s);
     if (st.code != 250) {
         return smtp_reply_close(s, st.code, st.enhanced, st.text);

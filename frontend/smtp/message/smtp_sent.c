@@ -68,7 +68,7 @@ void smtp_sent_store_with_bcc(struct smtp_session *s, const struct spooled_messa
     }
     enum err e = deliver_with_bcc(s, mail);
     if (e != OK) {
-        log_warn("smtp.no_sent_copy", "a message is accepted, but has no copy in its sender's Sent folder",
+        log_warn("smtp.no_sent_copy", "a message was accepted, but could not be copied to its sender's Sent folder",
                  LOG_STR("id", s->envelope.id), LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
                  LOG_ERR(e));
     }

@@ -85,7 +85,7 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
 /* Whatever the error is, the client must try again: it is not the message's fault. */
 static void defer_commit_shard(struct smtp_session *s, const struct smtp_target *t, enum err why)
 {
-    log_warn("sieve.deferred", "a recipient's scripts cannot be run now", LOG_STR("id", s->envelope.id),
+    log_warn("sieve.deferred", "a recipient's Sieve scripts cannot be run now", LOG_STR("id", s->envelope.id),
              LOG_STR("account", t->name), LOG_STR("ip", conn_peer_ip(s->conn)), LOG_ERR(why));
     smtp_envelope_settle(&s->envelope, t->commit_shard, ERR_UNAVAILABLE, NULL);
 }

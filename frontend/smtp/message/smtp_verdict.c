@@ -31,9 +31,12 @@ enum disposition {
     }
 #define DISPOSITION(VALUE)                                                                                             \
     {                                                                                                                  \
-        VALUE, LABELLED("pillarbox_smtp_judged_total", "Messages that were verified or filtered", "fate", VALUE)       \
+        VALUE, LABELLED("pillarbox_smtp_judged_total",                                                                 \
+                        "Number of messages checked by sender verification or content filters, by outcome.", "fate",   \
+                        VALUE)                                                                                         \
     }
-#define DMARC(VALUE) LABELLED("pillarbox_smtp_dmarc_total", "Messages by the result of DMARC", "result", VALUE)
+#define DMARC(VALUE)                                                                                                   \
+    LABELLED("pillarbox_smtp_dmarc_total", "Number of incoming messages, by DMARC result.", "result", VALUE)
 
 static struct {
     const char *name;
@@ -260,7 +263,7 @@ static void log_verdict(const struct decision *j)
         results[2] = verdict_name(v->dmarc.verdict);
         results[3] = verdict_name(v->arc.verdict);
     }
-    log_info("smtp.judged", "message judged", LOG_STR("id", j->s->envelope.id),
+    log_info("smtp.judged", "message checked", LOG_STR("id", j->s->envelope.id),
              LOG_STR("fate", dispositions[j->disposition].name), LOG_STR("author", author), LOG_STR("spf", results[0]),
              LOG_STR("dkim", results[1]), LOG_STR("dmarc", results[2]), LOG_STR("arc", results[3]),
              LOG_STR("filter", j->filtered.by), LOG_STR("note", j->filtered.note),

@@ -109,7 +109,8 @@ void smtp_waiting_notify(struct smtp_session *s)
     }
     enum err e = waiting_notice_deliver(s);
     if (e != OK) {
-        log_info("smtp.no_delay_notice", "a message waits for a full mailbox, and its sender could not be told",
+        log_info("smtp.no_delay_notice",
+                 "a message is waiting for space in a full mailbox, and its sender could not be notified",
                  LOG_STR("id", s->envelope.id), LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
                  LOG_ERR(e));
     }

@@ -12,8 +12,10 @@ static const struct smtp_status too_many_bad = {421, "4.7.0", "too many unknown 
 static const struct smtp_status listed = {554, "5.7.1", "your address is on block lists; write to postmaster"};
 static const struct smtp_status greylisted = {451, "4.7.1", "greylisted, try again in a few minutes"};
 
-METRIC_COUNTER(metric_listed, "pillarbox_guard_listed_refusals_total", "Recipients refused because of DNS lists");
-METRIC_COUNTER(metric_tarpit, "pillarbox_guard_tarpit_total", "Commands after which a client was slowed down");
+METRIC_COUNTER(metric_listed, "pillarbox_guard_listed_refusals_total",
+               "Number of recipients refused because the client is listed in DNSBLs.");
+METRIC_COUNTER(metric_tarpit, "pillarbox_guard_tarpit_total",
+               "Number of SMTP commands after which the client was slowed down (tarpit).");
 
 /* LMTP's client is a server of ours. */
 static struct client_limits *limits_of(const struct smtp_session *s)

@@ -15,24 +15,30 @@
 #define ROLE_COUNTERS(NAME, HELP) ROLE_METRICS(METRIC_TYPE_COUNTER, NAME, HELP)
 
 static struct metric counters[SMTP_METRIC_COUNT][ROLES] = {
-    [SMTP_METRIC_CONNECTIONS] = ROLE_COUNTERS("pillarbox_smtp_connections_total", "Connections by SMTP or LMTP"),
+    [SMTP_METRIC_CONNECTIONS] =
+        ROLE_COUNTERS("pillarbox_smtp_connections_total", "Number of SMTP and LMTP connections accepted."),
     [SMTP_METRIC_ACCEPTED] =
-        ROLE_COUNTERS("pillarbox_smtp_accepted_total", "Replies of 250 after the data (LMTP: one a recipient)"),
-    [SMTP_METRIC_DEFERRED] = ROLE_COUNTERS("pillarbox_smtp_deferred_total", "Messages answered 4xx after the data"),
-    [SMTP_METRIC_REFUSED] = ROLE_COUNTERS("pillarbox_smtp_refused_total", "Messages answered 5xx after the data"),
+        ROLE_COUNTERS("pillarbox_smtp_accepted_total",
+                      "Number of messages accepted with reply 250 after the data. LMTP counts one per recipient."),
+    [SMTP_METRIC_DEFERRED] =
+        ROLE_COUNTERS("pillarbox_smtp_deferred_total", "Number of messages deferred with a 4xx reply after the data."),
+    [SMTP_METRIC_REFUSED] =
+        ROLE_COUNTERS("pillarbox_smtp_refused_total", "Number of messages refused with a 5xx reply after the data."),
     [SMTP_METRIC_RECIPIENTS_REFUSED] =
-        ROLE_COUNTERS("pillarbox_smtp_recipients_refused_total", "RCPT commands refused"),
-    [SMTP_METRIC_RECIPIENTS_RELAYED] =
-        ROLE_COUNTERS("pillarbox_smtp_recipients_relayed_total", "RCPT commands accepted for a relayed domain"),
-    [SMTP_METRIC_SENDERS_BLOCKED] =
-        ROLE_COUNTERS("pillarbox_smtp_senders_blocked_total", "Recipients whose own list has blocked the sender"),
-    [SMTP_METRIC_BYTES] = ROLE_COUNTERS("pillarbox_smtp_bytes_total", "Bytes of message content received"),
-    [SMTP_METRIC_AUTH_FAILURES] = ROLE_COUNTERS("pillarbox_smtp_auth_failures_total", "Failed AUTH commands"),
+        ROLE_COUNTERS("pillarbox_smtp_recipients_refused_total", "Number of RCPT commands refused."),
+    [SMTP_METRIC_RECIPIENTS_RELAYED] = ROLE_COUNTERS("pillarbox_smtp_recipients_relayed_total",
+                                                     "Number of RCPT commands accepted for a relayed domain."),
+    [SMTP_METRIC_SENDERS_BLOCKED] = ROLE_COUNTERS("pillarbox_smtp_senders_blocked_total",
+                                                  "Number of recipients whose own block list blocked the sender."),
+    [SMTP_METRIC_BYTES] =
+        ROLE_COUNTERS("pillarbox_smtp_bytes_total", "Bytes of message content received by SMTP and LMTP."),
+    [SMTP_METRIC_AUTH_FAILURES] =
+        ROLE_COUNTERS("pillarbox_smtp_auth_failures_total", "Number of failed SMTP AUTH commands."),
 };
 METRIC_LIST(counters);
 
-static struct metric deliver[ROLES] =
-    ROLE_METRICS(METRIC_TYPE_HISTOGRAM, "pillarbox_smtp_deliver_seconds", "Time from the end of the data to the reply");
+static struct metric deliver[ROLES] = ROLE_METRICS(METRIC_TYPE_HISTOGRAM, "pillarbox_smtp_deliver_seconds",
+                                                   "Time from the end of a message's data to the SMTP or LMTP reply.");
 METRIC_LIST(deliver);
 
 static unsigned role_index(enum smtp_role role)

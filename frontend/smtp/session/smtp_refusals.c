@@ -13,7 +13,7 @@
 #define SHARE_MS 60000
 
 METRIC_COUNTER(metric_untraced, "pillarbox_smtp_untraced_refusals_total",
-               "Refusals that the trace lacks; the mail log has them");
+               "Number of refusals that could not be recorded in the message trace. The mail log still has them.");
 
 struct smtp_refusals {
     struct report_counter *waiting;

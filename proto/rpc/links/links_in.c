@@ -95,7 +95,7 @@ static const char *dial_back(const struct rpc_hello *h, struct links_node *n)
     memcpy(url, h->address.p, h->address.n);
     url[h->address.n] = '\0';
     if (!links_address_ok(url)) {
-        return "the hello's address is none";
+        return "the address in the hello message is invalid";
     }
     if (links_dial(n, url) != OK) {
         return "no memory to dial back";
@@ -146,19 +146,19 @@ static const char *hello_check(struct links_accepted *a, struct slice bytes, str
     struct rpc_hello h;
     enum err e = rpc_hello_decode(bytes, &h);
     if (e == ERR_UNSUPPORTED) {
-        return "a hello of another version";
+        return "the hello message is of another version";
     }
     if (e != OK) {
-        return "no hello";
+        return "the first message is not a valid hello";
     }
     if (!u128_eq(&h.cluster, &l->cfg.cluster)) {
         return "a node of another cluster";
     }
     if (h.to.v != l->cfg.self.v) {
-        return "a node that looks for another";
+        return "the peer expected to reach a different node";
     }
     if (h.from.v == l->cfg.self.v) {
-        return "a node with our own id";
+        return "the peer has this node's own id";
     }
     (void)pthread_mutex_lock(&l->mutex);
     const char *why = hello_accept(a, &h, out_old);
@@ -335,7 +335,7 @@ static void unidentified_expire(struct rpc_links *l)
     LIST_FOREACH (it, &l->accepted) {
         struct links_accepted *a = LIST_ENTRY(it, struct links_accepted, node);
         if (!a->closed && a->peer == NULL && a->hello_until_ms <= now) {
-            accepted_refuse(a, "no hello in time");
+            accepted_refuse(a, "no hello message arrived in time");
         }
     }
 }

@@ -188,7 +188,7 @@ static enum err successor_check(const SSL_CTX *old, const SSL_CTX *fresh, const 
         return OK;
     }
     if (why != NULL) {
-        (void)!buf_printf(why, "%s: others would refuse it: %s", cfg->certificate,
+        (void)!buf_printf(why, "%s: other processes would refuse this certificate: %s", cfg->certificate,
                           X509_verify_cert_error_string(verdict)); /* the error is enough */
     }
     return ERR_TLS;
@@ -227,7 +227,8 @@ enum err rpc_tls_reload(struct rpc_tls *tls, const struct rpc_tls_config *cfg, s
 {
     if (cfg->n_cas == 0) {
         if (why != NULL) {
-            (void)!buf_printf(why, "%s: no CA to judge others by", cfg->certificate); /* the error is enough */
+            (void)!buf_printf(why, "%s: no CA is configured to verify other processes",
+                              cfg->certificate); /* the error is enough */
         }
         return ERR_TLS;
     }

@@ -60,7 +60,8 @@ static enum err restricted_cas_check(const struct rpc_cas *cas, struct buf *why)
     for (const struct rpc_ca *a = cas->first; a != NULL; a = a->next) {
         for (const struct rpc_ca *b = cas->first; b != NULL && a->caller >= RPC_CALLER_RELAY; b = b->next) {
             if (a->caller != b->caller && same_ca(a->certificate, b->certificate)) {
-                return EXPLAIN(why, ERR_TLS, "MX frontends and relays each need a CA that signs for no other kind");
+                return EXPLAIN(why, ERR_TLS,
+                               "MX frontends and relays must each have a CA that signs for no other kind of process");
             }
         }
     }

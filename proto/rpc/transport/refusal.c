@@ -12,7 +12,7 @@ void rpc_refusal_log(struct rpc_refusal *r, const char *event, const char *url, 
         r->unlogged++;
         return;
     }
-    log_warn(event, "a peer was turned away", LOG_STR("url", url), LOG_STR("why", why),
+    log_warn(event, "a peer's connection was refused", LOG_STR("url", url), LOG_STR("why", why),
              LOG_U64("unlogged", r->unlogged), LOG_STR("from", from));
     r->next_ms = now + PAUSE_MS;
     r->unlogged = 0;

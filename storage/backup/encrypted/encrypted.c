@@ -132,7 +132,7 @@ enum err encrypted_gather(struct manifest *m, struct backup_set *io, struct buf 
     for (size_t i = 0; i < io->n; i++) {
         if (!backup_entry_continues(&io->files[i], backup_set_before(io, &io->files[i]))) {
             return backup_objects_explain(&io->objects, "", ERR_HERE(ERR_CORRUPT),
-                                          "a log does not go on where the one before ends", why);
+                                          "a log file does not continue where the previous file ends", why);
         }
     }
     return OK;

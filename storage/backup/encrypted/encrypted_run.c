@@ -25,7 +25,8 @@ static enum err rival_check(const struct encrypted_run *r, struct buf *why)
     }
     const int order = strcmp(newest.text, r->newest.text);
     if (order > 0) {
-        return backup_objects_explain(&r->set->objects, "", ERR_LOCKED, "another process works on this backup", why);
+        return backup_objects_explain(&r->set->objects, "", ERR_LOCKED, "another process is working on this backup",
+                                      why);
     }
     if (order < 0) {
         return backup_objects_explain(&r->set->objects, "", ERR_HERE(ERR_IO), "its newest manifest has disappeared",
@@ -52,7 +53,7 @@ static enum err manifest_add(struct encrypted_run *r, struct manifest_head *head
     const unsigned long long number = manifest_name_number(&r->newest);
     if (number >= NUMBER_MAX) {
         return backup_objects_explain(&set->objects, "", ERR_HERE(ERR_CORRUPT),
-                                      "has a manifest with the highest number", why);
+                                      "has reached the highest possible manifest number", why);
     }
     snprintf(head->name.text, sizeof(head->name.text), "%010llu-%s", number % NUMBER_MAX + 1, set->objects.run);
     keys_list(r, head);
@@ -122,7 +123,7 @@ static enum err backup_continue(struct encrypted_run *r, struct buf *why)
         return backup_objects_explain(o, "", ERR_NONEMPTY, "is not empty", why);
     }
     if (!u128_eq(&m.set.cluster, &r->set->cluster)) {
-        return backup_objects_explain(o, "", ERR_INVAL, "a backup of another cluster", why);
+        return backup_objects_explain(o, "", ERR_INVAL, "holds a backup of another cluster", why);
     }
     if (m.head.unfinished) {
         TRY(full_resume(r, &m.set, why));

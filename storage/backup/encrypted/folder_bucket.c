@@ -132,7 +132,7 @@ static enum err level_enter(struct folder_walk *w)
     char path[BACKUP_PATH_BYTES_MAX];
     TRY(object_path(w->bucket, w->key, path, w->why));
     if (w->depth == DEPTH_MAX) {
-        return EXPLAIN(w->why, ERR_HERE(ERR_IO), "%s: lies deeper than any folder of a backup", path);
+        return EXPLAIN(w->why, ERR_HERE(ERR_IO), "%s: is nested more deeply than any folder of a backup", path);
     }
     DIR *dir = opendir(path);
     if (dir == NULL) {

@@ -178,7 +178,7 @@ enum err manifest_get_parent(struct manifest *io, struct buf *why)
     TRY(manifest_get(&io->set.objects, &io->head.parent, io, why));
     if (io->head.increments != increments || io->head.unfinished || !u128_eq(&cluster, &io->set.cluster) ||
         io->set.shards > shards) {
-        return manifest_explain(io, ERR_HERE(ERR_CORRUPT), "does not fit the manifest that follows it", why);
+        return manifest_explain(io, ERR_HERE(ERR_CORRUPT), "does not match the manifest that follows it", why);
     }
     return OK;
 }

@@ -125,7 +125,7 @@ static enum err record_receive(struct stream_input *in)
     const uint32_t crc = get_le32(head + 16);
     if (memcmp(head, STREAM_BUCKET_MAGIC, MAGIC_BYTES) != 0 || name_bytes >= sizeof(in->name) ||
         bytes > in->record.limit_bytes) {
-        return EXPLAIN(in->why, ERR_HERE(ERR_CORRUPT), STREAM "the head of an object is damaged");
+        return EXPLAIN(in->why, ERR_HERE(ERR_CORRUPT), STREAM "the header of an object is damaged");
     }
     TRY(record_fill(in, bytes));
     const struct slice name = slice_make(in->record.base, name_bytes);
@@ -154,7 +154,7 @@ enum err stream_bucket_receive(backup_read_fn read, void *ctx, const struct back
     }
     TRY(read(ctx, &more, 1, &n));
     if (n > 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), STREAM "something follows the end");
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), STREAM "unexpected data follows the end");
     }
     *out_objects = objects;
     return OK;

@@ -72,7 +72,7 @@ static bool overlap_find(const struct pass *x, const struct failover_status *at,
 static enum err goal_find(const struct pass *x, struct shard_id shard, struct series *out, struct buf *why)
 {
     if (!series_find(x->in.set, shard, 0, out)) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "shard %u: the backup has nothing of it", shard.v);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "shard %u: the backup contains no data for this shard", shard.v);
     }
     return OK;
 }
@@ -175,7 +175,8 @@ static enum err shard_rebase(struct shard_pass *s, const struct series *goal)
 
 static enum err ahead_explain(struct buf *why)
 {
-    return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "the bucket has lost a run of which the site has a part");
+    return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
+                   "the bucket has lost a backup run that the standby site has partly loaded");
 }
 
 static enum err shard_load(struct shard_pass *s, const struct series *goal)
@@ -225,10 +226,10 @@ static enum err state_check(const struct pass *x, const struct failover_status *
         return EXPLAIN(why, ERR_STALE, "the site has been promoted");
     }
     if (now->row.state != FAILOVER_STANDBY_SITE && (now->phase != RESTORING_NONE || !now->empty)) {
-        return EXPLAIN(why, ERR_NONEMPTY, "a standby site begins as a new cluster, without a domain or a restore");
+        return EXPLAIN(why, ERR_NONEMPTY, "a standby site must begin as a new cluster, without a domain or a restore");
     }
     if (now->row.state != FAILOVER_NONE && !u128_eq(&now->row.cluster, &x->row.cluster) && !x->cfg->load.afresh) {
-        return EXPLAIN(why, ERR_EXISTS, "the site follows another cluster");
+        return EXPLAIN(why, ERR_EXISTS, "the standby site follows another cluster");
     }
     return OK;
 }
@@ -266,7 +267,7 @@ static enum err pass_survey(const struct backup_connection *l, struct pass *x, c
     }
     if (lacks_rows) {
         return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
-                       "the backup lacks damaged rows, and replicas cannot do without them");
+                       "the backup omits damaged rows, and a standby site's replicas cannot be built without them");
     }
     return OK;
 }

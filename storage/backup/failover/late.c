@@ -146,7 +146,7 @@ static enum err late_shard_survey(struct late_search *x, struct shard_id shard, 
     if (row.state == FAILOVER_DRILL ||
         (row.state != FAILOVER_REPLACED && restoring_gate(&r.store, METHOD_DELIVER) == ERR_UNAVAILABLE)) {
         return EXPLAIN(x->why, ERR_INVAL,
-                       "those disks are of a standby site, a drill or a restore, and have no late mail");
+                       "those disks belong to a standby site, a drill or a restore, and have no late mail");
     }
     if (!u128_is_zero(&row.cluster)) {
         *io_followed = row.cluster;

@@ -118,7 +118,7 @@ enum err promotions_find_successor(const struct backup_objects *root, const stru
     const enum err e = backup_objects_get(root, record_name(FOLDER, &h.latest, name), &content, why);
     if (e == ERR_CORRUPT) {
         return EXPLAIN(why, ERR_AUTH,
-                       ", or its key is not in backup.key_file. It says that the cluster has been replaced");
+                       ", or its key is not in backup.key_file. The record says that the cluster has been replaced");
     }
     return e;
 }
@@ -147,7 +147,7 @@ enum err promotions_add(const struct backup_objects *root, const struct u128 *cl
         const struct promotion own = {
             u64_max(h.latest.number, (restores.latest.number + AHEAD_UIDS) / UIDS_PER_NUMBER) + 1, *cluster, *replaced};
         if (own.number > NUMBER_MAX) {
-            return backup_objects_explain(root, FOLDER, ERR_LIMIT, "has used up all numbers", why);
+            return backup_objects_explain(root, FOLDER, ERR_LIMIT, "has used up all promotion numbers", why);
         }
         TRY(backup_objects_put(root, record_name(FOLDER, &own, name), slice_str("promoted"), why));
     }
@@ -206,9 +206,10 @@ enum err promotions_add_restore(const struct backup_objects *root, const struct 
         }
         const struct promotion own = {position_next(from, highest, least), *cluster, *source};
         if (own.number > POSITION_MAX) {
-            return backup_objects_explain(root, RESTORES, ERR_LIMIT, "has used up all numbers", why);
+            return backup_objects_explain(root, RESTORES, ERR_LIMIT, "has used up all numbers for restores", why);
         }
         TRY(root->bucket->put(root->bucket, record_name(RESTORES, &own, name), slice_str("restored\n"), why));
     }
-    return backup_objects_explain(root, RESTORES, ERR_LOCKED, "other restores keep taking the same UIDs", why);
+    return backup_objects_explain(root, RESTORES, ERR_LOCKED,
+                                  "cannot reserve UIDs because other restores keep reserving the same range", why);
 }

@@ -103,11 +103,11 @@ static enum err refusal_explain(const struct backup_effect *unmet, uint64_t late
 {
     char text[BACKUP_TIME_BYTES];
     TRY(buf_printf(why,
-                   "shard %u: its files have a gap or damage just after that time, which may hold its part of what "
-                   "shard %u did before, so mail could be lost or doubled: ",
+                   "shard %u: its backup files have a gap or damage just after that time. The missing data may belong "
+                   "to operations that shard %u performed earlier, so mail could be lost or doubled: ",
                    unmet->cause.shard, unmet->shard));
     if (later_ms == BACKUP_NOW) {
-        return EXPLAIN(why, ERR_INVAL, "choose a time ten minutes earlier, or none");
+        return EXPLAIN(why, ERR_INVAL, "choose a time ten minutes earlier, or give no time");
     }
     backup_time_text(later_ms, text);
     return EXPLAIN(why, ERR_INVAL, "the next time that works is %s", text);

@@ -45,10 +45,10 @@ static enum err entry_visit(struct reading *x, const struct repl_entry *entry)
         return OK;
     }
     if (!x->any_level && backup_entry_command(entry, &head, &op) && head.level > LEVEL_NOW) {
-        return damaged(x, ERR_UNSUPPORTED, "an entry of a later version of Pillarbox");
+        return damaged(x, ERR_UNSUPPORTED, "a log entry was written by a later version of Pillarbox");
     }
     enum err e = entry->head.index == ++x->index ? x->v->entry(x->v->ctx, entry) : ERR_HERE(ERR_CORRUPT);
-    return damaged(x, e, "an entry that cannot be applied");
+    return damaged(x, e, "a log entry cannot be applied");
 }
 
 static enum err block_visit(struct reading *x, struct slice block)
@@ -56,12 +56,12 @@ static enum err block_visit(struct reading *x, struct slice block)
     if (x->source.entry->kind == BACKUP_FULL) {
         uint64_t uncounted = 0;
         uint64_t *broken = x->v->broken != NULL ? x->v->broken : &uncounted;
-        return damaged(x, backup_rows_sound(block, x->v->rows, x->v->ctx, broken), "rows that cannot be restored");
+        return damaged(x, backup_rows_sound(block, x->v->rows, x->v->ctx, broken), "the rows cannot be restored");
     }
     while (block.n > 0 && !x->over) {
         struct repl_entry entry;
         if (saved_entry_get(&block, &entry) != OK) {
-            return damaged(x, ERR_HERE(ERR_CORRUPT), "not whole entries");
+            return damaged(x, ERR_HERE(ERR_CORRUPT), "the log entries are incomplete");
         }
         TRY(entry_visit(x, &entry));
     }
@@ -83,7 +83,7 @@ static enum err blocks_visit(struct reading *x)
     if (f->kind != BACKUP_FULL || x->v->full_end == NULL) {
         return OK;
     }
-    return damaged(x, x->v->full_end(x->v->ctx, f->index, f->term), "its end cannot be");
+    return damaged(x, x->v->full_end(x->v->ctx, f->index, f->term), "the end of the full backup cannot be processed");
 }
 
 static enum err file_visit(struct reading *x, const struct backup_entry *f)

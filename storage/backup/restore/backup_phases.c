@@ -123,7 +123,7 @@ enum err backup_phases_await(const struct backup_connection *l, struct shard_id 
         bool any_down;
         enum err e = l->call(l, shard, rpc_shard(&req, &reply), NULL);
         if (e != OK) {
-            return EXPLAIN(why, e, "shard %u: its group: %s", shard.v, err_text(e));
+            return EXPLAIN(why, e, "shard %u: cannot read its Raft group's status: %s", shard.v, err_text(e));
         }
         const Pb__ReadShardResult *group = reply;
         const struct node_id behind = {node_behind(group, x->shards[shard.v].applied, &any_down)};

@@ -76,9 +76,10 @@ static enum err check_level(struct backup_shard *x, const struct store *s)
     SCOPED_ARENA(arena, ARENA_BYTES);
     TRY(dir_cluster_get(s, &arena, &cluster));
     if (cluster.level > LEVEL_NOW) {
-        return EXPLAIN(x->why, ERR_UNSUPPORTED,
-                       "the cluster was at level %u of a later version of Pillarbox; this one knows %d", cluster.level,
-                       LEVEL_NOW);
+        return EXPLAIN(
+            x->why, ERR_UNSUPPORTED,
+            "the cluster was at level %u of a later version of Pillarbox; this version supports up to level %d",
+            cluster.level, LEVEL_NOW);
     }
     x->out->level = (uint8_t)cluster.level;
     return OK;
@@ -109,7 +110,7 @@ static enum err settle_growth(struct backup_shard *x, const struct store *s)
         return OK;
     }
     if (cluster.shards > shards) {
-        return EXPLAIN(x->why, ERR_NOTFOUND, "the cluster had %u shards, and there is nothing of shard %u",
+        return EXPLAIN(x->why, ERR_NOTFOUND, "the cluster had %u shards, but there is no data for shard %u",
                        cluster.shards, shards + 1);
     }
     cluster.shards = shards;
@@ -180,7 +181,7 @@ static void set_prefix(struct backup_shard *x)
 
 static enum err own_missing(struct backup_shard *x)
 {
-    return EXPLAIN(x->why, ERR_NOTFOUND, "this node has nothing of shard %u: only a backup can bring it back",
+    return EXPLAIN(x->why, ERR_NOTFOUND, "this node has no data for shard %u; it can only be restored from a backup",
                    x->shard.v);
 }
 

@@ -231,10 +231,10 @@ const char *backup_handoffs_doubt(struct backup_handoffs *h, struct shard_id sha
         return NULL;
     }
     if (backup_handoffs_is_due(h, shard)) {
-        return "handoffs end as fast as the shards are saved";
+        return "handoffs between shards keep completing while the shards are being saved";
     }
     if (backup_handoffs_may_have_passed_on(h, shard)) {
-        return "it passes mail on to accounts that have moved";
+        return "it forwards mail to accounts that have moved";
     }
     if (s->has_gap && (s->has_handoffs || tip->kind == BACKUP_LOG) &&
         u64_minus(latest_ms, tip->wall_ms) > DEDUPE_BUCKET_MS) {

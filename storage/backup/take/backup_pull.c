@@ -139,7 +139,7 @@ static enum err batch_take(struct full_pull *b, const Pb__ReadBackupRowsResult *
     b->out.entry.left_out += batch->left_out;
     enum err e = backup_rows_sound(rows, rows_take, b, &b->out.entry.left_out);
     if (e == ERR_CORRUPT) {
-        return backup_pull_explain(b->out.pull, "the node sent no rows of a copy", e);
+        return backup_pull_explain(b->out.pull, "the node sent invalid rows", e);
     }
     return e;
 }
@@ -160,7 +160,7 @@ static enum err full_once(const struct backup_pull *p)
         }
         TRY(backup_pull_explain(p, "copying it", e));
         if (batch->sequence != ++pull.arrived) {
-            return backup_pull_explain(p, "the node sent another batch", ERR_HERE(ERR_PROTOCOL));
+            return backup_pull_explain(p, "the node sent a batch out of sequence", ERR_HERE(ERR_PROTOCOL));
         }
         TRY(batch_take(&b, batch, buf_slice(&rows)));
         if (batch->last) {
@@ -175,12 +175,12 @@ enum err backup_pull_full(const struct backup_pull *p)
 {
     enum err e = full_once(p);
     if (!backup_output_can_drop(p->run->cfg)) {
-        return backup_pull_explain(p, "its copy ended before its time", e);
+        return backup_pull_explain(p, "the copy of the shard ended prematurely", e);
     }
     for (int i = 1; e == ERR_STALE && i < ATTEMPTS; i++) {
         e = full_once(p);
     }
-    return backup_pull_explain(p, "its copy ended before its time, again and again", e);
+    return backup_pull_explain(p, "the copy of the shard ended prematurely several times", e);
 }
 
 /* --- a log --- */
@@ -262,7 +262,7 @@ static enum err entries_take(struct log_pull *l, struct buf *carry)
             return OK;
         }
         if (e != OK || entry.head.index != l->index + 1 || entry.head.term < l->term) {
-            return backup_pull_explain(l->pull, "the node sent no entries of its log", ERR_HERE(ERR_PROTOCOL));
+            return backup_pull_explain(l->pull, "the node sent invalid log entries", ERR_HERE(ERR_PROTOCOL));
         }
         TRY(entry_pulled(l, &entry, slice_sub(buf_slice(carry), 0, carry->len - rest.n)));
         l->index = entry.head.index;
@@ -311,7 +311,7 @@ static enum err log_read(struct log_pull *l)
         TRY(buf_append_slice(&carry, buf_slice(&attach)));
         TRY(entries_take(l, &carry));
         if (attach.len == 0 && l->index < l->upto) {
-            return backup_pull_explain(p, "the node sent nothing of its log", ERR_HERE(ERR_PROTOCOL));
+            return backup_pull_explain(p, "the node sent no log entries", ERR_HERE(ERR_PROTOCOL));
         }
     }
     return OK;
@@ -320,10 +320,10 @@ static enum err log_read(struct log_pull *l)
 static enum err log_explain(const struct log_pull *l, enum err e)
 {
     if (!backup_pull_is_gap(e)) {
-        return backup_pull_explain(l->pull, "its log", e);
+        return backup_pull_explain(l->pull, "reading its log", e);
     }
     if (l->out.writer != NULL && !backup_output_can_drop(l->pull->run->cfg)) {
-        return backup_pull_explain(l->pull, "its log was cut while it was read", ERR_CLOSED);
+        return backup_pull_explain(l->pull, "its log was trimmed while it was being read", ERR_CLOSED);
     }
     return e;
 }

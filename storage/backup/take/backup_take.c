@@ -56,12 +56,12 @@ static bool is_gap(enum err e)
 static const char *gap_text(enum err e)
 {
     if (e == GAP_RENEWED) {
-        return "its last base lacks rows that are not damaged any more";
+        return "its last full backup lacks rows that are no longer damaged";
     }
     if (e == ERR_CORRUPT) {
         return "an entry of its log is damaged";
     }
-    return e == ERR_STALE ? "its history is another one than the backup's"
+    return e == ERR_STALE ? "its history has diverged from the backup's"
                           : "its log does not reach back to the last backup";
 }
 
@@ -335,8 +335,8 @@ static enum err rounds_close(struct taking *t)
         }
     }
     return EXPLAIN(t->why, ERR_STALE,
-                   "accounts move faster than the shards are saved, or mail between accounts does, %d times in a row: "
-                   "raise storage.sole_log on a single node, or try again when fewer move",
+                   "accounts move faster than the shards are saved, or mail between accounts does, %d times in a row; "
+                   "raise storage.sole_log on a single node, or try again when fewer accounts are moving",
                    ROUNDS_MAX);
 }
 

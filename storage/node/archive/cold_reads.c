@@ -18,7 +18,7 @@
 #define SLOW_DOWNLOAD_MS 4000
 #define EXPIRY_MS 200
 
-METRIC_GAUGE(metric_cache, "pillarbox_archive_cache_bytes", "Bytes of packs in this node's memory");
+METRIC_GAUGE(metric_cache, "pillarbox_archive_cache_bytes", "Bytes of archive packs cached in this node's memory.");
 
 struct waiter {
     struct list node; /* first */

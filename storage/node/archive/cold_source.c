@@ -15,9 +15,11 @@
 #define WHY_BYTES_MAX 1000
 
 METRIC_COUNTER(metric_requests, "pillarbox_archive_read_requests_total",
-               "Requests to the archive's buckets for clients");
-METRIC_COUNTER(metric_bytes, "pillarbox_archive_read_bytes_total", "Bytes downloaded from the archive for clients");
-METRIC_HISTOGRAM(metric_seconds, "pillarbox_archive_read_seconds", "Duration of a request to the archive for a client");
+               "Number of read requests sent to the archive's buckets on behalf of clients.");
+METRIC_COUNTER(metric_bytes, "pillarbox_archive_read_bytes_total",
+               "Bytes downloaded from the archive on behalf of clients.");
+METRIC_HISTOGRAM(metric_seconds, "pillarbox_archive_read_seconds",
+                 "Duration of read requests sent to the archive on behalf of clients.");
 
 static enum err bucket_ask(struct cold_source *s, struct cold_download *d, struct buf *out, struct buf *why)
 {

@@ -17,7 +17,8 @@
 #define TICK_MS 1000
 
 METRIC_COUNTER(metric_losses, "pillarbox_leader_losses_total",
-               "Times that this node has missed leaders, and all shards have had one again");
+               "Number of times that this node has held elections for missing leaders. Each outage counts once, when "
+               "all shards have a leader again.");
 
 /* Values of pillarbox_elections. */
 struct elections {

@@ -9,10 +9,11 @@
 #include "storage/node/cluster/peers.h"
 
 METRIC_GAUGE(metric_clock, "pillarbox_clock_ahead_milliseconds",
-             "How far this node's clock is ahead of the cluster's time; 0 where that is not known");
-METRIC_GAUGE(metric_ailing, "pillarbox_node_ailing",
-             "1 while other nodes lead this one's shards, since its disk is full or its clock is off");
-METRIC_GAUGE(metric_down, "pillarbox_nodes_down", "Members of the cluster that do not answer this node");
+             "How far this node's clock is ahead of the cluster's time. 0 if the offset is unknown.");
+METRIC_GAUGE(
+    metric_ailing, "pillarbox_node_ailing",
+    "1 while this node hands leadership of its shards to other nodes, because its disk is full or its clock is wrong.");
+METRIC_GAUGE(metric_down, "pillarbox_nodes_down", "Number of cluster members that do not respond to this node.");
 
 struct conditions {
     const struct node_common *node;
@@ -50,20 +51,22 @@ static void log_clock(const struct condition *now)
 {
     if (now->clock_off) {
         log_warn("node.clock_off",
-                 "this node's clock is off; other nodes lead its shards, where there are any that can",
+                 "this node's clock differs from the cluster's time; other nodes take over leadership of its shards "
+                 "where possible",
                  LOG_I64("ahead_ms", now->clock_ms));
     } else {
-        log_warn("node.clock_right", "this node's clock is right again", LOG_I64("ahead_ms", now->clock_ms));
+        log_warn("node.clock_right", "this node's clock agrees with the cluster's time again",
+                 LOG_I64("ahead_ms", now->clock_ms));
     }
 }
 
 static void log_ailing(const struct condition *now)
 {
     if (now->ailing) {
-        log_warn("node.ailing", "this node hands over what it leads to nodes that are better off",
+        log_warn("node.ailing", "this node is transferring leadership of its shards to healthier nodes",
                  LOG_U64("disk_full", now->full), LOG_U64("clock_off", now->clock_off));
     } else {
-        log_warn("node.well", "this node leads its share again", LOG_U64("disk_full", now->full),
+        log_warn("node.well", "this node leads its share of the shards again", LOG_U64("disk_full", now->full),
                  LOG_U64("clock_off", now->clock_off));
     }
 }
@@ -157,12 +160,12 @@ bool conditions_doubts_clock(const struct conditions *c)
 
 static enum err note_condition(const struct condition *c, bool self, struct buf *out)
 {
-    const char *consequence = c->ailing ? ", and other nodes lead" : "";
+    const char *consequence = c->ailing ? ", and other nodes lead this node's shards" : "";
     if (c->down) {
         TRY(buf_printf(out, "node %llu is down\n", (unsigned long long)c->node.v));
     }
     if (self && c->full) {
-        TRY(buf_printf(out, "the disk is full: only what frees space is taken%s\n", consequence));
+        TRY(buf_printf(out, "the disk is full: only writes that free space are accepted%s\n", consequence));
     }
     if (self && c->clock_off) {
         TRY(buf_printf(out, "the clock is %+.1f s off%s\n", (double)c->clock_ms / 1000, consequence));

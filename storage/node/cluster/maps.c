@@ -18,8 +18,10 @@
 #define REQUEST_BYTES_MAX 1024
 #define ARENA_BYTES ((size_t)16 << 20)
 
-METRIC_COUNTER_L(metric_sent, "pillarbox_map_bytes_total", "Bytes of cluster maps and tables", "way=\"sent\"");
-METRIC_COUNTER_L(metric_received, "pillarbox_map_bytes_total", "Bytes of cluster maps and tables", "way=\"received\"");
+METRIC_COUNTER_L(metric_sent, "pillarbox_map_bytes_total",
+                 "Bytes of cluster maps and tables exchanged with other processes, by direction.", "way=\"sent\"");
+METRIC_COUNTER_L(metric_received, "pillarbox_map_bytes_total",
+                 "Bytes of cluster maps and tables exchanged with other processes, by direction.", "way=\"received\"");
 
 /* A call to a node. */
 struct ask {

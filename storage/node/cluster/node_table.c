@@ -16,7 +16,7 @@
 #define RETRY_MS 1000
 
 METRIC_GAUGE(metric_version, "pillarbox_tables_version",
-             "Version of this node's tables of nodes and shards; all nodes should agree within seconds");
+             "Version of this node's copy of the node and shard tables. All nodes should agree within seconds.");
 
 static const struct shard_id directory = {0};
 

@@ -7,19 +7,22 @@
 #include "replication/volume_health.h"
 
 METRIC_GAUGE(metric_found, "pillarbox_damage_found",
-             "Damaged rows and bodies, and states that differ, since the start");
-METRIC_GAUGE(metric_repaired, "pillarbox_damage_repaired", "Rows and bodies that were repaired since the start");
-METRIC_GAUGE(metric_rebuilt, "pillarbox_replicas_rebuilt", "Replicas that were copied anew since the start");
-METRIC_GAUGE(metric_unrepaired, "pillarbox_damage_unrepaired", "Rows and bodies of which no good copy is at hand");
-METRIC_GAUGE(metric_checksums, "pillarbox_store_checksums", "1: all rows of the store have checksums");
-METRIC_GAUGE_L(metric_repairing, "pillarbox_replicas_unsound", "This node's replicas that are not sound",
-               "health=\"repairing\"");
-METRIC_GAUGE_L(metric_rebuilding, "pillarbox_replicas_unsound", "This node's replicas that are not sound",
-               "health=\"rebuilding\"");
-METRIC_GAUGE_L(metric_damaged, "pillarbox_replicas_unsound", "This node's replicas that are not sound",
-               "health=\"damaged\"");
-METRIC_GAUGE_L(metric_disputed, "pillarbox_replicas_unsound", "This node's replicas that are not sound",
-               "health=\"disputed\"");
+             "Number of damaged rows, damaged bodies and diverged replica states found since the process started.");
+METRIC_GAUGE(metric_repaired, "pillarbox_damage_repaired",
+             "Number of damaged rows and bodies repaired since the process started.");
+METRIC_GAUGE(metric_rebuilt, "pillarbox_replicas_rebuilt",
+             "Number of replicas rebuilt from another node since the process started.");
+METRIC_GAUGE(metric_unrepaired, "pillarbox_damage_unrepaired",
+             "Number of damaged rows and bodies for which no intact copy is available.");
+METRIC_GAUGE(metric_checksums, "pillarbox_store_checksums", "1 if all rows of the store have checksums.");
+METRIC_GAUGE_L(metric_repairing, "pillarbox_replicas_unsound",
+               "Number of this node's replicas that are not healthy, by state.", "health=\"repairing\"");
+METRIC_GAUGE_L(metric_rebuilding, "pillarbox_replicas_unsound",
+               "Number of this node's replicas that are not healthy, by state.", "health=\"rebuilding\"");
+METRIC_GAUGE_L(metric_damaged, "pillarbox_replicas_unsound",
+               "Number of this node's replicas that are not healthy, by state.", "health=\"damaged\"");
+METRIC_GAUGE_L(metric_disputed, "pillarbox_replicas_unsound",
+               "Number of this node's replicas that are not healthy, by state.", "health=\"disputed\"");
 
 static const struct health_kind {
     Pb__ReplicaHealth wire;
@@ -30,9 +33,9 @@ static const struct health_kind {
     [VOLUME_REPLICA_REPAIRING] = {PB__REPLICA_HEALTH__REPLICA_REPAIRING, &metric_repairing,
                                   "damage in this node's replica is being repaired"},
     [VOLUME_REPLICA_REBUILDING] = {PB__REPLICA_HEALTH__REPLICA_REBUILDING, &metric_rebuilding,
-                                   "this node's replica was damaged, and is being copied anew"},
+                                   "this node's replica was damaged, and is being rebuilt from another node"},
     [VOLUME_REPLICA_DAMAGED] = {PB__REPLICA_HEALTH__REPLICA_DAMAGED, &metric_damaged,
-                                "this node's replica is damaged, and no good copy is at hand"},
+                                "this node's replica is damaged, and no good copy is available"},
     [VOLUME_REPLICA_DISPUTED] = {PB__REPLICA_HEALTH__REPLICA_DISPUTED, &metric_disputed,
                                  "the replicas differ, and no majority of them agrees"},
 };
@@ -92,7 +95,8 @@ enum err own_damage_notes(const struct node_common *n, struct buf *out)
         TRY(kind_note(n, &kinds[i], health.replicas[i], out));
     }
     if (volume_abstains(n->volume)) {
-        TRY(buf_append_str(out, "the data directory is an older copy: no votes until its replicas have caught up\n"));
+        TRY(buf_append_str(
+            out, "the data directory is an older copy: this node does not vote until its replicas have caught up\n"));
     }
     if (health.unrepaired == 0) {
         return OK;

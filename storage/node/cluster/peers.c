@@ -25,11 +25,12 @@
 #define OUTGOING_MAX 128 /* nodes with bundles that wait; then all leave early */
 #define BUNDLE_KEEP_BYTES ((size_t)64 * 1024)
 
-METRIC_COUNTER_L(metric_peers_sent, "pillarbox_peer_frames_total", "Frames between storage nodes", "way=\"sent\"");
-METRIC_COUNTER_L(metric_peers_received, "pillarbox_peer_frames_total", "Frames between storage nodes",
-                 "way=\"received\"");
+METRIC_COUNTER_L(metric_peers_sent, "pillarbox_peer_frames_total",
+                 "Number of frames exchanged with other storage nodes, by direction.", "way=\"sent\"");
+METRIC_COUNTER_L(metric_peers_received, "pillarbox_peer_frames_total",
+                 "Number of frames exchanged with other storage nodes, by direction.", "way=\"received\"");
 METRIC_COUNTER(metric_dropped, "pillarbox_peer_frames_dropped_total",
-               "Frames to storage nodes that were down or slow; replication repeats them");
+               "Number of frames dropped because the destination node was down or slow. Replication sends them again.");
 
 /* What waits for one node. The volume's thread only. */
 struct outgoing {
@@ -304,7 +305,7 @@ static void peer_changed(void *user, struct node_id id, bool up)
     if (up) {
         log_info("peer.up", "a storage node is connected", LOG_U64("node", id.v));
     } else {
-        log_info("peer.down", "a storage node is not reached", LOG_U64("node", id.v));
+        log_info("peer.down", "a storage node is unreachable", LOG_U64("node", id.v));
     }
 }
 

@@ -32,7 +32,7 @@ enum err rollback_new(const struct node_common *n, struct rollback **out)
         return e;
     }
     if (e != OK && e != ERR_NOTFOUND) {
-        log_warn("node.stamps", "node.stamps cannot be used, and is begun anew", LOG_ERR(e));
+        log_warn("node.stamps", "node.stamps cannot be used and will be recreated", LOG_ERR(e));
     }
     r->node = n;
     pthread_mutex_init(&r->lock, NULL);

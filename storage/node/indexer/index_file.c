@@ -16,7 +16,8 @@
 #define HEADER_OWNER_BYTES 28
 #define HEADER_BYTES 36
 
-METRIC_COUNTER(metric_deleted, "pillarbox_index_deletions_total", "Times that the whole full-text index was given up");
+METRIC_COUNTER(metric_deleted, "pillarbox_index_deletions_total",
+               "Number of times that the whole full-text index was deleted.");
 
 void index_file_init(struct index_file *f, const struct index_host *host)
 {
@@ -60,7 +61,7 @@ void index_file_delete(struct index_file *f, const char *reason)
     file_close(f);
     if (unlink(f->path) == 0 || was_open) {
         metric_inc(&metric_deleted);
-        log_warn("index.deleted", "the full-text index was given up; searches read the mail until there is a new one",
+        log_warn("index.deleted", "the full-text index was deleted; searches scan the messages until it is rebuilt",
                  LOG_STR("reason", reason));
     }
 }
@@ -94,7 +95,8 @@ static enum err header_check(struct index_file *f, struct kv *kv, struct buf *wh
     TRY(kv_begin(kv, false, &t));
     if (kv_get(t, slice_str(HEADER_KEY), &have) != OK || have.n != HEADER_BYTES ||
         memcmp(have.p, want, HEADER_OWNER_BYTES) != 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: it is of another store or of another version", f->path);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: the index belongs to another store or another version",
+                       f->path);
     }
     f->swept_ms = get_le64(have.p + HEADER_OWNER_BYTES);
     return OK;

@@ -9,7 +9,8 @@
 
 #define WALK_ACCOUNTS_MAX 1000 /* in one step */
 
-METRIC_COUNTER(metric_emails, "pillarbox_index_emails_total", "Messages whose text was put into the full-text index");
+METRIC_COUNTER(metric_emails, "pillarbox_index_emails_total",
+               "Number of messages whose text was added to the full-text index.");
 
 static struct store store_of(const struct index_round *r, struct shard_id shard)
 {
@@ -251,7 +252,7 @@ static enum err change_write(struct kv *index, const struct index_job *job, cons
     TRY(text_index_commit(index, change));
     metric_add(&metric_emails, info.emails_read);
     if (info.unsound > 0) {
-        log_warn("index.unsound", "a part of an account's full-text index was damaged or outdated, and is made anew",
+        log_warn("index.unsound", "part of an account's full-text index was damaged or outdated, and is being rebuilt",
                  LOG_U64("shard", job->shard.v), LOG_U64("account", job->account.v), LOG_U64("segments", info.unsound));
     }
     return OK;

@@ -18,15 +18,15 @@
 
 _Static_assert(TEXT_DELETES_MAX <= KV_CACHE_DELETES_MAX, "a transaction's cost must not grow with the file");
 
-METRIC_GAUGE(metric_growing, "pillarbox_index_on", "1 while the node keeps its full-text index up");
-METRIC_GAUGE(metric_file, "pillarbox_index_file_bytes", "Size of the file of the full-text index");
-METRIC_GAUGE(metric_jobs, "pillarbox_index_jobs", "Accounts and shards that the indexer has still to look at");
+METRIC_GAUGE(metric_growing, "pillarbox_index_on", "1 while this node keeps its full-text index up to date.");
+METRIC_GAUGE(metric_file, "pillarbox_index_file_bytes", "Size of the full-text index file.");
+METRIC_GAUGE(metric_jobs, "pillarbox_index_jobs", "Number of accounts and shards waiting for the indexer.");
 METRIC_HISTOGRAM(metric_step, "pillarbox_index_step_seconds",
-                 "Duration of indexing steps; the rate of the sum is the indexer's utilisation");
+                 "Duration of indexing steps. The rate of the sum is the indexer's utilisation.");
 METRIC_COUNTER(metric_uncovered, "pillarbox_index_uncovered_total",
-               "Messages that searches asked the full-text index about, and that it did not cover");
+               "Number of messages that searches looked up in the full-text index but that were not indexed.");
 METRIC_COUNTER(metric_excluded, "pillarbox_index_excluded_total",
-               "Times that the full-text index spared a search the text of a message");
+               "Number of times that the full-text index let a search skip reading a message's text.");
 
 struct indexer {
     struct index_host host;
@@ -119,7 +119,7 @@ static void room_check(struct indexer *x, const struct index_facts *facts, uint6
     const uint64_t spare = u64_minus(disk_bytes + facts->store_free_bytes, x->host.reserve_bytes);
     if (spare < INDEXER_MARGIN_BYTES / 2) {
         x->lost_bytes = u64_max(x->lost_bytes, index_file_bytes(&x->file));
-        index_file_delete(&x->file, "mail needs the room on the disk");
+        index_file_delete(&x->file, "its disk space is needed for mail");
     }
     bool enough =
         spare >= INDEXER_MARGIN_BYTES + 2 * x->lost_bytes && !facts->above_watermark && segment_fits(x, facts);
@@ -142,7 +142,7 @@ static void indexer_file_open(struct indexer *x, uint64_t now)
     if (e == OK) {
         backlog_walks_add(x, (struct index_job){.erase = false});
     } else if (e != ERR_SHUTDOWN && !x->failed) {
-        log_warn("index.failed", "the full-text index cannot be made; searches read the mail",
+        log_warn("index.failed", "the full-text index cannot be created; searches scan the messages instead",
                  LOG_SLICE("reason", buf_slice(&why)), LOG_ERR(e));
     }
     x->failed = e != OK;
@@ -175,7 +175,8 @@ static void state_enter(struct indexer *x, bool retried)
 {
     Pb__IndexState state = state_now(x);
     if (state == PB__INDEX_STATE__INDEX_NO_ROOM && x->state != state) {
-        log_warn("index.no_room", "the full-text index has no room to grow; searches read the mail that it lacks");
+        log_warn("index.no_room",
+                 "the full-text index has no space to grow; searches scan the messages that are not indexed");
     }
     metric_set(&metric_growing, state == PB__INDEX_STATE__INDEX_ON);
     metric_set(&metric_file, (int64_t)index_file_bytes(&x->file));
@@ -231,8 +232,8 @@ static void job_end(struct indexer *x, struct index_job *job, enum err e, bool m
 {
     bool broken = e != OK && kv_cache_broken(x->file.kv) != NULL;
     if (e != OK && !broken) {
-        log_warn("index.skipped", "mail could not be indexed; searches read it", LOG_U64("shard", job->shard.v),
-                 LOG_U64("account", job->account.v), LOG_ERR(e));
+        log_warn("index.skipped", "some messages could not be indexed; searches scan them instead",
+                 LOG_U64("shard", job->shard.v), LOG_U64("account", job->account.v), LOG_ERR(e));
         sweep_add(x, job->shard, job->account, 1);
         if (job->asked) {
             outcome_set(x, ERR_NONEMPTY);
@@ -274,7 +275,7 @@ static void round_write(struct indexer *x, struct index_job *job, struct index_w
     x->room_ms = indexer_mono_ms(x) + INDEXER_NO_ROOM_MS;
     x->room = false;
     if (!grows) {
-        index_file_delete(&x->file, "it is too full for deleting from it");
+        index_file_delete(&x->file, "the index is too full to delete entries from it");
     }
     state_enter(x, false);
     job->from = 1; /* a check may have wanted to erase */

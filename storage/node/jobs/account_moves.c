@@ -21,10 +21,13 @@
 #define BATCH_BYTES (2u * 1024 * 1024)
 #define RESULT_BYTES_MAX (64 * 1024)
 
-METRIC_COUNTER_L(metric_done, "pillarbox_account_moves_total", "Accounts that left a shard", "result=\"moved\"");
-METRIC_COUNTER_L(metric_aborted, "pillarbox_account_moves_total", "Accounts that left a shard", "result=\"given up\"");
-METRIC_COUNTER(metric_bytes, "pillarbox_account_move_bytes_total", "Bytes sent to other shards for accounts that move");
-METRIC_HISTOGRAM(metric_fence, "pillarbox_account_move_fence_seconds", "How long an account that moves is not written");
+METRIC_COUNTER_L(metric_done, "pillarbox_account_moves_total",
+                 "Number of account moves to another shard that have ended, by result.", "result=\"moved\"");
+METRIC_COUNTER_L(metric_aborted, "pillarbox_account_moves_total",
+                 "Number of account moves to another shard that have ended, by result.", "result=\"given up\"");
+METRIC_COUNTER(metric_bytes, "pillarbox_account_move_bytes_total", "Bytes sent to other shards to move accounts.");
+METRIC_HISTOGRAM(metric_fence, "pillarbox_account_move_fence_seconds",
+                 "Time for which writes to an account are blocked while it moves to another shard.");
 
 struct account_moves {
     struct worker worker;
@@ -140,7 +143,7 @@ static void record_state(struct move_run *t)
     if (sealed && t->mover.activated && !t->told) {
         uint64_t ms = u64_minus(now, t->fenced_ms);
         metric_observe_us(&metric_fence, ms * 1000);
-        log_info("move.fence", "an account goes on in its new shard", LOG_U64("account", t->mover.account.v),
+        log_info("move.fence", "a moved account is now active in its new shard", LOG_U64("account", t->mover.account.v),
                  LOG_U64("from", t->shard.v), LOG_U64("to", t->row.to), LOG_U64("fence_ms", ms));
         t->told = true;
     }
@@ -150,9 +153,9 @@ static void record_state(struct move_run *t)
 static void record_failure(const struct move_run *t, const struct sent *s)
 {
     if (s->step.status != OK && t->row.state != MOVE_COPYING) {
-        log_info("move.waits", "a step of a move has to be repeated", LOG_U64("account", t->mover.account.v),
-                 LOG_U64("shard", s->request.shard.v), LOG_U64("method", s->request.method),
-                 LOG_ERR(ERR_RECEIVED(s->step.status)));
+        log_info("move.waits", "a step of an account move failed and will be retried",
+                 LOG_U64("account", t->mover.account.v), LOG_U64("shard", s->request.shard.v),
+                 LOG_U64("method", s->request.method), LOG_ERR(ERR_RECEIVED(s->step.status)));
     }
 }
 
@@ -176,12 +179,14 @@ static void log_end(const struct move_run *t)
 {
     if (t->row.state == MOVE_SEALED) {
         metric_inc(&metric_done);
-        log_info("move.done", "an account has moved", LOG_U64("account", t->mover.account.v),
+        log_info("move.done", "an account has moved to another shard", LOG_U64("account", t->mover.account.v),
                  LOG_U64("from", t->shard.v), LOG_U64("to", t->row.to));
     } else {
         metric_inc(&metric_aborted);
-        log_warn("move.given_up", "an account stays where it was: its fence took too long, or it was removed",
-                 LOG_U64("account", t->mover.account.v), LOG_U64("from", t->shard.v), LOG_U64("to", t->row.to));
+        log_warn(
+            "move.given_up",
+            "an account move was abandoned because it blocked writes for too long, or because the account was removed",
+            LOG_U64("account", t->mover.account.v), LOG_U64("from", t->shard.v), LOG_U64("to", t->row.to));
     }
 }
 
@@ -274,7 +279,7 @@ static enum err account_pass(struct account_moves *m, struct shard_id shard, str
 static void retry_log(struct shard_id shard, enum err e)
 {
     if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOTFOUND) {
-        log_warn("move.retry", "moves of accounts wait for the next try", LOG_U64("shard", shard.v), LOG_ERR(e));
+        log_warn("move.retry", "account moves failed and will be retried", LOG_U64("shard", shard.v), LOG_ERR(e));
     }
 }
 

@@ -14,26 +14,32 @@
 #define GAUGES_MS 2000
 #define OFF_MS 10000
 
-METRIC_GAUGE(metric_buckets, "pillarbox_archive_buckets", "How many buckets this node has for the archive");
-METRIC_GAUGE(metric_unreachable, "pillarbox_archive_unreachable", "1 while a bucket of the archive fails this node");
-METRIC_GAUGE(metric_unclaimed, "pillarbox_archive_unclaimed", "1 while this cluster has not claimed its archive");
-METRIC_GAUGE(metric_archive_doubt, "pillarbox_archive_owner_in_doubt",
-             "1 while no pack is deleted because this cluster is a copy, or a copy of it has used the archive");
-METRIC_GAUGE(metric_wrong_buckets, "pillarbox_archive_wrong_buckets",
-             "1 while this node's buckets differ from the cluster's, or lack a pack that it has sampled");
-METRIC_GAUGE(metric_messages, "pillarbox_archive_messages", "Archived messages of the shards that this node leads");
+METRIC_GAUGE(metric_buckets, "pillarbox_archive_buckets", "Number of archive buckets configured on this node.");
+METRIC_GAUGE(metric_unreachable, "pillarbox_archive_unreachable",
+             "1 while this node's requests to an archive bucket are failing.");
+METRIC_GAUGE(metric_unclaimed, "pillarbox_archive_unclaimed", "1 while this cluster has not claimed its archive.");
+METRIC_GAUGE(
+    metric_archive_doubt, "pillarbox_archive_owner_in_doubt",
+    "1 while deletion of packs is suspended, because this cluster is a copy or a copy of it has used the archive.");
+METRIC_GAUGE(
+    metric_wrong_buckets, "pillarbox_archive_wrong_buckets",
+    "1 while this node's archive buckets differ from the cluster's, or lack a pack that this node has spot-checked.");
+METRIC_GAUGE(metric_messages, "pillarbox_archive_messages",
+             "Number of archived messages in the shards that this node leads.");
 METRIC_GAUGE(metric_archive_job_bytes, "pillarbox_archive_bytes",
-             "The size of the packs of the shards that this node leads");
+             "Total size of the archive packs of the shards that this node leads.");
 METRIC_GAUGE(metric_dead, "pillarbox_archive_dead_bytes",
-             "The size of the dead packs of the shards that this node leads");
+             "Total size of the archive packs that no message needs any more, in the shards that this node leads.");
 METRIC_GAUGE(metric_single, "pillarbox_archive_single_packs",
-             "Packs with one sound copy, of the shards that this node leads");
+             "Number of archive packs with only one intact copy, in the shards that this node leads.");
 METRIC_GAUGE(metric_lost, "pillarbox_archive_lost_packs",
-             "Packs without a sound copy, of the shards that this node leads");
-METRIC_COUNTER(metric_uploaded, "pillarbox_archive_packed_bytes_total", "Bytes of the packs that this node has made");
-METRIC_COUNTER(metric_repaired, "pillarbox_archive_repaired_total", "Packs copied from one bucket to the other");
+             "Number of archive packs with no intact copy, in the shards that this node leads.");
+METRIC_COUNTER(metric_uploaded, "pillarbox_archive_packed_bytes_total",
+               "Total size of the archive packs that this node has created.");
+METRIC_COUNTER(metric_repaired, "pillarbox_archive_repaired_total",
+               "Number of packs repaired by copying them from one archive bucket to the other.");
 METRIC_COUNTER(metric_failures, "pillarbox_archive_failures_total",
-               "Failures in packing, checking, recalling and deleting");
+               "Number of failures while packing, checking, recalling or deleting archived mail.");
 
 struct archive_job {
     struct worker worker;
@@ -144,7 +150,7 @@ static void step_log(void *ctx, const struct archiver *x)
     metric_add(&metric_failures, (int64_t)x->report.failures);
     verdict_publish(j);
     if (x->report.reasons[0] != '\0' && (!x->reads_only || j->schedule.sampler.status != OK)) {
-        log_warn("archive.problem", "the archive has met a problem",
+        log_warn("archive.problem", "an archive operation failed",
                  LOG_SLICE("why", slice_trim(slice_str(x->report.reasons))));
     }
 }

@@ -17,9 +17,9 @@
 #define REMOTE_MS 5000 /* a leader that has died is asked again elsewhere well within CROSS_STALL_MS */
 
 METRIC_COUNTER(metric_cross_copies_bytes, "pillarbox_cross_copy_bytes_total",
-               "Bytes sent for COPY and MOVE between accounts");
+               "Bytes sent for COPY and MOVE between accounts.");
 METRIC_COUNTER(metric_retries, "pillarbox_cross_copy_retries_total",
-               "Steps of COPY and MOVE between accounts that had to be repeated");
+               "Number of steps of COPY and MOVE between accounts that had to be retried.");
 
 /* The work on one cross copy. */
 struct run {
@@ -119,7 +119,7 @@ static bool cross_copies_batch_answered(const struct cross_copies *c, struct run
 static void failure_log(struct shard_id shard, enum err e)
 {
     if (e != OK && e != ERR_NOTFOUND && e != ERR_UNAVAILABLE) {
-        log_warn("cross_copy.retry", "a COPY or MOVE between accounts waits for the next try",
+        log_warn("cross_copy.retry", "a COPY or MOVE between accounts failed and will be retried",
                  LOG_U64("shard", shard.v), LOG_ERR(e));
     }
 }

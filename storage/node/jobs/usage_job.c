@@ -246,7 +246,8 @@ static void usage_job_round(struct usage_job *j)
     for (uint32_t i = 0; i < node_n_shards(j->worker.node) && !job_stopping(&j->job); i++) {
         const enum err e = i == DIRECTORY.v ? directory_update(j) : counts_close(j, (struct shard_id){i});
         if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER && e != ERR_CLOSED) {
-            log_warn("usage.update", "usage records will be updated later", LOG_U64("shard", i), LOG_ERR(e));
+            log_warn("usage.update", "cannot update the usage records; it will be retried", LOG_U64("shard", i),
+                     LOG_ERR(e));
         }
     }
 }

@@ -88,7 +88,7 @@ static enum err identity_parse(const char *path, const char *text, struct node_i
     }
     if (level < LEVEL_FIRST || level > LEVEL_NOW) {
         return explain(why, ERR_UNSUPPORTED, path,
-                       "the cluster uses what this program does not know yet: run the newer version again");
+                       "the cluster uses features that this program does not support; run the newer version again");
     }
     if (u128_from_hex(line_value(text, "cluster"), &id.cluster) != OK ||
         slice_u64(line_value(text, "node"), &id.node.v) != OK || id.node.v == 0 ||
@@ -470,8 +470,8 @@ enum err node_dir_open(const char *path, uint32_t shards, struct node_identity *
     TRY(node_dir_read(path, out, why));
     if (out->made && !dir_has(path, "volume.mdb")) {
         return explain(why, ERR_HERE(ERR_CORRUPT), path,
-                       "its store (volume.mdb) is gone, and with it the votes of this node: put it back "
-                       "beside the volume.mdb-* that belong to it, or empty the directory and let the node join anew "
+                       "its store (volume.mdb) is gone, and with it the votes of this node; put it back beside the "
+                       "volume.mdb-* files that belong to it, or empty the directory and let the node rejoin "
                        "(`pillarbox ctl node add --replace`)");
     }
     return OK;

@@ -138,7 +138,8 @@ static void changes_write(struct line common, const Pb__Audit *words, enum err s
     }
     line_add_claim(&common, "verb", words->verb);
     if (words->n_changes == 0 && status == OK) {
-        log_write(LOG_LEVEL_INFO, "audit.step", "a further write of an operator's command", common.fields, common.n);
+        log_write(LOG_LEVEL_INFO, "audit.step", "an operator's command performed an additional write", common.fields,
+                  common.n);
     }
     for (size_t i = 0; i < words->n_changes; i++) {
         struct line l = common;

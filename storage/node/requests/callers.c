@@ -21,7 +21,7 @@
 #define GRANT_ARENA_BYTES (16 * 1024 * 1024)
 
 METRIC_COUNTER(metric_refused, "pillarbox_rpc_forbidden_total",
-               "Requests that were refused because their kind of caller has no right to them");
+               "Number of RPC requests refused because that kind of caller is not allowed to make them.");
 
 /* Operators without a CA of their own have the same certificates as frontends. */
 static bool is_frontend(const struct callers *c, const struct rpc_request *r)
@@ -53,15 +53,15 @@ static bool is_frontend_as_node(const struct rpc_request *r)
 static const char *refusal_text(enum rpc_caller caller)
 {
     if (caller == RPC_CALLER_MX) {
-        return "an MX frontend asked for what receiving does not need";
+        return "refused a request that an MX frontend does not need for receiving mail";
     }
     if (caller == RPC_CALLER_RELAY) {
-        return "a relay asked for what sending does not need";
+        return "refused a request that a relay does not need for sending mail";
     }
     if (caller == RPC_CALLER_API) {
-        return "the API asked for what only operators may";
+        return "refused a request from the API that only operators may make";
     }
-    return "a frontend asked for what only operators may";
+    return "refused a request from a frontend that only operators may make";
 }
 
 /* Logs one refusal a second at most: a frontend that keeps asking must not fill the disk. */

@@ -11,7 +11,8 @@
 
 #define WAITING_MAX 8192
 
-METRIC_GAUGE(metric_waiting, "pillarbox_storage_reads_asking", "Reads waiting for a majority to confirm the leader");
+METRIC_GAUGE(metric_waiting, "pillarbox_storage_reads_asking",
+             "Number of reads waiting for a majority to confirm that this node is still the leader.");
 
 struct linear {
     struct propose_unconfirmed unconfirmed; /* first */

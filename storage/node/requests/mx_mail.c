@@ -22,7 +22,8 @@
 #define LOG_PAUSE_MS 1000
 
 #define METRIC_REFUSED(var, labels)                                                                                    \
-    METRIC_COUNTER_L(var, "pillarbox_mx_mail_refused_total", "Mail of MX frontends that storage has not queued", labels)
+    METRIC_COUNTER_L(var, "pillarbox_mx_mail_refused_total",                                                           \
+                     "Number of messages from MX frontends that storage refused to queue, by reason.", labels)
 METRIC_REFUSED(metric_no_rule, "reason=\"no_rule\"");
 METRIC_REFUSED(metric_rate, "reason=\"rate\"");
 
@@ -118,7 +119,7 @@ static void note_refusal(struct mx_mail *x, const Pb__QueueMessage *m, enum err 
     metric_add(&metric_rate, e == ERR_THROTTLED);
     if ((e == ERR_STALE || e == ERR_THROTTLED) && now_ms >= x->next_log_ms) {
         x->next_log_ms = now_ms + LOG_PAUSE_MS;
-        log_warn("mx.mail_refused", "mail of an MX frontend was not queued", LOG_STR("id", m->id),
+        log_warn("mx.mail_refused", "a message from an MX frontend was not queued", LOG_STR("id", m->id),
                  LOG_STR("originator", m->originator),
                  LOG_STR("why", e == ERR_STALE ? "no forward or rule asks for it" : "a key limits.mx_* is exceeded"));
     }

@@ -26,7 +26,8 @@
 
 #define LEVEL_KEEP 2 /* of the cluster: its nodes know entry_head.keep */
 
-METRIC_COUNTER(metric_expired, "pillarbox_rpc_expired_total", "Writes refused because they were issued too long ago");
+METRIC_COUNTER(metric_expired, "pillarbox_rpc_expired_total",
+               "Number of writes refused because they were issued too long ago.");
 
 struct proposer {
     const struct node_common *node;

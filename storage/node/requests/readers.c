@@ -38,15 +38,18 @@
 #define META_BYTES_MAX (RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES)
 
 METRIC_HISTOGRAM(metric_read, "pillarbox_storage_read_seconds",
-                 "Time to answer a read, waiting in the queue not counted");
-METRIC_GAUGE(metric_queue, "pillarbox_storage_read_queue", "Reads waiting for a reader");
+                 "Time to answer a read request, excluding the time spent in the queue.");
+METRIC_GAUGE(metric_queue, "pillarbox_storage_read_queue", "Number of read requests waiting for a reader thread.");
 
-METRIC_COUNTER(metric_cold, "pillarbox_archive_read_failures_total", "Reads that could not get an archived attachment");
+METRIC_COUNTER(metric_cold, "pillarbox_archive_read_failures_total",
+               "Number of reads that failed to fetch an archived attachment.");
 
 METRIC_COUNTER_L(metric_replica_answered, "pillarbox_directory_replica_reads_total",
-                 "Reads of the directory that asked this replica instead of the leader", "result=\"answered\"");
+                 "Number of directory reads sent to this replica instead of the leader, by result.",
+                 "result=\"answered\"");
 METRIC_COUNTER_L(metric_replica_declined, "pillarbox_directory_replica_reads_total",
-                 "Reads of the directory that asked this replica instead of the leader", "result=\"declined\"");
+                 "Number of directory reads sent to this replica instead of the leader, by result.",
+                 "result=\"declined\"");
 
 struct readers {
     const struct node_common *node;

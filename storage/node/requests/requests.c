@@ -7,8 +7,10 @@
 #include "storage/method/method.h"
 #include "storage/node/cluster/node_table.h"
 
-METRIC_COUNTER_L(metric_reads, "pillarbox_rpc_requests_total", "RPC requests received", "kind=\"read\"");
-METRIC_COUNTER_L(metric_writes, "pillarbox_rpc_requests_total", "RPC requests received", "kind=\"write\"");
+METRIC_COUNTER_L(metric_reads, "pillarbox_rpc_requests_total", "Number of RPC requests received, by kind.",
+                 "kind=\"read\"");
+METRIC_COUNTER_L(metric_writes, "pillarbox_rpc_requests_total", "Number of RPC requests received, by kind.",
+                 "kind=\"write\"");
 
 enum err requests_open(struct requests *r, const struct requests_config *cfg)
 {

@@ -25,11 +25,13 @@
 #define SPREAD_SHARE 8 /* the nodes' intervals differ by up to this share */
 
 METRIC_GAUGE(metric_age, "pillarbox_scrub_age_seconds",
-             "Time since the scrub's last complete pass, or since the node's first start");
+             "Time since the last complete scrub pass, or since the node's first start if there has been none.");
 METRIC_GAUGE(metric_interval, "pillarbox_scrub_interval_seconds",
-             "Time between passes of the scrub (storage.scrub_interval); 0: by hand");
-METRIC_GAUGE(metric_pass, "pillarbox_scrub_pass_bytes", "Bytes read by the scrub's pass that is under way, or 0");
-METRIC_GAUGE(metric_rate, "pillarbox_scrub_rate_bytes", "Bytes per second that the scrub reads during a pass, at most");
+             "Time between scrub passes (storage.scrub_interval). 0 means that passes are only started manually.");
+METRIC_GAUGE(metric_pass, "pillarbox_scrub_pass_bytes",
+             "Bytes read so far by the current scrub pass. 0 if no pass is running.");
+METRIC_GAUGE(metric_rate, "pillarbox_scrub_rate_bytes",
+             "Maximum number of bytes per second that the scrub reads during a pass.");
 
 struct scrub {
     const struct node_common *node;
@@ -100,8 +102,8 @@ static void pass_advance(struct scrub *s)
         state->complete_ms = state->last.ended_ms;
     }
     pass_replace(s, 0);
-    log_info("scrub.done", "all replicas of this node have been read", LOG_U64("bytes", state->last.bytes),
-             LOG_U64("found", state->last.found),
+    log_info("scrub.done", "the scrub has finished checking all replicas of this node",
+             LOG_U64("bytes", state->last.bytes), LOG_U64("found", state->last.found),
              LOG_U64("took_s", u64_minus(state->last.ended_ms, state->last.started_ms) / 1000));
 }
 
@@ -110,7 +112,7 @@ void scrub_pass_begin(struct scrub *s)
     pthread_mutex_lock(&s->lock);
     pass_replace(s, scrub_wall_ms(s));
     pthread_mutex_unlock(&s->lock);
-    log_info("scrub.begun", "all replicas of this node are read and checked");
+    log_info("scrub.begun", "the scrub has started checking all replicas of this node");
     job_wake(&s->job);
 }
 
@@ -410,7 +412,7 @@ enum err scrub_new(const struct node_common *n, const struct node_config *cfg, s
         position_load(s);
         s->save_ms = UINT64_MAX;
     } else if (e != ERR_NOTFOUND) {
-        log_warn("scrub.file", "node.scrub cannot be used, so a pass begins now", LOG_ERR(e));
+        log_warn("scrub.file", "node.scrub cannot be used, so a new scrub pass starts now", LOG_ERR(e));
         pass_replace(s, scrub_wall_ms(s));
     }
     memcpy(s->damaged, s->was_damaged, sizeof(s->damaged));

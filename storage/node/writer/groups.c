@@ -28,10 +28,11 @@ _Static_assert(DIR_NODES_FEW_MAX <= RAFT_SERVERS_MAX && DIR_DIRECTORY_REPLICAS_M
                "the directory's replicas fit into a group");
 
 METRIC_GAUGE(metric_settled, "pillarbox_shards_settled",
-             "Shards led by this node whose group is as it should be, all replicas up and caught up");
-METRIC_GAUGE(metric_voters, "pillarbox_shards_voters", "Voters of the shards led by this node");
+             "Number of shards led by this node that have their intended replicas, all of them up and caught up.");
+METRIC_GAUGE(metric_voters, "pillarbox_shards_voters",
+             "Total number of voting replicas in the shards that this node leads.");
 METRIC_GAUGE(metric_one_host, "pillarbox_shards_sharing_host",
-             "Shards led by this node that have two replicas on one host");
+             "Number of shards led by this node that have two replicas on one host.");
 
 /* What the last run found of a shard, for other threads. */
 struct seen {
@@ -216,8 +217,8 @@ static void change_group(struct groups *g, struct shard_id shard, const struct p
     enum err e = volume_change(g->node->volume, shard, step->servers, step->n_servers);
     g->changes += e == OK;
     if (e != OK && e != ERR_LOCKED) {
-        log_warn("placement.refused", "a group cannot change; it will be tried again", LOG_U64("shard", shard.v),
-                 LOG_U64("servers", step->n_servers), LOG_ERR(e));
+        log_warn("placement.refused", "cannot change the shard's Raft membership; it will be tried again",
+                 LOG_U64("shard", shard.v), LOG_U64("servers", step->n_servers), LOG_ERR(e));
     }
 }
 
@@ -229,8 +230,8 @@ static void transfer_lead(struct groups *g, struct shard_id shard, struct node_i
     g->transfer_ms[shard.v] = now_ms + TRANSFER_MS;
     g->transfers++;
     enum err e = volume_transfer(g->node->volume, shard, to);
-    log_debug("placement.transfer", "leadership is handed over", LOG_U64("shard", shard.v), LOG_U64("to", to.v),
-              LOG_ERR(e));
+    log_debug("placement.transfer", "transferring leadership of a shard", LOG_U64("shard", shard.v),
+              LOG_U64("to", to.v), LOG_ERR(e));
 }
 
 static void run_group(struct groups *g, struct shard_id shard, uint64_t now_ms)
@@ -282,7 +283,7 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
     }
     check_silence(g, due_ms, now_ms);
     if (g->changes > 0) {
-        log_info("placement.change", "groups of shards led here take their next step to what the node table wants",
+        log_info("placement.change", "changing the Raft membership of shards led by this node to match the node table",
                  LOG_U64("groups", g->changes));
     }
     metric_set(&metric_settled, g->settled);

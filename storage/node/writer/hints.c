@@ -14,7 +14,7 @@
 #define GAP_MS_MAX 5
 #define QUIET_MS (RPC_HINT_QUIET_S * 1000)
 
-METRIC_GAUGE(metric_led, "pillarbox_shards_led", "Shards that this node leads, the directory included");
+METRIC_GAUGE(metric_led, "pillarbox_shards_led", "Number of shards that this node leads, including the directory.");
 
 struct hinted {
     uint64_t seq;
@@ -103,7 +103,7 @@ static void leadership_check(struct hints *h)
         led += leads;
     }
     if (led != h->led) {
-        log_info("shards.led", "this node leads another number of shards", LOG_U64("leads", (uint64_t)led),
+        log_info("shards.led", "the number of shards that this node leads has changed", LOG_U64("leads", (uint64_t)led),
                  LOG_U64("before", (uint64_t)h->led), LOG_U64("of", node_n_shards(h->node)));
         h->led = led;
     }

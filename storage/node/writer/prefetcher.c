@@ -20,12 +20,14 @@
 #define RUNS_MAX 1024
 #define COUNT_US 4000 /* between looks at the writer's misses, each of which is a system call */
 
-METRIC_COUNTER(metric_writer_misses, "pillarbox_store_writer_misses_total",
-               "Pages that the writer had to read from the disk; all writes wait for each");
+METRIC_COUNTER(
+    metric_writer_misses, "pillarbox_store_writer_misses_total",
+    "Number of pages that the writer thread had to read from disk itself. Each such read delays all writes.");
 METRIC_COUNTER(metric_prefetch_misses, "pillarbox_store_prefetch_misses_total",
-               "Pages that other threads have read from the disk for the writer");
-METRIC_COUNTER(metric_dry_runs, "pillarbox_store_dry_runs_total",
-               "Dry runs that other threads have made for the writer");
+               "Number of pages that other threads have prefetched from disk for the writer thread.");
+METRIC_COUNTER(
+    metric_dry_runs, "pillarbox_store_dry_runs_total",
+    "Number of dry runs of writes that other threads have performed to prefetch pages for the writer thread.");
 
 /* What a thread has taken: one of the two. */
 struct work {

@@ -6,14 +6,16 @@
 #include "storage/apply/failover/failover_row.h"
 
 METRIC_GAUGE(metric_restoring, "pillarbox_cluster_restoring",
-             "1 while a backup is being restored into the cluster, which serves nobody then");
+             "1 while a backup is being restored into the cluster. The cluster serves no clients during that time.");
 METRIC_GAUGE(metric_lag, "pillarbox_standby_site_lag_seconds",
-             "How much mail a standby site lacks, as a time; -1 until its first load is complete; 0 in other clusters");
+             "How far a standby site is behind the cluster that it follows. -1 until its first load is complete, and 0 "
+             "in other clusters.");
 METRIC_GAUGE(metric_lag_max, "pillarbox_standby_site_lag_max_seconds",
-             "The --lag-max of a standby site; 0 in other clusters");
+             "Value of --lag-max on a standby site. 0 in other clusters.");
 METRIC_GAUGE(metric_replaced, "pillarbox_cluster_replaced",
-             "1 once the cluster has learned that a standby site was promoted in its place");
-METRIC_GAUGE(metric_drill, "pillarbox_cluster_drill", "1 in a standby site that serves as a drill");
+             "1 once the cluster has learned that a standby site was promoted to replace it.");
+METRIC_GAUGE(metric_drill, "pillarbox_cluster_drill",
+             "1 on a standby site that is serving clients as a failover drill.");
 
 static void failover_export(const struct node_common *n, const struct dir_cluster *c)
 {
@@ -59,7 +61,7 @@ bool restores_skip(const struct node_common *n, struct shard_id shard)
 {
     enum err e = skip_step(n, shard);
     if (e != OK && e != ERR_LOCKED && e != ERR_NOT_LEADER) {
-        log_warn("restore.skip", "a shard's log cannot go on above the backup's indexes; it will be tried again",
+        log_warn("restore.skip", "cannot advance a shard's log past the backup's indexes; it will be tried again",
                  LOG_U64("shard", shard.v), LOG_ERR(e));
     }
     return e != OK;

@@ -8,25 +8,35 @@
 
 #define CHECK_MS 5000
 
-METRIC_GAUGE(metric_map, "pillarbox_store_map_bytes", "Upper bound of the store: its file system, or storage.map_size");
-METRIC_GAUGE(metric_file, "pillarbox_store_file_bytes", "Size of the store's file");
-METRIC_GAUGE(metric_used, "pillarbox_store_used_bytes", "Bytes of the file in use; the rest is used again");
-METRIC_GAUGE(metric_disk, "pillarbox_store_disk_free_bytes", "Free bytes of the file system that holds the store");
-METRIC_GAUGE(metric_free, "pillarbox_store_free_bytes", "Bytes that the store can still take, the reserve included");
-METRIC_GAUGE(metric_full, "pillarbox_store_full", "1: less than storage.reserve is left, mail is refused");
-METRIC_GAUGE(metric_refusals, "pillarbox_store_full_refusals", "Writes refused since the start for want of space");
-METRIC_GAUGE(metric_commits, "pillarbox_store_commits", "Synced commits since the start");
-METRIC_GAUGE(metric_entries, "pillarbox_store_entries", "Log entries stored and applied since the start");
+METRIC_GAUGE(metric_map, "pillarbox_store_map_bytes",
+             "Maximum size of the store: the size of its file system, or storage.map_size.");
+METRIC_GAUGE(metric_file, "pillarbox_store_file_bytes", "Size of the store's file.");
+METRIC_GAUGE(metric_used, "pillarbox_store_used_bytes",
+             "Bytes of the store's file that are in use. The rest of the file is reused for new data.");
+METRIC_GAUGE(metric_disk, "pillarbox_store_disk_free_bytes", "Free space on the file system that holds the store.");
+METRIC_GAUGE(metric_free, "pillarbox_store_free_bytes",
+             "Bytes that can still be added to the store, including the reserve.");
+METRIC_GAUGE(metric_full, "pillarbox_store_full",
+             "1 while less than storage.reserve is free and mail is therefore refused.");
+METRIC_GAUGE(metric_refusals, "pillarbox_store_full_refusals",
+             "Number of writes refused for lack of space since the process started.");
+METRIC_GAUGE(metric_commits, "pillarbox_store_commits", "Number of commits synced to disk since the process started.");
+METRIC_GAUGE(metric_entries, "pillarbox_store_entries",
+             "Number of log entries stored and applied since the process started.");
 METRIC_GAUGE(metric_elections, "pillarbox_elections",
-             "Elections begun here since the start, also those that the other voters refuse");
-METRIC_GAUGE(metric_copied, "pillarbox_copy_sent_bytes", "Bytes sent of copies of replicas since the start");
-METRIC_GAUGE(metric_caught_up, "pillarbox_catch_up_sent_bytes", "Bytes sent from logs to replicas that were behind");
+             "Number of elections that this node has begun since the process started, including those that the other "
+             "voters rejected.");
+METRIC_GAUGE(metric_copied, "pillarbox_copy_sent_bytes",
+             "Bytes sent to copy whole replicas to other nodes since the process started.");
+METRIC_GAUGE(metric_caught_up, "pillarbox_catch_up_sent_bytes",
+             "Bytes of log entries sent to replicas that were behind.");
 METRIC_GAUGE(metric_log, "pillarbox_store_log_bytes",
-             "Approximate space used by the shards' logs, deleted mail included");
-METRIC_GAUGE(metric_log_cut, "pillarbox_store_logs_cut", "1: room is short, logs end before storage.log_retention");
-METRIC_GAUGE(metric_shards, "pillarbox_shards", "Shards of the cluster, the directory included");
+             "Approximate space used by the shards' logs, including deleted mail.");
+METRIC_GAUGE(metric_log_cut, "pillarbox_store_logs_cut",
+             "1 while logs are trimmed earlier than storage.log_retention because disk space is low.");
+METRIC_GAUGE(metric_shards, "pillarbox_shards", "Number of shards in the cluster, including the directory.");
 METRIC_DURATION(metric_longest_turn, "pillarbox_storage_longest_turn_cpu_seconds",
-                "The most CPU time that one turn of the writer has taken since the start");
+                "Longest CPU time that one iteration of the writer thread's loop has taken since the process started.");
 
 static void turn_count(const struct node_common *n, const struct volume_stats *v)
 {

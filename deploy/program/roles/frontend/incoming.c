@@ -26,13 +26,14 @@ static bool is_host_name(struct slice name)
 static enum err host_names_check(const struct config *c, struct buf *why)
 {
     if (c->smtp_authserv_id[0] != '\0' && !is_host_name(slice_str(c->smtp_authserv_id))) {
-        return EXPLAIN(why, ERR_INVAL, "smtp.authserv_id: '%s' is no host name", c->smtp_authserv_id);
+        return EXPLAIN(why, ERR_INVAL, "smtp.authserv_id: '%s' is not a valid host name", c->smtp_authserv_id);
     }
     for (struct slice rest = slice_str(c->smtp_trusted_sealers); rest.n > 0;) {
         struct slice domain = piece_take(&rest, ',');
         if (!is_host_name(domain)) {
             return EXPLAIN(why, ERR_INVAL,
-                           "smtp.trusted_sealers: '%.*s' is no domain as DNS spells it; put commas between several",
+                           "smtp.trusted_sealers: '%.*s' is not a valid domain in ASCII form; separate several domains "
+                           "with commas",
                            (int)domain.n, (const char *)domain.p);
         }
     }
@@ -75,8 +76,9 @@ static struct spool_place spool_place_of(const struct config *c)
         return (struct spool_place){.folder = c->smtp_spool_dir, .bytes_max = c->smtp_spool_bytes};
     }
     if (receives) {
-        log_warn("smtp.spool", "large mail waits in memory until it is judged", LOG_SLICE("why", buf_slice(&why)),
-                 LOG_STR("remedy", "set smtp.spool_dir to a folder that can be written"));
+        log_warn("smtp.spool",
+                 "cannot use the spool directory, so large messages are kept in memory while they are checked",
+                 LOG_SLICE("why", buf_slice(&why)), LOG_STR("remedy", "set smtp.spool_dir to a writable directory"));
     }
     return (struct spool_place){.bytes_max = u64_max(c->smtp_body_budget_bytes / 2, c->message_bytes_max)};
 }

@@ -14,8 +14,10 @@ static enum err key_parse(const struct config *c, struct detail_delimiters *out,
 {
     const char *text = c->smtp_recipient_delimiter;
     if (detail_delimiters_parse(strcmp(text, "none") == 0 ? "" : text, out) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "smtp.recipient_delimiter: give some of %s with nothing between them, or none",
-                       DETAIL_POSSIBLE_DELIMITERS);
+        return EXPLAIN(
+            why, ERR_INVAL,
+            "smtp.recipient_delimiter: the value must be one or more of the characters %s without separators, or none",
+            DETAIL_POSSIBLE_DELIMITERS);
     }
     return OK;
 }
@@ -58,7 +60,8 @@ static enum err delimiters_follow(struct recipient_delimiter *r)
 {
     for (unsigned n = 0; !backend_ready(r->backend) || delimiters_compare(r) != OK; n++) {
         if (n == FOLLOW_QUIET_TRIES) {
-            log_warn("delimiter.differs", "no frontend has written this smtp.recipient_delimiter to the directory");
+            log_warn("delimiter.differs",
+                     "no frontend has stored this smtp.recipient_delimiter in the cluster's directory");
         }
         TRY(job_sleep(&r->job, RETRY_MS));
     }
@@ -81,14 +84,15 @@ static enum err delimiters_publish(struct recipient_delimiter *r)
         TRY(job_sleep(&r->job, WAIT_MS));
     }
     for (enum err e = delimiters_write(r); e != OK; e = delimiters_write(r)) {
-        log_warn("delimiter.not_written", "smtp.recipient_delimiter is not in the directory yet", LOG_ERR(e));
+        log_warn("delimiter.not_written",
+                 "cannot store smtp.recipient_delimiter in the cluster's directory yet; retrying", LOG_ERR(e));
         __atomic_store_n(&r->pending, false, __ATOMIC_RELEASE);
         do {
             TRY(job_sleep(&r->job, RETRY_MS));
         } while (!backend_has(r->backend, FEATURE_DELIMITERS));
     }
     backend_delimiters_await(r->backend, NULL);
-    log_info("delimiter.written", "smtp.recipient_delimiter is in the directory",
+    log_info("delimiter.written", "smtp.recipient_delimiter is stored in the cluster's directory",
              LOG_STR("delimiters", r->wanted.text));
     __atomic_store_n(&r->pending, false, __ATOMIC_RELEASE);
     return OK;

@@ -64,7 +64,8 @@ static enum err host_describe(const struct config *c, struct relay_host_config *
 {
     if (!queue_relay_host_fits(c->relay_pod_name, c->relay_pod_uid, c->relay_pod_namespace)) {
         return EXPLAIN(why, ERR_INVAL,
-                       "relay.pod_name may have %d characters, and relay.pod_uid and relay.pod_namespace %d each",
+                       "relay.pod_name must be at most %d characters long, and relay.pod_uid and relay.pod_namespace "
+                       "at most %d each",
                        QUEUE_RELAY_NAME_BYTES_MAX, QUEUE_POD_LABEL_BYTES_MAX);
     }
     if (c->relay_pod_name[0] == '\0') {

@@ -32,13 +32,16 @@ struct proof_watch {
 static void proof_log(const Pb__HostedDomain *d, uint64_t claimant, const char *why)
 {
     if (why != NULL) {
-        log_warn("domain.proof_failed", "DNS has proven a pending domain, which cannot be changed yet",
+        log_warn("domain.proof_failed",
+                 "the ownership of a pending domain was proven in DNS, but the domain cannot be updated yet",
                  LOG_STR("domain", d->name), LOG_STR("why", why));
     } else if (claimant != 0) {
-        log_info("domain.yielded", "another tenant has proven a pending domain, whose names were renamed aside",
-                 LOG_STR("domain", d->name), LOG_STR("former_tenant", d->tenant_name));
+        log_info(
+            "domain.yielded",
+            "another tenant has proven that it owns a pending domain; the former tenant's addresses in it were renamed",
+            LOG_STR("domain", d->name), LOG_STR("former_tenant", d->tenant_name));
     } else {
-        log_info("domain.proven", "DNS has proven a pending domain", LOG_STR("domain", d->name),
+        log_info("domain.proven", "the ownership of a pending domain was proven in DNS", LOG_STR("domain", d->name),
                  LOG_STR("tenant", d->tenant_name));
     }
 }
@@ -95,7 +98,7 @@ static void proofs_look(struct proof_watch *w)
     }
     clients_close(w);
     if (e != OK && !job_stopping(&w->job)) {
-        log_warn("domain.proofs_unread", "the proofs of pending domains could not be looked for",
+        log_warn("domain.proofs_unread", "cannot check the ownership proofs of pending domains",
                  LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }
 }

@@ -38,12 +38,13 @@ static bool pod_is_dead(const void *ctx, const char *pod_namespace, const char *
     const char *end = NULL;
     SCOPED_BUF(why, WHY_BYTES_MAX);
     if (pod_ask(ctx, &pod, uid, stopped, &end, &why) != OK && !__atomic_load_n(stopped, __ATOMIC_ACQUIRE)) {
-        log_warn("queue.pod_unknown", "a relay is silent, and Kubernetes does not say whether its pod is dead",
+        log_warn("queue.pod_unknown",
+                 "a relay has stopped responding, and its pod's state cannot be read from Kubernetes",
                  LOG_STR("pod", name), LOG_SLICE("why", buf_slice(&why)));
     }
     if (end != NULL) {
-        log_info("queue.pod_dead", "the pod of a silent relay is dead; other relays get its mail", LOG_STR("pod", name),
-                 LOG_STR("why", end));
+        log_info("queue.pod_dead", "the pod of an unresponsive relay is dead; its mail is reassigned to other relays",
+                 LOG_STR("pod", name), LOG_STR("why", end));
     }
     return end != NULL;
 }

@@ -19,7 +19,7 @@
 #define TEXT_BYTES_MAX 4096
 
 METRIC_GAUGE(metric_read, "pillarbox_kubernetes_node_read",
-             "1 if the last attempt to read the zone from this machine's Node succeeded");
+             "1 if the last attempt to read the zone from this machine's Kubernetes Node object succeeded.");
 
 struct zone_watch {
     const struct config *cfg;
@@ -43,7 +43,7 @@ static enum err zone_read(struct zone_watch *w, char out[DIR_NODE_ADDRESS_BYTES_
     TRY(kubernetes_get(w->cfg, &node, &w->job.stopping, &body, why));
     TRY(kubernetes_node_parse(buf_slice(&body), out, DIR_NODE_ADDRESS_BYTES_MAX + 1, why));
     if (dir_node_address_check(out) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "the label " KUBERNETES_ZONE_LABEL " is no name of a zone");
+        return EXPLAIN(why, ERR_INVAL, "the label " KUBERNETES_ZONE_LABEL " is not a valid zone name");
     }
     return OK;
 }
@@ -51,8 +51,8 @@ static enum err zone_read(struct zone_watch *w, char out[DIR_NODE_ADDRESS_BYTES_
 static void zone_take(struct zone_watch *w, const char *zone)
 {
     if (!w->known || w->failed != OK || strcmp(w->zone, zone) != 0) {
-        log_info("kubernetes.zone", "this machine's zone was read from its Node", LOG_STR("host", w->cfg->cluster_host),
-                 LOG_STR("zone", zone));
+        log_info("kubernetes.zone", "this machine's zone was read from its Kubernetes Node object",
+                 LOG_STR("host", w->cfg->cluster_host), LOG_STR("zone", zone));
     }
     w->known = true;
     snprintf(w->zone, sizeof(w->zone), "%s", zone);
@@ -67,7 +67,8 @@ static uint64_t zone_look(struct zone_watch *w)
     if (e == OK) {
         zone_take(w, zone);
     } else if (e != w->failed && !job_stopping(&w->job)) {
-        log_warn("kubernetes.node_unread", "this machine's Node cannot be read; the node's zone stays as it is",
+        log_warn("kubernetes.node_unread",
+                 "cannot read this machine's Kubernetes Node object; the storage node's zone is unchanged",
                  LOG_STR("host", w->cfg->cluster_host), LOG_SLICE("why", buf_slice(&why)));
     }
     w->failed = e;

@@ -6,18 +6,23 @@
 
 #define LINES_MAX 16 /* a round; further moves are counted by reason */
 
-METRIC_COUNTER_L(metric_replicas, "pillarbox_balance_moves_total", "Moves that the planner has begun on this node",
+METRIC_COUNTER_L(metric_replicas, "pillarbox_balance_moves_total",
+                 "Number of replica moves and leadership moves that the balancer has started on this node.",
                  "what=\"replica\"");
-METRIC_COUNTER_L(metric_leaders, "pillarbox_balance_moves_total", "Moves that the planner has begun on this node",
+METRIC_COUNTER_L(metric_leaders, "pillarbox_balance_moves_total",
+                 "Number of replica moves and leadership moves that the balancer has started on this node.",
                  "what=\"leader\"");
 METRIC_GAUGE(metric_pending, "pillarbox_balance_moves_pending",
-             "At the directory's leader: moves under way or planned");
+             "Number of balancing moves in progress or planned. Reported by the directory's leader.");
 METRIC_GAUGE(metric_blocked, "pillarbox_balance_blocked",
-             "At the directory's leader: 1 if a replica finds no room, or fill or leaders cannot be evened out");
-METRIC_GAUGE(metric_stopped, "pillarbox_balance_stopped", "At the directory's leader: 1 after `ctl balance stop`");
-METRIC_GAUGE(metric_used, "pillarbox_cluster_used_bytes", "At the directory's leader: bytes in use in all stores");
+             "1 if no node has space for a replica, or if disk usage or leadership cannot be balanced. Reported by the "
+             "directory's leader.");
+METRIC_GAUGE(metric_stopped, "pillarbox_balance_stopped",
+             "1 while balancing is stopped by `ctl balance stop`. Reported by the directory's leader.");
+METRIC_GAUGE(metric_used, "pillarbox_cluster_used_bytes",
+             "Bytes in use in the stores of all nodes. Reported by the directory's leader.");
 METRIC_GAUGE(metric_capacity, "pillarbox_cluster_capacity_bytes",
-             "At the directory's leader: bytes that all stores can hold");
+             "Total capacity of the stores of all nodes. Reported by the directory's leader.");
 
 static void gauges_set(const Pb__ReadBalanceResult *o, bool blocked)
 {
@@ -53,14 +58,14 @@ void balance_log_moves(const struct round *r)
             further[m->reason]++;
             continue;
         }
-        log_info("balance.move", "a move begins", LOG_STR("what", m->leader ? "leader" : "replica"),
+        log_info("balance.move", "the balancer has started a move", LOG_STR("what", m->leader ? "leader" : "replica"),
                  LOG_U64("shard", m->shard), LOG_U64("from", m->from), LOG_U64("to", m->to), LOG_U64("bytes", m->bytes),
                  LOG_STR("reason", balance_reason_words(m->reason).name));
     }
     for (unsigned reason = 0; reason <= PB__MOVE_REASON__MOVE_LOAD; reason++) {
         if (further[reason] > 0) {
-            log_info("balance.moves", "further moves begin", LOG_U64("moves", further[reason]),
-                     LOG_STR("reason", balance_reason_words(reason).name));
+            log_info("balance.moves", "the balancer has started further moves that are not logged individually",
+                     LOG_U64("moves", further[reason]), LOG_STR("reason", balance_reason_words(reason).name));
         }
     }
 }
@@ -83,12 +88,12 @@ void balance_log_state(struct balance_log *l, const Pb__ReadBalanceResult *overv
         obstacles |= 1u << o->what;
         if ((l->obstacles & 1u << o->what) == 0) {
             const struct balance_words words = balance_obstacle_words(o->what);
-            log_warn("balance.blocked", "the cluster cannot be evened out", LOG_STR("reason", words.name),
+            log_warn("balance.blocked", "the cluster cannot be balanced", LOG_STR("reason", words.name),
                      LOG_STR("why", words.text), LOG_U64("node", o->node), LOG_U64("shard", o->shard));
         }
     }
     if (l->moves && overview->all_moves == 0 && !overview->busy) {
-        log_info("balance.done", "no move is under way or planned");
+        log_info("balance.done", "no balancing move is in progress or planned");
         l->moves = false;
     }
     l->moves = l->moves || overview->all_moves > 0;

@@ -61,7 +61,7 @@ static void planner_follow_lead(struct balancer *b)
     b->planner = NULL;
     b->input.n_shards = 0;
     if (term != 0 && planner_new(&b->planner) != OK) {
-        log_warn("balance.failed", "the planner will be tried again", LOG_ERR(ERR_NOMEM));
+        log_warn("balance.failed", "the balance planner could not be started; it will be retried", LOG_ERR(ERR_NOMEM));
     }
     pthread_mutex_unlock(&b->planning);
     b->term = term;
@@ -181,7 +181,7 @@ static void round_run(struct balancer *b, uint64_t now_ms)
     enum err e = planner_run(b->planner, &b->input, &b->round);
     pthread_mutex_unlock(&b->planning);
     if (e != OK) {
-        log_warn("balance.failed", "the planner will be tried again", LOG_ERR(e));
+        log_warn("balance.failed", "the balance planner failed; it will be retried", LOG_ERR(e));
         return;
     }
     writer_planner_rests(b->writer, b->round->overview.busy ? WRITER_PLANNER_BUSY : b->source.generation);

@@ -7,13 +7,14 @@
 
 #define REDUNDANT(var, over)                                                                                           \
     METRIC_GAUGE_L(var, "pillarbox_cluster_redundant",                                                                 \
-                   "At the directory's leader: 1 if there are several of these, and shards have several voters",       \
+                   "1 if the cluster spans several zones or hosts, as the label says, and shards have several "        \
+                   "voters. Reported by the directory's leader.",                                                      \
                    "over=\"" over "\"")
 
 METRIC_TOP(metric_zones, "pillarbox_zone_shards_at_risk",
-           "At the directory's leader: shards that the loss of the zone would stop", "zone");
+           "Number of shards that would stop if the zone were lost. Reported by the directory's leader.", "zone");
 METRIC_TOP(metric_hosts, "pillarbox_host_shards_at_risk",
-           "At the directory's leader: shards that the loss of the host would stop", "host");
+           "Number of shards that would stop if the host were lost. Reported by the directory's leader.", "host");
 REDUNDANT(metric_over_zones, "zones");
 REDUNDANT(metric_over_hosts, "hosts");
 

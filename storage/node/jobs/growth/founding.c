@@ -8,7 +8,8 @@
 #include "storage/node/jobs/balancer/balancer.h"
 #include "storage/node/jobs/propose_wait.h"
 
-METRIC_GAUGE(metric_adding, "pillarbox_shards_adding", "Added shards that do not serve yet, at the directory's leader");
+METRIC_GAUGE(metric_adding, "pillarbox_shards_adding",
+             "Number of newly added shards that are not serving yet. Reported by the directory's leader.");
 
 static const struct shard_id directory = {0};
 
@@ -54,7 +55,7 @@ static void led_ones_announce(const struct worker *by, const struct dir_cluster 
         }
     }
     if (op_propose(by, &op)) {
-        log_info("shard.founded", "the groups of added shards have a leader", LOG_U64("first", op.groups[0].shard),
+        log_info("shard.founded", "newly added shards have elected their leaders", LOG_U64("first", op.groups[0].shard),
                  LOG_U64("shards", op.n));
     }
 }
@@ -134,7 +135,7 @@ static void voters_name(const struct worker *by, struct balancer *balancer, cons
         op_add(&op, shards[i], f);
     }
     if (op_propose(by, &op)) {
-        log_info("shard.add", "added shards have their first voters", LOG_U64("first", shards[0]),
+        log_info("shard.add", "the initial voters of newly added shards were assigned", LOG_U64("first", shards[0]),
                  LOG_U64("shards", op.n));
     }
 }

@@ -18,7 +18,8 @@
 #define NODE_SPLITS_MAX 2
 #define TABLES_LAG_MS 5000 /* that a split counts although the node's tables do not show it */
 
-METRIC_GAUGE(metric_over, "pillarbox_shards_oversized", "Shards led by this node that are above the size for a split");
+METRIC_GAUGE(metric_over, "pillarbox_shards_oversized",
+             "Number of shards led by this node that exceed the size at which a shard is split.");
 
 /* A look at one shard. */
 struct size_check {
@@ -91,7 +92,7 @@ static enum err split_start(const struct size_check *l)
     op.splits = &list;
     op.by_size = true;
     TRY(propose_op_and_wait(l->by, &spec, &op.base));
-    log_info("split.begin", "a shard is above the size for a split: half of it moves to a new shard",
+    log_info("split.begin", "a shard exceeds the split size; half of it is moving to a new shard",
              LOG_U64("shard", l->shard.v), LOG_U64("bytes", bytes_of(l)), LOG_U64("limit", l->limit));
     return OK;
 }
@@ -99,11 +100,11 @@ static enum err split_start(const struct size_check *l)
 static void unsplittable_log(const struct size_check *l)
 {
     if (l->size.accounts == 1) {
-        log_warn("split.one_account", "a shard is above the size for a split, but it is one account: it stays as it is",
+        log_warn("split.one_account",
+                 "a shard exceeds the split size, but cannot be split because it holds only one account",
                  LOG_U64("shard", l->shard.v), LOG_U64("account", l->size.largest.v), LOG_U64("bytes", bytes_of(l)));
     } else {
-        log_warn("split.unmovable",
-                 "a shard is above the size for a split, but a split would move none of its accounts",
+        log_warn("split.unmovable", "a shard exceeds the split size, but a split would move none of its accounts",
                  LOG_U64("shard", l->shard.v), LOG_U64("accounts", l->size.accounts), LOG_U64("bytes", bytes_of(l)));
     }
 }
@@ -186,7 +187,8 @@ void large_shards_tick(struct large_shard *by_shard, const struct worker *by, co
             return; /* the directory has no leader: the other shards need not wait for it too */
         }
         if (e != OK && e != ERR_UNAVAILABLE && e != ERR_LOCKED) {
-            log_warn("split.retry", "a step of a split will be tried again", LOG_U64("from", shard.v), LOG_ERR(e));
+            log_warn("split.retry", "a step of a shard split failed and will be retried", LOG_U64("from", shard.v),
+                     LOG_ERR(e));
         }
     }
     metric_set(&metric_over, over);

@@ -12,10 +12,10 @@
 
 #define OP_BYTES 32
 
-METRIC_GAUGE(metric_splits, "pillarbox_splits", "Splits under way of the shards that this node leads");
-METRIC_COUNTER(metric_ended, "pillarbox_splits_total", "Splits that this node has brought to their end");
+METRIC_GAUGE(metric_splits, "pillarbox_splits", "Number of splits in progress in the shards that this node leads.");
+METRIC_COUNTER(metric_ended, "pillarbox_splits_total", "Number of shard splits that this node has completed.");
 METRIC_COUNTER(metric_left_behind, "pillarbox_splits_left_behind_total",
-               "Accounts that splits of this node have left behind");
+               "Number of accounts that this node's shard splits could not move and left in their old shard.");
 
 /* Queued mail moves with its account, and must not begin to leave by that. */
 static enum err queue_stop_follows(const struct worker *by, const struct dir_split *split)
@@ -79,9 +79,10 @@ static enum err left_behind_log(const struct worker *by, const struct dir_split 
     s.t = t;
     TRY(shard_size_remaining(&s, split->first, split->last, split->stays, &remaining));
     for (size_t i = 0; i < remaining.n_left_behind; i++) {
-        log_warn("split.left_behind",
-                 "a split leaves an account behind, because its moves blocked its writes for too long",
-                 LOG_U64("account", remaining.left_behind[i]), LOG_U64("shard", split->from.v));
+        log_warn(
+            "split.left_behind",
+            "a split left an account in its old shard, because attempts to move it blocked its writes for too long",
+            LOG_U64("account", remaining.left_behind[i]), LOG_U64("shard", split->from.v));
     }
     metric_add(&metric_left_behind, (int64_t)remaining.n_left_behind);
     return OK;
@@ -122,7 +123,8 @@ static enum err split_drive(const struct worker *by, struct split_run *r)
     if (!r->over) {
         r->over = true;
         metric_inc(&metric_ended);
-        log_info("split.done", "a split has ended", LOG_U64("from", split->from.v), LOG_U64("to", split->to.v));
+        log_info("split.done", "a shard split has finished", LOG_U64("from", split->from.v),
+                 LOG_U64("to", split->to.v));
     }
     return OK;
 }
@@ -152,8 +154,8 @@ void splits_tick(struct splits *s, const struct worker *by, const struct dir_clu
         *r = run_of(s, split);
         enum err e = split_drive(by, r);
         if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER) {
-            log_warn("split.retry", "a step of a split will be tried again", LOG_U64("from", split->from.v),
-                     LOG_ERR(e));
+            log_warn("split.retry", "a step of a shard split failed and will be retried",
+                     LOG_U64("from", split->from.v), LOG_ERR(e));
         }
     }
     *s = now;

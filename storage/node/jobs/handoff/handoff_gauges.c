@@ -11,11 +11,13 @@
 #define STATE(name) PB__QUEUE_ITEM__STATE__##name
 
 #define WAITING(var, state)                                                                                            \
-    METRIC_GAUGE_L(var, "pillarbox_handoffs_waiting", "Messages that wait for our own mailboxes, once for each shard", \
+    METRIC_GAUGE_L(var, "pillarbox_handoffs_waiting",                                                                  \
+                   "Number of messages waiting for delivery to local mailboxes, by state. A message counts once for "  \
+                   "each destination shard.",                                                                          \
                    "state=\"" state "\"")
 #define OLDEST(var, state)                                                                                             \
-    METRIC_GAUGE_L(var, "pillarbox_handoffs_oldest_seconds", "How long the oldest handoff has been due",               \
-                   "state=\"" state "\"")
+    METRIC_GAUGE_L(var, "pillarbox_handoffs_oldest_seconds",                                                           \
+                   "Time for which the oldest handoff between shards has been due, by state.", "state=\"" state "\"")
 
 WAITING(metric_due, "handoff");
 WAITING(metric_scheduled, "scheduled");

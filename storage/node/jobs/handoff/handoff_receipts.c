@@ -16,9 +16,10 @@
 #define PAGE_BYTES_MAX (64 * 1024)
 
 METRIC_COUNTER(metric_released, "pillarbox_handoff_receipts_released_total",
-               "Receipts of handoffs that were deleted, since their handoffs had ended");
+               "Number of handoff receipts deleted because their handoffs had finished.");
 METRIC_COUNTER(metric_postponed, "pillarbox_handoff_receipts_postponed_total",
-               "Receipts of ended handoffs that were left for a later release, since a replica lacked the end");
+               "Number of handoff receipts whose deletion was postponed because a replica had not yet recorded the end "
+               "of the handoff.");
 
 /* A source's answer. */
 struct ended_page {

@@ -7,7 +7,8 @@
 #include "storage/apply/delivery/alias_members.h"
 #include "storage/apply/delivery/sending.h"
 
-METRIC_COUNTER_L(metric_refused, "pillarbox_handoffs_total", "Handoffs between shards", "result=\"refused\"");
+METRIC_COUNTER_L(metric_refused, "pillarbox_handoffs_total", "Number of mail handoffs between shards, by result.",
+                 "result=\"refused\"");
 
 static enum err record_of(const Pb__OpDeliver *op, struct buf *scratch, struct msg_record *out)
 {
@@ -48,13 +49,13 @@ static void log_recipient(const struct handoff_outcome *c, const Pb__OpDeliver *
                   LOG_ERR(e));
     } else if (e == OK && handoff_due_waits(c->due, c->from)) {
         struct slice id = message_id(op, &scratch);
-        log_info("handoff.delivered", "mail that waited for room is delivered", LOG_STR("id", op->id),
-                 LOG_SLICE("message_id", id), LOG_STR("recipient", r->address), LOG_U64("account_id", r->account),
-                 LOG_STR("from", op->reverse_path));
+        log_info("handoff.delivered", "mail that was waiting for space in the mailbox was delivered",
+                 LOG_STR("id", op->id), LOG_SLICE("message_id", id), LOG_STR("recipient", r->address),
+                 LOG_U64("account_id", r->account), LOG_STR("from", op->reverse_path));
     }
     if (e == OK && c->unverified) {
         struct slice id = message_id(op, &scratch);
-        log_warn("handoff.unverified", "late mail without a receipt is delivered, perhaps for the second time",
+        log_warn("handoff.unverified", "a late handoff without a receipt was delivered, possibly as a duplicate",
                  LOG_STR("id", op->id), LOG_SLICE("message_id", id), LOG_STR("recipient", r->address),
                  LOG_U64("account_id", r->account), LOG_STR("from", op->reverse_path));
     }
@@ -86,7 +87,7 @@ static enum err log_recipients(const struct handoff_outcome *c, struct arena *ar
         if (i >= res->n_recipients) {
             log_recipient(c, &op, op.recipients[i], ERR_RECEIVED(c->status));
         } else if (res->recipients[i]->queued) {
-            log_info("handoff.queued", "mail is queued for a remote or held account", LOG_STR("id", op.id),
+            log_info("handoff.queued", "mail was queued for a remote or frozen account", LOG_STR("id", op.id),
                      LOG_STR("recipient", op.recipients[i]->address), LOG_U64("account_id", op.recipients[i]->account),
                      LOG_STR("from", op.reverse_path));
         } else if (!res->recipients[i]->waits && !res->recipients[i]->skipped) {

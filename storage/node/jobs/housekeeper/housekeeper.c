@@ -48,7 +48,7 @@ static void purge_all(struct housekeeper *h)
     for (uint32_t i = 0; i < node_n_shards(h->worker.node) && !job_stopping(&h->job); i++) {
         enum err e = purge_one(h, (struct shard_id){i});
         if (e != OK && e != ERR_UNAVAILABLE) {
-            log_warn("courier.purge", "housekeeping will be tried again", LOG_U64("shard", i), LOG_ERR(e));
+            log_warn("courier.purge", "housekeeping failed and will be retried", LOG_U64("shard", i), LOG_ERR(e));
         }
     }
 }

@@ -32,7 +32,7 @@ static enum err steps_take(const struct worker *by, uint64_t end_ms)
         TRY(propose_op_and_wait(by, &spec, &op.base));
         TRY(state_read(by, &state));
         if (state == DIR_REFERRERS_WHOLE) {
-            log_info("directory.indexed", "aliases and grants are indexed by the addresses that they name");
+            log_info("directory.indexed", "finished indexing aliases and grants by the addresses that they name");
         }
     }
     return OK;
@@ -45,6 +45,6 @@ void referrers_fill_tick(const struct worker *by)
     }
     enum err e = steps_take(by, clock_mono_ms(by->node->clock) + WORK_MS);
     if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER && e != ERR_FULL) {
-        log_warn("directory.index_retry", "aliases and grants will be indexed later", LOG_ERR(e));
+        log_warn("directory.index_retry", "indexing of aliases and grants failed and will be retried", LOG_ERR(e));
     }
 }

@@ -17,8 +17,9 @@
 #define PRESSED_BYTES (16u * 1024 * 1024)
 
 METRIC_GAUGE(metric_messages, "pillarbox_store_kept_messages",
-             "Expunged messages that can be brought back, of the shards that this node leads");
-METRIC_GAUGE(metric_bytes, "pillarbox_store_kept_bytes", "Size of the expunged messages that can be brought back");
+             "Number of expunged messages that can still be restored, in the shards that this node leads.");
+METRIC_GAUGE(metric_bytes, "pillarbox_store_kept_bytes",
+             "Total size of the expunged messages that can still be restored, in the shards that this node leads.");
 
 static bool pressed(const struct node_common *n)
 {
@@ -82,7 +83,8 @@ static bool drop_step(const struct worker *by, struct shard_id shard, const Pb__
 {
     enum err e = drop_and_read(by, shard, drop, kept);
     if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER) {
-        log_warn("keep.drop", "kept messages will be dropped later", LOG_U64("shard", shard.v), LOG_ERR(e));
+        log_warn("keep.drop", "cannot delete the kept copies of expunged messages; it will be retried",
+                 LOG_U64("shard", shard.v), LOG_ERR(e));
     }
     return e == OK;
 }
@@ -152,7 +154,9 @@ void retention_tick(const struct worker *by, const bool *stop)
     struct housekeeping_kept *kept = mem_calloc(n_shards, sizeof(*kept));
     enum err e = drop_some(by, kept, n_shards, stop);
     if (e != OK) {
-        log_warn("keep.look", "whether kept messages are due could not be read; it will be tried again", LOG_ERR(e));
+        log_warn("keep.look",
+                 "cannot check whether kept copies of expunged messages are due for deletion; it will be retried",
+                 LOG_ERR(e));
     }
     mem_free(kept);
 }

@@ -52,7 +52,8 @@ static bool prune_round(const struct worker *by, const bool *stop)
             failed = true;
         } else if (e != ERR_NOTFOUND) {
             failed = true;
-            log_warn("trace.drop", "old traces will be dropped later", LOG_U64("shard", shard.v), LOG_ERR(e));
+            log_warn("trace.drop", "cannot delete old message traces; it will be retried", LOG_U64("shard", shard.v),
+                     LOG_ERR(e));
         }
     }
     return pruned && !failed;

@@ -7,11 +7,12 @@
 #include "proto/base/scope.h"
 #include "storage/webhooks/status.h"
 
-#define EVENTS_HELP "Events of all webhooks that are not delivered, at the directory's leader"
+#define EVENTS_HELP "Number of undelivered events of all webhooks, by state. Reported by the directory's leader."
 METRIC_GAUGE_L(metric_waiting, "pillarbox_webhook_events", EVENTS_HELP, "state=\"waiting\"");
 METRIC_GAUGE_L(metric_failed, "pillarbox_webhook_events", EVENTS_HELP, "state=\"failed\"");
 METRIC_GAUGE(metric_failing, "pillarbox_webhooks_failing",
-             "Webhooks whose events have waited for an hour, or that have given one up within a day");
+             "Number of webhooks whose events have been waiting for an hour, or that have abandoned an event within "
+             "the last day.");
 
 /* Leaves *out alone if another node leads the directory. */
 static enum err webhooks_read(const struct worker *by, struct arena *arena, struct webhooks *out)
@@ -43,7 +44,7 @@ void webhook_gauges_tick(const struct worker *by, uint64_t *io_logged_ms)
         failed += (int64_t)w->failed;
         failing += w->failing;
         if (w->dropped_ms > logged_ms) {
-            log_warn("webhook.dropped", "events were deleted before they could be delivered",
+            log_warn("webhook.dropped", "webhook events were deleted before they could be delivered",
                      LOG_STR("webhook", w->name), LOG_U64("total", w->dropped));
         }
         *io_logged_ms = u64_max(*io_logged_ms, w->dropped_ms);

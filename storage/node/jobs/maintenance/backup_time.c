@@ -3,7 +3,7 @@
 #include "proto/base/metrics.h"
 
 METRIC_GAUGE(metric_taken, "pillarbox_backup_last_success_timestamp_seconds",
-             "Up to when the last scheduled backup reaches; 0: there was none");
+             "Point in time that the last scheduled backup covers, as a Unix timestamp. 0 if there has been none.");
 
 void backup_time_tick(struct node_table *table)
 {

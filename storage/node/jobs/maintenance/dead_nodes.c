@@ -59,10 +59,12 @@ static void mark_node(const struct worker *by, struct node_id id, bool away)
         return; /* the next second tries again */
     }
     if (away) {
-        log_warn("node.away", "a node is dead for so long that others take over what it holds, where there is room",
-                 LOG_U64("node", id.v));
+        log_warn(
+            "node.away",
+            "a node has been down for cluster.replace_after; other nodes take over its replicas if they have space",
+            LOG_U64("node", id.v));
     } else {
-        log_warn("node.back", "a node is there again", LOG_U64("node", id.v));
+        log_warn("node.back", "a node that was away has returned", LOG_U64("node", id.v));
     }
 }
 

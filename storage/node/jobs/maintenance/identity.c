@@ -59,7 +59,7 @@ void identity_save_level(const struct node_common *n, uint8_t level, struct node
     SCOPED_BUF(why, 1024);
     enum err e = node_dir_level(n->data_dir, level, io_id, &why);
     if (e != OK) {
-        log_warn("cluster.level", "the cluster's level could not be noted in node.id; it will be tried again",
+        log_warn("cluster.level", "the cluster's level could not be recorded in node.id; it will be tried again",
                  LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }
     identity_follow_level(n, io_id);

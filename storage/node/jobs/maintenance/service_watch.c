@@ -11,12 +11,15 @@
 
 #define ARENA_BYTES (64 * 1024)
 
-METRIC_GAUGE(metric_frontends, "pillarbox_frontends", "Frontends that report to this node, without MX frontends");
+METRIC_GAUGE(metric_frontends, "pillarbox_frontends",
+             "Number of frontends that report to this node, excluding MX frontends.");
 METRIC_TOP(metric_reach, "pillarbox_service_reach",
-           "Where the processes that report to this node serve a service: 0 nowhere, 1 on loopback, 2 on the network",
+           "Where the processes that report to this node offer each service: 0 means nowhere, 1 on loopback only, and "
+           "2 on the network.",
            "protocol");
 METRIC_TOP(metric_expected_reach, "pillarbox_service_expected_reach",
-           "The reach that a service has had since it was last retired; 0 except at the directory's leader",
+           "Widest value of pillarbox_service_reach that each service has had since it was last retired. 0 except on "
+           "the directory's leader.",
            "protocol");
 
 static void reach_export(struct metric_top *metric, struct service_set set)

@@ -6,24 +6,30 @@
 #include "proto/base/minmax.h"
 
 #define RECIPIENTS(var, state)                                                                                         \
-    METRIC_GAUGE_L(var, "pillarbox_queue_recipients", "Recipients in the queue", "state=\"" state "\"")
+    METRIC_GAUGE_L(var, "pillarbox_queue_recipients", "Number of recipients in the outgoing queue, by state.",         \
+                   "state=\"" state "\"")
 
 RECIPIENTS(metric_ready, "ready");
 RECIPIENTS(metric_waiting, "waiting");
 RECIPIENTS(metric_leased, "leased");
 RECIPIENTS(metric_held, "held");
-METRIC_GAUGE(metric_messages, "pillarbox_queue_messages", "Messages in the queue");
-METRIC_GAUGE(metric_bytes, "pillarbox_queue_bytes", "Size of the messages in the queue");
-METRIC_GAUGE(metric_notices, "pillarbox_queue_notices", "Outcomes that wait for their DSN");
+METRIC_GAUGE(metric_messages, "pillarbox_queue_messages", "Number of messages in the outgoing queue.");
+METRIC_GAUGE(metric_bytes, "pillarbox_queue_bytes", "Total size of the messages in the outgoing queue.");
+METRIC_GAUGE(metric_notices, "pillarbox_queue_notices",
+             "Number of delivery results for which a DSN is still to be sent.");
 METRIC_GAUGE(metric_undeliverable, "pillarbox_queue_undeliverable",
-             "Parcels that have failed with nobody to tell, and are held");
+             "Number of failed parcels that are held because nobody can be notified of the failure.");
 METRIC_GAUGE(metric_held_parcels, "pillarbox_queue_held_parcels",
-             "Parcels for other servers that are held until an operator releases them");
-METRIC_GAUGE(metric_oldest, "pillarbox_queue_oldest_seconds", "Age of the oldest message in the queue");
-METRIC_GAUGE(metric_stopped, "pillarbox_queue_stopped_shards", "Shards led by this node whose queue is stopped");
-METRIC_GAUGE(metric_relays, "pillarbox_queue_relays", "Relays that take mail from this node; at 0 nothing is sent");
-METRIC_GAUGE(metric_unserved, "pillarbox_queue_unserved_parcels", "Parcels that wait because no relay would take them");
-METRIC_TOP(metric_sites, "pillarbox_queue_site_parcels", "Ready and waiting parcels of the ten largest sites", "site");
+             "Number of parcels for other servers that are held until an operator releases them.");
+METRIC_GAUGE(metric_oldest, "pillarbox_queue_oldest_seconds", "Age of the oldest message in the outgoing queue.");
+METRIC_GAUGE(metric_stopped, "pillarbox_queue_stopped_shards",
+             "Number of shards led by this node whose queue is stopped.");
+METRIC_GAUGE(metric_relays, "pillarbox_queue_relays",
+             "Number of relays that fetch mail from this node. While it is 0, no mail is sent.");
+METRIC_GAUGE(metric_unserved, "pillarbox_queue_unserved_parcels",
+             "Number of parcels that are waiting because no relay is available to send them.");
+METRIC_TOP(metric_sites, "pillarbox_queue_site_parcels",
+           "Number of ready and waiting parcels for each of the ten destination sites with the most parcels.", "site");
 
 static void totals_set(const struct queue_totals *totals)
 {

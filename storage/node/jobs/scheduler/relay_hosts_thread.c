@@ -37,7 +37,7 @@ void relay_hosts_thread_load(const struct relay_hosts_thread *t, struct schedule
 {
     const enum err e = list_load(t, sched, now);
     if (e != OK && e != ERR_NOTFOUND) {
-        log_warn("node.relays", "node.relays cannot be used, and is begun anew", LOG_ERR(e));
+        log_warn("node.relays", "node.relays cannot be used and will be recreated", LOG_ERR(e));
     }
 }
 

@@ -161,7 +161,8 @@ static enum err on_ask_pod(void *ctx, const Pb__QueueRelayHost *pod)
 static void on_suspect(void *ctx, const struct scheduler_suspect *s)
 {
     (void)ctx;
-    log_warn("queue.suspect", "several relays in a row took this message and fell silent; its next attempt is put off",
+    log_warn("queue.suspect",
+             "several relays in a row stopped responding after they took this message; its next attempt is postponed",
              LOG_STR("id", s->id), LOG_STR("domain", s->domain), LOG_U64("shard", s->shard.v),
              LOG_U64("attempts", s->silent), LOG_U64("wait_s", s->wait_ms / 1000));
 }
