@@ -29,15 +29,15 @@ struct kind {
     {                                                                                                                  \
         .type = (TYPE), .name = (NAME), .help = (HELP), .labels = "filter=\"" #KIND "\""                               \
     }
-#define KIND(KIND)                                                                                                               \
-    {                                                                                                                            \
-#KIND, KIND##_scan,                                                                                                      \
-            KIND_METRIC(METRIC_TYPE_HISTOGRAM, "pillarbox_filter_seconds",                                                       \
-                        "Time that a content filter took to check a message.", KIND),                                            \
-            KIND_METRIC(                                                                                                         \
-                METRIC_TYPE_COUNTER, "pillarbox_filter_failures_total",                                                          \
-                "Number of messages for which a filter returned no verdict, including those skipped while the filter was down.", \
-                KIND)                                                                                                            \
+#define KIND(KIND)                                                                                                     \
+    {                                                                                                                  \
+#KIND, KIND##_scan,                                                                                            \
+            KIND_METRIC(METRIC_TYPE_HISTOGRAM, "pillarbox_filter_seconds",                                             \
+                        "Time that a content filter took to check a message.", KIND),                                  \
+            KIND_METRIC(                                                                                               \
+                METRIC_TYPE_COUNTER, "pillarbox_filter_failures_total",                                                \
+                "Number of messages without a filter verdict, including those skipped while the filter was down.",     \
+                KIND)                                                                                                  \
     }
 
 static struct kind milter_kind = KIND(milter);
