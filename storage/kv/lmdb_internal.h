@@ -99,8 +99,8 @@ static inline struct lmdb_txn *lmdb_txn_of(struct kv_txn *t)
 /* --- lmdb_error.c --- */
 
 #define LMDB_REMEDY                                                                                                    \
-    "in a cluster, empty the data directory and let the node rejoin with `pillarbox ctl node add --replace`; restore " \
-    "a single server from a backup (docs/operating/damage.md)"
+    "in a cluster, empty the data directory and let the node join anew with `pillarbox ctl node add --replace`; "      \
+    "restore a single server from a backup (docs/operating/damage.md)"
 
 /* Logs and aborts: a commit that cannot be made durable must not be answered. The restart recovers from the disk. */
 __attribute__((noreturn, cold)) void lmdb_fatal(const char *what, const char *reason, int code);
