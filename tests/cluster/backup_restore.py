@@ -168,7 +168,7 @@ class Test:
         assert self.cluster.ctl("backup", one, "--shard", "3").startswith("1 bases")
         eventually(self.saves_what_node_2_leads, "a backup of the shards that node 2 leads", pause_s=1)
         out = self.ctl("restore", "--from", one, data=os.path.join(self.folder, "part"), status=1)
-        assert "shard 0: the backup has nothing of it" in out, out
+        assert "shard 0: the backup contains no data for this shard" in out, out
 
     # --- bringing back ---
 
@@ -291,7 +291,7 @@ class Test:
         out = self.ctl("restore", "--from", self.dir, "--until", "2020-01-01T00:00:00Z", data=os.path.join(self.folder, "early"), status=1)
         assert "the earliest time that the backup reaches back to is 20" in out, out
         out = self.ctl("restore", "--from", self.dir, "--until", "2100-01-01T00:00:00Z", data=os.path.join(self.folder, "late"), status=1)
-        assert "the backup reaches up to 20" in out, out
+        assert "the backup only reaches up to 20" in out, out
         r = self.cluster.run("ctl", "--", "restore", "--from", self.dir, "--account", "nobody@example.test", "--to", address("crash0"), "--tmp",
                              self.folder, check=False)
         assert r.returncode == 1 and "no such account in the backup at that time" in r.stderr, r.stderr

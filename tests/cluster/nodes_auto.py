@@ -213,8 +213,8 @@ def founds_only_when_every_pod_has_answered():
         open(os.path.join(b.data, "volume.mdb"), "w").close()
         os.remove(b.socket)
         b.start()
-        b.says("waits for the restore to end")
-        a.says("another node is joining one, or waits for a restore", b.rpc)
+        b.says("waiting for the restore to finish")
+        a.says("another node is joining one or waiting for a restore", b.rpc)
         assert not a.id()
         os.remove(os.path.join(b.data, "volume.mdb"))
         s.whole(a, b, c)
@@ -240,7 +240,7 @@ def a_removed_pod_joins_anew_unless_it_is_scaled_away():
         eventually(b.ready, "the second pod is ready")
         s.api.replicas = 1
         a.ctl("node", "remove", "--force", "2")
-        b.says("its pod is scaled away")
+        b.says("its pod is being removed by a scale-down")
         assert not b.ready() and b.id() == "2"
         b.stop()
         s.api.replicas = 2
@@ -295,7 +295,7 @@ def a_member_beyond_the_seeds_is_heard_and_a_live_node_stays():
         duplicate.start(peer_address=b.peer)
         duplicate.says("a node that is not down has this peer address")
         b.stop()
-        duplicate.says("it may be alive, and is not replaced")
+        duplicate.says("so it may still be running")
         duplicate.stop()
         b.start()
         b.serves()
@@ -316,7 +316,7 @@ def restores_instead_of_founding():
         s.settings["cluster.start"] = "restore"
         for n in s.nodes:
             n.start()
-        a.says("waits for one to be restored")
+        a.says("waiting for a cluster to be restored")
         time.sleep(LISTEN_S + 1)
         assert not a.id() and a.ctl("cluster", "init", check=False).returncode == 1
         a.ctl("restore", "--from", f"{s.folder}/backup")
@@ -334,7 +334,7 @@ def only_a_nodes_certificate_joins():
         def start(node, name, **more):
             node.start(certificate=f"{certs}/{name}.pem", key=f"{certs}/{name}.key", **more)
         start(a, "node-1"), start(b, "frontend-1")
-        b.says("must be a node's, not a frontend's")
+        b.says("must be a node's certificate, not a frontend's")
         assert a.states() == {"1": "member"}
         a.stop(), b.stop()
         start(a, "node-1", operator_ca=f"{certs}/operator-ca.pem"), start(b, "node-2")
@@ -365,7 +365,7 @@ def says_which_key_is_missing():
     with site(nodes=1, seeds=1) as s:
         a, = s.nodes
         for more, words in (({"seeds": ""}, "needs cluster.seeds or"), ({"peer_listen": ""}, "needs cluster.peer_listen"),
-                            ({"statefulset": "other"}, "names no pod")):
+                            ({"statefulset": "other"}, "does not name a pod")):
             a.start(**more)
             assert a.process.process.wait(TIMEOUT_S) == 1 and words in a.log() and not a.id()
 

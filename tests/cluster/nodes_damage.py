@@ -114,7 +114,7 @@ class Test:
             checking = pool.submit(self.cluster.run, "ctl", "--", "shard", "check", "1", "3", "--rate", "64KiB", check=False)
             eventually(lambda: self.has_logged(3, "check.begun"), "the check of node 3's replica")
             self.cluster.ctl("shard", "repair", "1", "--from", "2")
-        assert "the replica was moved or copied anew" in checking.result().stderr, checking.result()
+        assert "the replica was moved or copied again" in checking.result().stderr, checking.result()
         assert not self.has_logged(3, "check.finding")
         eventually(lambda: (nodes := self.nodes()) and all(nodes[n]["rebuilt"] > before[n]["rebuilt"] for n in (1, 3)), "the copies")
         for node in "123":

@@ -151,7 +151,7 @@ class Health:
         self.c.run("stop")
         data = self.c.data(1)
         assert "node 3" in self.recover(data, "2", 1)
-        assert "this very node" in self.recover(data, "1,2,3", 1)
+        assert "the node that is being recovered" in self.recover(data, "1,2,3", 1)
         print(self.recover(data, "2,3", 0), end="", flush=True)
         self.serve(data, seen)
 

@@ -64,7 +64,7 @@ def main() -> None:
         def health_misses_the_last_mx_frontend() -> None:
             eventually(lambda: "1 frontend, 0 separate relays, 0 API servers, 1 MX frontend" in c.run("ctl", "health", check=False).stdout, "its report")
             c.run("kill-mx", "1")
-            eventually(lambda: "MX frontends that run: 0" in c.run("ctl", "health", check=False).stdout, "the finding")
+            eventually(lambda: "MX frontends that are running: 0" in c.run("ctl", "health", check=False).stdout, "the finding")
 
         c.tell(len(USERS), rules_are_found_at_any_leader, health_misses_the_last_mx_frontend)
 

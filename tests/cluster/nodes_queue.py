@@ -45,10 +45,10 @@ def begin_message(c: Cluster) -> smtplib.SMTP:
 def ctl_must_show_the_handoff(c: Cluster) -> None:
     status, listed = ctl(c, "queue", "status", "--json"), ctl(c, "queue", "list")
     for done in status, listed:
-        assert done.returncode == 1 and "in shard 1: it has no leader" in done.stderr, done
+        assert done.returncode == 1 and "in shard 1: the shard has no leader" in done.stderr, done
     counts = json.loads(status.stdout)
     assert (counts["handoff"], counts["ready"], counts["oldest"], counts["missing_shards"]) == (1, 0, None, [{"shard": 1}]), counts
-    assert re.search(rf" handoff +x@outside.test +{FAR} +shard 1 has not taken it yet\n", listed.stdout), listed
+    assert re.search(rf" handoff +x@outside.test +{FAR} +shard 1 has not accepted the message yet\n", listed.stdout), listed
     eventually(lambda: gauge(c, "waiting") == 1 and gauge(c, "oldest_seconds") > 0, "the gauges")
 
 
@@ -84,7 +84,7 @@ def the_first_shard_is_lost(c: Cluster) -> None:
         ctl_must_show_the_handoff(c)
         api_must_show_the_handoff(c, token)
     stop = stopping.result()
-    assert stop.returncode == 1 and "in shard 1: it has no leader" in stop.stderr and "is the node running" not in stop.stderr, stop
+    assert stop.returncode == 1 and "in shard 1: the shard has no leader" in stop.stderr and "is the node running" not in stop.stderr, stop
     c.run("start-node", "3")
     eventually(lambda: gauge(c, "waiting") == 0, "the delivery")
     status = json.loads(c.ctl("queue", "status", "--json"))

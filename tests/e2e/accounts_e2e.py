@@ -108,7 +108,7 @@ class Renames(Accounts):
         one, two = self.new_user("one"), self.new_user("two")
         self.assertIn(f"{two} is a user already", self.fails(1, "user", "rename", one, two))
         self.assertIn("nobody@example.test: not found: there is no such user", self.fails(1, "user", "rename", "nobody@example.test", one))
-        self.assertIn("one@far.test: not found: its domain is not ours", self.fails(1, "user", "rename", one, "one@far.test"))
+        self.assertIn("one@far.test: not found: the domain is not hosted here", self.fails(1, "user", "rename", one, "one@far.test"))
         self.assertIn("same address", self.fails(1, "user", "rename", one, one.upper()))
         self.ctl("alias", "add", "first@example.test", one)
         self.assertIn("no such user", self.fails(1, "user", "rename", "first@example.test", one))
@@ -404,13 +404,13 @@ class Defaults(Accounts):
             list(pool.map(lambda t: self.ctl("alias", "add-target", "list@example.test", t), targets))
         self.ctl("alias", "add-target", "list@example.test", "T0@far.test")
         self.assertEqual(sorted(self.aliases("example.test")["list@example.test"]), targets)
-        self.assertIn("x@far.test is none of", self.fails(1, "alias", "remove-target", "list@example.test", targets[0], "x@far.test"))
+        self.assertIn("x@far.test is not a target of", self.fails(1, "alias", "remove-target", "list@example.test", targets[0], "x@far.test"))
         self.assertEqual(self.ctl("alias", "remove-target", "list@example.test", *targets[1:]), "")
         self.assertEqual(self.ctl("alias", "add", "list@example.test", targets[1]),
                          f"list@example.test: these targets were replaced: {targets[0]}\n")
         self.assertIn("alias was removed", self.ctl("alias", "remove-target", "list@example.test", targets[1]))
         self.assertIn("no such alias", self.fails(1, "alias", "remove-target", "list@example.test", targets[1]))
-        self.assertIn("10000 targets at most", self.fails(1, "alias", "add-target", "list@example.test", *(f"{i}@far.test" for i in range(10001))))
+        self.assertIn("at most 10000 targets", self.fails(1, "alias", "add-target", "list@example.test", *(f"{i}@far.test" for i in range(10001))))
         self.assertIn("--forward", self.fails(1, "alias", "add-target", self.new_user("owner"), targets[0]))
 
 

@@ -156,7 +156,7 @@ class WithPebble(AcmeCase, ServiceCase):
         server.ctl("certificate", "renew", "mail.köln.test")
         self.await_shown(server, names[3], other_than=old)
         self.assertEqual([e["subject"] for e in events(server, "audit.done") if e.get("verb") == "certificate renew"], [names[3]])
-        self.assertIn("no such name", server.ctl("certificate", "renew", "pop.second.test", check=False).stderr)
+        self.assertIn("no certificate for this name", server.ctl("certificate", "renew", "pop.second.test", check=False).stderr)
         server.ctl("domain", "remove", "köln.test")
         eventually(lambda: not self.shown(server, names[3]), "the certificate goes with its domain")
 
@@ -370,7 +370,7 @@ class Misbehaviour(AcmeCase):
         first = self.await_shown(server, HOST)
         self.authority.terms.clear()
         self.authority.other_key.add(HOST)
-        self.assertEqual(self.await_error(server, HOST, "the key does not fit")["certificate"], "valid")
+        self.assertEqual(self.await_error(server, HOST, "the key does not match")["certificate"], "valid")
         self.assertGreaterEqual(self.authority.times("new", HOST)[1], ssl.cert_time_to_seconds(first["notAfter"]) - 600)
         self.assertEqual(self.shown(server, HOST), first)
         self.authority.other_key.clear()
@@ -423,7 +423,7 @@ class Misbehaviour(AcmeCase):
             server.add_domain(f"{label}.here.test")
             row = self.await_error(server, f"mail.{label}.here.test", reason)
             self.assertEqual((row["certificate"], row["failures"]), ("none", 1))
-            if "orders pause" in server.ctl("certificate", "list").stderr:
+            if "orders are paused" in server.ctl("certificate", "list").stderr:
                 server.ctl("certificate", "renew", "good.here.test")
         self.assertEqual(len(self.authority.times("new", "mail.nonces.here.test")), 8)
         self.assertEqual(len(self.authority.times("new", "mail.stalls.here.test")), 1)

@@ -304,7 +304,7 @@ class ApiCa(unittest.TestCase):
                       ["mail", "export", "v@t.test", os.path.join(server.folder, "maildir")]):
             r = server.ctl_over_tcp("api-1", *words)
             self.assertEqual((r.returncode, "permi" in r.stdout or "operator" in r.stdout), (1, True), (words, r.stdout))
-        server.await_log("the API asked for what only operators may")
+        server.await_log("a request from the API that only operators may make")
 
     @staticmethod
     def others(path):

@@ -166,7 +166,7 @@ class Deleted(SelfCase):
             client.post(base + "/undelete", {"list": True}, want=403)
         self.operator.post(base + "/undelete", {"list": True}, want=422)
         self.server.ctl("user", "quota", user, "1")
-        self.assertIn("no room", admin.post(base + "/undelete", {}, want=409)["detail"])
+        self.assertIn("quota is too small", admin.post(base + "/undelete", {}, want=409)["detail"])
         self.server.ctl("user", "quota", user, "0")
         self.assertEqual(admin.get(base + "/deleted")["messages"], 1)
         self.assertEqual(admin.post(base + "/undelete", {"into": "Found"}), {"found": 1, "restored": 1})

@@ -403,7 +403,7 @@ class Users(TenantCase):
     def test_disabling_warns_of_a_forward(self):
         self.a.put("/users/left@a.test", {})
         self.a.put("/users/left@a.test/forward", {"targets": ["x@far.test"]})
-        self.assertEqual(self.a.patch("/users/left@a.test", {"disabled": True})["warnings"], ["left@a.test: its mail is still forwarded to x@far.test"])
+        self.assertEqual(self.a.patch("/users/left@a.test", {"disabled": True})["warnings"], ["left@a.test: this user's mail is still forwarded to x@far.test"])
         self.assertIs(self.a.get("/users/left@a.test")["totp"], False)
         self.a.delete("/users/left@a.test")
 
@@ -505,7 +505,7 @@ class Apply(TenantCase):
         def refuse():
             for client, status, text, members in (
                     (own, 422, "qouta", {"users": [good, {"user": "b@own.test", "qouta": 1}]}),
-                    (own, 422, "garbled", {"users": [good, {"user": "b@own.test", "password_hash": "$6$cut"}]}),
+                    (own, 422, "truncated or malformed", {"users": [good, {"user": "b@own.test", "password_hash": "$6$cut"}]}),
                     (own, 422, "twice", {"users": [good, {"user": "NEW@own.test"}]}),
                     (own, 422, "entry 2", {"users": [good, 5]}),
                     (own, 422, "list", {"aliases": {}}),

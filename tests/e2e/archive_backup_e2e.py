@@ -337,7 +337,7 @@ class Long(ArchiveCase):
             if ctl.poll() is not None:
                 break
         self.assertEqual(ctl.wait(60), 1)
-        self.assertIn("has made no room for hours", said())
+        self.assertIn("has freed no space for hours", said())
         ctl, said = self.background(site, "mail", "import", *who)
         eventually(lambda: WAITS in said(), "the import waits")
         self.move_clock_under(ctl, (hours + 2) * 3600)

@@ -127,7 +127,7 @@ class Short(ArchiveCase):
         self.archive("run")
         self.assert_status(messages=0, packs=0, recalled=True)
         self.assertGreaterEqual(len(packs(self.second)), 2)
-        self.assertIn("kept for the chains of `backup rotate`", self.archive("status").stderr)
+        self.assertIn("kept because the backups of `backup rotate`", self.archive("status").stderr)
         follow("When packs are deleted")
         eventually(lambda: self.archive("run") and not packs(self.first), "the deletion")
         left = [{key for key in bucket.objects if not key.startswith("a/owners/")} for bucket in (self.first, self.second)]
@@ -168,7 +168,7 @@ class Short(ArchiveCase):
     def test_the_check_of_the_configuration_refuses_bad_keys_and_reads_no_file(self):
         good = {"url": "http://127.0.0.1:21100/mail/a", "credentials_file": "/nonexistent"}
         for keys, problem in ((good, ""), ({"url": good["url"]}, "needs archive.credentials_file"), (good | {"url": "s3://mail"}, "archive.url: "),
-                              (good | {"second_url": good["url"]}, "needs another bucket"),
+                              (good | {"second_url": good["url"]}, "is set to a different bucket"),
                               (good | {"second_url": good["url"] + "2"}, "needs archive.second_credentials_file")):
             options = [word for key, value in keys.items() for word in ("--set", f"archive.{key}={value}")]
             r = subprocess.run([pillarbox.binary(), "config", *options], capture_output=True, text=True, timeout=pillarbox.CTL_S)

@@ -238,7 +238,7 @@ class Customers(api.ApiCase):
             ("MX", "wrong"), ("SPF", "skipped"), ("DKIM", "missing"), ("DMARC", "missing"), ("MTA-STS", "optional"), ("TLS-RPT", "skipped"),
             ("autoconfig", "optional")})
         summaries = {r["name"]: r["summary"] for r in reversed(rows)}
-        self.assertEqual(summaries[DOMAIN], f"The published record is wrong: it does not lead to {HOST}.")
+        self.assertEqual(summaries[DOMAIN], f"The published record is wrong: it does not point to {HOST}.")
         self.assertRegex(summaries["_mta-sts." + DOMAIN], "^Do not publish .* old.far.test")
         self.assertNotRegex(json.dumps([rows, client.get(path)]), r"--[a-z]|ctl |\.listen|public\.|secret\.far")
         self.assertIn("secret.far.test", json.dumps(self.operator.get(path + "?check=true")))

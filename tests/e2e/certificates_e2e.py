@@ -71,7 +71,7 @@ class Files(unittest.TestCase):
         self.addCleanup(open_before.close)
         certificate, key = self.server.authority.issue("renewed", serial=77)
         os.replace(certificate, self.server.certificate)
-        self.assertIn("does not fit", eventually(lambda: events(self.server, "tls.change_refused"), "the refusal")[0]["why"])
+        self.assertIn("does not match", eventually(lambda: events(self.server, "tls.change_refused"), "the refusal")[0]["why"])
         self.assertEqual(self.shown("localhost")["serialNumber"], "02")
         self.add("new", "mail.new.test")
         os.replace(key, self.server.key)

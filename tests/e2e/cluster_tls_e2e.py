@@ -165,7 +165,7 @@ class ClusterTls(case.ServerCase):
         with timing.within(15, "the refusal"):
             r = self.ctl_over_tcp(None, "status")
         self.assertEqual(r.returncode, 1)
-        self.assertIn("wants TLS", r.stdout)
+        self.assertIn("requires TLS", r.stdout)
 
     def test_a_frontends_certificate_commands_nothing(self):
         alice = self.address("alice")

@@ -236,7 +236,7 @@ class Removals(Counted):
                         stdin=json.dumps({"tenant": "wide", "domains": [{"domain": f"d{n:03}.test", "no_dkim": True} for n in range(102)]}))
         self.server.arrange("domain", "add", "outside.test", "--no-dkim")
         self.server.arrange("domain", "alias", "outside.test", "d101.test")
-        self.assertIn("outside.test leads to it", self.server.ctl("tenant", "remove", "wide", "--recursive", check=False).stderr)
+        self.assertIn("outside.test leads to this domain", self.server.ctl("tenant", "remove", "wide", "--recursive", check=False).stderr)
 
     def test_all_that_refers_to_an_address_is_found(self):
         wait_level(self.server)

@@ -193,8 +193,8 @@ class NothingKept(Ctl):
     def test_expunge_says_when_mail_cannot_come_back(self):
         user = self.new_user("gone")
         self.deliver(user, mail.made(1))
-        self.assertIn("will be gone for good", self.server.ctl("mail", "expunge", user, "--before", "0d", "--dry-run").stderr)
-        self.assertIn("is gone for good", self.server.ctl("mail", "expunge", user, "--before", "0d").stderr)
+        self.assertIn("would be deleted permanently", self.server.ctl("mail", "expunge", user, "--before", "0d", "--dry-run").stderr)
+        self.assertIn("were deleted permanently", self.server.ctl("mail", "expunge", user, "--before", "0d").stderr)
 
 
 if __name__ == "__main__":

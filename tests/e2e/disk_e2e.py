@@ -230,7 +230,7 @@ class Stopped(Disk):
         for path in sorted(self.files):
             os.rename(path, path + ".away")
             said = self.refused()
-            self.assertRegex(said, r"is gone|put it back", path)
+            self.assertRegex(said, r"is gone|is missing; put", path)
             os.rename(path + ".away", path)
             code, text = self.server.check()
             self.assertEqual(code, 0, text)

@@ -249,7 +249,7 @@ class Records(LabCase):
         self.server.ctl("domain", "add", "routed.test", "--no-dkim")
         smarthost, term = ("--set", "relay.smarthost=relay.test"), ("--spf", "include:relay.test")
         self.lab.publish(self.zone("routed.test"))
-        self.assertIn("SPF, left out: mail leaves through relay.test", self.zone("routed.test", *smarthost))
+        self.assertIn("SPF, left out: outgoing mail is relayed through relay.test", self.zone("routed.test", *smarthost))
         self.assertEqual(self.check("routed.test", *smarthost), (3, {"unknown SPF"}))
         self.assertEqual(self.check("routed.test", *smarthost, *term), (1, {"wrong SPF"}))
         self.assertEqual(self.values("routed.test", "SPF", *smarthost, *term), ["v=spf1 include:relay.test ~all"])

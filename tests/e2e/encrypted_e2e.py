@@ -43,7 +43,7 @@ class Folders(BackupCase):
         self.more_mail()
         self.ctl("backup", self.folder, "--incremental", key_file=self.key_file(new, self.key))
         self.assertIn(f"the key {hashlib.sha256(self.key.encode()).hexdigest()[:16]}, which", self.refusal(self.folder, key_file=self.key_file(new)))
-        self.assertIn("line 1: a key is", self.refusal(self.folder, key_file=self.key_file("secret")))
+        self.assertIn("line 1: a key must be", self.refusal(self.folder, key_file=self.key_file("secret")))
         self.assert_same_mail(self.restored(self.folder, key_file=self.key_file(new, self.key)))
 
     def test_rotate_changes_over_when_it_gets_a_key_and_never_goes_back(self):
@@ -122,7 +122,7 @@ class Folders(BackupCase):
         for _ in range(8):
             self.more_mail()
         for folder, how in backups.items():
-            self.assertIn("its history is another one", self.ctl("backup", folder + "-by-hand", "--incremental", **how))
+            self.assertIn("its history has diverged", self.ctl("backup", folder + "-by-hand", "--incremental", **how))
             self.assert_same_mail(self.restored(folder + "-by-hand", **how))
             # The earlier chain has mail that the server has lost, so the operator must choose between the two.
             self.assertIn("backup claim", self.ctl("backup", "rotate", folder, **how))

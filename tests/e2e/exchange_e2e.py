@@ -262,7 +262,7 @@ class Logins(ExchangeCase):
     def test_a_login_format_must_name_the_user(self):
         for form, why in ("%m", "needs %u or %n"), ("%n%q", "the codes"), ("%n%", "the codes"):
             self.assertIn(why, self.add_source(*self.master("--login-format", form), check=False).stderr)
-        self.assertIn("several domains", self.add_source(*self.master()).stderr)
+        self.assertIn("different domains", self.add_source(*self.master()).stderr)
 
     def test_an_applications_token_opens_the_import_and_the_sessions(self):
         by_token = "--token-url", self.old.token_url, "--token-scope", SCOPE
@@ -291,7 +291,7 @@ class Notes(ExchangeCase):
             self.inbox[uid] = f"{field}: <{self.name}{to}@{pillarbox.DOMAIN}>\r\n".encode() + self.inbox[uid]
         self.server.ctl("user", "quota", self.user, "1000")
         r = self.server.ctl("vacation", "set", self.user, "--text", "Away.", "--json")
-        self.assertEqual((json.loads(r.stdout)["active"], "does not run yet" in r.stderr), (False, True))
+        self.assertEqual((json.loads(r.stdout)["active"], "are not sent yet" in r.stderr), (False, True))
         self.assertRegex(self.run_verb("mail import", "--dry-run")["notes"], "vacation reply does not run.*over its quota")
         for verb in ("mail import",), ("mail import", "--dry-run"), ("account switch",):
             notes = self.run_verb(*verb)["notes"]

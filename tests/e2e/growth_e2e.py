@@ -79,7 +79,7 @@ class ByHand(Grown):
         self.assertIn("fewer than two accounts", self.refused("split", "5"))
         self.assertIn("shards 1 to 5", self.refused("split", "6"))
         self.assertIn("at most 16384 shards", self.refused("add", "16380"))
-        self.assertIn("never falls", self.refused("add", "--total", "4"))
+        self.assertIn("cannot be reduced", self.refused("add", "--total", "4"))
 
         self.server.kill9()
         self.assertEqual(self.server.check()[0], 0, self.server.check()[1])

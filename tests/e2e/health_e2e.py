@@ -121,7 +121,7 @@ class Waiting(case.ServerCase):
         health.finds(self.server, "PillarboxDiskFull", "New mail is refused for all users")
         self.assertRaises(smtplib.SMTPException, self.deliver, "alice", mail.made(1))
         self.restart(**{"storage.map_size": "512 MiB", "storage.reserve": "1 MiB"})
-        health.finds(self.server, "PillarboxDiskLow", r"room for \d+.\d MiB")
+        health.finds(self.server, "PillarboxDiskLow", r"only \d+.\d MiB of free space")
         self.restart(**{"storage.map_size": "4 GiB"})
         health.lacks(self.server, "disk_low", "disk_full")
 
@@ -350,9 +350,9 @@ class Outage(ClusterCase):
         health.finds(a, "PillarboxStorageUnreachable", str(first.ports["smtp"]))
 
         second.processes[0].kill()
-        health.finds(a, "PillarboxTargetDown", f"{second.ports['smtp']}.*Other frontends that run: 1")
+        health.finds(a, "PillarboxTargetDown", f"{second.ports['smtp']}.*Other frontends that are running: 1")
         self.assertEqual(first.processes[0].terminate(), 0)
-        health.finds(a, "unknown", "No frontend reports")
+        health.finds(a, "unknown", "No frontend is reporting")
 
         b.start()
         c.start()

@@ -343,7 +343,7 @@ class CutOff(ClusterCase):
             return node.forwarder.cut
         cut = eventually(lambda: next(filter(is_refused_without, nodes), None), "the leader of the user's shard")
         self.assertTrue(re.search(r"(?m)^pillarbox_backend_unavailable_total [1-9]", server.get("/metrics")[1]))
-        health.finds(nodes[0], "PillarboxLeaderUnreached", f"does not reach node {nodes.index(cut) + 1}")
+        health.finds(nodes[0], "PillarboxLeaderUnreached", f"cannot reach node {nodes.index(cut) + 1}")
         cut.forwarder.cut = None
         health.lacks(nodes[0], "leader_unreached")
 

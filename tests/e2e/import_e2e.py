@@ -140,7 +140,7 @@ class Runs(Import):
                      ("a@absent.test", "*"), (f"\x1b[2J@{d}", "*"))
         r = self.server.ctl("account", "import", "-", stdin=text, check=False)
         self.assertEqual((r.returncode, r.stdout), (1, ""))
-        causes = ["3: .*garbled", "3: .*'12' has no unit", "5: .*is an alias here", "6: .*has no password",
+        causes = ["3: .*truncated or malformed", "3: .*'12' has no unit", "5: .*is an alias here", "6: .*has no password",
                   "7: .*misspelling of 'checked.test'", "8: .*--create-domains", r"9: '\?\[2J@"]
         self.assertRegex(r.stderr, "^" + "".join(f"stdin:{cause}.*\n" for cause in causes) + ".*nothing was written")
         counts = {"users_added": 2, "domains_added": 1, "addresses_left_out": 4}
@@ -186,7 +186,7 @@ class Runs(Import):
         self.assertEqual(self.run_import(text), ({"users_unchanged": 3}, []))
         self.assertEqual(self.hashes(d), {})
         _, said = self.run_import(text.replace(f"other@{d},{{PLAIN}}pw", f"other@{d},{{PLAIN}}new"), "--update")
-        self.assertEqual((said, self.hashes(d)), ([f"4: other@{d} has another password here; the file's counts"], {}))
+        self.assertEqual((said, self.hashes(d)), ([f"4: other@{d} has another password here; the one from the file replaces it"], {}))
 
         def ended():
             try:
@@ -444,7 +444,7 @@ class Following(Panel):
         for _ in range(2):
             self.sync(d, "a.b 4", "c 5", "e 3", "a 6", options=options, force=True)
             self.assertEqual(self.remote(d), ["a", "e"])
-            self.assertIn(f"3: c@{d} does not get the source, which may have its former holder's mail", self.said)
+            self.assertIn(f"3: c@{d} is not linked to the source, which may still have the mail of a former holder of that name", self.said)
 
     def test_a_local_user_among_remote_ones_is_noted(self):
         d, other = self.domain("moving.test"), self.domain("moved.test")
@@ -482,7 +482,7 @@ class Following(Panel):
     def test_a_team_takes_the_place_of_an_alias_of_its_members(self):
         d = self.domain("team.test")
         self.sync(d, "a", "b", "info > a b")
-        self.assertIn("it is an alias", self.server.ctl("team", "add", f"info@{d}", "a", check=False).stderr)
+        self.assertIn("the address is an alias", self.server.ctl("team", "add", f"info@{d}", "a", check=False).stderr)
         self.server.ctl("team", "add", f"info@{d}", "a", "b")
         self.assertEqual((list(self.used(d)), self.aliases(d)), (["a", "b", "info"], {}))
 
@@ -500,7 +500,7 @@ class Holders(Panel):
             self.server.ctl("user", "remove", name, "--erase")
         source = self.source("left")
         self.sync(d, *rows, "renamed 12", "removed 3=other", "missing", "own 6", options=[*FOLLOW, *source], force=True)
-        self.assertEqual((self.remote(d), sum("does not get the source" in line for line in self.said)), (["own", "renamed2"], 5))
+        self.assertEqual((self.remote(d), sum("is not linked to the source" in line for line in self.said)), (["own", "renamed2"], 5))
         self.run_import(f"address,active\nremoved@{d},1\n", *source, "--reused-names")
         self.assertEqual(self.remote(d), ["own", "removed", "renamed2"])
 
@@ -536,7 +536,7 @@ class Holders(Panel):
         rows = ("same 1", "other 2=new", "none =new", "off 4=new", "gone 5=new", "set 6", "stays 7")
         self.assertEqual(self.sync(d, "other 2=new", options=["--update"]), {"users_differing": 1})
         self.sync(d, *rows, force=True, status=1)
-        self.assertRegex(self.said[0], "set@.* may be another person")
+        self.assertRegex(self.said[0], "set@.* may now be another person")
         self.run_import(f"address,id\nset@{d},-\n", "--update")
         self.sync(d, "same 1=new", *rows[1:])
         self.assertEqual([name for name, n in self.used(d).items() if n], ["gone.former", "none.former", "off", "other.former", "same", "set"])
@@ -549,7 +549,7 @@ class Holders(Panel):
         self.sync(d, "b 2", force=True)
         self.sync(d, "c 1", "e 2=new", force=True)
         self.assertEqual((self.used(d), self.disabled(d)), ({"a": 1, "b": 2, "c": 0, "e": 0}, ["a", "b"]))
-        self.assertRegex("\n".join(self.said), r"id of a@.*who was missing.*\n.*id of b@.*not the text of its password")
+        self.assertRegex("\n".join(self.said), r"id of a@.*who was missing.*\n.*id of b@.*not the same password entry")
         self.assertEqual(self.sync(d, "f 1", "e 2=new", force=True), {"users_renamed": 1})
 
     def test_an_id_without_a_password_proves_nothing(self):
@@ -700,7 +700,7 @@ class Histories(Panel):
             self.assertEqual([name for name in remote if len(holders.get(name, ())) > 1], [], where)
             enabled = {user["address"]: user["password"] for user in accounts.values() if not user["disabled"]}
             wanted = {f"{name}@{p.d}": ssha(p.word(u)) for p in panels for name, u in p.users.items() if u["active"]}
-            problems = " ".join(line for line in self.said if "needs the mailbox" in line)
+            problems = " ".join(line for line in self.said if "cannot be imported until the mailbox" in line)
             self.assertEqual([name for name in wanted if enabled.get(name) != wanted[name] and name not in problems], [], where)
             disabled = [account for account, user in accounts.items() if user["disabled"] and user["address"].split("@")[0] not in
                         next(p for p in panels if user["address"].endswith(p.d)).users or user["address"] in problems]

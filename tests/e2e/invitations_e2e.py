@@ -76,7 +76,7 @@ class Invitations(recovery_e2e.Case):
         browser = self.signed_in(self.ann)
         self.invite(by=browser, user=self.bob)
         answer = browser.post(f"{self.at}/password", {"old_password": PASSWORD, "password": NEW})
-        self.assertIn("that end: 1;", str(answer.get("warnings")))
+        self.assertIn("that become invalid: 1;", str(answer.get("warnings")))
         self.assert_state("ended")
         self.assertNotIn("invitations", str(self.provider.patch(self.at, {"password": PASSWORD})))
 

@@ -79,7 +79,7 @@ class Sizes(Case):
         for local in "a", "z":
             self.put(self.at(local), [self.ann])
         self.server.ctl("alias", "add", self.all, *members, members[7].upper())
-        self.assertIn("10000 targets at most", self.refused(self.all, [self.ann]))
+        self.assertIn("at most 10000 targets", self.refused(self.all, [self.ann]))
         gone = members.pop(5000)
         self.server.ctl("alias", "remove-target", self.all, gone)
         self.assertIn("no mail can be sent", self.refused(self.all, ["a,b@far.test"]))
@@ -93,8 +93,8 @@ class Sizes(Case):
         self.assertEqual(len(self.admin.items("/aliases")), 2)
 
     def test_a_forward_keeps_its_limit(self):
-        self.assertIn("a forward has 100", self.server.ctl("alias", "add", "--forward", self.ann, *people(101), check=False).stderr)
-        self.assertIn("a forward has 100", self.table_import({self.ann: people(101)})[1])
+        self.assertIn("a forward can have at most 100", self.server.ctl("alias", "add", "--forward", self.ann, *people(101), check=False).stderr)
+        self.assertIn("a forward can have at most 100", self.table_import({self.ann: people(101)})[1])
 
     def test_warnings_about_unknown_members_are_limited(self):
         said = self.server.ctl("alias", "add", self.all, *people(500, domain=self.domain)).stderr

@@ -306,7 +306,7 @@ class Upgrade(LateCase):
         other.record()
         other.path = other.path.rename(inbox.path / ".Renamed")
         again = Folder(inbox.path / ".Other", 9)
-        self.assertIn("Renamed: it has the UIDVALIDITY of another folder", str(self.result(address, status=1)["problems"]))
+        self.assertIn("Renamed: the folder has the UIDVALIDITY of another folder", str(self.result(address, status=1)["problems"]))
         shutil.rmtree(again.path)
 
         self.restart(0)

@@ -264,7 +264,7 @@ class Ldap(WithProgram):
                                ({"url": self.unnamed}, "hostname (127.0.0.2) does not match"),
                                ({"url": f"ldaps://127.0.0.1:{self.ports[0]}"}, "connect: Connection refused"),
                                ({"url": self.ldapi + "-none"}, "connect: No such file"),
-                               ({"url": "ldaps://ldap.example.test", "addresses": []}, "the lookup of the host name"),
+                               ({"url": "ldaps://ldap.example.test", "addresses": []}, "cannot resolve the host name"),
                                ({"url": disabled.url, "tls": "off"}, "data 533")):
             self.assertEqual(self.status(self.start(**changes), *PEOPLE["bob"]), 503)
             self.assertRegex(self.program.log(), "ldap.failed.*" + re.escape(cause))

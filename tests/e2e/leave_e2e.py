@@ -302,7 +302,7 @@ class OtherPeople(Case):
         self.server.ctl("domain", "rename", self.domain, f"new-{self.domain}", "--no-alias")
         shown = self.provider.post(f"/users/ann@new-{self.domain}/leave", {"forward": ["home@one.test"], "dry_run": True})
         self.assertEqual(shown["aliases"], [{"alias": f"bob@new-{self.domain}", "kind": "forward", "outcome": "removed"}])
-        self.assertIn("has left before", shown["warnings"][0])
+        self.assertIn("who left earlier", shown["warnings"][0])
 
 
 class Interrupted(Case):

@@ -77,7 +77,7 @@ class Layouts(LeftBehindCase):
         self.assertIn("is only read with --layout fs", r.stderr)
         self.move(old, address, "fs")
         self.assert_stopped(address, "/Mail/Sent holds messages that are not imported: 1", "/Mail/Work/shop.test holds")
-        self.assertRegex(self.add_files(old, "fs", "/Mail", "--layout", "fs").stderr, "give --separator\n.*shop.test has a dot")
+        self.assertRegex(self.add_files(old, "fs", "/Mail", "--layout", "fs").stderr, "specify --separator\n.*shop.test has a dot")
         self.assertEqual(self.add_files(old, "fs", "/Mail", "--layout", "fs", "--separator", "/").stderr, "")
         self.assert_moves_whole(old, address)
 
@@ -142,7 +142,7 @@ class OtherStores(LeftBehindCase):
         self.assertIn("with the layout maildir++", r.stdout)
         self.assertIn("--layout fs does not fit", r.stderr)
         self.move(old, address, "plus")
-        self.assert_stopped(address, r"\.Sent lies as in Maildir\+\+")
+        self.assert_stopped(address, r"\.Sent is stored in the Maildir\+\+ layout")
         self.assertEqual(self.add_files(old, "plus", "/Maildir").stderr, "")
         self.server.ctl("user", "namespace", address, "--separator", "/")
         self.assertIn("the separator '/', which are not the source's", self.told("mail import", address, status=0)[1][0])
@@ -219,7 +219,7 @@ class Names(LeftBehindCase):
             client.install('require "fileinto"; fileinto "shop.test";')
         scripts = ["--scripts", f"{old.vmail}/%d/%n/sieve", "--active-script", f"{old.vmail}/%d/%n/.dovecot.sieve"]
         r = self.add_files(old, "escaped", "/Maildir", *scripts)
-        self.assertIn("names of listescape show the separator '/'", r.stdout)
+        self.assertIn("listescape names show that the separator is '/'", r.stdout)
         self.assertIn("needs --separator /", r.stderr)
         self.move(old, address, "escaped")
         self.assert_stopped(address, "needs --separator /", "needs --separator /", verbs=("account switch",))

@@ -18,7 +18,7 @@ from old_data_e2e import wait_level
 
 ALICE = "alice@example.test"
 ACCOUNT_DISABLE, APPEND, WRITE_MAX, BACKUP_LOG = 21, 49, 127, 201  # proto/rpc/method.h
-NOT_YET = "not yet: some node runs an older version (see `pillarbox ctl cluster status`)"
+NOT_YET = "not yet supported, because some node runs an older version (see `pillarbox ctl cluster status`)"
 
 
 class Writes(rpc_proxy.Proxy):

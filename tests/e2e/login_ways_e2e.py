@@ -171,7 +171,7 @@ class Masters(Ways):
         self.ctl("domain", "rename", "one.test", "two.test")
         self.assertEqual(domains(), ["two.test"])
         self.assertTrue(self.enters("imap", "reseller", MASTER, "fay@two.test"))
-        self.assertIn("do not get other.test", self.server.ctl("domain", "rename", "two.test", "other.test").stderr)
+        self.assertIn("are not given access to other.test", self.server.ctl("domain", "rename", "two.test", "other.test").stderr)
         self.assertFalse(self.enters("imap", "reseller", MASTER, stranger))
         self.ctl("master", "remove", "reseller")
         self.master("reseller", "--domains", "gone.test")
@@ -245,7 +245,7 @@ class Names(Ways):
         self.assertTrue(self.enters("imap", "web1", "pw-cy"))
         self.ctl("user", "remove", "back@two.test")
         self.ctl("user", "login", "cyril@two.test", "web1")
-        self.assertIn("do not come back", self.server.ctl("user", "restore", "back@two.test").stderr)
+        self.assertIn("are not restored", self.server.ctl("user", "restore", "back@two.test").stderr)
         self.assertEqual((names("back@two.test"), names("cyril@two.test")), ([], ["web1"]))
 
 
@@ -343,7 +343,7 @@ class Import(Ways):
             self.assertEqual(stat.S_IMODE(os.stat(state + "/pillarbox/import.key").st_mode), 0o600)
         with mock.patch.dict(os.environ, XDG_STATE_HOME=self.server.data + "/state"):
             said = self.server.ctl("account", "import", "-", "--update", stdin="address,password\n" + changed[2] + "\n").stderr
-            self.assertIn("would lie in the data directory", said)
+            self.assertIn("would be inside the data directory", said)
             self.assertFalse(os.path.exists(self.server.data + "/state"))
 
     def test_missing_users_are_disabled_up_to_a_twentieth(self):

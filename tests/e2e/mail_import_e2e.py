@@ -157,7 +157,7 @@ class Import(FilesCase):
         self.server.ctl("user", "rename", address, "stranger@example.test")
         for words in ("mail", "import", "--late"), ("account", "switch", "--back"):
             problems = self.json(*words, "stranger@example.test", status=1)["problems"]
-            self.assertIn("it has no source", problems[0]["message"])
+            self.assertIn("the account has no source", problems[0]["message"])
 
     def test_the_rate_is_kept_and_a_terminal_shows_the_time_that_is_left(self):
         address, inbox = self.remote("slow", 0)
@@ -296,7 +296,7 @@ class Warnings(FilesCase):
         (inbox.path / "dovecot-uidlist").rename(inbox.path / "courierimapuiddb")
         add = "source", "add", "seen", "--replace", "--maildir", f"{self.root}/%n/Maildir"
         r = self.server.ctl(*add)
-        self.assertRegex(r.stdout + r.stderr, "(?s)files of Courier.*the prefix INBOX.*clients know --prefix INBOX.")
+        self.assertRegex(r.stdout + r.stderr, "(?s)files of Courier.*the prefix INBOX.*clients expect --prefix INBOX.")
         self.assertEqual(self.server.ctl(*add, "--prefix", "INBOX.").stderr, "")
         inbox.record()
         Folder(inbox.path / ".Q1\\2fQ2")
@@ -329,14 +329,14 @@ class Compare(FilesCase):
             "another date: 1, the first with UID 2": lambda: os.utime(inbox.file(2), (DATE, DATE)) or os.utime(inbox.path / "cur"),
             "other flags: 1, the first with UID 3": lambda: inbox.file(3).rename(f"{inbox.file(3)}F"),
             "another UIDL: 1, the first with UID 4": lambda: inbox.records.update({4: "Pother "}),
-            "POP3 has another order": lambda: inbox.records.update({5: "O1 "}),
+            "the POP3 order differs": lambda: inbox.records.update({5: "O1 "}),
             "UIDNEXT is 9 at the source and 8 here": change_uidnext,
             "UIDVALIDITY is 8 at the source and 7 here": change_uidvalidity,
             "New: the folder exists only at the source": lambda: Folder(inbox.path / ".New"),
-            "New: it is subscribed only at the source": lambda: (inbox.path / "subscriptions").write_text("New\n"),
+            "New: the folder is subscribed only at the source": lambda: (inbox.path / "subscriptions").write_text("New\n"),
             "New: the folder exists only here": lambda: shutil.rmtree(inbox.path / ".New"),
             "'a' exists only at the source": lambda: (inbox.path / "../sieve/a.sieve").write_text("keep;"),
-            "'a' has another text": lambda: (inbox.path / "../sieve/a.sieve").write_text("stop;"),
+            "'a' has a different text": lambda: (inbox.path / "../sieve/a.sieve").write_text("stop;"),
             "'a' exists only here": lambda: (inbox.path / "../sieve/a.sieve").unlink(),
         }
         for text, change in changes.items():

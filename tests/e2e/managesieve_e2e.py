@@ -314,7 +314,7 @@ class LoginTimeout(SieveCase):
     def test_commands_do_not_extend_the_time_for_a_login(self):
         c = self.managesieve()
         reply = eventually(lambda: (r := c.ask("NOOP")).status != "OK" and r, "the end of the session", deadline_s=50, pause_s=0.1)  # the default is 1 min
-        self.refused(reply, text="Log in sooner", status="BYE")
+        self.refused(reply, text="Login timed out", status="BYE")
 
 
 class IdleTimeout(SieveCase):

@@ -134,7 +134,7 @@ class Scripted(Case):
             self.assertRegex(self.send(MESSAGE, other), reply)
         eventually(lambda: self.stored(user=other), "the copy of the one that was refused")
         self.assertEqual(len(self.stored()), 1)
-        eventually(lambda: f"refused in vain: {other}" in self.server.logs(), "the note in the log")
+        eventually(lambda: f"refusal ignored for: {other}" in self.server.logs(), "the note in the log")
 
     def test_no_header_keeps_a_message_from_being_checked(self) -> None:
         self.answers("E", *[packet("m", 1, "X-Twice", "")] * 1001, packet("r"))

@@ -79,9 +79,9 @@ class Names(SendingCase):
                      ["alias", "add", "n@example.test", f"nobody@{bad}"], ["alias", "add-target", "--forward", ALICE, "x@far.test/"],
                      ["identity", "add", ALICE, "@far.test/"]):
             self.assertIn("only letters, digits, dashes and dots", self.refused(*argv))
-        self.assertIn("not in quotes", self.refused("alias", "add", "n@example.test", "a,b@far.test"))
+        self.assertIn("must be quoted", self.refused("alias", "add", "n@example.test", "a,b@far.test"))
         self.assertIn("without quotes", self.refused("user", "add", '"n"@example.test'))
-        self.assertIn("kept for the bounces", self.refused("alias", "add", "srs0=n@example.test", ALICE))
+        self.assertIn("reserved for the bounces", self.refused("alias", "add", "srs0=n@example.test", ALICE))
         self.assertIn("--to takes", self.refused("route", "add", "r", "--to", "x-.org", "--direct"))
         self.assertIn("is no domain", self.refused("sender", "block", ALICE, "x@c&d.org"))
         for row, why in (({"address": "n@x,y.org", "password": "*"}, "is no domain"), ({"address": "SRS1=n@example.test", "password": "*"}, "bounces"),
@@ -102,7 +102,7 @@ class Names(SendingCase):
 
     def test_a_stored_target_that_is_no_address_is_named_gets_no_mail_and_can_be_removed(self) -> None:
         self.assertRegex(transact(self.smtp(), "", ["odd@example.test"], make_message()), "^550 5.1.3")
-        self.assertIn("a(b@far.test is no address", self.server.ctl("alias", "add-target", "odd@example.test", ALICE).stderr)
+        self.assertIn("a(b@far.test is not an address", self.server.ctl("alias", "add-target", "odd@example.test", ALICE).stderr)
         self.server.ctl("alias", "remove-target", "odd@example.test", "a(b@far.test")
         self.server.ctl("identity", "remove", ALICE, "@example.org/")
         self.server.ctl("sender", "remove", ALICE, "x@a&b.org")

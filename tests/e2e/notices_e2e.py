@@ -213,7 +213,7 @@ class Leavers(Case):
         self.submission(stays).sendmail(stays, [everybody], make_message(stays))
         self.stored(stays, 5)
         self.assertEqual(self.skipped(everybody, 4), [left] * 4)
-        self.assertIn(f"to {everybody} has passed over the target {left}", self.server.ctl("trace", "--to", left, "--plain").stdout)
+        self.assertIn(f"to {everybody} was not delivered to the target {left}", self.server.ctl("trace", "--to", left, "--plain").stdout)
         self.assertRegex(transact(self.smtp(), STRANGER, ["nested@example.test"], make_message()), "^550 5.1.1")
         self.server.ctl("user", "restore", left)
         eventually(lambda: self.receive(STRANGER, everybody) or len(self.uids(self.imap(left, "INBOX"))) > 1, "mail for the restored user")

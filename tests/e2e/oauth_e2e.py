@@ -111,10 +111,10 @@ class Signed(Tokens):
         now = int(time.time())
         for token, why in ((self.issuer.changed(self.token, exp=now - 1), "expired"), (self.issuer.changed(self.token, nbf=now + 600), "not valid yet"),
                            (self.issuer.changed(self.token, aud="wiki"), "audience"), (self.issuer.tokens(self.ann)["id_token"], "audience"),
-                           (self.issuer.changed(self.token, iss="https://sso.test"), "of the issuer"),
+                           (self.issuer.changed(self.token, iss="https://sso.test"), "was issued by"),
                            (self.issuer.changed(self.token, email_verified=False), "not verified"),
                            (self.issuer.changed(self.token, {"alg": "none"}).rpartition(".")[0] + ".", "algorithm"),
-                           (self.issuer.changed(self.token, {"alg": "HS256"}), "algorithm"), (self.issuer.token(self.ann, "opaque"), "no JWT")):
+                           (self.issuer.changed(self.token, {"alg": "HS256"}), "algorithm"), (self.issuer.token(self.ann, "opaque"), "not a JWT")):
             before = len(self.events("auth.token_refused"))
             self.assertEqual(self.verdict(self.ann, token), "refused", why)
             self.assertIn(why, eventually(lambda: self.events("auth.token_refused")[before:], "the log line")[0]["why"])
@@ -281,7 +281,7 @@ class Products(Tokens):
         for name in ("keycloak-jwt", "keycloak-asked"):
             for changes, outcome in (({}, "ok"), ({"aud": ["wiki", "account"]}, "ok"), ({"aud": None}, "ok"),
                                      ({"aud": ["webmail", "account"], "azp": "phone"}, "ok"), ({"azp": "wiki"}, "audience"), ({"aud": "wiki"}, "audience"),
-                                     ({"iss": self.origin + "/realms/other"}, "of the issuer"), ({"email_verified": False}, "not verified"),
+                                     ({"iss": self.origin + "/realms/other"}, "was issued by"), ({"email_verified": False}, "not verified"),
                                      ({"typ": "Refresh", "aud": "webmail"}, "refresh token"), ({"typ": "Offline", "aud": "webmail"}, "refresh token")):
                 claims = self.claims(name, typ="Bearer", aud="account", azp="webmail", email=f"ann@{name}.test", email_verified=True) | changes
                 self.assertIn(outcome, self.outcome(name, self.jwt(claims), claims | {"client_id": claims["azp"]}), (name, changes))
@@ -293,7 +293,7 @@ class Products(Tokens):
             self.assertIn(outcome, self.outcome(name, self.jwt(claims(name, azp="webmail"))), name)
         self.assertIn("--claim email --allow-unverified-email", self.ctl("issuer", "list"))
         logout = claims("authentik-name", events={"http://schemas.openid.net/event/backchannel-logout": {}})
-        self.assertEqual(self.outcome("authentik-name", self.jwt(logout)), "it is no access token")
+        self.assertEqual(self.outcome("authentik-name", self.jwt(logout)), "it is not an access token")
         name = "authentik-asked"
         answer = claims(name, email_verified=True, client_id="webmail", scope="openid email offline_access")
         self.assertEqual(self.outcome(name, self.jwt(answer), answer), "ok")

@@ -275,10 +275,10 @@ class Operating(case.ServerCase):
 
     def test_mistakes_are_refused_with_a_reason(self):
         for command, words in (("user add alice@example.test", "already exists"), ("user add nodomain", "user@domain"),
-                               ("user add x@other.example", "domain is not ours"), ("user add x@example.test.", "without the dot"),
-                               ("user add x@example.test --quota 5GB", "a size is"),
+                               ("user add x@other.example", "domain is not hosted here"), ("user add x@example.test.", "without the dot"),
+                               ("user add x@example.test --quota 5GB", "a size must be"),
                                ("user add a@b@example.test", "one @"), ("user add a\u009bm@example.test", "control characters"),
-                               ("user remove nobody@example.test", "no such user"), ("domain add *.example.test", "no wildcards"),
+                               ("user remove nobody@example.test", "no such user"), ("domain add *.example.test", "wildcards are not supported"),
                                ("alias add *@example.test alice@example.test", "alias add @DOMAIN"), ("alias add a@example.test", "usage"),
                                ("node add 127.0.0.1:2102", "tcp://HOST:PORT"), ("user list --what", "unknown option"),
                                ("domain remove example.test", "users or aliases"), ("node drain 1", "cluster.peer_listen"),
@@ -286,7 +286,7 @@ class Operating(case.ServerCase):
             r = self.server.ctl(*command.split(), stdin="pw\n", check=False)
             self.assertNotEqual(r.returncode, 0, command)
             self.assertIn(words, r.stderr, command)
-        self.assertIn("no spaces", self.server.ctl("domain", "add", "exa mple.test", check=False).stderr)
+        self.assertIn("must not contain spaces", self.server.ctl("domain", "add", "exa mple.test", check=False).stderr)
 
     def test_an_alias_says_what_it_replaces_and_what_will_not_arrive(self):
         self.assertEqual(self.server.ctl("alias", "add", "Team@example.test", "alice@example.test").stdout, "")
@@ -435,7 +435,7 @@ class Configuration(case.unittest.TestCase):
     def test_two_keys_on_one_address_and_what_is_no_address_are_refused(self):
         r = self.run_with("smtp.listen=0.0.0.0:2525", "imap.listen=127.0.0.1:2525", "pop3.listen=localhost")
         self.assertEqual(r.returncode, 2)
-        self.assertIn("smtp.listen 0.0.0.0:2525 and imap.listen 127.0.0.1:2525 are one address", r.stderr)
+        self.assertIn("smtp.listen 0.0.0.0:2525 and imap.listen 127.0.0.1:2525 use the same address", r.stderr)
         self.assertIn("pop3.listen: localhost: expected address:port", r.stderr)
 
     def test_smarthosts_and_resolvers_are_checked_without_the_password_file(self):
@@ -460,7 +460,7 @@ class Configuration(case.unittest.TestCase):
         r = subprocess.run([pillarbox.binary(), "config"], stderr=subprocess.PIPE, text=True, timeout=60,
                            env=dict(os.environ, PILLARBOX_STORAGE_SHARDS="x"))
         self.assertEqual(r.returncode, 2)
-        self.assertIn("environment PILLARBOX_STORAGE_SHARDS: bad value 'x' for storage.shards: allowed is 1 to 4096", r.stderr)
+        self.assertIn("environment PILLARBOX_STORAGE_SHARDS: bad value 'x' for storage.shards: the value must be 1 to 4096", r.stderr)
 
     def test_mistakes_in_a_file_are_said_with_file_and_line(self):
         with case.pillarbox.tempfile.NamedTemporaryFile("w", suffix=".yaml") as f:
@@ -469,7 +469,7 @@ class Configuration(case.unittest.TestCase):
             r = subprocess.run([pillarbox.binary(), "all", "--config", f.name], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                                timeout=60)
         self.assertEqual(r.returncode, 2)
-        for line, words in ((3, "unknown key 'imap.lisen'"), (4, "1 to 4096"), (5, "1 min to 1 d"), (6, "stands twice, first in line 1")):
+        for line, words in ((3, "unknown key 'imap.lisen'"), (4, "1 to 4096"), (5, "1 min to 1 d"), (6, "is set twice, first in line 1")):
             self.assertRegex(r.stderr, rf"(?m)^{re.escape(f.name)}:{line}: .*{re.escape(words)}")
 
     def test_settings_that_cannot_serve_are_refused_at_the_start(self):

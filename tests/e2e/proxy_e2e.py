@@ -136,8 +136,8 @@ class Told(case.ServerCase):
 
     def test_the_configuration_is_checked(self):
         for settings, why in ((["imaps.proxy_listen=*:3993"], "imaps.proxy_listen needs proxy.networks"),
-                              (["proxy.networks=10.0.0.0/33"], "proxy.networks: '10.0.0.0/33' is no network"),
-                              (["proxy.networks=::1", "smtp.proxy_listen=*:2525"], "smtp.proxy_listen *:2525 are one address")):
+                              (["proxy.networks=10.0.0.0/33"], "proxy.networks: '10.0.0.0/33' is not a valid network"),
+                              (["proxy.networks=::1", "smtp.proxy_listen=*:2525"], "smtp.proxy_listen *:2525 use the same address")):
             r = subprocess.run([self.server.program, "config", *(w for s in settings for w in ("--set", s))], capture_output=True, text=True, timeout=60)
             self.assertEqual(r.returncode, 2)
             self.assertIn(why, r.stderr)

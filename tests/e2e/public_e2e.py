@@ -58,7 +58,7 @@ class Public(case.ServerCase):
         self.server.ctl("public", "set", "--spf", "unknown")
         self.assertEqual(self.records(), {"_imaps": "0 1 9993 xn--kln-sna.test.", "_submission": "10 1 587 xn--kln-sna.test."})
         zone = self.server.ctl("domain", "dns", pillarbox.DOMAIN).stdout
-        self.assertRegex(zone, "(?s)public.ports lacks smtp.*SPF, left out: name the addresses")
+        self.assertRegex(zone, "(?s)public.ports does not list smtp.*SPF, left out: set public.spf to the IP addresses")
         self.assertNotIn("--standard-ports", zone)
         self.assertEqual(self.records("--spf", "ip6:2001:db8::/64")["SPF"], "v=spf1 ip6:2001:db8::/64 ~all")
         self.server.ctl("public", "set", "--hostname", "")
@@ -81,7 +81,7 @@ class Public(case.ServerCase):
         self.server.launch_frontend({"public.hostname": "mx.example.test", "relay.smarthost": "relay.test"})
         self.server.await_written(2)
         self.assertEqual(self.records(), {"MX": "10 mx.example.test."})
-        self.assertIn("mail leaves through relay.test", self.server.ctl("domain", "dns", pillarbox.DOMAIN).stdout)
+        self.assertIn("outgoing mail is relayed through relay.test", self.server.ctl("domain", "dns", pillarbox.DOMAIN).stdout)
         self.server.ctl("public", "remove", "frontends")
         self.assertIn("ctl public set --hostname", self.server.ctl("domain", "dns", pillarbox.DOMAIN, check=False).stderr)
 

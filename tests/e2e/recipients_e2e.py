@@ -161,11 +161,11 @@ class Recipients(SendingCase):
 
     def test_an_alias_domain_follows_renames_and_is_exported_and_imported(self) -> None:
         self.domain("one.test")
-        self.assertIn("not ours", self.server.ctl(*"account import - --format virtual".split(), stdin="@one.test @far.test\n", check=False).stderr)
+        self.assertIn("not hosted here", self.server.ctl(*"account import - --format virtual".split(), stdin="@one.test @far.test\n", check=False).stderr)
         self.ctl("account import - --format virtual --create-domains", "@second.test @one.test\ninfo@one.test alice@example.test\n")
         self.assertIn("lead back", self.fails(1, "domain", "alias", "one.test", "second.test"))
         self.assertIn("is an alias domain", self.fails(1, "alias", "add-target", "@second.test", "alice@example.test"))
-        self.assertIn("second.test leads to it", self.fails(1, "domain", "remove", "one.test"))
+        self.assertIn("second.test leads to this domain", self.fails(1, "domain", "remove", "one.test"))
         self.ctl("domain rename one.test third.test --no-alias")
         self.assertIn({"domain": "second.test", "alias_of": "third.test"}, self.ask("domain", "list"))
         self.assertEqual(self.ctl("account export --format virtual --domain second.test"), "@second.test\t@third.test\n")
@@ -393,7 +393,7 @@ class Delimiters(SendingCase):
             self.assertEqual([self.rcpt("ben+x"), self.rcpt("ben-x")], codes, key)
             self.assertEqual(self.server.ctl("public", "show").stdout.splitlines()[-1], f"smtp.recipient_delimiter\t{key or '+-_'}\tfrontends")
         said = subprocess.run([pillarbox.binary(), "config", "--set", "smtp.recipient_delimiter=+, -"], capture_output=True, text=True)
-        self.assertRegex(f"{said.returncode} {said.stderr}", "(?s)^2 .*smtp.recipient_delimiter: give some of")
+        self.assertRegex(f"{said.returncode} {said.stderr}", "(?s)^2 .*smtp.recipient_delimiter: the value must be one or more of")
 
 
 class DelimitersNotStored(case.ServerCase):

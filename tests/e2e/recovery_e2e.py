@@ -505,7 +505,7 @@ class More(Case):
             link = self.reset_link()
             self.server.ctl(*words.format(**vars(self)).split())
             self.assertEqual((self.works(link), self.shown()["available"]), ([False], False))
-            self.unsent("another server signs this user in")
+            self.unsent("another server authenticates the user")
             self.assertEqual(self.admin.post(f"{self.at}/invitation", {}, 403)["code"], "external_password")
 
     def test_bad_recipients_are_refused(self):

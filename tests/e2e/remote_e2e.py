@@ -165,7 +165,7 @@ class Sessions(ProxyCase):
         self.assertIn(b"[SYS/TEMP]", self.pop3_login(*user)[1])
         self.server.ctl("master", "add", "support", stdin="pw-support\n")
         self.assertEqual("NO UNAVAILABLE", self.imap_answer(user[0] + "*support", "pw-support"))
-        eventually(lambda: "the user's password is not at hand" in self.server.logs(), "the line in the log")
+        eventually(lambda: "the user's password is not available" in self.server.logs(), "the line in the log")
 
     def test_the_source_checks_a_password_without_a_hash_once(self):
         user = self.remote_user("nohash", with_hash=False)

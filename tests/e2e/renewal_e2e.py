@@ -224,7 +224,7 @@ class Renewal(case.ServerCase):
             s.node.write({"tls.crt": content})
             reasons.append(eventually(lambda: self.events("tls.change_refused")[len(reasons):], "the refusal")[0]["why"])
             self.assertEqual(self.shown(), {old.expiry()})
-        self.assertRegex("\n".join(reasons), "tls.crt: no certificate.*\n.*tls.key: the key does not fit")
+        self.assertRegex("\n".join(reasons), "tls.crt: no certificate.*\n.*tls.key: the key does not match")
         changed = len(self.events("tls.changed"))
         s.frontend.write(s.pairs["frontend"].files())  # meanwhile the node tries again
         eventually(lambda: len(self.events("tls.changed")) == changed + 2, "the others to look")

@@ -225,10 +225,10 @@ class LostMachine(RelaysCase):
         lost = self.relay(self.state("-lost"), PILLARBOX_RELAY_POD_NAME="lost", PILLARBOX_RELAY_LEASE="20 s")
         recipient = self.stall("lena")
         for host in "lost", socket.gethostname():  # the frontend has a relay for local mail
-            self.assertIn("still heard", self.fails(1, "queue", "reclaim", host))
+            self.assertIn("still in contact", self.fails(1, "queue", "reclaim", host))
         lost.kill()
         self.relay(self.state())
-        eventually(lambda: "fallen silent on lost\n" in self.fails(1, "queue", "reclaim", "lots"), "the relay to be silent")
+        eventually(lambda: "stopped responding on lost\n" in self.fails(1, "queue", "reclaim", "lots"), "the relay to be silent")
         self.assertEqual(self.queued("--state", "sending"), [recipient])
         self.assertEqual(self.server.ctl("queue", "reclaim", "lost").stderr, "")
         self.must_leave_soon(recipient)
@@ -317,7 +317,7 @@ class DamagedParcel(RelaysCase):
         self.restart_storage(("status",))
         second = self.relay(self.state())
         eventually(lambda: "delivered" in self.events(subjects[0]), "the sound delivery to be committed")
-        eventually(lambda: "no results of a dead relay" in second.log()[second.log_start:], "the other one to be refused")
+        eventually(lambda: "not accept a dead relay's delivery results" in second.log()[second.log_start:], "the other one to be refused")
         self.assertNotIn("relay.unreported", second.log()[second.log_start:])  # its row may yet be repaired
         self.assertEqual(len(self.remote.messages_to("sound@far.test")), 1)
 

@@ -386,7 +386,7 @@ class RelaySpool(QueueCase):
         self.assertRegex(s.ctl("queue", "show", "--to", "large@far.test").stdout, "origin +an MX frontend")
         s.ctl("queue", "start")
         self.assertEqual([b"ARC-Seal" in self.left_for(f"{size}@far.test").data for size in ("small", "large")], [True, False])
-        health.wait(s, lambda verdict: "without our signature" in str(health.named(verdict, "spool_failing")), "the finding")
+        health.wait(s, lambda verdict: "without this cluster's signature" in str(health.named(verdict, "spool_failing")), "the finding")
 
 
 class RelayBrand(QueueCase):

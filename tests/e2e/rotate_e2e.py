@@ -150,15 +150,15 @@ class Rotate(case.ServerCase):
         shutil.rmtree(os.path.join(self.folder, third))
         with open(os.path.join(self.folder, "ballast"), "wb") as f:
             f.write(bytes(size))
-        self.assertRegex(self.rotate("--full-every", "0", status=1), r"(?s)increment, verified.*enlarge it")
+        self.assertRegex(self.rotate("--full-every", "0", status=1), r"(?s)increment, verified.*second full backup; add space")
         self.server.ctl("backup", "verify", os.path.join(self.folder, second))
 
     def test_a_backup_that_ends_with_its_container_is_warned_of(self):
         self.small_volume(64 * MIB)
         os.environ["KUBERNETES_SERVICE_HOST"] = "127.0.0.1"
         self.addCleanup(os.environ.pop, "KUBERNETES_SERVICE_HOST")
-        self.assertIn("no lasting volume", self.server.ctl("backup", os.path.join(self.folder, "monday")).stderr)
-        self.assertIn("no lasting volume", self.rotate())
+        self.assertIn("not on a persistent volume", self.server.ctl("backup", os.path.join(self.folder, "monday")).stderr)
+        self.assertIn("not on a persistent volume", self.rotate())
 
     def test_a_fresh_volume_counts_as_empty(self):
         touch(self.folder, "node.claim")

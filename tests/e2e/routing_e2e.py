@@ -307,12 +307,12 @@ class Routes(RoutingCase):
 
     def test_mistakes_are_refused_with_a_reason(self):
         login = f"--user me --password-file {self.password_file()}"
-        for line, words in (("add x", "it needs"), ("add x --direct --to ", "empty"), ("add x --direct --to a*.test", "--to takes"),
-                            ("add x --direct --to", "usage"), ("add x/y --direct", "a name"), ("add x --source host", "IP addresses"),
-                            ("add x --helo a\r\nQUIT", "control"), ("add x --direct --smarthost s.test", "either"),
+        for line, words in (("add x", "must have at least one of"), ("add x --direct --to ", "empty"), ("add x --direct --to a*.test", "--to must be"),
+                            ("add x --direct --to", "usage"), ("add x/y --direct", "route's name must consist"), ("add x --source host", "an IP address"),
+                            ("add x --helo a\r\nQUIT", "control"), ("add x --direct --smarthost s.test", "cannot be used together"),
                             ("add x --connections 0", "from 1"), ("add x --from a.test --connections 1", "ctl limit"),
                             (f"add x --smarthost s.test --tls off {login}", "without TLS"), (f"add x --direct {login}", "need --smarthost"),
-                            ("add x --dkim ed25519", "--dkim takes"), ("add x --smarthost s.test --tls yes", "one of"), ("remove x", "no such route")):
+                            ("add x --dkim ed25519", "--dkim must be"), ("add x --smarthost s.test --tls yes", "one of"), ("remove x", "no such route")):
             with self.subTest(line):
                 result = self.server.ctl("route", *line.split(" "), check=False)
                 self.assertTrue(result.returncode in (1, 2) and words in result.stderr, result)

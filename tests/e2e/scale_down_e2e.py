@@ -358,7 +358,7 @@ class Obstacles(StatefulSet):
         self.api.silent = False
         self.pods[2].process.kill()
         eventually(lambda: all("\tdown" in pod.ctl("node", "list").stdout for pod in self.pods[3:]), "a node that is down")
-        self.assertIn("would stay, and is down", self.ended(self.pods[4].hook("--patience", "1s"), 1))
+        self.assertIn("would stay in the cluster, but is down", self.ended(self.pods[4].hook("--patience", "1s"), 1))
         eventually(lambda: "not drained" in self.pods[4].told(), "the log")
         for pod in self.pods[:2]:
             pod.process.kill()
@@ -438,9 +438,9 @@ class Majority(StatefulSet):
         for pod in self.pods[3:]:
             eventually(lambda: pod.metric("pillarbox_node_stop_delayed") == 1, "the metric")
             self.assertIn("kubernetes.stop_delayed", pod.process.log())
-            self.assertIn("this pod is being stopped, and serves on", pod.readyz())
+            self.assertIn("this pod is being stopped, but keeps serving", pod.readyz())
         self.assertEqual(self.pods[0].metric("pillarbox_node_stop_delayed"), 0)
-        health.finds(self.pods[0], "PillarboxNodeScaledAway", "serves on")
+        health.finds(self.pods[0], "PillarboxNodeScaledAway", "keeps serving")
 
         self.api.status = 200
         eventually(lambda: all("scaled away" in self.pods[i].told() for i in hooks), "the answer")
@@ -455,7 +455,7 @@ class Majority(StatefulSet):
         eventually(lambda: all("\tdown" in pod.ctl("node", "list").stdout for pod in self.pods[3:]), "a node that is down")
         self.api.replicas = 3
         hooks = self.hooks([3, 4], "--patience", "1s")
-        self.serve_on(hooks, "would stay, and is down")
+        self.serve_on(hooks, "would stay in the cluster, but is down")
         for hook in hooks.values():
             hook.kill()
 
@@ -538,7 +538,7 @@ class Three(StatefulSet):
         hooks = self.hooks([2], "--patience", "1s")
         self.serve_on(hooks, "when the other pods are back", rounds=12)
         eventually(lambda: self.pods[2].metric("pillarbox_node_stop_delayed") == 1, "the metric")
-        health.finds(self.pods[0], "PillarboxNodeScaledAway", "serves on")
+        health.finds(self.pods[0], "PillarboxNodeScaledAway", "keeps serving")
         self.pods[1].start()
         self.ended(hooks[2], 0)
 

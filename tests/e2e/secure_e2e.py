@@ -139,7 +139,7 @@ class Secure(Case):
                 ctl.send_signal(signal.SIGCONT)
             warnings = ctl.communicate(timeout=pillarbox.CTL_S)[1]
         self.assertEqual(ctl.returncode, 0, warnings)
-        self.assertIn("set again meanwhile", warnings)
+        self.assertIn("changed again while the account was being secured", warnings)
         self.assert_clean()
         self.assertTrue(self.enters("imap", self.ann, NEW))
 
@@ -228,7 +228,7 @@ class Secure(Case):
     def test_held_mail_waits_beyond_its_time_and_arrives_once_when_released(self):
         bob, carol = self.user_add(f"bob@{self.domain}"), self.user_add(f"carol@{self.domain}")
         self.scheduled(self.ann, [bob], 86400)
-        self.assertIn("name no recipient", self.fails(2, "queue", "hold", "--to", bob, "--state", "scheduled"))
+        self.assertIn("omit the recipient filter", self.fails(2, "queue", "hold", "--to", bob, "--state", "scheduled"))
         self.server.ctl("queue", "drop", "--from", self.ann, "--state", "scheduled")
         for seconds in 3, 8, 16:  # a hold may come too late on a busy machine
             before = self.messages(bob)

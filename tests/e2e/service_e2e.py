@@ -151,7 +151,7 @@ class Notify(ServiceCase):
         self.prepare({"cluster.start": "wait"}, split=True)
         watched = {"WATCHDOG_USEC": str(WATCHDOG_S * 1000000)}
         storage, frontend = self.launch("storage"), self.launch("frontend", env=watched)
-        storage.systemd.expect("STATUS=waits for `pillarbox ctl cluster init`")
+        storage.systemd.expect("STATUS=waiting for `pillarbox ctl cluster init`")
         self.assertIn("storage does not answer", frontend.systemd.expect("READY=1")[1])
         frontend.systemd.expect("WATCHDOG=1")
         storage.systemd.forget()
@@ -280,7 +280,7 @@ class Reload(ServiceCase):
         self.serve("all")
         good, serial = dict(self.server.settings), self.serial()
         for mistake, said in (({"imap.listn": "x"}, r"pillarbox.yaml:\d+: unknown key"), ({"tls.key": "missing"}, "missing"),
-                              ({"imap.listen": good["smtp.listen"]}, "are one address")):
+                              ({"imap.listen": good["smtp.listen"]}, "use the same address")):
             self.server.settings = dict(good, log_level="error")
             self.write(mistake)
             report = self.reload(status=1)

@@ -105,7 +105,7 @@ class Setup(ServiceCase):
         changed = self.text().replace(f"api.listen: 127.0.0.1:{console.port}", f'api.listen: "*:{console.port}"')
         console.stop()
         self.put(self.file, changed)
-        self.assertIn(f"listens on *:{console.port}, so other machines reach it", self.setup())
+        self.assertIn(f"listens on *:{console.port}, so other machines can reach it", self.setup())
         self.server.stop()
 
     def test_own_certificate_and_smarthost(self):
@@ -183,7 +183,7 @@ class Setup(ServiceCase):
                 answer.write("secret\n")
             said = p.communicate(timeout=TIMEOUT_S)[0]
         self.assertEqual(self.text(), self.original + "# New.\n")
-        self.assertIn("edited meanwhile", said)
+        self.assertIn("edited while setup was running", said)
         self.server.stop()
 
     def test_a_terminal_is_asked(self):

@@ -193,7 +193,7 @@ class SieveCtl(QueueCase):
         self.assertEqual(self.actions("old.test", MESSAGE), [("fileinto", "Lists")])
         self.assertEqual(self.actions("*", MESSAGE), [("keep", None)])
         self.assertIn(b"120 KiB", self.sieve("put", "old.test", "--name", "big", stdin=b" " * 122880, status=1).stderr)
-        self.assertIn("before and after", self.fails(1, "sieve", "activate", "old.test", "unused"))
+        self.assertIn("`before` and `after`", self.fails(1, "sieve", "activate", "old.test", "unused"))
         self.server.ctl("domain", "rename", "old.test", "new.test", "--no-alias")
         self.deliver("ann@new.test", MESSAGE)
         self.assertEqual(self.counts("ann@new.test"), {"Lists": 1})

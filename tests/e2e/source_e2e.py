@@ -111,7 +111,7 @@ class Maildir(DovecotCase):
         os.chmod(self.file_of(address, "n1"), 0)
         result = self.run_import(address, status=1)
         self.assertEqual(result["added"], 3)
-        self.assertRegex(result["problems"], "UID 2 .* does not give it")
+        self.assertRegex(result["problems"], "UID 2 .* does not return the message")
         os.chmod(self.file_of(address, "n1"), 0o600)
         self.assertEqual(self.changes(address)[0], 1)
         self.assert_moves_whole(address)

@@ -124,7 +124,7 @@ FAULTS = [
     ("pop3 STAT", "-ERR no\r\n", "does not list"),
     ("managesieve LISTSCRIPTS", 'NO "later"\r\n', "refused LISTSCRIPTS"),
     ("managesieve GETSCRIPT", "{5}\r\nke" + CUT, "did not finish"),
-    ("managesieve GETSCRIPT", 'NO "damaged"\r\n', "does not give the script"),
+    ("managesieve GETSCRIPT", 'NO "damaged"\r\n', "does not return the script"),
 ]
 
 
@@ -166,7 +166,7 @@ class Faults(ScriptedCase):
         self.old.faults = {r"imap UID FETCH .*PEEK\[\]": bodies}
         result = self.run_import(address, status=1)
         self.assertEqual(result["added"], 1)
-        self.assertEqual(re.findall(r"UID \d.*?cannot read", result["problems"]), ["UID 1 is left out: the IMAP server does not give it: cannot read"])
+        self.assertEqual(re.findall(r"UID \d.*?cannot read", result["problems"]), ["UID 1 is left out: the IMAP server does not return the message: cannot read"])
         self.assertNotIn("UID 3", result["problems"])
         self.old.faults = {}
         self.assertEqual(self.changes(address), (1, 0, 0))

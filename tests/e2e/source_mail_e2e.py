@@ -214,7 +214,7 @@ class Passing(SourceCase):
         self.server.ctl("account", "switch", user)
         self.server.ctl("account", "switch", user, "--hold")
         self.write(user, "meanwhile")
-        self.wait_why("the end of its hold")
+        self.wait_why("the end of the account's freeze")
         self.server.ctl("account", "switch", user, "--back")
         self.assertEqual(self.subjects_at_source(user), ["meanwhile"])
 

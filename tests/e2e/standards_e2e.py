@@ -116,7 +116,7 @@ class Standards(case.ServerCase):
         self.assertEqual(self.imap_words()[0], {"IMAP4rev1", "LOGINDISABLED"})
 
     def test_a_word_that_cannot_be_hidden_is_refused(self):
-        for word, why in (("QRESINK", "is no capability"), ("AUTH=CRAM-MD5", "is no capability"), ("imap4rev1", "cannot be hidden")):
+        for word, why in (("QRESINK", "is not a capability"), ("AUTH=CRAM-MD5", "is not a capability"), ("imap4rev1", "cannot be hidden")):
             r = subprocess.run([self.server.program, "config", "--set", f"imap.hide_capabilities=IDLE, {word}"], capture_output=True, text=True,
                                timeout=pillarbox.CTL_S)
             self.assertEqual(r.returncode, 2)

@@ -293,11 +293,11 @@ class Mishaps(SitesCase):
         second.kill9()
         self.assertIn("carol", third.says("cluster", "late-mail", second.data, status=1))
         self.assertEqual((third.subjects("alice"), third.subjects("dave")), (["saved", "second"], []))
-        for number, words in ((1, "goes to no other"), (77, "no mail of that account"), (2 ** 25 + 3, "--force")):
+        for number, words in ((1, "delivered to another account"), (77, "no mail of that account"), (2 ** 25 + 3, "--force")):
             self.assertIn(words, third.says("cluster", "late-mail", second.data, "--account", str(number), "--to", address("dave"), status=1))
         self.assertIn("have no late mail", third.says("cluster", "late-mail", unused.data, status=1))
         self.assertEqual(third.subjects("dave"), [])
-        self.assertIn("was not promoted in the place", self.first.says("cluster", "late-mail", second.data, status=1))
+        self.assertIn("was not promoted to replace", self.first.says("cluster", "late-mail", second.data, status=1))
 
     def test_full_backups_in_a_row_load_nothing_again(self):
         self.rotate()
@@ -393,7 +393,7 @@ class Mishaps(SitesCase):
 
     def test_another_cluster_is_followed_only_afresh(self):
         self.rotate()
-        self.assertIn("begins as a new cluster", self.follow(self.first, status=1))
+        self.assertIn("must begin as a new cluster", self.follow(self.first, status=1))
         second = self.standby_site()
         time.sleep(1)
         self.first = self.site()

@@ -101,7 +101,7 @@ class Backups(StoreCase):
                 self.s3.objects = {key: content for key, content in self.s3.objects.items() if "/data/" not in key}
 
         self.s3.before = forget_data
-        self.assertIn("is missing or cut", self.rotate(read_back="false", status=1))
+        self.assertIn("is missing or truncated", self.rotate(read_back="false", status=1))
 
     def test_each_faulty_address_of_the_endpoint_is_left_for_another(self):
         folder = pathlib.Path(self.scratch, "etc")

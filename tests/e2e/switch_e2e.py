@@ -110,13 +110,13 @@ class Switching(SwitchCase):
         for user in users:
             self.assertEqual(self.view(user), self.old.view(user))
         self.assertEqual((self.switch("two.test")["accounts"], self.switch(users[0])["switched"]), (0, 0))
-        self.assertIn("it has no source", self.switch(local, status=1)["problems"])
+        self.assertIn("the account has no source", self.switch(local, status=1)["problems"])
 
     def test_a_killed_switch_is_finished_by_the_next(self) -> None:
         user = self.user_with_mail("killed")
         self.kill_switch_under_its_freeze(user)
         self.write(user, "meanwhile")
-        self.assertIn("it is held", self.mail_import(user, status=1)["problems"])
+        self.assertIn("the account is frozen", self.mail_import(user, status=1)["problems"])
         self.assertEqual(self.switch(user)["switched"], 1)
         self.assertEqual((self.subjects_here(user), self.subjects_at_source(user)), (["old", "meanwhile"], ["old"]))
 
@@ -189,8 +189,8 @@ class Switching(SwitchCase):
         self.switch(user)
         self.write(user, "new")
         self.old.deliver(user, letter("late"))
-        self.assertIn("it is not remote", self.mail_import(user, status=1)["problems"])
-        self.assertIn("it is not remote", self.mail_import(user, "--force", status=1)["problems"])
+        self.assertIn("the account is not remote", self.mail_import(user, status=1)["problems"])
+        self.assertIn("the account is not remote", self.mail_import(user, "--force", status=1)["problems"])
         self.assertEqual(self.mail_import(user, "--late", "--dry-run")["added"], 1)
         self.assertEqual(self.subjects_here(user), ["old", "new"])
         self.assertEqual([self.mail_import(user, "--late")["added"] for _ in range(2)], [1, 0])
@@ -239,7 +239,7 @@ class Back(SwitchCase):
         self.write(user, "has the same UID")
         self.assertEqual(self.subjects_at_source(user), ["old", "has the same UID"])
         self.expunge_at_source(user, 2)
-        self.assertIn("1 messages came while the account was local", self.mail_import(user, status=1)["problems"])
+        self.assertIn("1 messages arrived while the account was local", self.mail_import(user, status=1)["problems"])
         self.switch(user, status=1)
         self.switch(user, "--force")
         self.assertEqual(self.subjects_here(user), ["old", "only here"])
@@ -267,8 +267,8 @@ class Sharing(SwitchCase):
         owner, guest = self.people("owner", "guest")
         self.mail_import(owner)
         self.share(owner, guest)  # only the last import finds it
-        self.assertIn(f"{owner}: it shares folders with {guest}, who would stay remote", self.switch(owner, status=1)["problems"])
-        self.assertIn(f"{guest}: it has rights on folders of {owner}, who would stay remote", self.switch(guest, status=1)["problems"])
+        self.assertIn(f"{owner}: the account shares folders with {guest}, who would stay remote", self.switch(owner, status=1)["problems"])
+        self.assertIn(f"{guest}: the account has rights on folders of {owner}, who would stay remote", self.switch(guest, status=1)["problems"])
         self.assertEqual((self.state(owner), self.state(guest), self.sees(guest, owner)), ("remote", "remote", True))
         self.assertIn(f"{owner}, who stays remote", self.switch(guest, "--force")["notes"])
         self.assertFalse(self.sees(guest, owner))
@@ -286,7 +286,7 @@ class Sharing(SwitchCase):
         login = f"{self.old.folder}/users/{third}"
         os.rename(login, login + ".gone")
         result = self.switch(*self.file_of(*everybody), status=1)
-        self.assertIn(f"{first}: it stays remote with {third}", result["problems"])
+        self.assertIn(f"{first}: the account stays remote with {third}", result["problems"])
         self.assertEqual([self.state(user) for user in everybody], ["remote"] * 3 + ["local"])
         os.rename(login + ".gone", login)
         self.assertEqual(self.switch(*self.file_of(*everybody))["switched"], 3)
@@ -325,7 +325,7 @@ class Expiring(SwitchCase):
             if method == REMOTE_SET and len(writes) == 2:  # the last run is being noted
                 self.let_the_freeze_end(user)
                 self.write(user, "meanwhile")
-        self.assertIn("the hold has ended", self.result(self.watched_switch(stall, user, "--force"), 1)["problems"])
+        self.assertIn("freeze has ended", self.result(self.watched_switch(stall, user, "--force"), 1)["problems"])
         self.assertEqual((self.state(user), self.subjects_at_source(user)), ("remote", ["old", "meanwhile"]))
 
 

@@ -153,7 +153,7 @@ class Kept(Undeleting):
 
     def test_mistakes_are_said(self):
         user = self.new_user("mistaken")
-        for argv, status, words in ((["nobody@example.test"], 1, "not found"), ([], 2, "account undelete"), ([user, "--since", "noon"], 2, "'noon' is no time"),
+        for argv, status, words in ((["nobody@example.test"], 1, "not found"), ([], 2, "account undelete"), ([user, "--since", "noon"], 2, "'noon' is not a valid time"),
                                     ([user, "--lst"], 2, "usage"), ([user, "--mailbox", "a//b"], 1, "")):
             r = self.server.ctl("account", "undelete", *argv, check=False)
             self.assertEqual(r.returncode, status, (argv, r.stdout, r.stderr))

@@ -69,7 +69,7 @@ class OneNode(ZonesCase):
         self.lies_in(a, "east", "m2")
         self.api.body, self.api.silent = b'{"kind": "Status"}', False
         self.restart(a, "m1")
-        eventually(lambda: "is no Node" in a.process.log(), "the line in the log")
+        eventually(lambda: "is not a Node object" in a.process.log(), "the line in the log")
         self.lies_in(a, "east", "m1")
 
         self.api.body = None

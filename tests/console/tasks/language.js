@@ -36,6 +36,6 @@ export const short = {
     await tab.ask('Umbenennen', 'Umbenennen', { 'Neue Adresse': 'front desk@german.example' });
     await tab.sees('Vor dem @ steht ein Leerzeichen');
     await tab.submit('Umbenennen', { 'Neue Adresse': 'SRS0=x@german.example' });
-    await tab.top.locator('[lang=en]', { hasText: 'kept for the bounces' }).waitFor();
+    await tab.top.locator('[lang=en]', { hasText: 'reserved for the bounces' }).waitFor();
   },
 };

@@ -55,13 +55,13 @@ TEST(Config, AValueThatIsNotHonouredIsWarnedOfAndTaken)
     const std::pair<std::vector<const char *>, const char *> cases[] = {
         {{"storage.dedupe_window=1d"}, "storage.dedupe_window: more than 15 min counts as 15 min"},
         {{"storage.sole_log=4KiB"}, "storage.sole_log: less than 1 MiB"},
-        {{"relay.retry_first=5h"}, "relay.retry_first: it is above relay.retry_max"},
+        {{"relay.retry_first=5h"}, "relay.retry_first: the value is above relay.retry_max"},
         {{"relay.user=me"}, "relay.user: it has no effect without relay.smarthost"},
         {{"tls.certificate=a.pem"}, "tls.certificate: it has no effect without tls.key"},
-        {{"hostname="}, "hostname: it is no host name"},
-        {{"hostname=a b"}, "hostname: it is no host name"},
-        {{"hostname=$(NOT_SET).test"}, "hostname: it is no host name"},
-        {{"data_dir=/srv/$(NOT_SET)"}, "data_dir: it is empty, or has a variable"},
+        {{"hostname="}, "hostname: the value is not a valid host name"},
+        {{"hostname=a b"}, "hostname: the value is not a valid host name"},
+        {{"hostname=$(NOT_SET).test"}, "hostname: the value is not a valid host name"},
+        {{"data_dir=/srv/$(NOT_SET)"}, "data_dir: the value is empty, or contains an environment variable"},
         {{"hostname=mx.example.test", "data_dir=/srv/my mail"}, ""},
         {{"milter.on_failure=accept"}, "milter.on_failure: it has no effect without milter.servers"},
         {{"auth.cache_lifetime=1h", "auth.cache_entries=0"}, "auth.cache_lifetime: it has no effect without"},
@@ -113,7 +113,8 @@ TEST(Config, BadValueNamesTheAllowedRange)
 {
     Loaded l = load("storage.shards: 0\n");
     EXPECT_EQ(l.e, ERR_INVAL);
-    EXPECT_NE(l.why.find(":1: bad value '0' for storage.shards: allowed is 1 to 4096"), std::string::npos) << l.why;
+    EXPECT_NE(l.why.find(":1: bad value '0' for storage.shards: the value must be 1 to 4096"), std::string::npos)
+        << l.why;
     l = load(nullptr, {"frontend.io_backend=kqueue"});
     EXPECT_EQ(l.e, ERR_INVAL);
     EXPECT_NE(l.why.find("one of auto|io_uring|epoll"), std::string::npos) << l.why;
@@ -148,7 +149,7 @@ TEST(Config, AKeyThatStandsTwiceIsRefusedWithBothLines)
 {
     Loaded l = load("imap.listen: 127.0.0.1:1\nhostname: a\nimap:\n  listen: 127.0.0.1:2\n");
     EXPECT_EQ(l.e, ERR_INVAL);
-    EXPECT_NE(l.why.find(":4: imap.listen stands twice, first in line 1"), std::string::npos) << l.why;
+    EXPECT_NE(l.why.find(":4: imap.listen is set twice, first in line 1"), std::string::npos) << l.why;
 }
 
 TEST(Config, EveryKeyIsRefusedOutsideItsRangeAndTakenAtItsEnds)

@@ -93,18 +93,18 @@ TEST(LdapdRequest, AmbiguousAndLongOnesAreRefused)
 TEST(LdapdConfig, EachFaultIsNamed)
 {
     const std::pair<std::string, std::string> cases[] = {
-        {"", "it must have lines"},
-        {"url: [", "line 2: this is no YAML"},
+        {"", "must consist of lines"},
+        {"url: [", "line 2: invalid YAML"},
         {"url: ldap://a\n", "the key base is required"},
-        {"url: https://a\nbase: dc=test\n", "url takes"},
-        {REQUIRED + "base: dc=other\n", "line 3: this key is unknown, or is there twice"},
-        {REQUIRED + "domains: [a]\n", "line 3: a key has one text"},
-        {REQUIRED + "listen: 0.0.0.0:8389\n", "listen takes a loopback address"},
-        {REQUIRED + "probe_interval: 0\n", "probe_interval takes"},
-        {REQUIRED + "probe_interval: 1m\n", "probe_interval takes"},
-        {REQUIRED + "tls: no\n", "tls takes"},
-        {REQUIRED + "bind_dn: cn=reader\n", "bind_dn and bind_password go together"},
-        {REQUIRED + "filter: (uid=*)\n", "filter must have"},
+        {"url: https://a\nbase: dc=test\n", "url must be"},
+        {REQUIRED + "base: dc=other\n", "line 3: this key is unknown or appears twice"},
+        {REQUIRED + "domains: [a]\n", "line 3: the value of a key must be"},
+        {REQUIRED + "listen: 0.0.0.0:8389\n", "listen must be a loopback address"},
+        {REQUIRED + "probe_interval: 0\n", "probe_interval must be"},
+        {REQUIRED + "probe_interval: 1m\n", "probe_interval must be"},
+        {REQUIRED + "tls: no\n", "tls must be"},
+        {REQUIRED + "bind_dn: cn=reader\n", "bind_dn and bind_password must be set together"},
+        {REQUIRED + "filter: (uid=*)\n", "filter must contain"},
     };
     for (const auto &[yaml, why] : cases) {
         EXPECT_EQ(refusal(yaml).substr(0, why.size()), why);

@@ -211,12 +211,12 @@ TEST_F(ImapSession, TalkingWithoutLoggingInDoesNotKeepItOpen)
     net_test::Client c = connect();
     c.line();
     std::string last;
-    for (int i = 0; i < 30 && last != "* BYE Log in sooner"; i++) {
+    for (int i = 0; i < 30 && last != "* BYE Login timed out"; i++) {
         c.send("a NOOP\r\n");
         net_test::sleep_ms(50);
         last = c.line();
     }
-    EXPECT_EQ("* BYE Log in sooner", last);
+    EXPECT_EQ("* BYE Login timed out", last);
 }
 
 TEST_F(ImapSession, ADrainSaysBye)

@@ -32,7 +32,7 @@ TEST(TlsTest, wrong_files_are_explained)
     open_error("some text before\n" + a.cert + b.cert, a.key, OK); /* a chain */
     EXPECT_NE(open_error("", a.key, ERR_TLS).find("no certificate"), std::string::npos);
     EXPECT_NE(open_error("garbage\n", a.key, ERR_TLS).find("c0.pem"), std::string::npos);
-    EXPECT_NE(open_error(a.cert, b.key, ERR_TLS).find("does not fit"), std::string::npos);
+    EXPECT_NE(open_error(a.cert, b.key, ERR_TLS).find("does not match"), std::string::npos);
     EXPECT_NE(open_error(a.cert, "", ERR_TLS).find("c0.key"), std::string::npos);
     EXPECT_NE(open_error(a.cert, a.cert, ERR_TLS).find("no private key"), std::string::npos);
     EXPECT_NE(open_error(locked.cert, locked.key, ERR_TLS).find("passphrase"), std::string::npos);

@@ -282,8 +282,8 @@ TEST_F(Pop3Session, EveryCommandInEveryStateIsAnsweredByItsDescriptor)
             }
             std::string args = c->args == POP3_ARGS_REQUIRED ? (strcmp(c->name, "TOP") == 0 ? " 1 1" : " 1") : "";
             std::string out = s.send(std::string(c->name) + args + "\r\n");
-            bool wrong =
-                out.find("log in first") != std::string::npos || out.find("not after the login") != std::string::npos;
+            bool wrong = out.find("log in first") != std::string::npos ||
+                         out.find("not allowed after login") != std::string::npos;
             EXPECT_EQ(wrong, (c->states & state) == 0) << c->name << " in " << state << ": " << out;
             if (!wrong && c->args == POP3_ARGS_REQUIRED) {
                 std::string syntax = std::string("syntax: ") + c->name + " " + c->syntax;

@@ -63,7 +63,7 @@ TEST(S3Url, a_bad_one_is_explained_but_not_quoted)
                               {"https://a:SECRET@h/b", "credentials file"},
                               {"https://a:SECRET/x@h/b", "credentials file"},
                               {"https://SECRET@h/b", "credentials file"},
-                              {"https://h/b?SECRET", "query"},
+                              {"https://h/b?SECRET", "must not contain"},
                               {"https://h/", "no bucket"},
                               {"https://", "endpoint"},
                               {"https://h/../b", "bucket"},

@@ -36,7 +36,7 @@ TEST(SieveCompile, SaysWhatIsWrongAndWhere)
         {"if frob {}", "2:4: there is no test \"frob\""},
         {"true;", "2:1: \"true\" is not a command"},
         {"if keep {}", "2:4: \"keep\" is not a test"},
-        {"keep\nstop;", "3:1: \"stop\" is no argument of \"keep\": is a \";\", \",\" or a quote missing?"},
+        {"keep\nstop;", "3:1: \"stop\" is not an argument of \"keep\": is a \";\", \",\" or a quote missing?"},
         {"keep {}", "2:1: \"keep\" takes no block"},
         {"if true;", "2:1: \"if\" needs a block"},
         {"if {}", "2:1: a test must follow \"if\""},
@@ -52,21 +52,22 @@ TEST(SieveCompile, SaysWhatIsWrongAndWhere)
         {"fileinto :copy :copy \"a\";", "2:16: the tag :copy is given twice"},
         {"fileinto \"\";", "2:10: the mailbox name \"\" is empty"},
         {"fileinto \"a\x1b[m\xff\";", "2:10: the mailbox name \"a [m?\" is not UTF-8"},
-        {"fileinto :specialuse \"Junk\" \"a\";", "2:22: \"Junk\" is no special use; write one as \"\\\\Junk\""},
+        {"fileinto :specialuse \"Junk\" \"a\";",
+         "2:22: \"Junk\" is not a special-use attribute; write one as \"\\\\Junk\""},
         {"keep :flags;", "2:6: a string or a list of strings must follow the tag :flags"},
         {"redirect \"a b\";", "2:10: \"a b\" is not a mail address"},
-        {"redirect :ret \"x\" \"a@b.c\";", "2:15: :ret takes FULL or HDRS"},
+        {"redirect :ret \"x\" \"a@b.c\";", "2:15: :ret must be FULL or HDRS"},
         {"if string :is :matches \"\" \"\" {}", "2:15: only one match type can be given: :is or :matches"},
         {"if string :comparator \"x\" \"\" \"\" {}", "2:23: there is no comparator \"x\""},
         {"if string :comparator \"${a}\" \"\" \"\" {}", "2:23: this string cannot have variables"},
         {"set \"1\" \"\";", "2:5: \"1\" is not a name that a script can give to a variable"},
-        {"set \"a\" \"${b.c}\";", "2:9: no variable \"c\" can be in the namespace \"b\""},
-        {"set \"a\" \"${32}\";", "2:9: the last match variable is ${31}"},
-        {"set \"a\" \"${unicode:d800}\";", "2:9: ${unicode:...} has a number that is no Unicode character"},
-        {"set \"a\" \"${unicode:100000041}\";", "2:9: ${unicode:...} has a number that is no Unicode character"},
-        {"global \"global.a\";", "2:8: \"global\" takes names without a namespace"},
+        {"set \"a\" \"${b.c}\";", "2:9: the variable \"c\" cannot be in the namespace \"b\""},
+        {"set \"a\" \"${32}\";", "2:9: the highest match variable is ${31}"},
+        {"set \"a\" \"${unicode:d800}\";", "2:9: ${unicode:...} has a number that is not a Unicode character"},
+        {"set \"a\" \"${unicode:100000041}\";", "2:9: ${unicode:...} has a number that is not a Unicode character"},
+        {"global \"global.a\";", "2:8: the names after \"global\" must not have a namespace"},
         {"include \"a\tb\";", "2:9: \"a b\" cannot be the name of a script"},
-        {"break;", "2:1: \"break\" is in no loop"},
+        {"break;", "2:1: \"break\" is not inside a loop"},
     };
     for (const auto &c : cases) {
         EXPECT_EQ(problem_with_all(c[0]), c[1]) << c[0];
@@ -161,8 +162,9 @@ TEST(SieveIhave, FindsAnExtensionForTheRestOfTheScript)
 {
     SieveRig rig;
     EXPECT_EQ(rig.run("require \"ihave\"; if not ihave \"fileinto\" { stop; } fileinto \"a\";"), "fileinto a");
-    EXPECT_EQ(rig.run("require \"ihave\"; if anyof (true, ihave \"fileinto\") { fileinto \"a\"; }"),
-              "problem 1: \"fileinto\" needs the extension \"fileinto\", which no ihave has found yet; implicit keep");
+    EXPECT_EQ(
+        rig.run("require \"ihave\"; if anyof (true, ihave \"fileinto\") { fileinto \"a\"; }"),
+        "problem 1: \"fileinto\" needs the extension \"fileinto\", which no ihave test has enabled yet; implicit keep");
     EXPECT_EQ(SieveRig::problem_of("require \"ihave\"; fileinto \"a\";"),
               "1:18: \"fileinto\" needs require \"fileinto\"");
     EXPECT_FALSE(rig.holds("ihave [\"copy\", \"x\"]"));

@@ -261,8 +261,8 @@ TEST_F(Generated, an_author_whom_the_owner_may_not_use_gives_way_to_the_owner)
     ASSERT_EQ(kReplied, why_not(":from \"Bób <chief@example.com>\""));
     EXPECT_EQ("Bób <chief@example.com>", field("From"));
     EXPECT_STREQ("chief@example.com", generated().author);
-    EXPECT_TRUE(has(refusal_of("vacation :from \"Bob\" \"Away\";"), ":from is no mail address"));
-    EXPECT_TRUE(has(go("set \"f\" \"Bob\"; vacation :from \"${f}\" \"Away\";"), ":from is no mail address"));
+    EXPECT_TRUE(has(refusal_of("vacation :from \"Bob\" \"Away\";"), ":from is not a mail address"));
+    EXPECT_TRUE(has(go("set \"f\" \"Bob\"; vacation :from \"${f}\" \"Away\";"), ":from is not a mail address"));
 }
 
 TEST_F(Generated, only_utf8_before_the_at_sign_makes_a_message_8_bit)

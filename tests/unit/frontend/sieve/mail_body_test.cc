@@ -220,7 +220,7 @@ TEST(SieveMime, ExtractedTextIsCutByCharacters)
               "Café noir");
     rig.message = "A: b\n\n" + times(30000, "€");
     EXPECT_EQ(rig.value_after(R"(foreverypart { extracttext "t"; set :length "n" "${t}"; })", "${n}"), "21845");
-    expect_refused(R"(extracttext "t";)", "inside of \"foreverypart\"");
+    expect_refused(R"(extracttext "t";)", "be inside \"foreverypart\"");
 }
 
 TEST(SieveMime, HeadersOfPartsAreReadAgainWhenTheyAreTooManyToKeep)

@@ -189,8 +189,8 @@ TEST(SieveEnvelope, HasThePathsAndTheLogin)
     rig.facts.login = "eve@example.com";
     expect_true(rig, {R"(envelope :domain "from" "")", R"(envelope :count "eq" "from" "0")",
                       R"(envelope "to" "postmaster")", R"(envelope :localpart "auth" "eve")"});
-    expect_refused(R"(if envelope "cc" "" {})", "no part of the envelope");
-    expect_has(rig.value_after(R"(set "p" "cc"; if envelope "${p}" "" {})", ""), "no part of the envelope");
+    expect_refused(R"(if envelope "cc" "" {})", "not an envelope part");
+    expect_has(rig.value_after(R"(set "p" "cc"; if envelope "${p}" "" {})", ""), "not an envelope part");
     rig.facts.occasion = SIEVE_AT_IMAP_FILTER;
     expect_true(rig, {R"(envelope "to" "postmaster")"});
     rig.facts.occasion = SIEVE_AT_IMAP_EVENT;
@@ -297,10 +297,10 @@ TEST(SieveDate, IsTheEndOfTheFirstFieldIfThatDayExists)
     expect_false(rig, {R"(date "received" "year" "2024")", R"(date :contains "a" "day" "")",
                        R"(date :contains "b" "day" "")", R"(date :contains "c" "day" "")",
                        R"(date :contains "d" "day" "")", R"(date :contains "none" "day" "")"});
-    expect_refused(R"(if currentdate "week" "" {})", "no date part");
-    expect_refused(R"(if currentdate :zone "+0160" "day" "" {})", "no time zone");
+    expect_refused(R"(if currentdate "week" "" {})", "not a date part");
+    expect_refused(R"(if currentdate :zone "+0160" "day" "" {})", "not a time zone");
     expect_refused(R"(if date :zone "+0100" :originalzone "date" "day" "" {})", "time zone");
-    expect_has(rig.value_after(R"(set "z" "CET"; if currentdate :zone "${z}" "day" "" {})", ""), "no time zone");
+    expect_has(rig.value_after(R"(set "z" "CET"; if currentdate :zone "${z}" "day" "" {})", ""), "not a time zone");
 }
 
 // Delivers once: true if the test holds. The marks of the run are remembered.

@@ -149,7 +149,7 @@ TEST_F(SieveRun, BreakLeavesTheLoopThatItNames)
     personal["loop"] = all + "foreverypart { return; } discard;";
     EXPECT_EQ(run(all + "include \"loop\"; fileinto :copy \"a\";"), "fileinto a; implicit keep");
     EXPECT_EQ(problem_of(all + "\nforeverypart :name \"x\" { break :name \"y\"; }"),
-              "2:38: \"break\" is in no loop with the name \"y\"");
+              "2:38: \"break\" is not inside a loop with the name \"y\"");
 }
 
 // Runs a script on a thread, and finds how much of the stack that has taken.

@@ -101,7 +101,7 @@ TEST(Tls, EveryFileThatIsMissingOrWrongIsNamed)
         {"/nowhere/a.pem", c.node_key, c.node_ca_pem, ERR_IO, "/nowhere/a.pem", "No such file"},
         {c.node_pem, "/nowhere/a.key", c.node_ca_pem, ERR_IO, "/nowhere/a.key", "No such file"},
         {c.node_pem, c.node_key, "/nowhere/ca.pem", ERR_IO, "/nowhere/ca.pem", "No such file"},
-        {c.node_pem, other_key, c.node_ca_pem, ERR_TLS, other_key, "does not fit"},
+        {c.node_pem, other_key, c.node_ca_pem, ERR_TLS, other_key, "does not match"},
         {nonsense, c.node_key, c.node_ca_pem, ERR_TLS, nonsense, "no certificate"},
         {torn, c.node_key, c.node_ca_pem, ERR_TLS, torn, "no certificate"},
         {c.node_pem, nonsense, c.node_ca_pem, ERR_TLS, nonsense, "no private key"},

@@ -790,12 +790,12 @@ TEST_F(Import, the_check_finds_each_kind_of_damage)
         std::vector<uint32_t> key;
         std::string value;
         const char *finding;
-    } cases[] = {{ACCOUNT_POP3, {inbox, 1}, "1234u", "a POP3 entry without an imported message"},
-                 {ACCOUNT_POP3, {inbox, 1}, "1234 ", "a POP3 entry that cannot be read"},
-                 {ACCOUNT_ESTIMATES, {inbox, 1}, "1234", "a size estimate without an imported message"},
-                 {ACCOUNT_ESTIMATES, {inbox, 1}, "123", "a size estimate that cannot be read"},
-                 {ACCOUNT_IMPORTED_FILES, {1, 2, 3}, "123", "an imported file that cannot be read"},
-                 {ACCOUNT_IMPORTED, {7}, "x", "an imported folder that cannot be read"}};
+    } cases[] = {{ACCOUNT_POP3, {inbox, 1}, "1234u", "a POP3 entry has no imported message"},
+                 {ACCOUNT_POP3, {inbox, 1}, "1234 ", "a POP3 entry cannot be read"},
+                 {ACCOUNT_ESTIMATES, {inbox, 1}, "1234", "a size estimate has no imported message"},
+                 {ACCOUNT_ESTIMATES, {inbox, 1}, "123", "a size estimate cannot be read"},
+                 {ACCOUNT_IMPORTED_FILES, {1, 2, 3}, "123", "the record of an imported file cannot be read"},
+                 {ACCOUNT_IMPORTED, {7}, "x", "an imported folder cannot be read"}};
     for (const auto &c : cases) {
         struct key k;
         write_rows([&](const struct store *st) {
@@ -809,7 +809,7 @@ TEST_F(Import, the_check_finds_each_kind_of_damage)
         write_rows([&](const struct store *st) { EXPECT_EQ(OK, store_del_must(st, &k)); });
     }
     write_rows([&](const struct store *st) { EXPECT_EQ(OK, imported_del(st, {kAlice}, {7, inbox})); });
-    EXPECT_NE(std::string::npos, s.check().find("an imported mailbox of which the account knows nothing"));
+    EXPECT_NE(std::string::npos, s.check().find("the account has no matching import record"));
     put({"INBOX"});
 }
 

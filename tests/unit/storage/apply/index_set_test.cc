@@ -89,7 +89,7 @@ TEST(IndexSet, the_check_finds_a_row_that_is_not_empty)
     key_account(&k, &s, {kAlice}, ACCOUNT_INDEX_OFF);
     ASSERT_EQ(OK, store_put(&s, &k, slice_str("x")));
     ASSERT_EQ(OK, kv_commit(s.t));
-    EXPECT_NE(std::string::npos, r.one.check().find("a switch of the full-text index"));
+    EXPECT_NE(std::string::npos, r.one.check().find("full-text index setting"));
 }
 
 } // namespace

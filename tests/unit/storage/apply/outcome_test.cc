@@ -364,7 +364,7 @@ TEST_F(Marks, TheOneThatEndsFirstMakesRoomButNoCounter)
 {
     ASSERT_EQ(OK, decide({{}, {}, {{key_of("late"), 30}, {key_of("soon"), 20}}, 0, {}, {}, {{key_of("n"), 5, 1, 10}}}));
     pretend_total(&one, DUP_RECORDS_MAX);
-    EXPECT_NE(std::string::npos, one.check().find("the number of marks is wrong"));
+    EXPECT_NE(std::string::npos, one.check().find("duplicate-tracking records is wrong"));
     std::string op = delivery_op({{{kAlice, outcome({{}, {}, {{key_of("new")}}})}}}, mail.raw.size(), mail.record);
     ASSERT_EQ(OK, one.apply_head(one.head_of(METHOD_DELIVER, kAlice, {}), op, mail.raw).status);
     EXPECT_EQ((Counts{1, 0, 1, 1}), marks({"n", "soon", "late", "new"}));

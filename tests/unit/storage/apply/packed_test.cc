@@ -436,7 +436,7 @@ TEST_F(Packed, a_damaged_record_fails_only_the_reads_that_need_it)
     EXPECT_EQ(ERR_CORRUPT, one.fetch(kAlice, inbox, uids({2}), kTexts).status);
     EXPECT_TRUE(one.fetch(kAlice, inbox, uids({2}), FETCH_COL_OBJECTID | FETCH_COL_CONTENT).attach == m.raw);
     std::string findings = one.check();
-    EXPECT_EQ(0u, findings.find("an email whose record cannot be read [")) << findings;
+    EXPECT_EQ(0u, findings.find("an email's record cannot be read [")) << findings;
     EXPECT_EQ(1, std::count(findings.begin(), findings.end(), '\n')) << findings;
     ASSERT_EQ(OK, one.expunge(kAlice, inbox, uids({2})).status);
     EXPECT_EQ("", one.check());

@@ -337,25 +337,25 @@ std::string damaged(const std::function<enum err(const struct store *, struct sc
 TEST(ScriptsCheck, finds_each_kind_of_damage)
 {
     const std::pair<const char *, std::function<enum err(const struct store *, struct script *)>> cases[] = {
-        {"the active Sieve script is not there",
+        {"the active Sieve script does not exist",
          [](const struct store *s, struct script *on) { return script_del(s, {kAlice}, on->version); }},
-        {"two Sieve scripts of one name",
+        {"two Sieve scripts have the same name",
          [](const struct store *s, struct script *on) {
              on->name = const_cast<char *>("off");
              return script_put(s, {kAlice}, on);
          }},
-        {"a Sieve script that lacks a piece",
+        {"a Sieve script lacks a piece",
          [](const struct store *s, struct script *on) {
              on->version++;
              return script_put(s, {kAlice}, on);
          }},
-        {"a piece that fits no Sieve script",
+        {"a piece of script content belongs to no Sieve script",
          [](const struct store *s, struct script *on) {
              on->text_bytes--;
              on->filled_bytes--;
              return script_put(s, {kAlice}, on);
          }},
-        {"Sieve scripts that cannot be read", [](const struct store *s, struct script *on) {
+        {"the Sieve scripts cannot be read", [](const struct store *s, struct script *on) {
              on->filled_bytes++;
              return script_put(s, {kAlice}, on);
          }}};

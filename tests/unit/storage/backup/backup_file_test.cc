@@ -150,7 +150,7 @@ TEST(BackupFile, SomethingBehindTheEndIsRefusedInAFileAndTheNextOneInAStream)
     std::string two = write_file(head_of(BACKUP_FULL, 3), {"other"}, end_of(1)).bytes;
     Read got = read_all(one + "x");
     EXPECT_EQ(ERR_CORRUPT, got.status);
-    EXPECT_EQ("file: at byte " + std::to_string(one.size()) + ": something follows the end", got.why);
+    EXPECT_EQ("file: at byte " + std::to_string(one.size()) + ": unexpected data follows the end", got.why);
 
     Bytes in{one + two};
     Why why;
@@ -195,7 +195,7 @@ TEST(BackupFile, AHeadThatContradictsItselfIsRefused)
         put_le32(p + 64, crc32c(0, p, 64));
         Read got = read_all(bytes);
         EXPECT_EQ(ERR_CORRUPT, got.status) << x.at << " " << x.value;
-        EXPECT_EQ("file: at byte 0: the head contradicts itself", got.why);
+        EXPECT_EQ("file: at byte 0: the file header is inconsistent", got.why);
     }
 }
 

@@ -316,7 +316,7 @@ TEST_F(Handoffs, ARunWarnsIfOldOnesEndAsFastAsItSaves)
         }
     };
     take(false);
-    EXPECT_NE(std::string::npos, warnings.find("as fast as")) << warnings;
+    EXPECT_NE(std::string::npos, warnings.find("keep completing")) << warnings;
 }
 
 TEST_F(Handoffs, ARunWarnsIfAShardPassesMailOnInAGap)
@@ -327,7 +327,7 @@ TEST_F(Handoffs, ARunWarnsIfAShardPassesMailOnInAGap)
     EXPECT_EQ("", warnings);
     gaps_make(2);
     take(true);
-    EXPECT_EQ("2: it passes mail on to accounts that have moved\n", warnings);
+    EXPECT_EQ("2: it forwards mail to accounts that have moved\n", warnings);
 }
 
 TEST_F(Handoffs, AForwardingRowThatIsNotUsedInAGapLeavesNoDoubt)

@@ -116,7 +116,7 @@ TEST_F(Stream, WithAnotherManifestIsNoBackup)
 {
     sent.set.files[1].crc ^= 1;
     Folder to;
-    EXPECT_EQ("ERR_CORRUPT the stream: the manifest at its end is not that of the files before it",
+    EXPECT_EQ("ERR_CORRUPT the stream: the manifest at its end does not match the files that were received",
               receive(files + manifest_of(sent.set), to));
     EXPECT_FALSE(is_backup(to));
 }

@@ -566,7 +566,7 @@ TEST_F(BadBackup, AMissingEntryIsFound)
     dir.add(full);
     log.erase(log.begin() + 3);
     dir.add(log_file(log));
-    EXPECT_EQ("in the block at byte 68: an entry that cannot be applied: corrupt data", at(restore(dir)));
+    EXPECT_EQ("in the block at byte 68: a log entry cannot be applied: corrupt data", at(restore(dir)));
 }
 
 TEST_F(BadBackup, EntriesThatAreCutAreFound)
@@ -575,7 +575,7 @@ TEST_F(BadBackup, EntriesThatAreCutAreFound)
     dir.add(full);
     log.back().pop_back();
     dir.add(log_file(log));
-    EXPECT_EQ("in the block at byte 68: not whole entries: corrupt data", at(restore(dir)));
+    EXPECT_EQ("in the block at byte 68: the log entries are incomplete: corrupt data", at(restore(dir)));
 }
 
 TEST_F(BadBackup, RowsThatAreNoneAreFound)
@@ -585,7 +585,7 @@ TEST_F(BadBackup, RowsThatAreNoneAreFound)
     end.index = 5;
     end.term = 1;
     dir.add(write_file(head_of(BACKUP_FULL, 1), {row("Mx", "y")}, end));
-    EXPECT_EQ("in the block at byte 68: rows that cannot be restored: corrupt data", at(restore(dir)));
+    EXPECT_EQ("in the block at byte 68: the rows cannot be restored: corrupt data", at(restore(dir)));
 }
 
 TEST_F(BadBackup, AnotherShardsFileIsFound)
@@ -595,7 +595,7 @@ TEST_F(BadBackup, AnotherShardsFileIsFound)
     dir.add(full);
     Restored r(dir, 2, BACKUP_NOW);
     EXPECT_EQ(ERR_CORRUPT, r.status);
-    EXPECT_EQ("at byte 0: another file than the manifest says", at(r.why));
+    EXPECT_EQ("at byte 0: the file does not match the manifest", at(r.why));
 }
 
 TEST_F(BadBackup, AnOlderFileUnderTheSameNameIsFound)
@@ -603,7 +603,7 @@ TEST_F(BadBackup, AnOlderFileUnderTheSameNameIsFound)
     Dir dir;
     dir.add(full);
     dir.set.files[0].crc ^= 1;
-    EXPECT_EQ("another file than the manifest says", at(restore(dir)));
+    EXPECT_EQ("the file does not match the manifest", at(restore(dir)));
 }
 
 TEST_F(BadBackup, AFileThatIsGoneOrEmptyIsFound)

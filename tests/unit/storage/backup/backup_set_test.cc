@@ -130,12 +130,12 @@ TEST_F(Set, ItSaysWhatIsWrongAndWhere)
     EXPECT_EQ(ERR_UNSUPPORTED, parse("pillarbox-backup 9\n", &why));
     EXPECT_EQ("manifest: line 1: written by another version of Pillarbox", why);
     EXPECT_EQ(ERR_CORRUPT, parse("root:x:0:0\n", &why));
-    EXPECT_EQ("manifest: line 1: this is no backup's manifest", why);
+    EXPECT_EQ("manifest: line 1: this is not a backup manifest", why);
     std::string head = "pillarbox-backup 1\ncluster 09090909090909090909090909090909\nshards 4\n";
     EXPECT_EQ(ERR_CORRUPT, parse(head + "file ../../etc/passwd base 0 0 1 1 1 1 1\n", &why)) << "a name is no path";
-    EXPECT_EQ("manifest: line 4: not what a file line looks like", why);
+    EXPECT_EQ("manifest: line 4: malformed file line", why);
     EXPECT_EQ(ERR_CORRUPT, parse(head + "file a.log log 1 5 9 1 1 1 1\n", &why));
-    EXPECT_EQ("manifest: line 4: a log that does not go on where the one before ends", why);
+    EXPECT_EQ("manifest: line 4: a log file does not continue where the previous file ends", why);
     EXPECT_EQ(ERR_CORRUPT, parse(head + "file a.base base 5 0 9 1 1 1 1\n", &why)) << "no such shard";
     EXPECT_EQ(ERR_CORRUPT, parse(head, &why));
     EXPECT_EQ("manifest: line 4: the manifest is cut short", why);
@@ -160,12 +160,12 @@ TEST_F(Set, ATimeThatItDoesNotReachIsSaid)
     fill();
     EXPECT_EQ("ERR_INVAL shard 1: the earliest time that the backup reaches back to is 1970-01-01 00:00:02 UTC",
               plan(1999));
-    EXPECT_EQ("ERR_INVAL shard 1: the backup reaches up to 1970-01-01 00:00:10 UTC", plan(10001));
-    EXPECT_EQ("ERR_INVAL shard 1: the time lies in a gap of the backup, from 1970-01-01 00:00:04 UTC to 1970-01-01 "
-              "00:00:09 UTC; choose one before or after it",
+    EXPECT_EQ("ERR_INVAL shard 1: the backup only reaches up to 1970-01-01 00:00:10 UTC", plan(10001));
+    EXPECT_EQ("ERR_INVAL shard 1: the time falls in a gap of the backup, from 1970-01-01 00:00:04 UTC to 1970-01-01 "
+              "00:00:09 UTC; choose a time before or after the gap",
               plan(8999))
         << "the log before the second base was gone";
-    EXPECT_EQ("ERR_NOTFOUND shard 3: the backup has nothing of it", plan(BACKUP_NOW, 3));
+    EXPECT_EQ("ERR_NOTFOUND shard 3: the backup contains no data for this shard", plan(BACKUP_NOW, 3));
 }
 
 TEST_F(Set, ItKnowsItsTipsAndHighestIndexes)

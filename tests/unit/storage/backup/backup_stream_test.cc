@@ -42,7 +42,7 @@ TEST_F(InterruptedStream, FailsWhileAnOlderReleaseMayReceiveIt)
 {
     at(0).level = LEVEL_STREAM_CANCEL - 1;
     EXPECT_EQ(ERR_STALE, try_take(false));
-    EXPECT_NE(std::string::npos, why.text().find("its copy ended")) << why.text();
+    EXPECT_NE(std::string::npos, why.text().find("the copy of the shard ended")) << why.text();
 }
 
 } // namespace

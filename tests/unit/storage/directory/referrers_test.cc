@@ -280,7 +280,7 @@ TEST_F(Referrers, the_check_finds_a_row_that_is_missing_and_one_too_many)
     ASSERT_EQ(OK, alias("list@a.test", {}));
     EXPECT_EQ("", s.check());
     with_store([&](auto st) { return store_put(st, &k, slice_str("")); });
-    EXPECT_NE(std::string::npos, s.check().find("no alias or grant calls for"));
+    EXPECT_NE(std::string::npos, s.check().find("matches no alias or grant"));
     EXPECT_EQ(Texts{}, aliases_to({"ann@a.test"}));
 }
 

@@ -336,7 +336,7 @@ TEST_F(Settings, the_check_finds_orphans_damage_and_wrong_counts)
     };
     SettingOp orphan(kDkim, "a.test");
     EXPECT_NE(std::string::npos,
-              check_after([&](auto st) { return dir_setting_put(st, &orphan.setting); }).find("not there"));
+              check_after([&](auto st) { return dir_setting_put(st, &orphan.setting); }).find("does not exist"));
     domain("a.test");
     struct key k;
     std::string said = check_after([&](auto st) { return store_put(st, &(k = row(st)), slice_str("\xff")); });

@@ -271,11 +271,11 @@ TEST_F(Recovery, ALogWithoutItsCheckpointIsRefused)
     put(kv, "a", "1");
     close();
     std::filesystem::remove(dir.file() + "-checkpoint");
-    EXPECT_NE(why_not().find("checkpoint is gone"), std::string::npos);
+    EXPECT_NE(why_not().find("checkpoint file is missing"), std::string::npos);
     std::filesystem::remove(dir.file() + "-checkpoint"); /* as the one that was refused has made it */
     std::filesystem::remove(dir.file() + "-wal0");
     std::filesystem::remove(dir.file() + "-wal1");
-    EXPECT_NE(why_not().find("checkpoint is gone"), std::string::npos) << "the volume alone";
+    EXPECT_NE(why_not().find("checkpoint file is missing"), std::string::npos) << "the volume alone";
 }
 
 /* Somebody has deleted the log file to free space. */

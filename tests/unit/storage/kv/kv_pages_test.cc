@@ -231,7 +231,7 @@ TEST_F(KvPages, ALostOrMisplacedPageIsFound)
 {
     uint64_t a = child(root(), 0);
     uint64_t b = child(root(), 1);
-    std::string lost = "page " + std::to_string(a) + " is not the page that it should be\n";
+    std::string lost = "page " + std::to_string(a) + " has the wrong page number or type\n";
     EXPECT_EQ(found([&](std::string &f) { f.replace(a * PAGE, PAGE, PAGE, '\0'); }), lost);
     EXPECT_EQ(found([&](std::string &f) { f.replace(a * PAGE, PAGE, f, b * PAGE, PAGE); }), lost);
     std::string shorter = found([](std::string &f) { f.resize(f.size() / 2); });

@@ -202,7 +202,7 @@ TEST(ImportTable, ABadRowSaysWhyAndHarmsNoOther)
         {"cy@a.test,{PLAIN}secret,1 GB,x", "more cells than columns"},
         {"cy@a.test,\"{PLAIN}secret", "a quote is not closed"},
         {",{PLAIN}secret", "there is no address"},
-        {"cy,{PLAIN}secret", "'cy' is no address: it has no domain"},
+        {"cy,{PLAIN}secret", "'cy' is not a valid address: it has no domain"},
         {"{PLAIN}secret,cy@a.test", "not shown"},
         {"c y@a.test,*", "a space"},
         {"c\xe2\x80\x8by@a.test,*", "cannot be seen"},
@@ -210,15 +210,15 @@ TEST(ImportTable, ABadRowSaysWhyAndHarmsNoOther)
         {"<cy@a.test>,*", "bracket"},
         {"@a.test,*", "catch-all"},
         {"cy@a.test,secret", "--scheme PLAIN"},
-        {"cy@a.test,{SSHA}secret", "{SSHA}... is cut or garbled"},
-        {"cy@a.test,{CRAM-MD5}secret", "{CRAM-MD5}... is of a scheme that is not taken"},
-        {"cy@a.test,{secret}x", "not taken"},
+        {"cy@a.test,{SSHA}secret", "{SSHA}... is truncated or malformed"},
+        {"cy@a.test,{CRAM-MD5}secret", "{CRAM-MD5}... uses a scheme that is not supported"},
+        {"cy@a.test,{secret}x", "not supported"},
         {"cy@a.test,{PLAIN}secret ", "with a space"},
         {"cy@a.test,*,1.234 GB", "'1.234 GB' may have a fraction"},
         {"cy@a.test,*,1024", "'1024' has no unit"},
         {"cy@a.test,*,5.37E+09", "rounded by a spreadsheet"},
-        {"cy@a.test,*,-1", "'-1' is no number"},
-        {"cy@a.test,*,1.5 B", "no whole number"},
+        {"cy@a.test,*,-1", "'-1' is not a number"},
+        {"cy@a.test,*,1.5 B", "not a whole number"},
         {"cy@a.test,*,99999999 TB", "too large"},
     };
     for (const auto &[row, cause] : rows) {
@@ -311,7 +311,7 @@ TEST(ImportStaff, MicrosoftsListsOfAddressesGiveTheAddressAndItsAliases)
     File odd(head + ",,admin@t.onmicrosoft.com\nal@a.test,System.Object[],", as_staff());
     EXPECT_EQ(odd.entries() + odd.messages(false), "al@a.test\n2: 'admin@t.onmicrosoft.com' is left out, because only "
                                                    "Microsoft can receive mail for that address\n"
-                                                   "3: 'System.Object[]' is no list of addresses, and is ignored\n");
+                                                   "3: 'System.Object[]' is not a list of addresses, and is ignored\n");
 }
 
 TEST(ImportStaff, AliasesMayStandInSeveralColumns)
@@ -402,7 +402,7 @@ TEST(ImportValues, QuotasAreReadAsPeopleWriteThem)
     struct import_options unit = {};
     unit.quota_unit = 1024;
     EXPECT_EQ(entries_of("address,quota,max messages\nal@a.test,2,2", unit), "al@a.test bytes=2048 messages=2\n");
-    expect_refused("address,quota_messages\nal@a.test,2 GB", 2, "no number of messages");
+    expect_refused("address,quota_messages\nal@a.test,2 GB", 2, "not a number of messages");
 }
 
 TEST(ImportValues, AClearPasswordIsTakenAsItIsOrRefused)
@@ -415,7 +415,7 @@ TEST(ImportValues, AClearPasswordIsTakenAsItIsOrRefused)
         expect_refused("address;password\nal@a.test;"s + damaged, 2, "spreadsheet", plain);
     }
     expect_refused("address,password\nal@a.test,{SSHA}secret", 2, "write {PLAIN} before it", plain);
-    expect_refused("address,hash\nal@a.test,secret", 2, "not taken for a clear password", plain);
+    expect_refused("address,hash\nal@a.test,secret", 2, "not treated as a clear password", plain);
 }
 
 TEST(ImportRows, RowsOfOneAddressAreMergedUnlessTheyDisagree)
@@ -496,7 +496,7 @@ TEST(ImportPasswd, ALockedHashNeverBecomesAPassword)
     }
     EXPECT_EQ(entries_of("al@a.test:!abJnggxhB/yWI", with_scheme("CRYPT")),
               "al@a.test {DES-CRYPT}abJnggxhB/yWI disabled\n");
-    expect_refused("al@a.test:!abJnggxhB/yWI:19000:0:99999:7:::", 1, "not taken for a clear one", with_scheme("PLAIN"));
+    expect_refused("al@a.test:!abJnggxhB/yWI:19000:0:99999:7:::", 1, "not as clear text", with_scheme("PLAIN"));
     expect_refused("al@a.test:!!$md5$secret$secret", 1, "password", with_scheme("PLAIN"));
     expect_refused("al@a.test:x:1:1::/home:/bin/sh", 1, "shadow", with_scheme("PLAIN"));
     EXPECT_EQ(entries_of("al@a.test:!!wow\nbo@a.test:{PLAIN}!", with_scheme("PLAIN")),
@@ -602,10 +602,10 @@ TEST(Import, ALoginNameBelongsToOneUser)
     File f("address,password,login names\na@a.test,*,\"Web1, a%a.test\"\na@a.test,,web1;third\nb@a.test,*,WEB1\n"
            "c@a.test,*,c*d\nd@a.test,{NONE},1 2 3 4 5 6 7 8 9 10 11\ne@a.test,{NONE},\n");
     EXPECT_EQ(f.entries(), "a@a.test * login=Web1 login=a%a.test login=third\ne@a.test {NONE}\n");
-    EXPECT_EQ(f.messages(true),
-              "4: 'WEB1' is the login name of a@a.test in line 2\n"
-              "5: 'c*d' is no login name: one has up to 128 ASCII characters, and none of * , ; and space\n"
-              "6: d@a.test has more than 10 login names\n");
+    EXPECT_EQ(f.messages(true), "4: 'WEB1' is the login name of a@a.test in line 2\n"
+                                "5: 'c*d' is not a valid login name: a login name must have at most 128 ASCII "
+                                "characters, and must not contain * , ; or a space\n"
+                                "6: d@a.test has more than 10 login names\n");
 }
 
 TEST(Import, TextsWithoutASaltAreKnown)

@@ -129,7 +129,7 @@ TEST_F(CountFiles, StoresBesideTheMaildirAreFound)
     home = top + "/a.test";
     const std::string found = count();
     for (const char *text : {"u/mail/Sent is an mbox", "u/mbox is an mbox", "u/Archive/.2019 holds", "u holds",
-                             "u/Maildir.old holds messages that are not imported: 1; it lies outside --maildir"}) {
+                             "u/Maildir.old holds messages that are not imported: 1; it is outside --maildir"}) {
         EXPECT_TRUE(has(found, text));
     }
 }
@@ -167,7 +167,7 @@ TEST_F(CountFiles, WhatLiesTooDeepIsNamed)
         path += "d/";
     }
     put(path + "cur/1:2,", "x");
-    EXPECT_TRUE(has(count(), "lies too deep"));
+    EXPECT_TRUE(has(count(), "is nested too deeply"));
 }
 
 TEST_F(CountFiles, LeaveBehindAllowsOnlyWhatItNames)

@@ -46,7 +46,7 @@ TEST_F(MaildirLayout, DirnameIsGuessedOnlyWithEvidence)
     EXPECT_EQ(read().names(), (Texts{"INBOX", "(Work)", "Work/2020"}));
     put("subscriptions", "V\t2\n\nWork\n");
     EXPECT_EQ(read().names(), (Texts{"INBOX", "Work"}));
-    EXPECT_TRUE(has(read().notes, "named 2020 are taken for Dovecot's DIRNAME"));
+    EXPECT_TRUE(has(read().notes, "named 2020 are treated as Dovecot's DIRNAME"));
     put("subscriptions", "V\t2\n\nWork\nWork\t2020\n");
     EXPECT_EQ(read().names(), (Texts{"INBOX", "(Work)", "Work/2020"}));
 }
@@ -56,11 +56,11 @@ TEST_F(MaildirLayout, AFolderOfTheLayoutFsMayBeginWithADot)
     use(PB__SOURCE__LAYOUT__FS, "/");
     mailbox(".");
     mailbox(".a");
-    EXPECT_TRUE(has(read().problems, ".a lies as in Maildir++"));
+    EXPECT_TRUE(has(read().problems, ".a is stored in the Maildir++ layout"));
     mailbox("b");
     EXPECT_EQ(read().problems, "");
     put(".a/maildirfolder", "");
-    EXPECT_TRUE(has(read().problems, ".a lies as in Maildir++"));
+    EXPECT_TRUE(has(read().problems, ".a is stored in the Maildir++ layout"));
 }
 
 TEST_F(MaildirLayout, OnlyTheCodesThatListescapeWritesAreDecoded)
@@ -71,11 +71,11 @@ TEST_F(MaildirLayout, OnlyTheCodesThatListescapeWritesAreDecoded)
     }
     const Account a = read();
     EXPECT_EQ(a.names(), (Texts{"INBOX", "(a.b)", "a.b/~c\\", "d.e", "f\\2eg\\h", "i\\41", "j-2e", "k%2fl", "m\\7e"}));
-    EXPECT_EQ(a.problems, at(".k%2fl has a code of listescape for the separator, so its name needs --separator .\n"));
-    EXPECT_TRUE(has(a.notes, ".d%2ee: its name is read as one of listescape"));
+    EXPECT_EQ(a.problems, at(".k%2fl has a listescape code for the separator, so its name needs --separator .\n"));
+    EXPECT_TRUE(has(a.notes, ".d%2ee: its name is decoded as a listescape name"));
     use(PB__SOURCE__LAYOUT__MAILDIR_PLUS_PLUS, ".");
     for (const std::string path : {".a\\2eb.\\7ec\\5c", ".d%2ee"}) {
-        EXPECT_TRUE(has(read().problems, path + " has a code of listescape for the separator"));
+        EXPECT_TRUE(has(read().problems, path + " has a listescape code for the separator"));
     }
 }
 

@@ -91,7 +91,7 @@ TEST_F(Reader, WhatIsMissingIsAnErrorAndNoEmptyAccount)
 {
     EXPECT_TRUE(has(read().failure, "a.test: No such file or directory; if the path is right"));
     fs::create_directories(at("."));
-    EXPECT_TRUE(has(read().failure, "no Maildir"));
+    EXPECT_TRUE(has(read().failure, "not a Maildir"));
     fs::create_directories(at("mailboxes"));
     EXPECT_TRUE(has(read().failure, "mdbox"));
     mailbox(".", "1 :a\n");

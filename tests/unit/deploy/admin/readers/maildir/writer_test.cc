@@ -149,7 +149,7 @@ TEST_F(Writer, RefusesWhatIsNotItsOwn)
     as_fs = false;
     fs::create_symlink("u", top + "/a.test/v");
     address = "v@a.test";
-    EXPECT_TRUE(has(write(), "no earlier export of this account"));
+    EXPECT_TRUE(has(write(), "not an earlier export of this account"));
     out += "2";
     EXPECT_TRUE(has(write(), "a directory of its own"));
 }
