@@ -30,5 +30,6 @@ static inline uint64_t clock_mono_ms(struct clock *c)
     return c->mono_ms(c);
 }
 
-/* Microseconds of CLOCK_MONOTONIC for latency metrics only (never for decisions). */
+/* Returns microseconds of CLOCK_MONOTONIC, for latency metrics and for pacing a thread's own work. The simulator cannot
+ * control this clock, so no timeout or replicated decision may depend on it. */
 uint64_t clock_perf_us(void);

@@ -120,6 +120,7 @@
 #define LEVEL_MANY_SPLITS 11   /* A cluster can have 512 splits under way. */
 #define LEVEL_LONG_ROUNDS 11   /* A shard can keep its counts of mail for up to a day. */
 #define LEVEL_STREAM_CANCEL 11 /* A backup stream can cancel a file. */
+#define LEVEL_STALE_ARRIVAL 11 /* A shard cancels the incomplete copy of an account that no source continues. */
 
 #define LEVEL_OWNERSHIP 11      /* Buckets record which running cluster owns them, and backups record their history. */
 #define LEVEL_ARCHIVE_DAMAGE 11 /* Lost packs count as damage, and a restore repairs their messages. */

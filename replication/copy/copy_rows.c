@@ -16,8 +16,8 @@
 #define DIRTY_KEYS_MAX 65536
 #define PATCH_KEYS (DIRTY_KEYS_MAX / 4) /* when so many keys were written, they are sent before the walk goes on */
 #define BATCHES_PER_S_MIN 4             /* under a low rate they are smaller: a receiver pulls again what is late */
-#define LOAD_BATCHES 12                 /* Number of batches whose pages one dry run of the walk loads. */
-#define LOAD_AGAIN_BATCHES 4            /* The next dry run starts when this many loaded batches remain. */
+#define LOAD_BATCHES 12                 /* Each read-ahead loads the pages of this many batches. */
+#define LOAD_AGAIN_BATCHES 4            /* The next read-ahead starts when this many loaded batches remain. */
 
 /* --- keys written meanwhile --- */
 

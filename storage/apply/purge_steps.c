@@ -520,7 +520,8 @@ enum err purge_shard(struct op_context *ox)
 enum err purge_cancel_arrival(struct op_context *ox, struct op_account *a)
 {
     const struct purge_queued q = {.entry_ms = ox->head.entry_ms};
-    a->row.state = ACCOUNT_CANCELLED; /* `inbox` already names the source shard. */
+    /* The `inbox` field of an arriving account holds its source shard, and a cancelled account keeps that value. */
+    a->row.state = ACCOUNT_CANCELLED;
     a->dirty = true;
     TRY(arrival_del(&ox->store, a->id));
     return purge_queue_put(&ox->store, a->id, 0, &q);

@@ -148,7 +148,7 @@ static enum err account_due(const struct due *d, struct account_id a, const stru
             return e;
         }
     }
-    if (row->state == ACCOUNT_ARRIVING && d->level >= LEVEL_LEFT_BEHIND) {
+    if (row->state == ACCOUNT_ARRIVING && d->level >= LEVEL_STALE_ARRIVAL) {
         struct arrival_row arrival;
         TRY(store_required(arrival_get(&d->store, a, &arrival)));
         *out = d->wall_ms >= arrival.started_ms + ARRIVAL_MS_MAX;

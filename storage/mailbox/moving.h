@@ -50,7 +50,7 @@ struct arrival_row {
 
 #define ARRIVAL_HEAD_BYTES 72
 /* An OpArriveBegin that arrives after the cancellation of its move starts a copy that no source ends. So an incomplete
- * copy is cancelled at this age, from LEVEL_LEFT_BEHIND on. A source whose move still runs starts again. */
+ * copy is cancelled at this age, from LEVEL_STALE_ARRIVAL on. A source whose move still runs starts again. */
 #define ARRIVAL_MS_MAX (14ull * 24 * 3600 * 1000)
 
 /* ERR_NOTFOUND, ERR_CORRUPT. */

@@ -66,7 +66,7 @@ static enum err purge_kept_account(struct op_context *ox, struct op_account *a)
 static enum err purge_old_arrival(struct op_context *ox, struct op_account *a)
 {
     struct arrival_row arrival;
-    if (ox->head.level < LEVEL_LEFT_BEHIND) {
+    if (ox->head.level < LEVEL_STALE_ARRIVAL) {
         return OK;
     }
     TRY(store_required(arrival_get(&ox->store, a->id, &arrival)));

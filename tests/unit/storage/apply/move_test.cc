@@ -359,7 +359,7 @@ TEST(Move, a_copy_that_no_source_continues_is_cancelled_after_two_weeks)
     late.account = kAlice;
     late.from = 1;
     late.id = {id.size(), reinterpret_cast<uint8_t *>(const_cast<char *>(id.data()))};
-    r.two.level = LEVEL_LEFT_BEHIND - 1;
+    r.two.level = LEVEL_STALE_ARRIVAL - 1;
     ASSERT_EQ(OK, r.two.apply(METHOD_ARRIVE_BEGIN, &late.base, kAlice).status);
     const uint64_t begun_ms = r.two.now_ms;
     const auto state_after = [&](uint8_t level, uint64_t ms) {
@@ -368,9 +368,9 @@ TEST(Move, a_copy_that_no_source_continues_is_cancelled_after_two_weeks)
         r.two.purge_all();
         return r.account_state(2);
     };
-    EXPECT_EQ(uint32_t(ACCOUNT_ARRIVING), state_after(LEVEL_LEFT_BEHIND - 1, ARRIVAL_MS_MAX));
-    EXPECT_EQ(uint32_t(ACCOUNT_ARRIVING), state_after(LEVEL_LEFT_BEHIND, ARRIVAL_MS_MAX - 60000));
-    EXPECT_EQ(uint32_t(ACCOUNT_CANCELLED), state_after(LEVEL_LEFT_BEHIND, ARRIVAL_MS_MAX));
+    EXPECT_EQ(uint32_t(ACCOUNT_ARRIVING), state_after(LEVEL_STALE_ARRIVAL - 1, ARRIVAL_MS_MAX));
+    EXPECT_EQ(uint32_t(ACCOUNT_ARRIVING), state_after(LEVEL_STALE_ARRIVAL, ARRIVAL_MS_MAX - 60000));
+    EXPECT_EQ(uint32_t(ACCOUNT_CANCELLED), state_after(LEVEL_STALE_ARRIVAL, ARRIVAL_MS_MAX));
     EXPECT_EQ(1u, r.rows_of(2).size()) << "only the forwarding row";
     expect_sound(r);
 }
