@@ -1,8 +1,16 @@
-/* A storage node: the thin shell of threads, RPC and queues around the deterministic parts (volume, apply, methods).
+/* This module starts and stops a storage node. A node supplies the threads, RPC and queues around the deterministic
+ * code (the volume, apply and the read methods). It receives RPC requests, and sends replies and change hints. Write
+ * requests (method <= METHOD_WRITE_MAX) become Raft proposals, and read requests are answered from LMDB snapshots.
  *
- * In: RPC requests. Writes (method <= METHOD_WRITE_MAX) become proposals in the volume's inbox; reads go to the reader
- * pool, which answers from LMDB snapshots. Out: replies, change hints. Threads: one writer a volume, `readers` readers,
- * RPC's own; requests from within the process come on their callers'. */
+ * Guarantees: Components start in dependency order and stop in reverse order. The RPC server accepts requests only
+ * after every component that a request can reach has been created.
+ *
+ * Threads: A node runs one writer thread, node_config.readers reader threads, the RPC threads and the background
+ * threads that README.md lists. A request from within the process arrives on its caller's thread. node_start and
+ * node_stop block. Any thread may call the other functions between those two.
+ *
+ * Failures: If node_start fails, it stops the components that it had started, and the caller has nothing to free. It
+ * refuses a data directory that belongs to another node, needs a newer program, or has lost its store. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -12,27 +20,34 @@
 struct node;
 struct node_table;
 
-/* Opens or makes the data directory (cluster id, node id; a foreign or newer one, or one that lost its store, is
- * refused), starts serving. Node 1 makes the groups that are missing, as their only voter, until it has made them all
- * once; any other node opens empty replicas, which wait for the groups' leaders. */
+/* Opens or creates the data directory, and starts serving. Node 1 creates any missing Raft groups, with itself as
+ * the only voter, until it has created all of them once. Any other node opens empty replicas, which wait for the
+ * groups' leaders. Returns an error, and describes it in `why`, if the directory holds another node's store, needs a
+ * newer program or has lost its store, or if a component cannot start. */
 MUST_CHECK enum err node_start(const struct node_config *cfg, struct node **out, struct buf *why);
-/* Lets other nodes lead, finishes what is in flight, commits, closes. Blocks. */
+/* Transfers leadership to other nodes, completes and commits the requests in flight, closes the store, and frees the
+ * node. Blocks until all of that is done. */
 void node_stop(struct node *n);
-/* True while every shard has a leader: this node, ready to serve, or another one that it follows. */
+/* Returns true while every shard has a leader: either this node, ready to serve, or another node that this node
+ * knows of. */
 bool node_serves(const struct node *n);
-/* True while the next node may stop (readiness.h). Otherwise a line for each reason is appended to why. */
+/* Returns true if this node is ready, which means that another node may be stopped safely (readiness.h). Otherwise
+ * appends one line for each reason to `why`. */
 bool node_ready(const struct node *n, struct buf *why);
-/* Whether that member does not answer. Any thread. */
+/* Returns whether this node considers the cluster member `member` to be down. Any thread may call it. */
 bool node_sees_down(const struct node *n, struct node_id member);
-/* As readiness_set_scaled_away. */
+/* Records whether any cluster member no longer has a Kubernetes pod. See readiness_set_scaled_away. */
 void node_set_scaled_away(struct node *n, bool any);
-/* With zone_follows: the zone that the node reports from now on; it is copied, and passes dir_node_address_check. NULL:
- * it could not be found out, and stays as it is. Any thread. */
+/* Sets the zone that the node reports from now on, if node_config.zone_follows is set. `zone` is copied, and must
+ * pass dir_node_address_check. NULL means that the zone could not be determined, and leaves it unchanged. Any thread
+ * may call it. */
 void node_set_zone(struct node *n, const char *zone);
-/* Appends a line for each thing that an operator should see to though the node is ready: a full disk, a clock that is
- * off, members that are down. */
+/* Appends to `out` one line for each problem that needs an operator's attention even though the node may be ready: a
+ * full disk, a wrong clock, members that are down, or damage in the store. */
 void node_notes(const struct node *n, struct buf *out);
-/* True while this node leads the directory, and that has domains whose proof is to be looked for. Any thread. */
+/* Returns true if this node leads the directory shard and the directory has pending domains, whose ownership still
+ * has to be verified in DNS. Any thread may call it. */
 bool node_leads_pending_domains(const struct node *n);
-/* The node table as this node has it (cluster/node_table.h): what tests look at. */
+/* Returns this node's copy of the node table (cluster/node_table.h). Tests use it to inspect the cluster's
+ * membership. */
 struct node_table *node_members(struct node *n);

@@ -1,4 +1,15 @@
-/* Opens the store of a node, and checks that it belongs to this node and is complete. */
+/* This module opens a node's LMDB store and the volume on top of it, and checks that the store belongs to this node
+ * and is complete.
+ *
+ * Guarantees: A store that records another cluster or node as its owner is refused. A store that records no owner,
+ * as older programs left it, is marked as this node's in a durable commit.
+ *
+ * Threads: The thread that starts the node calls these functions before the writer thread runs. They block on disk
+ * I/O.
+ *
+ * Failures: After any error the node must not start. If the volume later finds that the store's structure is
+ * damaged, the process is stopped so that the other nodes take over. A node that is the cluster's only member logs
+ * the damage instead, and keeps serving what it can. */
 #pragma once
 
 #include "storage/node/local/node_common.h"
@@ -6,12 +17,16 @@
 struct cluster;
 struct node_config;
 
-/* Of n, the identity, the directory, the clock and the random source are there; for the volume, also kv. `level` is
- * that of node.id. The store is a kv_checked. ERR_CORRUPT: it is another node's; otherwise as kv_lmdb_open. */
+/* Opens volume.mdb, and returns it in *out as a kv_checked store. The cluster id, node id, data directory, clock and
+ * random source in `n` must be set. `level` is the feature level that node.id records. Returns ERR_CORRUPT if the
+ * store belongs to another node or is damaged beyond repair. Other errors are those of kv_lmdb_open. */
 MUST_CHECK enum err node_store_open(const struct node_common *n, const struct node_config *cfg, uint8_t level,
                                     struct kv **out, struct buf *why);
-/* The volume sends to the cluster's peers, which outlive it. The cluster has its table before the first turn. */
+/* Opens the volume on n->kv, which must be set. The volume sends its messages through c->peers, which must outlive
+ * it. c->table must be set before the first call to volume_turn. */
 MUST_CHECK enum err node_store_volume(const struct node_common *n, const struct node_config *cfg, struct cluster *c,
                                       struct volume **out);
-/* For a node that had all its replicas. ERR_CORRUPT: some are gone, and with them the votes that it gave. */
+/* Checks that the store still contains the replicas that the node always keeps. Call it only for a node that once
+ * had all of them. Returns ERR_CORRUPT if replicas are missing, because the Raft votes that this node cast were lost
+ * with them. */
 MUST_CHECK enum err node_store_whole(const struct node_common *n, struct buf *why);

@@ -1,5 +1,12 @@
-/* Whether a node does its part in one shard, so that the next node may stop (deploy/docs/CLUSTER.md, Readiness). Pure:
- * what the shard's leader says and what the node knows go in, the verdict comes out. */
+/* This module holds the rules that decide whether a node does its part in one shard, so that another node may be
+ * stopped (deploy/docs/CLUSTER.md, Readiness). The input is the leader's report on the Raft group, and what the node
+ * knows itself.
+ *
+ * Guarantees: The results depend only on the arguments. The functions do no I/O and allocate nothing.
+ *
+ * Threads: The functions take no locks and never block. The caller owns all state.
+ *
+ * Failures: No function can fail. An enum ready_fault describes the shard, and is not an error of the call. */
 #pragma once
 
 #include "storage/method/node_info.h"
@@ -7,38 +14,44 @@
 enum ready_fault {
     READY_FINE,
     READY_NO_LEADER,
-    READY_NO_ANSWER,   /* from the leader */
-    READY_NO_REPLICA,  /* the group lacks this node */
-    READY_NOT_REACHED, /* by the leader */
-    READY_BEHIND,
-    READY_NO_VOTE, /* it is a standby, and the group has too few voters */
-    READY_NO_LINK, /* to another voter, which the leader reaches */
+    READY_NO_ANSWER,   /* The shard's leader does not answer. */
+    READY_NO_REPLICA,  /* This node is not a member of the shard's Raft group. */
+    READY_NOT_REACHED, /* The leader cannot reach this node, or this node does not hear the leader. */
+    READY_BEHIND,      /* This node's replica is behind or is being copied. */
+    READY_NO_VOTE,     /* This node is a non-voting standby, and the group has too few voters. */
+    READY_NO_LINK,     /* This node has no link to another voter that the leader can reach. */
     READY_FAULTS
 };
 
-/* Follows one replica through the leader's answers. A busy one is always some entries behind, and a few entries may be
- * a copy of hours. So it has caught up if it has all that the leader had a few seconds ago. */
+/* Tracks one replica's progress across the leader's reports. The number of missing entries is a poor measure: a busy
+ * replica is always a few entries behind, while a few missing entries can require a full copy that takes hours. So a
+ * replica counts as caught up if it has every entry that the leader had a few seconds ago. */
 struct ready_progress {
-    uint64_t goal;    /* the end of the leader's log, */
-    uint64_t goal_ms; /* at this time; 0: there is no goal yet */
+    uint64_t goal;    /* The leader's last log index at the time goal_ms. */
+    uint64_t goal_ms; /* When `goal` was recorded. 0 means that there is no goal yet. */
     bool caught_up;
 };
+/* Updates p->caught_up for the replica on the node `self`, from the leader's latest report `group`. */
 void ready_progress_update(struct ready_progress *p, const struct node_group_info *group, struct node_id self,
                            uint64_t now_ms);
 
 struct ready_shard {
-    const struct node_group_info *group; /* as its leader reports it */
+    const struct node_group_info *group; /* The shard's Raft group, as its leader reports it. */
     struct node_id self;
-    bool directory;       /* and this node is to hold it, with a vote or without */
-    bool wanted;          /* placement puts the shard on this node */
-    size_t wanted_voters; /* and gives it so many voters */
-    bool hears_leader;    /* this node's replica does */
+    /* True if the shard is the directory and this node should hold a replica of it, voting or not. */
+    bool directory;
+    bool wanted;          /* True if placement assigns the shard to this node. */
+    size_t wanted_voters; /* Number of voters that placement wants the shard to have. */
+    bool hears_leader;    /* True if this node's replica knows a current leader. */
     bool caught_up;
-    bool was_ready;                      /* since the node's start */
-    bool linked[NODE_GROUP_SERVERS_MAX]; /* by voter: it and this node reach each other */
+    bool was_ready; /* True if the node has been ready at any time since it started. */
+    /* Element i is true if group->servers[i] is a voter, and it and this node can reach each other. */
+    bool linked[NODE_GROUP_SERVERS_MAX];
 };
 
-/* With READY_NO_LINK, *out_other is the other voter. */
+/* Returns the reason why the node does not do its part in the shard, or READY_FINE. For READY_NO_LINK, sets
+ * *out_other to the voter that cannot be reached. */
 enum ready_fault ready_evaluate(const struct ready_shard *s, struct node_id *out_other);
-/* Whether the group would lose its majority if this node stopped. */
+/* Returns whether some voter of the group is down and the group would lose its majority if the node `self` stopped
+ * too. */
 bool ready_is_needed(const struct node_group_info *group, struct node_id self);

@@ -1,27 +1,40 @@
-/* Whether this node's wall clock may be put into entries. An entry expires what is older than its time. So one from a
- * clock that is far ahead would drop dedupe records that a retry at the next leader still needs, and kept mail with
- * them. The other nodes need a moment to tell that the clock is off, so a jump against the monotonic clock counts at
- * once, and so does a start. */
+/* This module decides whether this node's wall clock can be trusted for the timestamps of log entries. Applying an
+ * entry expires data that is older than the entry's timestamp allows. So a clock that is far ahead would delete the
+ * deduplication records that a retry at the next leader still needs, and also expunged mail that could still be
+ * restored.
+ *
+ * Guarantees: Other nodes need a few seconds to report that a clock is wrong. So the clock is distrusted immediately
+ * when it jumps ahead of the monotonic clock, and after a start until it has been compared, for at most
+ * CLOCK_WATCH_VERDICT_MS. It is also distrusted while it is known to be far ahead of the cluster's time.
+ *
+ * Threads: One thread calls clock_watch_tick. Any thread may call clock_watch_is_doubted, which takes no lock.
+ *
+ * Failures: No function can fail. The caller must not propose entries while the clock is distrusted. */
 #pragma once
 
 #include "proto/base/clock.h"
 #include "storage/node/gossip/gossip.h"
 
-/* Dedupe records outlast the retries by so much (deploy/docs/adr/0005). */
+/* How far the clock may be ahead before it is distrusted. Deduplication records outlast the last possible retry by
+ * this margin (deploy/docs/adr/0005). */
 #define CLOCK_WATCH_AHEAD_MS_MAX 300000
-/* The other nodes' clocks are known within this time after a jump or a start. */
+/* The time that a node needs to compare its clock with those of the other nodes after a jump or a start. */
 #define CLOCK_WATCH_VERDICT_MS 5000
 
-/* All zero is a new one. */
+/* The state of the clock check. Initialize it to all zeros. */
 struct clock_watch {
     bool has_peers;
-    uint64_t starting_until_ms; /* monotonic; the start is over earlier once the clock has been compared */
+    /* Monotonic time until which the clock is distrusted after a start. It is reset to 0 once the clock has been
+     * compared with the cluster's time. */
+    uint64_t starting_until_ms;
     bool ticked;
-    int64_t offset_ms;         /* of the wall clock from the monotonic one, at the last tick */
-    uint64_t doubted_until_ms; /* monotonic */
+    int64_t offset_ms;         /* Wall clock minus monotonic clock, at the last tick. */
+    uint64_t doubted_until_ms; /* Monotonic time until which the clock is distrusted because it was ahead. */
 };
 
-/* One thread, once a second. members: how many the cluster has, with this node. */
+/* Checks the clock for a jump, and records the cluster's view of it from `self`. `members` is the number of cluster
+ * members, including this node. One thread must call it once per second. */
 void clock_watch_tick(struct clock_watch *w, struct clock *clock, const struct condition *self, size_t members);
-/* Any thread; it takes no lock. A node without peers has no other time, and no other leader follows it. */
+/* Returns whether the wall clock must not be used for log entries now. Always returns false on a node without peers,
+ * which has no other time source and no other leader to succeed it. Any thread may call it, and it takes no lock. */
 bool clock_watch_is_doubted(const struct clock_watch *w, struct clock *clock);

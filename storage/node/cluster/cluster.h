@@ -1,5 +1,13 @@
-/* The other nodes of the cluster: who they are, their health, and the connections to them. Each component has its
- * header, which says on which threads it may be called. */
+/* This module bundles the components that deal with the other nodes: membership, health, leaders and connections. It
+ * also runs the cluster thread, which drives gossip and does the periodic work of those components.
+ *
+ * Guarantees: The pointers in struct cluster do not change between cluster_open and cluster_close.
+ *
+ * Threads: The pb-cluster thread wakes once per second, and whenever a gossip reply arrives. Each component has its
+ * own lock, and its header says which threads may call it.
+ *
+ * Failures: If cluster_open fails, the caller must still call cluster_close. RPC calls that are outstanding at
+ * cluster_close fail with ERR_CLOSED. */
 #pragma once
 
 #include <pthread.h>
@@ -10,23 +18,25 @@ struct node_config;
 
 struct cluster {
     const struct node_common *node;
-    struct peers *peers;                 /* the links of replication */
-    struct node_table *table;            /* the members */
-    struct node_rpc *rpc;                /* requests to them */
-    struct maps *maps;                   /* what is heard of them */
-    struct conditions *conditions;       /* how they do */
-    struct leaders *leaders;             /* who leads which shards */
-    struct left_replicas *left_replicas; /* of groups that go on without this node */
+    struct peers *peers;           /* The replication links to other nodes. */
+    struct node_table *table;      /* The tables of nodes and shards. */
+    struct node_rpc *rpc;          /* The RPC clients for other nodes. */
+    struct maps *maps;             /* The gossip state and its requests. */
+    struct conditions *conditions; /* The health of each member. */
+    struct leaders *leaders;       /* The leader of each shard. */
+    /* Deletes the replicas of Raft groups from which this node was removed. */
+    struct left_replicas *left_replicas;
     pthread_t thread;
     bool started;
-    bool stop; /* atomic */
+    bool stop; /* Tells the cluster thread to end. Accessed atomically. */
 };
 
-/* Makes what asks other nodes: rpc, maps, conditions, leaders, left_replicas. The others are there. */
+/* Creates the members rpc, maps, conditions, leaders and left_replicas of `c`. The members node, peers and table
+ * must be set already. */
 MUST_CHECK enum err cluster_open(struct cluster *c, const struct node_config *cfg);
-/* Fails the calls that are on their way. */
+/* Fails all outstanding RPC calls to other nodes, and frees what cluster_open created. */
 void cluster_close(struct cluster *c);
-/* The cluster's thread asks the neighbours once a second, and checks what they say. */
+/* Starts the cluster thread, which polls the gossip neighbours once per second and processes their replies. */
 MUST_CHECK enum err cluster_start(struct cluster *c);
-/* Also when it was not started. */
+/* Stops and joins the cluster thread. Does nothing if the thread was not started. */
 void cluster_stop(struct cluster *c);

@@ -1,17 +1,27 @@
-/* Calls to the leader of a shard, wherever it is. Any thread. */
+/* This module sends calls and forwards incoming requests to another node, usually the leader of a shard.
+ *
+ * Guarantees: A request is forwarded only if its `forward` flag is set. The flag is cleared on the way, so a request
+ * is forwarded at most once. It keeps its request id and its deadline.
+ *
+ * Threads: Any thread may call these functions. They do not wait for the reply.
+ *
+ * Failures: Nothing is retried here. A failure of a forwarded call becomes the request's reply. After a timeout, a
+ * forwarded write may still have been applied, so the client must retry with the same request id. */
 #pragma once
 
 #include "proto/rpc/client.h"
 #include "proto/rpc/server.h"
 #include "storage/node/cluster/cluster.h"
 
-/* Sends to whoever leads the shard as far as this node knows. ERR_NOT_LEADER: nobody, or this node; otherwise as
- * rpc_client_send. */
+/* Sends `call` to the node that is believed to lead `shard`. Returns ERR_NOT_LEADER if no leader is known or this
+ * node is the leader. Other errors are those of node_rpc_send_to. */
 MUST_CHECK enum err forward_call(const struct cluster *c, struct shard_id shard, struct rpc_call *call);
 
-/* Passes a request on to another node, if it asks to be forwarded. True: that node's answer will be its reply. */
+/* Forwards the request to the node `to`, if the request's `forward` flag is set. Returns true if it was sent, in
+ * which case that node's answer becomes the reply. If it returns false, the caller must still reply. */
 bool forward_request(const struct cluster *c, struct rpc_request *r, struct node_id to);
 
-/* Takes a request that this node cannot serve. If it asks to be forwarded, the leader's answer becomes its reply. Else
- * it is refused with ERR_NOT_LEADER, and with the leader as hint if that is known. */
+/* Disposes of a request that this node cannot serve. If the request's `forward` flag is set, forwards it to the
+ * shard's leader, whose answer becomes the reply. Otherwise, or if that fails, replies with ERR_NOT_LEADER and with
+ * the leader's id as the hint, if it is known. */
 void forward_or_refuse(const struct cluster *c, struct rpc_request *r);

@@ -1,7 +1,16 @@
-/* Replicas of shards whose group this node has left. A server that is taken out of a group is told nothing more, so it
- * cannot know. A replica that has heard no leader for long asks the shard's leader for the members of the group. If the
- * group is settled without this node, the replica is deleted (volume_replica_empty has the argument why that is safe).
- * Below LEVEL_MANY_NODES every node keeps the directory. */
+/* This module deletes local replicas of shards whose Raft group no longer includes this node. A server that is
+ * removed from a group receives no further messages, so it cannot know that it was removed. Therefore, when a
+ * replica has not heard from a leader for 3 s, this node asks the shard's leader for the group's members.
+ *
+ * Guarantees: A replica is deleted only if the leader reported, within the last 4 s, that the group is settled and
+ * does not include this node, and if the replica has heard from no leader since well before the question. The
+ * comment of volume_replica_empty explains why that is safe. Below LEVEL_MANY_NODES, the directory's replica is
+ * never deleted.
+ *
+ * Threads: The cluster thread sends the queries, and the writer thread deletes the replicas. A mutex protects the
+ * state that they share.
+ *
+ * Failures: If a query or a deletion fails, the replica is kept and the leader is asked again. */
 #pragma once
 
 #include "storage/node/local/node_common.h"
@@ -13,10 +22,11 @@ struct node_table;
 
 MUST_CHECK enum err left_replicas_new(const struct node_common *n, struct node_table *table, struct node_rpc *rpc,
                                       struct leaders *leaders, struct left_replicas **out);
-/* The calls to other nodes have ended (node_rpc_close). NULL is fine. */
+/* Frees `l`, which may be NULL. Call it after node_rpc_close has ended all calls to other nodes. */
 void left_replicas_free(struct left_replicas *l);
-/* The cluster's thread, once a second: asks about up to 64 such replicas. */
+/* Asks the leaders about up to 64 replicas that have not heard from a leader recently. The cluster thread calls it
+ * once per second. */
 void left_replicas_tick(struct left_replicas *l);
-/* The volume's thread between turns: looks, twice a second, which replicas hear a leader, and deletes those of groups
- * that this node has left. */
+/* Checks which replicas hear from a leader, and deletes those whose Raft group no longer includes this node. The
+ * writer thread calls it between calls to volume_turn, and it does this work at most twice per second. */
 void left_replicas_run(struct left_replicas *l, uint64_t now_ms);

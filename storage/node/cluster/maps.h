@@ -1,5 +1,15 @@
-/* Runs the gossip protocol for maps and tables (../gossip/README.md): its lock, its calls to other nodes, and its
- * answers to theirs. leaders.h and conditions.h give what it knows. */
+/* This module runs the gossip protocol (../gossip/README.md), which spreads the shards' leaders, the nodes' health
+ * and the cluster's tables. It holds the protocol's lock, sends its MAP requests to other nodes, and answers theirs.
+ * leaders.h and conditions.h provide access to the results.
+ *
+ * Guarantees: A reply is used only if it comes from the expected node of this cluster. Fetched tables reach the node
+ * table only when they are complete.
+ *
+ * Threads: The cluster thread drives the protocol. A mutex protects the gossip state, and is taken after
+ * node_table_lock when both are needed.
+ *
+ * Failures: A request that fails or gets no reply within 2 s counts as unanswered, and the neighbour is asked again
+ * at a later tick. */
 #pragma once
 
 #include "storage/node/gossip/gossip.h"
@@ -12,30 +22,35 @@ struct peers;
 
 MUST_CHECK enum err maps_new(const struct node_common *n, struct node_table *table, struct peers *peers,
                              struct node_rpc *rpc, struct maps **out);
-/* The calls to other nodes have ended (node_rpc_close). */
+/* Frees `m`, which may be NULL. Call it after node_rpc_close has ended all calls to other nodes. */
 void maps_free(struct maps *m);
 
-/* --- the cluster's thread --- */
+/* --- Only the cluster thread may call the following functions. --- */
 
-/* Once a second. */
+/* Passes this node's current state to the gossip protocol, and schedules a request to each neighbour. Call it once
+ * per second. */
 void maps_tick(struct maps *m);
-/* Takes the answers that have come, and sends the requests that are due. */
+/* Processes the replies that have arrived, and sends the requests that are due. */
 void maps_run(struct maps *m);
-/* Returns when maps_run has something to do, after maps_wake, or after that time. */
+/* Blocks until a reply arrives for maps_run, maps_wake is called, or `ms` milliseconds have passed. */
 void maps_wait(struct maps *m, uint64_t ms);
 
-/* --- any thread --- */
+/* --- Any thread may call the following functions. --- */
 
 void maps_wake(struct maps *m);
-/* The node has just changed the directory at this one's request, so its tables may be newer. */
+/* Schedules a fetch of the cluster's tables from the node `from`. Call it when that node has just changed the
+ * directory at this node's request, so that its tables may be newer. */
 void maps_expect_tables(struct maps *m, struct node_id from);
-/* As gossip_answer. */
+/* Fills `out` with the reply to another node's gossip request, by calling gossip_answer with the necessary locks
+ * held. */
 MUST_CHECK enum err maps_answer(struct maps *m, const Pb__MapSince *since, struct arena *arena, Pb__ReadMapResult *out);
-/* Counts a MAP request that has come, and its answer, by their payloads. */
+/* Adds the payload sizes of an incoming MAP request and of its reply to the traffic metrics. */
 void maps_count_answered(size_t request_bytes, size_t answer_bytes);
-/* Whether an older program's map has said that this node was removed. */
+/* Returns whether a node that runs an older program has reported in its MAP reply that this node was removed from
+ * the cluster. */
 bool maps_say_removed(const struct maps *m);
 
-/* For a short look. No other lock is taken until maps_unlock. */
+/* Locks the gossip state, and returns it for a brief read. The caller must take no other lock until it calls
+ * maps_unlock. */
 const struct gossip *maps_lock(struct maps *m);
 void maps_unlock(struct maps *m);

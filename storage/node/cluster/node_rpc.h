@@ -1,7 +1,16 @@
-/* RPC from this node to other nodes: for requests that ask to be forwarded (ctl), for proposals to shards that another
- * node leads, and for maps. A node's client connects when it is used, and all share a dialer's threads
- * (proto/rpc/transport/dialer.h). While the link to a node goes to its IP address instead of its name
- * (proto/rpc/transport/address.h), a second client goes there too. */
+/* This module makes RPC calls from this node to other nodes: forwarded requests, proposals for shards that another
+ * node leads, and gossip. The client for a node connects on first use, and all clients share the threads of one
+ * dialer (proto/rpc/transport/dialer.h). While the replication link reaches a node by its IP address instead of its
+ * name (proto/rpc/transport/address.h), a second client connects to that address too.
+ *
+ * Guarantees: If node_rpc_send_to returns OK, the call's `done` callback is called once. If it returns an error, the
+ * callback is not called.
+ *
+ * Threads: Only the cluster thread changes the addresses. Any thread may send, under a read-write lock.
+ * node_rpc_call blocks until the call ends.
+ *
+ * Failures: Calls are not retried, and are not queued while a node is unreachable. After ERR_TIMEOUT, the other node
+ * may still execute the request. */
 #pragma once
 
 #include "proto/rpc/client.h"
@@ -14,30 +23,36 @@ struct peers;
 
 MUST_CHECK enum err node_rpc_open(const struct node_common *n, struct node_table *table, struct peers *peers,
                                   const struct node_config *cfg, struct node_rpc **out);
-/* Fails what is outstanding with ERR_CLOSED. */
+/* Fails all outstanding calls with ERR_CLOSED, and frees `o`, which may be NULL. */
 void node_rpc_close(struct node_rpc *o);
 
-/* --- the cluster's thread --- */
+/* --- Only the cluster thread may call the following functions. --- */
 
-/* Takes the addresses of the node table, and fails the calls to those that it lacks. */
+/* Updates the clients' addresses from the node table. Outstanding calls fail if their node was removed or its
+ * address has changed. */
 void node_rpc_follow_table(struct node_rpc *o);
-/* The node has said itself that it is there. That holds until the table changes. */
+/* Sets the RPC address of the node `id` to `url`, which that node has reported itself. The address is used until the
+ * node table changes. */
 void node_rpc_learn(struct node_rpc *o, struct node_id id, const char *url);
-/* Another node has answered in this one's place: it has the IP address that the name had. */
+/* Makes the next node_rpc_follow_table reconnect to the node `to` by name. Call it when a different node has
+ * answered in its place, which means that the name has moved to another IP address. */
 void node_rpc_dial_again(struct node_rpc *o, struct node_id to);
 
-/* --- any thread --- */
+/* --- Any thread may call the following functions. --- */
 
-/* Whether only its IP address leads to the node, and its name does not. */
+/* Returns whether the node `to` is reachable only by its IP address, and not by its host name. */
 bool node_rpc_name_fails(struct node_rpc *o, struct node_id to);
 
-/* ERR_UNAVAILABLE: the table does not name the node; otherwise as rpc_client_send. */
+/* Sends `call` to the node `to` without waiting for the reply. Returns ERR_UNAVAILABLE if the node's address is
+ * unknown or there is no connection to it. Other errors are those of rpc_client_send. */
 MUST_CHECK enum err node_rpc_send_to(struct node_rpc *o, struct node_id to, struct rpc_call *call);
 
-/* The same, and waits for the end of the call: its node_rpc_result. `done` and `user` are its own. */
+/* Sends `call` to the node `to`, and blocks until the call ends. Returns the error of node_rpc_send_to, or else
+ * node_rpc_result(call). Overwrites call->done and call->user. */
 MUST_CHECK enum err node_rpc_call(struct node_rpc *o, struct node_id to, struct rpc_call *call);
 
-/* What became of a call: its own failure, or the status that the other node answered. */
+/* Returns the outcome of a completed call: its transport error if there was one, and otherwise the status in the
+ * other node's reply. */
 static inline MUST_CHECK enum err node_rpc_result(const struct rpc_call *call)
 {
     return ERR_RECEIVED(call->status != OK ? call->status : call->reply.head.status);

@@ -1,6 +1,16 @@
-/* The cluster's tables of nodes and shards, in memory. They come from this node's replica of the directory or from
- * other nodes (maps.h), whichever has the later version, and at the start from the file node.tables. They never go back
- * to an earlier version. A look-up holds a mutex for the time of a copy. */
+/* This module keeps the cluster's tables of nodes and shards in memory. At startup they are read from the file
+ * `node.tables`. Later they come from this node's replica of the directory or from other nodes (maps.h), whichever
+ * has the newer version.
+ *
+ * Guarantees: The tables never return to an earlier version, and the feature level never decreases. Each lookup sees
+ * one consistent version, but the tables can change between two lookups.
+ *
+ * Threads: The writer thread refreshes the tables from the replica, and the cluster thread installs fetched tables
+ * and writes the file. Any thread may look up values. A lookup holds a mutex only while it copies its result.
+ *
+ * Failures: If an update fails, the error is logged and the previous tables stay in use until a retry succeeds. A
+ * damaged `node.tables` is ignored, and the tables are fetched again. A failure to write the file does not prevent
+ * the use of new tables. */
 #pragma once
 
 #include "storage/node/cluster/table_content.h"
@@ -8,56 +18,70 @@
 
 struct node_table;
 
-/* Reads the file and the replica. level: node.id's, below which node_table_level does not go. */
+/* Loads the tables from `node.tables` and from the directory's replica. `level` is the feature level that node.id
+ * records, and node_table_level never returns less. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err node_table_new(const struct node_common *n, uint8_t level, struct node_table **out);
 void node_table_free(struct node_table *t);
 
-/* --- the volume's thread, between turns, with all commits published --- */
+/* --- Only the writer thread may call the following functions, between calls to volume_turn. --- */
 
-/* After the replica has changed. Without rows_too (dir_tables_may_change) only a few rows are read. What fails is
- * logged, and the tables stay as they were. */
+/* Updates the tables after the directory's replica has changed. Set rows_too if node or shard rows may have changed
+ * (dir_tables_may_change). Otherwise only a few rows are read, unless those differ. A failure is logged, and leaves
+ * the tables unchanged. */
 void node_table_refresh(struct node_table *t, bool rows_too);
+/* Returns whether the last node_table_refresh failed at least a second ago, and should be repeated. */
 bool node_table_retry_is_due(const struct node_table *t, uint64_t now_ms);
 
-/* --- the cluster's thread --- */
+/* --- Only the cluster thread may call the following functions. --- */
 
-/* Takes tables that were fetched, if they are newer, after it has flushed them to the file. Frees them. */
+/* Installs tables that were fetched from another node, if they are newer than the current ones. It first tries to
+ * flush them to `node.tables`. The contents of `fresh` are freed in every case. */
 void node_table_take(struct node_table *t, struct tables *fresh, uint64_t version);
-/* Writes the file if it is behind. */
+/* Writes `node.tables` if the file is older than the tables in memory. A single node and a cluster below
+ * LEVEL_MANY_NODES need no file. */
 void node_table_save(struct node_table *t);
 
-/* --- any thread --- */
+/* --- Any thread may call the following functions. --- */
 
-/* The rows as they travel. The holder must not wait for the volume's thread. */
+/* Locks the tables, and returns their rows in the encoded form that nodes exchange. The caller must not wait for the
+ * writer thread until it has called node_table_unlock. */
 struct tables *node_table_lock(struct node_table *t);
 void node_table_unlock(struct node_table *t);
 
-/* Unpacks the node table, with the names of zones and hosts, and the settings into the arena. */
+/* Decodes the node rows, including the names of zones and hosts, and the cluster's settings into `out`, allocating
+ * from the arena `a`. */
 MUST_CHECK enum err node_table_unpack(struct node_table *t, struct arena *a, Pb__ReadMapResult *out);
-/* ERR_NOTFOUND. */
+/* Copies the row of the node `id` to *out. Returns ERR_NOTFOUND if the table has no such row. */
 MUST_CHECK enum err node_table_get(struct node_table *t, struct node_id id, struct node_table_row *out);
-/* Replaces the row by the one with the next higher id, removed or not. False: there is none. A walk begins with id 0.
- */
+/* Replaces *io_row with the row that has the next higher node id, including rows of removed nodes. Returns false if
+ * there is none. To iterate over all rows, start with id 0. */
 bool node_table_next(struct node_table *t, struct node_table_row *io_row);
-/* Copies up to max rows, ascending by id, removed ones included; returns how many there are. */
+/* Copies up to `max` rows to `out` in ascending order of id, including those of removed nodes. Returns the total
+ * number of rows, which may exceed `max`. */
 size_t node_table_list(struct node_table *t, struct node_table_row *out, size_t max);
-/* Whether this node is the only member: the founder, before others have joined, or the last one. */
+/* Returns whether this node is the cluster's only member, either because no other node has joined yet or because all
+ * others were removed. */
 bool node_table_is_alone(struct node_table *t);
-/* The cluster's settings. */
+/* Returns a copy of the cluster-wide settings. */
 struct dir_cluster node_table_cluster(struct node_table *t);
-/* Up to when the last scheduled backup reaches; 0: there was none. */
+/* Returns the time up to which the last scheduled backup is complete, in Unix seconds, or 0 if there has been no
+ * such backup. */
 int64_t node_table_backup_s(struct node_table *t);
-/* The cluster's level alone, without a mutex: what this node may propose. */
+/* Returns the cluster's feature level, which limits the operations that this node may propose. It takes no lock. */
 uint8_t node_table_level(struct node_table *t);
-/* Likewise whether a backup is being restored into it. */
+/* Returns whether a backup is being restored into the cluster. It takes no lock. */
 bool node_table_restoring(struct node_table *t);
-/* And whether it is a standby site in a drill, which sends no mail. */
+/* Returns whether the cluster is a standby site in a failover drill, during which it sends no mail. It takes no
+ * lock. */
 bool node_table_is_drill(struct node_table *t);
-/* Copies what is known of all shards, from the directory on. `out` has room for SHARDS_MAX + 1. */
+/* Copies the pin of every shard, including the directory, to `out`, which is indexed by shard and must have
+ * SHARDS_MAX + 1 elements. */
 void node_table_pins(struct node_table *t, struct node_table_pin *out);
-/* The same for their plans. */
+/* Copies the plan of every shard, including the directory, to `out`, which is indexed by shard and must have
+ * SHARDS_MAX + 1 elements. Copies the list of the directory's standbys to *out_standbys. */
 void node_table_plans(struct node_table *t, struct node_table_plan *out, struct node_table_standbys *out_standbys);
-/* The other nodes that are planned for a shard together with this one; returns how many. */
+/* Stores in `out` the ids of the other nodes that share at least one shard's plan with this node, and returns their
+ * number. */
 size_t node_table_partners(struct node_table *t, uint64_t out[DIR_NODES_ROWS_MAX]);
-/* Another number after each change. */
+/* Returns a counter that increases whenever the nodes, pins, plans or cluster settings change. */
 uint64_t node_table_generation(struct node_table *t);

@@ -1,5 +1,15 @@
-/* Replication between nodes: what the volume sends leaves in bundles over the peer links (deploy/docs/CLUSTER.md,
- * Links). Pings and their answers, which confirm who leads, pass by the volume (there, Reads). */
+/* This module carries Raft traffic between nodes. It collects the volume's outgoing messages into one bundle per
+ * node and lane, and sends the bundles over the peer links (deploy/docs/CLUSTER.md, Links). It also carries the
+ * pings and replies that confirm leadership for reads, which bypass the volume (deploy/docs/CLUSTER.md, Reads).
+ *
+ * Guarantees: Outgoing messages are copied, and sending never waits for the other node. A bundle's rollback stamps
+ * (stamps.h) are checked before the volume receives its messages.
+ *
+ * Threads: Only the writer thread may call peers_send and peers_flush. Incoming frames are delivered on the links'
+ * threads.
+ *
+ * Failures: Delivery is not guaranteed. A frame for a node that is down or slow is dropped and counted, and Raft
+ * retransmits what is needed. Frames of an unknown type are ignored. */
 #pragma once
 
 #include "proto/rpc/transport/address.h"
@@ -9,42 +19,53 @@ struct node_config;
 struct node_table;
 struct peers;
 
-/* What arrives, on the links' threads. */
+/* Callbacks for incoming frames. They run on the links' threads. */
 struct peers_receiver {
     void *ctx;
-    /* For the volume. The receiver releases it, before peers_free. */
+    /* Receives messages for the volume. The receiver must call r->release before peers_free is called. */
     void (*message)(void *ctx, struct repl_received *r);
-    /* A ping or its answer; valid during the call. */
+    /* Receives a leadership ping or the reply to one. `frame` is valid only during the call. */
     void (*read_frame)(void *ctx, struct node_id from, struct slice frame);
 };
 
-/* A life in four steps, because the volume sends to it and lets go of what came from it only when it is closed: made,
- * its links opened, stopped, freed. */
+/* Creates the object without opening any link. Creating, opening, stopping and freeing are separate steps, because
+ * the volume sends through this object and releases received frames only when it is closed. */
 MUST_CHECK enum err peers_new(const struct node_common *n, struct peers **out);
-/* Without cfg->peer_listen the node stays alone: there is no link, and what is sent is dropped. */
+/* Starts listening on cfg->peer_listen, and opens the links to other nodes. If cfg->peer_listen is not set, the node
+ * runs alone: no link is opened, and everything that is sent is dropped. */
 MUST_CHECK enum err peers_open(struct peers *p, const struct node_config *cfg, struct node_table *table,
                                const struct peers_receiver *to, struct buf *why);
-/* Nothing arrives or leaves any more. */
+/* Stops the links, so that no more frames are sent or received. `p` may be NULL. */
 void peers_stop(struct peers *p);
 void peers_free(struct peers *p);
 
-/* The volume's callbacks, on its thread; peers is a struct peers. */
+/* These are the volume's send and flush callbacks, and run on the writer thread. peers_send adds a message to the
+ * bundle for the node `to`, and peers_flush sends all bundles. `peers` points to a struct peers. */
 void peers_send(void *peers, struct node_id to, bool bulk, struct slice message);
 void peers_flush(void *peers);
 
-/* The cluster's thread, once a second. Now and then it saves a new stamp (stamps.h) and tells the peers. */
+/* Saves a new rollback stamp (stamps.h) and sends it to the peers, at intervals that grow to 10 s. The cluster
+ * thread calls it once per second. */
 void peers_stamp(struct peers *p, uint64_t now_ms);
 
-/* --- any thread --- */
+/* --- Any thread may call the following functions. --- */
 
-/* Sends a ping or its answer at once: copied or dropped, never waited for. */
+/* Sends a leadership ping or its reply immediately. The frame is either copied or dropped, and the call never
+ * blocks. */
 void peers_send_read_frame(struct peers *p, struct node_id to, struct slice frame);
-/* Takes the addresses of the node table, if that has changed. */
+/* Updates the links' addresses from the node table, if the table has changed. */
 void peers_follow_table(struct peers *p);
-/* As rpc_links_is_up, which opens the link, and rpc_links_is_down. */
+/* Returns whether this node's connection to the node `id` is up. Asking opens the connection if it is not in use. */
 bool peers_is_up(struct peers *p, struct node_id id);
+/* Returns whether the connection to the node `id` is in use and has failed, or this node has no links at all. Asking
+ * does not open a connection. */
 bool peers_is_down(struct peers *p, struct node_id id);
-/* As rpc_links_heard_ip, rpc_links_suggest_ip and rpc_links_dialed_ip. */
+/* Returns the IP address from which the node `id` is connected to this node, or an empty address if it is not
+ * connected. */
 struct rpc_ip peers_heard_ip(struct peers *p, struct node_id id);
+/* Suggests an IP address at which a third node sees the node `id`. The address is tried unless that node is
+ * connected to this one. */
 void peers_suggest_ip(struct peers *p, struct node_id id, const struct rpc_ip *ip);
+/* Returns the IP address at which the node `id` accepted this node's connection. The address is empty if the
+ * connection is down or was made by host name. */
 struct rpc_ip peers_dialed_ip(struct peers *p, struct node_id id);

@@ -1,5 +1,16 @@
-/* Notices that the node runs on an older copy of its data directory, and has its volume abstain. It keeps the stamps
- * (stamps.h) under a lock and in `node.stamps`. */
+/* This module detects that the node is running on an older copy of its data directory, such as a restored disk
+ * snapshot. Such a node has forgotten votes and log entries, so the module makes the volume abstain from elections
+ * until it has caught up. It keeps the stamps that reveal a rollback (stamps.h) in memory and in the file
+ * `node.stamps`.
+ *
+ * Guarantees: A new stamp is sent to peers only after it has been flushed to the file. When a rollback is detected,
+ * the volume abstains before it receives the messages of the bundle that revealed it.
+ *
+ * Threads: A mutex protects the stamps, so any thread may write or process a bundle's header. Only one thread at a
+ * time may call rollback_save, which blocks on disk I/O.
+ *
+ * Failures: A failure to write the file is logged, and the old stamp stays in use. If the file is missing or
+ * damaged, a rollback that happened before this start cannot be detected. */
 #pragma once
 
 #include "storage/node/cluster/stamps.h"
@@ -7,13 +18,17 @@
 
 struct rollback;
 
-/* Reads the file. One that is damaged is logged, and counts as missing. ERR_NOMEM. */
+/* Creates the detector, and loads `node.stamps`. A damaged file is logged and treated as missing. Returns ERR_NOMEM
+ * if memory is exhausted. */
 MUST_CHECK enum err rollback_new(const struct node_common *n, struct rollback **out);
 void rollback_free(struct rollback *r);
 
-/* Any thread. The head of a bundle is taken before the volume gets its messages. */
+/* Writes the stamp header for a bundle of Raft messages to the node `to`. Any thread may call it. */
 void rollback_head_put(struct rollback *r, struct node_id to, uint8_t out[STAMPS_HEAD_BYTES]);
+/* Processes the stamp header of a bundle from the node `from`, and makes the volume abstain if it reveals a
+ * rollback. Call it before the volume receives the bundle's messages. Any thread may call it. */
 void rollback_head_take(struct rollback *r, struct node_id from, const uint8_t head[STAMPS_HEAD_BYTES]);
 
-/* One thread at a time. Writes the file with the next stamp, unless no peer has ever been heard. */
+/* Writes the next stamp to `node.stamps`, unless no peer has ever been heard from. Only one thread at a time may
+ * call it. */
 void rollback_save(struct rollback *r);

@@ -1,4 +1,12 @@
-/* The cluster's tables as a node uses them: checked, and unpacked into arrays. */
+/* This module validates the cluster's tables of nodes and shards, and decodes them into arrays for fast lookup.
+ *
+ * Guarantees: The result is a complete copy that does not refer to the encoded rows. Rows of kinds that only newer
+ * programs know are skipped.
+ *
+ * Threads: The functions keep no shared state and take no locks. node_table.c protects its current copy with a
+ * mutex.
+ *
+ * Failures: If any row is invalid, decoding fails with ERR_CORRUPT and returns nothing. */
 #pragma once
 
 #include "proto/cluster/tables.h"
@@ -8,11 +16,11 @@
 struct node_table_row {
     struct node_id id;
     bool removed;
-    bool claimed; /* a data directory has it; always so for node 1 */
+    bool claimed; /* True if a data directory has claimed this node id. Always true for node 1. */
     bool draining;
     bool away;
-    /* As node_table_name_hash gives them. */
-    uint64_t zone; /* the one that counts */
+    /* The next three members are hashes of names, computed by node_table_name_hash. */
+    uint64_t zone; /* The zone that placement uses for the node. */
     uint64_t reported_zone;
     uint64_t host;
     char peer[DIR_NODE_ADDRESS_BYTES_MAX + 1];
@@ -20,29 +28,30 @@ struct node_table_row {
     char events[DIR_NODE_ADDRESS_BYTES_MAX + 1];
 };
 
-/* Where a shard is pinned; all zero: nowhere. */
+/* The nodes and the leader to which an operator has pinned a shard. All zeros means that the shard is not pinned. */
 struct node_table_pin {
     uint64_t nodes[DIR_REPLICAS_MAX];
     size_t n;
     uint64_t leader;
 };
 
-/* Where the planner wants a shard (ShardPlan); all zero: it has no plan. */
+/* The nodes and the leader that the planner has chosen for a shard (ShardPlan). All zeros means that the shard has
+ * no plan. */
 struct node_table_plan {
     uint64_t nodes[DIR_REPLICAS_MAX];
     uint32_t n;
-    uint32_t reason; /* a MoveReason */
+    uint32_t reason; /* Why the plan last changed, as a MoveReason value. */
     uint64_t leader;
     uint64_t load_moved_ms;
 };
 
-/* Of the directory's plan. */
+/* The nodes that the directory's plan names for additional, non-voting replicas. */
 struct node_table_standbys {
     uint64_t nodes[DIR_DIRECTORY_REPLICAS_MAX];
     size_t n;
 };
 
-/* Of a zone or host: equal for equal names, and 0 for the empty one. */
+/* Returns a hash of a zone or host name. Equal names have equal hashes, and the empty name has the hash 0. */
 uint64_t node_table_name_hash(const char *name);
 
 struct table_content {
@@ -50,11 +59,12 @@ struct table_content {
     int64_t backup_s;
     struct node_table_standbys standbys;
     size_t n_rows;
-    struct node_table_row rows[DIR_NODES_ROWS_MAX]; /* ascending by id */
-    struct node_table_pin pins[SHARDS_MAX + 1];     /* by shard */
+    struct node_table_row rows[DIR_NODES_ROWS_MAX]; /* In ascending order of node id. */
+    struct node_table_pin pins[SHARDS_MAX + 1];     /* `pins` and `plans` are indexed by shard. */
     struct node_table_plan plans[SHARDS_MAX + 1];
 };
 
-/* Only what is used takes memory. ERR_CORRUPT, ERR_NOMEM. */
+/* Validates and decodes the tables `from` into a new structure, of which only the used parts occupy memory. Returns
+ * ERR_CORRUPT if a row is invalid, and ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err table_content_new(const struct tables *from, struct table_content **out);
 void table_content_free(struct table_content *c);

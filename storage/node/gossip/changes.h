@@ -1,5 +1,12 @@
-/* What a node tells in its map, in the order of its last change. Each change gets the next sequence number, so a caller
- * that names the last sequence number that it has seen costs only what has changed since. */
+/* This header keeps the items that a node gossips about (leaders, member states and health records) in the order of
+ * their last change. Each change gets the next sequence number, so a requester that names the last number it has
+ * seen receives only what has changed since.
+ *
+ * Guarantees: Each item is in the list at most once, and the list is in ascending order of sequence number.
+ *
+ * Threads: The list is part of the gossip state, and needs the lock that protects that state.
+ *
+ * Failures: No function can fail, because the list allocates no memory. */
 #pragma once
 
 #include <stdint.h>
@@ -8,7 +15,7 @@
 
 enum change_kind { CHANGE_LEADER, CHANGE_STATE, CHANGE_HEALTH, CHANGE_KINDS };
 
-/* A member of what changes. All zero: that has never changed. */
+/* The list entry that is embedded in each gossiped item. All zeros means that the item is not in the list. */
 struct change {
     struct list node;
     uint64_t seq;
@@ -20,6 +27,7 @@ struct changes {
     uint64_t seq;
 };
 
+/* Removes the item from the list, if it is there. */
 static inline void change_forget(struct change *c)
 {
     if (c->seq != 0) {
@@ -28,6 +36,7 @@ static inline void change_forget(struct change *c)
     }
 }
 
+/* Gives the item the next sequence number, and moves it to the end of the list. */
 static inline void change_append(struct changes *changes, struct change *c, enum change_kind kind)
 {
     change_forget(c);
@@ -36,7 +45,7 @@ static inline void change_append(struct changes *changes, struct change *c, enum
     list_push_back(&changes->all, &c->node);
 }
 
-/* The first change behind a sequence number; &changes->all if there is none. */
+/* Returns the first change whose sequence number is higher than `seq`, or &changes->all if there is none. */
 static inline struct list *changes_since(struct changes *changes, uint64_t seq)
 {
     struct list *it = changes->all.prev;

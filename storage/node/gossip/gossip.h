@@ -1,6 +1,17 @@
-/* The gossip protocol. A node learns from a few neighbours what all nodes know: who leads which shard, the members'
- * health, and the cluster's tables (README.md). Pure: times, answers and what the node sees itself go in; requests and
- * answers come out. The caller does the locking, also of `have`, the node's tables. */
+/* This module implements the gossip protocol (README.md). By polling a few neighbours, a node learns what all nodes
+ * know: the leader of each shard, the members' health, and the cluster's tables. The caller supplies the time, the
+ * replies and the node's own observations, and sends the requests that the module produces.
+ *
+ * Guarantees: A leader with a higher term, a health record with a higher sequence number, and tables with a higher
+ * version replace older ones. At most one request to each node is outstanding, and tables are fetched from one node
+ * at a time.
+ *
+ * Threads: The module does no I/O and has no lock. The caller must serialize all calls, and must also lock the
+ * node's tables while it passes them as `have`.
+ *
+ * Failures: The caller reports a failed request through gossip_take. A neighbour counts as down after 5 s without a
+ * reply, or after 2 s if its link is down too. The state is kept only in memory, and is learned again after a
+ * restart. */
 #pragma once
 
 #include "proto/base/id.h"
@@ -8,121 +19,145 @@
 #include "proto/rpc/transport/address.h"
 #include "proto/schema/read.pb-c.h"
 
-#define GOSSIP_NEIGHBOURS 6 /* that answer; those that do not are asked besides */
+/* Number of responsive neighbours that a node polls. Neighbours that do not answer are polled in addition to these. */
+#define GOSSIP_NEIGHBOURS 6
 #define GOSSIP_ADDRESS_BYTES 256
+/* A clock that differs from the cluster's time by more than this counts as wrong. */
 #define CONDITION_CLOCK_MS 5000
 
 struct gossip;
 
 struct gossip_config {
     struct node_id self;
-    uint64_t run;      /* random, not 0: tells this process from earlier ones */
-    uint64_t sequence; /* of the first health record. Should be above those of earlier processes, but need not be */
-    uint8_t level;     /* that the program knows */
+    uint64_t run; /* A random, nonzero number that distinguishes this process from earlier runs of the node. */
+    /* Sequence number of the first health record. It should be higher than those of earlier runs, but the protocol
+     * recovers if it is not. */
+    uint64_t sequence;
+    uint8_t level; /* The highest feature level that this program supports. */
     uint32_t shards_max;
-    size_t page_bytes; /* of changes, and of tables, in one answer; 0: what fits a frame */
+    /* Size limit for the changes in one reply, and separately for the table rows. 0 selects a size that fits into an
+     * RPC frame. */
+    size_t page_bytes;
 };
 
 MUST_CHECK enum err gossip_new(const struct gossip_config *cfg, struct gossip **out);
 void gossip_free(struct gossip *x);
 
-/* --- what the node sees itself --- */
+/* --- The node's own observations --- */
 
 struct gossip_row {
     struct node_id id;
     bool removed;
     bool claimed;
-    bool callable; /* it has an RPC address */
+    bool callable; /* True if the node has an RPC address. */
 };
 
 struct gossip_table {
-    const struct gossip_row *rows; /* ascending by id */
+    const struct gossip_row *rows; /* In ascending order of node id. */
     size_t n;
-    bool older_programs; /* may be among the members: then every node asks every other */
+    /* True if some members may run an older program. Every node then polls every other node. */
+    bool older_programs;
     const char *own_rpc;
 };
 
-/* After ERR_NOMEM it must be called again. */
+/* Updates the list of members from the node table. If it returns ERR_NOMEM, the caller must call it again. */
 MUST_CHECK enum err gossip_set_table(struct gossip *x, const struct gossip_table *table, uint64_t now_ms);
-/* What this node's replica knows; both 0 without a replica. */
+/* Records the leader and the term that this node's replica of `shard` knows. Both are 0 if the node has no replica. */
 void gossip_see_leader(struct gossip *x, struct shard_id shard, struct node_id leader, uint64_t term);
 
 struct gossip_view {
-    bool full;                /* this node's disk */
-    Pb__ReplicaHealth damage; /* of its worst replica */
-    /* Asked of each neighbour: whether our link to it is up, and where its link comes from. */
+    /* True if the node's disk is full. */
+    bool full;                /* True if this node's disk is full. */
+    Pb__ReplicaHealth damage; /* The health of this node's worst replica. */
+    /* Called for each neighbour. Returns whether this node's link to `node` is up, and sets *out_ip to the address
+     * from which that node connects. */
     bool (*link)(void *ctx, struct node_id node, struct rpc_ip *out_ip);
     void *ctx;
 };
 
-/* Once a second: checks the members anew, chooses the neighbours, and makes a request to each of them due. */
+/* Re-evaluates the members' health, chooses the neighbours, and schedules a request to each of them. Call it once
+ * per second. */
 void gossip_tick(struct gossip *x, const struct gossip_view *view, uint64_t now_ms);
 
-/* --- asking --- */
+/* --- Sending requests --- */
 
-/* It points into itself. */
+/* A gossip request to send. It contains pointers to its own members, so it must not be copied or moved. */
 struct gossip_request {
     struct node_id to;
-    char to_rpc[GOSSIP_ADDRESS_BYTES]; /* not empty: the node has said that it is there */
+    /* If it is not empty, the RPC address that the node `to` has reported for itself. */
+    char to_rpc[GOSSIP_ADDRESS_BYTES];
     Pb__ReadMap map;
     Pb__MapSince since;
     Pb__TablesAsk tables;
     char own_rpc[GOSSIP_ADDRESS_BYTES];
 };
 
-/* The next request that is due; false: none is. Each ends with one gossip_take. */
+/* Fills `out` with the next request that is due, or returns false if there is none. The caller must call gossip_take
+ * exactly once for each request, even if the request fails. */
 bool gossip_next(struct gossip *x, const struct tables *have, struct gossip_request *out);
 
 struct gossip_reply {
     struct node_id from;
-    const Pb__ReadMapResult *map; /* NULL: the call has failed, or another node has answered */
+    /* The decoded reply, or NULL if the call failed or a different node answered. */
+    const Pb__ReadMapResult *map;
     uint64_t took_ms;
-    uint64_t now_ms;  /* when it came, by the monotonic clock, */
-    uint64_t wall_ms; /* and by this machine's */
+    uint64_t now_ms;  /* When the reply arrived, on the monotonic clock. */
+    uint64_t wall_ms; /* When the reply arrived, on this machine's wall clock. */
 };
 
-/* Further requests may be due afterwards. */
+/* Processes the reply to a request from gossip_next, or its failure. More requests may be due afterwards. */
 void gossip_take(struct gossip *x, struct tables *have, const struct gossip_reply *reply);
-/* Hands over newer tables that have come whole, for tables_advance. False: there are none. */
+/* Transfers newer tables that have been fetched completely to the caller, who passes them to tables_advance. Returns
+ * false if there are none. */
 bool gossip_fetched(struct gossip *x, struct tables *out, uint64_t *out_version);
-/* The node probably has newer tables: it is asked for them at once. */
+/* Schedules an immediate request for the tables of the node `from`, which probably has newer ones. */
 void gossip_expect_tables(struct gossip *x, struct node_id from);
 
-/* --- answering --- */
+/* --- Answering requests --- */
 
-/* Sets `changes`, `states` and `clock_ms`, in the arena. ERR_NOMEM. */
+/* Builds the reply to another node's gossip request `since`. Sets out->changes, out->states and out->clock_ms,
+ * allocating from `arena`. Returns ERR_NOMEM if the arena is exhausted. */
 MUST_CHECK enum err gossip_answer(struct gossip *x, const struct tables *have, const Pb__MapSince *since,
                                   struct arena *arena, Pb__ReadMapResult *out);
-/* Sets `states`, those of all members, and `clock_ms`, in the arena. ERR_NOMEM. */
+/* Sets out->states to the states of all members, and sets out->clock_ms, allocating from `arena`. Returns ERR_NOMEM
+ * if the arena is exhausted. */
 MUST_CHECK enum err gossip_states(const struct gossip *x, struct arena *arena, Pb__ReadMapResult *out);
 
-/* --- what is known --- */
+/* --- Querying the gossip state --- */
 
+/* The health of one cluster member, as this node sees it. */
 struct condition {
     struct node_id node;
-    bool down;      /* a neighbour does not answer this node; any other answers nobody whom this node hears of */
-    bool reached;   /* it answers this node, or one that is reached */
-    bool misses_us; /* a neighbour says that this node is down */
+    /* True if the node is a neighbour that does not answer this node, or is any other member that no reachable node
+     * hears from. */
+    bool down;
+    bool reached;   /* True if the node answers this node, or answers another node that is reached. */
+    bool misses_us; /* True if the node is a neighbour and reports that this node is down. */
     bool full;
-    bool clock_compared; /* with the cluster's time, by this node */
-    bool clock_off;
+    bool clock_compared; /* True if this node has itself compared the member's clock with the cluster's time. */
+    bool clock_off;      /* True if the node's clock is wrong. */
+    /* True if the node should not lead, because its disk is full or its clock is wrong, or was so recently. */
     bool ailing;
-    Pb__ReplicaHealth damage; /* of its worst replica */
-    int64_t clock_ms;         /* ahead of the cluster's time; 0: not known */
-    struct rpc_ip ip;         /* where its link comes from, to this node or to another */
+    Pb__ReplicaHealth damage; /* The health of the node's worst replica. */
+    int64_t clock_ms;         /* How far the node's clock is ahead of the cluster's time, or 0 if that is unknown. */
+    struct rpc_ip ip;         /* The IP address from which the node connects, as seen by this node or by another one. */
 };
 
-/* All false for a node that is no member. */
+/* Returns the health of `node`. All flags are false if it is not a member. */
 struct condition gossip_condition(const struct gossip *x, struct node_id node);
-/* Copies up to max members, ascending by id, this node included; returns how many. */
+/* Copies the health of up to `max` members, including this node, to `out` in ascending order of id. Returns the
+ * number copied. */
 size_t gossip_conditions(const struct gossip *x, struct condition *out, size_t max);
-/* Whether this node asks all others, so that each condition is its own observation. */
+/* Returns whether this node polls every other member, so that it observes each member's health directly. */
 bool gossip_asks_all(const struct gossip *x);
-/* The leader of the highest term that was heard of; 0 if that has given up or is not reached. */
+/* Returns the shard's leader in the highest term that gossip has reported, and sets *out_term to that term. Returns
+ * 0 if that leader has stepped down, was removed or is unreachable. */
 struct node_id gossip_leader(const struct gossip *x, struct shard_id shard, uint64_t *out_term);
-/* The level that a member's program knows; 0: it has not been heard lately. */
+/* Returns the highest feature level that the program on `node` supports, or 0 if that node has not been heard from
+ * recently. */
 uint8_t gossip_level(const struct gossip *x, struct node_id node, uint64_t now_ms);
 
-/* ahead_ms has by how much each of n clocks is ahead of one of them, and gets sorted. *out_ms is the middle one, if
- * most clocks agree with it. False: they do not. */
+/* Computes the cluster's time from the offsets of `n` clocks relative to any one of them, and sorts ahead_ms in
+ * place. Returns true, with the median offset in *out_ms, if at least two clocks and more than half of all are
+ * within CONDITION_CLOCK_MS of the median. */
 bool conditions_time(int64_t *ahead_ms, size_t n, int64_t *out_ms);

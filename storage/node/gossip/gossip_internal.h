@@ -1,24 +1,36 @@
-/* The state that the files of this folder share. */
+/* This header defines the state and the helper functions that the files of the gossip protocol share. Code outside
+ * this folder uses gossip.h instead.
+ *
+ * Guarantees: gossip.members is sorted by node id, and always contains this node. A pointer to a member stays valid
+ * until gossip_set_table drops that member.
+ *
+ * Threads: There is no lock here. The caller of the functions in gossip.h serializes all access.
+ *
+ * Failures: Only the functions that allocate or look up members can fail. If a health record cannot be stored, the
+ * neighbour is asked for it again. */
 #pragma once
 
 #include "storage/directory/nodes.h"
 #include "storage/node/gossip/changes.h"
 #include "storage/node/gossip/gossip.h"
 
-#define GOSSIP_MEMBERS_MAX (DIR_NODES_ROWS_MAX + DIR_NODES_LIVE_MAX) /* the rows, and nodes newer than the table */
-#define GOSSIP_WALK_MAX 6 /* nodes that are tried in place of one neighbour, itself included */
+/* Capacity of the member list: the rows of the node table, plus nodes that are newer than the table. */
+#define GOSSIP_MEMBERS_MAX (DIR_NODES_ROWS_MAX + DIR_NODES_LIVE_MAX)
+#define GOSSIP_WALK_MAX 6 /* Number of candidates for one neighbour position, including the first choice. */
 #define GOSSIP_HEARS_MAX (GOSSIP_NEIGHBOURS * GOSSIP_WALK_MAX)
-#define GOSSIP_ANSWER_MS 5000    /* without an answer for so long a neighbour is down, */
-#define GOSSIP_CUT_MS 2000       /* and without a link for so long */
-#define GOSSIP_CLOCK_STEP_MS 500 /* smaller changes of a clock are not told */
+#define GOSSIP_ANSWER_MS 5000    /* A neighbour whose link is up counts as down after this long without a reply. */
+#define GOSSIP_CUT_MS 2000       /* A neighbour whose link is down counts as down after this long without a reply. */
+#define GOSSIP_CLOCK_STEP_MS 500 /* Changes of a clock offset that are smaller than this are not gossiped. */
 
 struct leader {
     struct change change;
-    struct node_id node; /* 0: the term's leader has given up */
+    struct node_id node; /* The shard's leader, or 0 if the leader of this term has stepped down. */
     uint64_t term;
-    uint32_t round; /* rises when a node corrects what is said of it */
+    /* Increases within a term whenever a node corrects what gossip says about its own leadership. */
+    uint32_t round;
 };
 
+/* An entry of a health record: a neighbour that answers the record's author. */
 struct heard {
     struct node_id node;
     bool has_clock;
@@ -26,9 +38,9 @@ struct heard {
     struct rpc_ip ip;
 };
 
-/* NodeReport */
+/* A node's health record, which only that node writes and all others pass on (NodeHealth on the wire). */
 struct health {
-    uint64_t sequence; /* 0: there is none */
+    uint64_t sequence; /* The record's version. 0 means that no record has been received. */
     uint8_t level;
     bool full;
     bool clock_off;
@@ -38,82 +50,86 @@ struct health {
     struct heard *hears;
 };
 
-/* What this node has seen of a neighbour itself. */
+/* This node's direct observations of one neighbour. */
 struct watch {
-    bool on;
-    bool stays;         /* while the neighbours are chosen */
-    uint64_t since_ms;  /* when it became a neighbour */
-    uint64_t chosen_ms; /* when it last had to be one */
+    bool on;            /* True while the member is a neighbour of this node. */
+    bool stays;         /* Temporary mark that neighbours_choose sets on the members that it selects. */
+    uint64_t since_ms;  /* When the member became a neighbour. */
+    uint64_t chosen_ms; /* When the member was last selected as a neighbour. */
     bool linked;
     struct rpc_ip ip;
     bool heard;
     uint64_t heard_ms;
     bool has_clock;
     uint64_t clock_heard_ms;
-    int64_t ahead_ms; /* of this node's clock */
+    int64_t ahead_ms; /* How far the neighbour's clock is ahead of this node's clock. */
     bool misses_us;
     uint8_t level;
-    bool older; /* its program makes no health records */
-    bool full;  /* as such a program says */
+    bool older; /* True if the neighbour runs an older program that writes no health records. */
+    bool full;  /* True if a neighbour that runs an older program reports a full disk. */
 };
 
-/* The requests to a node. */
+/* The state of this node's gossip requests to one member. */
 struct pending_request {
     bool due;
     bool busy;
-    uint64_t run; /* of its last answer */
+    uint64_t run; /* The gossip_config.run value in the member's last reply. */
     uint64_t seq;
     uint64_t tables_version;
 };
 
 struct member {
     struct node_id id;
-    struct gossip_row row; /* all false: the node is newer than the table */
-    uint64_t listed_ms;    /* since when it is a member */
+    /* The member's row of the node table. All flags are false if the node is newer than the table. */
+    struct gossip_row row;
+    uint64_t listed_ms; /* When the node table first listed the node as a member. */
     struct health health;
     struct change health_change;
     struct watch watch;
     struct pending_request pending_request;
 
-    /* As it was last checked: */
+    /* The remaining fields hold the results of the last members_evaluate. */
     struct condition now;
     struct change state_change;
     int64_t told_clock_ms;
-    bool was_reached; /* at any time */
-    bool lost;        /* it is not reached, and has had its time */
+    bool was_reached; /* True if the member has ever been reachable. */
+    /* True if the member is unreachable, and either was reachable before or has used up the grace period for new
+     * members. */
+    bool lost;
     bool has_clock;
-    int64_t ahead_ms;          /* of this node's clock */
-    struct rpc_ip gossiped_ip; /* where other nodes hear it from */
-    uint64_t ailing_ms;        /* since when it is full or off; 0: it is not */
-    uint64_t ailing_last_ms;   /* when it last was; 0: never */
-    struct member *next;       /* in the search for those that are reached */
+    int64_t ahead_ms;          /* How far the member's clock is ahead of this node's clock. */
+    struct rpc_ip gossiped_ip; /* The IP address from which other nodes see the member connect. */
+    /* Since when the member's disk has been full or its clock wrong. 0 means that it is healthy. */
+    uint64_t ailing_ms;
+    uint64_t ailing_last_ms; /* When the member's disk was last full or its clock last wrong. 0 means never. */
+    struct member *next;     /* The next entry in the queue of the breadth-first search for reachable members. */
 };
 
 struct gossip {
     struct gossip_config cfg;
     struct changes changes;
-    struct leader *leaders; /* by shard */
+    struct leader *leaders; /* Indexed by shard. */
 
-    struct member **members; /* ascending by id */
+    struct member **members; /* In ascending order of node id. */
     size_t n_members;
     struct member *self;
-    struct node_id highest; /* of the table */
+    struct node_id highest; /* The highest node id in the node table. */
     uint32_t n_listed;
     bool older_programs;
     bool asks_all;
     char own_rpc[GOSSIP_ADDRESS_BYTES];
-    /* For each neighbour the nodes that are tried, in turn; NULL behind the last. */
+    /* The candidates for each neighbour position, in the order in which they are tried. Unused elements are NULL. */
     struct member *walks[GOSSIP_NEIGHBOURS][GOSSIP_WALK_MAX];
-    size_t n_answering; /* neighbours */
+    size_t n_answering; /* Number of neighbours that currently answer. */
     bool has_time;
-    int64_t *clocks; /* room for one of each member */
+    int64_t *clocks; /* Scratch array with space for one clock offset per member. */
 
-    /* The tables are fetched from one node at a time. */
+    /* The state of the current fetch of the cluster's tables, which uses one node at a time. */
     struct tables_fetch fetch;
-    struct node_id source; /* to ask next; 0: none */
+    struct node_id source; /* The node to ask for tables next, or 0 if there is none. */
     char source_rpc[GOSSIP_ADDRESS_BYTES];
-    struct node_id fetching; /* is being asked */
-    uint64_t fetched;        /* the version of fetch.draft, once that is whole */
+    struct node_id fetching; /* The node to which a request for tables is outstanding, or 0. */
+    uint64_t fetched;        /* The version of fetch.draft once that is complete, and 0 before. */
 };
 
 static inline bool member_is_listed(const struct member *m)
@@ -121,7 +137,7 @@ static inline bool member_is_listed(const struct member *m)
     return m->row.claimed && !m->row.removed;
 }
 
-/* How long a neighbour may be silent. */
+/* Returns how long a neighbour may go without replying before it counts as down. */
 static inline uint64_t watch_timeout_ms(const struct watch *w)
 {
     return w->linked ? GOSSIP_ANSWER_MS : GOSSIP_CUT_MS;
@@ -132,28 +148,35 @@ static inline bool clocks_are_near(int64_t a, int64_t b, int64_t ms)
     return a > b ? a - b <= ms : b - a <= ms;
 }
 
-/* --- members.c --- */
+/* --- Defined in members.c --- */
 struct member *member_find(const struct gossip *x, struct node_id id);
-/* Finds or adds. ERR_NOTFOUND: its row was removed long ago; ERR_LIMIT, ERR_NOMEM. */
+/* Returns the member with this id in *out, and adds it if it is newer than the node table. Returns ERR_NOTFOUND if
+ * the node's row was deleted from the table long ago, ERR_LIMIT if the member list is full, and ERR_NOMEM if memory
+ * is exhausted. */
 MUST_CHECK enum err member_get(struct gossip *x, struct node_id id, struct member **out);
 
-/* --- neighbours.c --- */
-/* After the table has changed. */
+/* --- Defined in neighbours.c --- */
+/* Recomputes the candidates for each neighbour position. Call it after the node table has changed. */
 void neighbours_plan(struct gossip *x);
-/* Sets who is watched. */
+/* Chooses the current neighbours from the candidates, and sets watch.on for exactly those members. */
 void neighbours_choose(struct gossip *x, uint64_t now_ms);
 bool neighbour_answers(const struct member *m, uint64_t now_ms);
 
-/* --- failure_detector.c --- */
+/* --- Defined in failure_detector.c --- */
+/* Recomputes the cluster's time, and each member's reachability and health. */
 void members_evaluate(struct gossip *x, const struct gossip_view *view, uint64_t now_ms);
 
-/* --- health.c --- */
-/* Writes this node's next health record, if the last one is out of date. */
+/* --- Defined in health.c --- */
+/* Creates a new health record for this node if the previous one is out of date. */
 void health_update(struct gossip *x, uint64_t now_ms);
+/* Stores a received health record if it is newer than the one already known for its node. */
 MUST_CHECK enum err health_take(struct gossip *x, const Pb__NodeHealth *from);
+/* Converts the member's health record to its wire form, allocating from `arena`. */
 MUST_CHECK enum err health_fill(const struct member *m, struct arena *arena, Pb__NodeHealth **out);
 
-/* --- leader_map.c --- */
-/* What a node knows from its own replica, or an older program says. */
+/* --- Defined in leader_map.c --- */
+/* Records the leader and term of `shard` as the node `observer` sees them. The observer is either this node or a
+ * neighbour that runs an older program. */
 void leader_see(struct gossip *x, struct node_id observer, uint32_t shard, struct node_id leader, uint64_t term);
+/* Merges the leaders in a neighbour's reply into this node's map, keeping the newer entry for each shard. */
 void leaders_take(struct gossip *x, const Pb__MapChanges *from);

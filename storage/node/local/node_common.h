@@ -1,4 +1,13 @@
-/* What all components of a node use and nobody changes: it is filled while the node starts, before its threads run. */
+/* This header defines the state that all components of a node share: its identity, its store and volume, and some of
+ * its settings.
+ *
+ * Guarantees: The members of struct node_common are set while the node starts, and do not change afterwards. The
+ * shard count that it points to only grows.
+ *
+ * Threads: Any thread may read the structure without a lock. The objects that it points to have their own threading
+ * rules.
+ *
+ * Failures: No function can fail. */
 #pragma once
 
 #include "proto/base/clock.h"
@@ -15,45 +24,48 @@ struct process_table;
 struct proxy_table;
 
 struct node_common {
-    struct u128 cluster; /* its id */
+    struct u128 cluster; /* The cluster's id. */
     struct node_id self;
-    uint32_t *shard_count; /* see node_n_shards */
-    /* So many replicas, from the directory's on, are open whether the node holds them or not. Below LEVEL_GROWTH that
-     * is all, since an older program expects them in the store. */
+    uint32_t *shard_count; /* Number of shards. Read it with node_n_shards. */
+    /* Shards with a number below this value always have an open replica, even if they are not placed on this node.
+     * Below LEVEL_GROWTH that covers every shard, because older programs expect all of them in the store. */
     uint32_t replicas_always;
     struct clock *clock;
     struct rng *rng;
     struct kv *kv;
     struct volume *volume;
     struct process_table *processes;
-    struct proxy_table *proxies;   /* storage/method/proxy_table.h */
-    struct cold_reads *cold_reads; /* these two are NULL without an archive */
-    struct archive_orders *archive_orders;
+    struct proxy_table *proxies; /* See storage/method/proxy_table.h. */
+    /* The cache and downloader for archived attachments. NULL if no archive is configured. */
+    struct cold_reads *cold_reads;
+    struct archive_orders *archive_orders; /* Requests to the archiver. NULL if no archive is configured. */
     struct node_origin *origin;
-    uint64_t start_stamp_ms; /* The result of node_dir_start. */
+    uint64_t start_stamp_ms; /* This start's timestamp, as node_dir_start returned it. */
     char *data_dir;
-    uint64_t started_ms;            /* monotonic */
-    uint64_t undelete_retention_ms; /* of expunged messages; 0: they are not kept */
+    uint64_t started_ms; /* When the node started, on the monotonic clock. */
+    /* How long expunged messages can be restored. 0 means that they are not kept. */
+    uint64_t undelete_retention_ms;
     struct entry_warnings warnings;
-    uint64_t history_ms; /* bounds of each shard's traces */
-    uint64_t history_bytes;
-    uint64_t audit_ms; /* bounds of the stored audit lines */
-    uint64_t audit_bytes;
-    struct activity *activity; /* of the last hour */
+    uint64_t history_ms;       /* How long each shard keeps its mail traces. */
+    uint64_t history_bytes;    /* Maximum size of each shard's mail traces. */
+    uint64_t audit_ms;         /* How long stored audit lines are kept. */
+    uint64_t audit_bytes;      /* Maximum size of each tenant's stored audit lines. */
+    struct activity *activity; /* Statistics of the last hour's reads, writes and mail. */
     uint64_t reserve_bytes;
-    bool text_index;     /* The node keeps a full-text index. */
-    uint8_t level_known; /* the highest level of the cluster that this node may be asked to understand */
-    bool self_started;   /* node_config.h */
+    bool text_index;     /* True if the node keeps a full-text index. */
+    uint8_t level_known; /* The highest cluster feature level that this node may be asked to support. */
+    bool self_started;   /* See node_config.self_started. */
 };
 
-/* Account shards + the directory. It only grows, at any moment. Any thread. So an array by shard has room for
- * SHARDS_MAX + 1 (mem_sparse). */
+/* Returns the number of shards, including the directory. The number can grow at any moment and never shrinks, so an
+ * array indexed by shard needs SHARDS_MAX + 1 elements (allocate it with mem_sparse). Any thread may call it. */
 static inline uint32_t node_n_shards(const struct node_common *n)
 {
     return __atomic_load_n(n->shard_count, __ATOMIC_ACQUIRE);
 }
 
-/* The cluster has at least this many account shards. One thread at a time. */
+/* Raises the shard count to account_shards plus the directory, unless it is already that high or account_shards
+ * exceeds SHARDS_MAX. Only one thread at a time may call it. */
 static inline void node_shards_grow(const struct node_common *n, uint32_t account_shards)
 {
     if (account_shards >= node_n_shards(n) && account_shards <= SHARDS_MAX) {

@@ -1,4 +1,13 @@
-/* How a storage node is to run. */
+/* This header defines the settings with which node_start runs a storage node. Most members correspond to keys of the
+ * configuration file.
+ *
+ * Guarantees: node_start copies the data directory's path and the node's own addresses, and keeps no pointer to
+ * struct node_config itself. The TLS settings, the archive and mx.hosts are not copied, and must outlive the node.
+ *
+ * Threads: Only the thread that calls node_start reads the structure. The node calls node_pods.is_dead from a single
+ * background thread.
+ *
+ * Failures: The header declares no functions. node_start returns ERR_LIMIT if the path or an address is too long. */
 #pragma once
 
 #include <stdbool.h>
@@ -7,74 +16,104 @@
 
 #include "storage/apply/context/entry.h"
 
-struct node_archive; /* storage/node/archive/node_archive.h */
-struct rpc_tls;      /* proto/rpc/tls/tls.h */
+struct node_archive; /* Defined in storage/node/archive/node_archive.h. */
+struct rpc_tls;      /* Defined in proto/rpc/tls/tls.h. */
 
-/* Asks Kubernetes about the pod of a relay. */
+/* A callback that asks Kubernetes about the pod in which a relay runs. */
 struct node_pods {
     const void *ctx;
-    /* Whether the pod is known to be dead. It may block for some seconds, or until *stopped (atomic) is set. One thread
-     * calls it. NULL: the node does not ask. */
+    /* Returns whether the pod is known to be dead. It may block for several seconds, or until the atomic flag
+     * *stopped is set. Only one thread calls it. If the pointer is NULL, the node does not ask about pods. */
     bool (*is_dead)(const void *ctx, const char *pod_namespace, const char *name, const char *uid, const bool *stopped);
 };
 
-/* What MX frontends may have. The limits are those of the keys limits.mx_*. */
+/* The host names and the rate limits of MX frontends. The limits come from the configuration keys limits.mx_*. */
 struct mx_config {
-    const char *hosts; /* cluster.mx_hosts; may be NULL. It outlives the node */
+    const char *hosts; /* The value of the key cluster.mx_hosts, or NULL. The string must outlive the node. */
     uint32_t user_recipients_hour, recipients_hour, forwards_hour;
 };
 
 struct node_config {
-    const char *data_dir;        /* made when missing, mode 0700; holds node.id, volume.mdb, text.mdb, ctl.sock */
-    uint32_t shards;             /* at first start; later starts use what the directory shard says */
-    const char *const *rpc_urls; /* besides ipc://<data_dir>/ctl.sock, which is always there */
+    /* The data directory, which holds node.id, volume.mdb, text.mdb and ctl.sock. It is created with mode 0700 if it
+     * is missing. */
+    const char *data_dir;
+    /* Number of account shards at the first start. Later starts use the number stored in the directory shard. */
+    uint32_t shards;
+    /* URLs on which to listen for RPC, in addition to ipc://<data_dir>/ctl.sock, which is always served. */
+    const char *const *rpc_urls;
     size_t n_rpc_urls;
-    const char *const *pub_urls;
+    const char *const *pub_urls; /* URLs on which change hints are published. */
     size_t n_pub_urls;
-    uint32_t readers; /* reader threads; default 2 */
-    uint64_t map_bytes;
-    uint64_t reserve_bytes; /* disk watermark */
+    uint32_t readers;       /* Number of reader threads. 0 selects the default of 2. */
+    uint64_t map_bytes;     /* Maximum size of the store. 0 means the size of the file system. */
+    uint64_t reserve_bytes; /* New mail is refused when less than this many bytes are free. */
     struct entry_warnings warnings;
-    uint64_t undelete_retention_ms; /* of expunged messages; 0 = they are not kept */
-    uint64_t history_ms;            /* how long traces of mail that leaves are kept, */
-    uint64_t history_bytes;         /* and how much of them in each shard */
-    uint64_t usage_interval_ms;     /* of the tenants' usage records; 0: this node does not update them */
-    uint64_t audit_ms;              /* how long audit lines are kept; 0: for ever */
-    uint64_t audit_bytes;           /* and how much of them for each tenant; 0: all */
-    uint64_t copy_bytes_per_s;      /* sent of copies of replicas, all together; 0 = no bound */
-    uint64_t scrub_bytes_per_s;     /* 0 = derived from the interval and the size of the store */
-    uint64_t scrub_interval_ms;     /* 0 = passes are begun by hand */
-    uint64_t log_ms;                /* how long a shard's log is kept, */
-    uint64_t log_bytes;             /* how much of it, */
-    uint64_t log_entries;           /* and how many entries; 0 = no bound */
-    uint64_t sole_log_bytes;        /* of a shard whose only server this is; 0 = 4 MiB until its first backup */
-    bool text_index;                /* the node keeps a full-text index, in <data_dir>/text.mdb */
-    uint64_t checkpoint_ms;         /* 0 selects the default. */
-    uint32_t flush_delay_ms;
-    uint64_t dedupe_ms;           /* 15 minutes */
-    uint32_t lease_drift_percent; /* of reads, 0 = no leases (replication/raft/lease.h) */
-    /* As other nodes and frontends should dial this one, for its row of the node table; NULL or empty: nothing to say.
-     * Copied; at most 255 bytes. */
+    /* How long expunged messages can be restored. 0 means that they are not kept. */
+    uint64_t undelete_retention_ms;
+    uint64_t history_ms;    /* How long mail traces are kept. */
+    uint64_t history_bytes; /* Maximum size of the mail traces in each shard. */
+    /* Interval between updates of the tenants' usage records. 0 means that this node does not update them. */
+    uint64_t usage_interval_ms;
+    uint64_t audit_ms;    /* How long audit lines are kept. 0 means forever. */
+    uint64_t audit_bytes; /* Maximum size of the audit lines kept for each tenant. 0 means unlimited. */
+    /* Limit on the total rate at which the node sends full copies of replicas. 0 means unlimited. */
+    uint64_t copy_bytes_per_s;
+    /* The scrub's read rate. If it is 0, the rate is derived from the scrub interval and the size of the store. */
+    uint64_t scrub_bytes_per_s;
+    /* Interval between scrub passes. 0 means that only an operator starts a pass. */
+    uint64_t scrub_interval_ms;
+    uint64_t log_ms;    /* How long the entries of a shard's Raft log are kept. */
+    uint64_t log_bytes; /* Maximum size of a shard's Raft log. 0 means unlimited. */
+    /* Maximum number of entries in a shard's Raft log. 0 selects the highest supported number. */
+    uint64_t log_entries;
+    /* Maximum size of the Raft log of a shard whose only replica is on this node. 0 means 4 MiB until the shard's
+     * first backup. */
+    uint64_t sole_log_bytes;
+    bool text_index;         /* True if the node keeps a full-text index, in <data_dir>/text.mdb. */
+    uint64_t checkpoint_ms;  /* Longest interval between checkpoints of the store. 0 selects the default. */
+    uint32_t flush_delay_ms; /* Artificial delay added to each flush, for benchmarks. */
+    /* How long the result of a write is remembered, so that a retry is not applied twice. It is normally 15 minutes. */
+    uint64_t dedupe_ms;
+    /* Clock drift that read leases allow for (replication/raft/lease.h). 0 disables read leases. */
+    uint32_t lease_drift_percent;
+    /* The three addresses that other nodes and frontends use to connect to this node, which it publishes in its row
+     * of the node table. NULL or an empty string means that there is no address to publish. Each is copied, and may
+     * have at most 255 bytes. */
     const char *peer_address;
     const char *rpc_address;
     const char *events_address;
-    const char *zone; /* where it runs; likewise */
+    /* The zone and the host on which the node runs. Each is copied, and may be NULL or empty. */
+    const char *zone;
     const char *host;
-    bool zone_follows;         /* node_set_zone gives the zone later; until then the row keeps the one that it has */
-    uint64_t replace_after_ms; /* a node that is not reached for so long is replaced where there is room; 0: never */
-    uint32_t first_replicas;   /* of a cluster that this node founds; 0: the default */
+    /* True if node_set_zone supplies the zone later. Until then, the node's row keeps its current zone. */
+    bool zone_follows;
+    /* A node that is unreachable for this long has its replicas taken over by other nodes, where possible. 0 means
+     * never. */
+    uint64_t replace_after_ms;
+    /* Number of replicas per shard in a new cluster that this node creates. 0 selects the default. */
+    uint32_t first_replicas;
     uint8_t
-        level_max; /* of the cluster, as long as this node has a say (proto/cluster/level.h); 0: as the program knows */
-    bool is_copy;  /* cluster.copy */
-    const char *peer_listen; /* where other nodes dial; NULL or empty: this one stays alone */
-    bool operators;          /* rpc_tls knows a CA of operators: frontends may ask for what they need only */
-    bool frontend_here;      /* so may this process */
-    bool self_started;       /* no operator made the cluster: while it has no domain, it may stand in for a lost one */
+        /* The highest cluster feature level that this node agrees to (proto/cluster/level.h). 0 means the highest
+         * level that the program supports. */
+        level_max;
+    bool is_copy; /* True if the cluster is a test copy of another cluster (the key cluster.copy). */
+    /* The URL on which the node accepts connections from other nodes. If it is NULL or empty, the node runs alone. */
+    const char *peer_listen;
+    /* True if rpc_tls has a separate CA for operators. Frontends may then call only the methods that they need. */
+    bool operators;
+    /* True if this process also runs a frontend. Calls from within the process then have only a frontend's rights. */
+    bool frontend_here;
+    /* True if the cluster was created automatically rather than by an operator. While such a cluster has no domain,
+     * it may be an empty replacement for a cluster that was lost. */
+    bool self_started;
     struct node_pods pods;
-    const char *mx_sockets, *relay_sockets; /* as the keys storage.*; may be NULL */
+    /* Folders in which to create the sockets for MX frontends and relays (the keys storage.mx_sockets and
+     * storage.relay_sockets). Each may be NULL. */
+    const char *mx_sockets, *relay_sockets;
     struct mx_config mx;
-    const struct node_archive *archive; /* NULL: it is off */
-    /* Of tcp connections, outlive the node; NULL: plain. */
-    const struct rpc_tls *rpc_tls;  /* RPC and hints */
-    const struct rpc_tls *peer_tls; /* between nodes */
+    /* The archive's buckets and settings, or NULL if the archive is disabled. */
+    const struct node_archive *archive;
+    /* The TLS settings for TCP connections must outlive the node. NULL means that the connections are not encrypted. */
+    const struct rpc_tls *rpc_tls;  /* Used for RPC and change hints. */
+    const struct rpc_tls *peer_tls; /* Used for replication between nodes. */
 };

@@ -1,4 +1,5 @@
-/* The data directory: made when missing (mode 0700), with `node.id`, a small text file that says whose it is:
+/* This module manages the small files in a node's data directory. The directory is created with mode 0700 if it is
+ * missing. The text file `node.id` identifies its owner:
  *
  *     pillarbox-data 1
  *     cluster 0123456789abcdef0123456789abcdef
@@ -7,98 +8,125 @@
  *     made yes
  *     level 2
  *
- * `made` is added once the store has a replica of every shard: from then on a store that is missing, or has fewer, has
- * lost the node's votes and is refused. `level` is the cluster's (proto/cluster/level.h) once that is above the first;
- * the format is 2 then, so that a program older than levels refuses the directory, and a later one does so if it does
- * not know the level. A directory of another format version is refused. Files are written under a new name, flushed and
- * renamed, so that they are whole or absent.
- *
- * A directory that waits to join a cluster has `node.claim`, the token by which it claims its row of the node table:
+ * The line `made` is added once the store has all its initial replicas. The line `level` records the cluster's
+ * feature level (proto/cluster/level.h) once that is above the first level. The format number is then 2, so that
+ * programs that predate levels refuse the directory. A directory that is waiting to join a cluster has the file
+ * `node.claim`, with the token by which it claims its row of the node table:
  *
  *     pillarbox-claim 1
  *     token 0123456789abcdef0123456789abcdef
  *
- * One process at a time, but node_dir_found may meet a node that waits: node.id is then one's or the other's. */
+ * Guarantees: Each file that has content is written under a temporary name, flushed and then renamed or linked, so a
+ * crash never leaves it partly written.
+ *
+ * Threads: The functions block on disk I/O and take no lock. Only one process at a time may use a directory, and
+ * only one thread at a time may write a given file. As an exception, node_dir_found may race with a node that is
+ * waiting to join, and the first one to create `node.id` wins.
+ *
+ * Failures: A directory with an unknown format or level is refused. So is a directory that has `made` but no store,
+ * because the node's Raft votes were lost with the store. Functions that have a `why` parameter describe the error
+ * there. */
 #pragma once
 
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 
 #define NODE_DIR_FORMAT 1
-#define NODE_DIR_FORMAT_LEVEL 2 /* with a level */
+#define NODE_DIR_FORMAT_LEVEL 2 /* The format of a `node.id` that has a `level` line. */
 
 struct node_identity {
     struct u128 cluster;
     struct node_id node;
     uint32_t shards;
-    bool made;     /* the store has had all its replicas */
-    uint8_t level; /* of the cluster, as far as this node has seen */
+    bool made;     /* True once the store has had all its initial replicas. */
+    uint8_t level; /* The highest feature level of the cluster that this node has seen. */
 };
 
-/* Reads the identity, or makes the directory and a fresh one (new cluster, node 1, `shards`). ERR_IO, ERR_CORRUPT (also
- * a store without identity, or an identity whose store is gone), ERR_UNSUPPORTED (a newer format), with the reason in
- * why. */
+/* Reads the identity from `node.id`. If there is none, creates the directory and a new identity: node 1 of a new
+ * cluster with `shards` shards. Returns ERR_CORRUPT if `node.id` is damaged, if there is a store without an
+ * identity, or if the identity's store is missing. Returns ERR_UNSUPPORTED if the directory needs a newer program,
+ * ERR_LIMIT if `shards` is too high for a new cluster, and ERR_IO if a system call fails. */
 MUST_CHECK enum err node_dir_open(const char *path, uint32_t shards, struct node_identity *out, struct buf *why);
-/* Only reads: ERR_NOTFOUND when there is none. */
+/* Reads the identity from `node.id` without creating anything. Returns ERR_NOTFOUND if the file does not exist. */
 MUST_CHECK enum err node_dir_read(const char *path, struct node_identity *out, struct buf *why);
-/* For an operator: makes the directory and a fresh identity. ERR_EXISTS when it has one. */
+/* Creates the directory and the identity of node 1 of a new cluster, at an operator's request. Returns ERR_EXISTS if
+ * the directory already has an identity. */
 MUST_CHECK enum err node_dir_found(const char *path, uint32_t shards, struct node_identity *out, struct buf *why);
-/* The token of a directory that waits to join: read, or made (with the directory) and flushed. ERR_IO, ERR_CORRUPT. */
+/* Returns in *out the token with which the directory claims its row of the node table when it joins a cluster. The
+ * first call creates the directory and the token, and flushes them. Returns ERR_CORRUPT if `node.claim` is damaged,
+ * and ERR_IO if a system call fails. */
 MUST_CHECK enum err node_dir_claim_token(const char *path, struct u128 *out, struct buf *why);
-/* The store that was made in it (storage/backup) is that node's. ERR_EXISTS when it has an identity. */
+/* Writes the identity `id` into a directory whose store was restored from a backup (storage/backup). Returns
+ * ERR_EXISTS if the directory already has an identity. */
 MUST_CHECK enum err node_dir_restored(const char *path, const struct node_identity *id, struct buf *why);
-/* It is another node from now on, of a cluster made of what it has (`ctl cluster recover`). */
+/* Replaces the directory's identity with `id`. `ctl cluster recover` uses it to create a new cluster from the data
+ * in this directory. */
 MUST_CHECK enum err node_dir_recovered(const char *path, const struct node_identity *id, struct buf *why);
-/* The directory has joined a cluster as that node. ERR_EXISTS when it has another identity. */
+/* Records that the directory has joined a cluster as the node `id`. Succeeds if it already has that identity.
+ * Returns ERR_EXISTS if it has a different one. */
 MUST_CHECK enum err node_dir_adopt(const char *path, const struct node_identity *id, struct buf *why);
-/* Adds `made yes`, also to io_id. */
+/* Adds the line `made yes` to `node.id`, and sets io_id->made on success. */
 MUST_CHECK enum err node_dir_made(const char *path, struct node_identity *io_id, struct buf *why);
-/* Saves the cluster's level, also in io_id. */
+/* Saves the cluster's feature level in `node.id`, and sets io_id->level on success. */
 MUST_CHECK enum err node_dir_level(const char *path, uint8_t level, struct node_identity *io_id, struct buf *why);
-/* The bytes of `node.tables` (gossip/tables_file.h). ERR_NOTFOUND, ERR_IO, and the buffer's errors. */
+/* Reads the file `node.tables` (gossip/tables_file.h) into `out`. Returns ERR_NOTFOUND if the file does not exist,
+ * ERR_IO if it cannot be read, or the buffer's error if it does not fit. */
 MUST_CHECK enum err node_dir_tables_get(const char *path, struct buf *out);
+/* Atomically and durably replaces the file `node.tables` with `bytes`. Returns ERR_IO if a system call fails. */
 MUST_CHECK enum err node_dir_tables_put(const char *path, struct slice bytes);
-/* The same for `node.scrub` (scrub/scrub_file.h). */
+/* These two functions read and atomically replace `node.scrub` (scrub/scrub_file.h). Reading returns ERR_NOTFOUND if
+ * the file does not exist. */
 MUST_CHECK enum err node_dir_scrub_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_scrub_put(const char *path, struct slice bytes);
-/* The same for `node.scrub.position`. */
+/* These two functions read and atomically replace `node.scrub.position`. Reading returns ERR_NOTFOUND if the file
+ * does not exist. */
 MUST_CHECK enum err node_dir_scrub_position_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_scrub_position_put(const char *path, struct slice bytes);
-/* The same for `node.stamps` (cluster/stamps.h). */
+/* These two functions read and atomically replace `node.stamps` (cluster/stamps.h). Reading returns ERR_NOTFOUND if
+ * the file does not exist. */
 MUST_CHECK enum err node_dir_stamps_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_stamps_put(const char *path, struct slice bytes);
-/* The same for `node.relays` (jobs/scheduler/relay_hosts_thread.h). */
+/* These two functions read and atomically replace `node.relays` (jobs/scheduler/relay_hosts_thread.h). Reading
+ * returns ERR_NOTFOUND if the file does not exist. */
 MUST_CHECK enum err node_dir_relays_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_relays_put(const char *path, struct slice bytes);
-/* The empty file `node.hold` says that a backup pinned the logs when the node last ran. A failure to change it is
- * ignored. */
+/* Returns whether the empty file `node.hold` exists, which means that a backup was keeping the Raft logs from being
+ * trimmed when the node last ran. */
 bool node_dir_log_pin_get(const char *path);
+/* Creates `node.hold` if `pinned` is true, and deletes it otherwise. Failures are ignored. */
 void node_dir_log_pin_put(const char *path, bool pinned);
-/* Replaces the file of that name, which is whole or as it was after a crash. ERR_IO, ERR_LIMIT. */
+/* Atomically and durably replaces the file `name` in the directory `path` with `text`. Returns ERR_IO if a system
+ * call fails, and ERR_LIMIT if the path is too long. */
 MUST_CHECK enum err node_dir_text_put(const char *path, const char *name, const char *text);
-/* Whether it has a store, or a restore has begun to make one. */
+/* Returns whether the directory contains a store, or an unfinished restore that has begun to create one. */
 bool node_dir_is_filled(const char *path);
-/* Whether `pillarbox prestop` has begun to take the node out of its cluster. */
+/* Returns whether `pillarbox prestop` has begun to remove the node from its cluster. */
 bool node_dir_is_leaving(const char *path);
-/* Moves the node's files into a new folder `removed-*` within the directory, which then counts as empty. The store is
- * closed. If it is interrupted, node_dir_aside_is_unfinished says so, and another call ends the work. ERR_IO. */
+/* Size of the buffer that receives the folder name from node_dir_set_aside. */
 #define NODE_DIR_ASIDE_BYTES_MAX 32
+/* Moves the node's files into a new subfolder `removed-<wall_ms>`, whose name is returned in out_folder. The
+ * directory then counts as empty. The store must be closed. If the move is interrupted, another call completes it.
+ * Returns ERR_IO if a system call fails. */
 MUST_CHECK enum err node_dir_set_aside(const char *path, uint64_t wall_ms, char out_folder[NODE_DIR_ASIDE_BYTES_MAX],
                                        struct buf *why);
+/* Returns whether a call to node_dir_set_aside was interrupted and must be repeated. */
 bool node_dir_aside_is_unfinished(const char *path);
-/* Saves this start in `node.started`: its time, or more than that of the last start if the clock was set back since.
- * What cannot be saved is only missing after the next such change. */
+/* Saves a timestamp for this start in `node.started`, and returns it. The timestamp is wall_ms, or the previous
+ * start's timestamp plus 1 if the clock has been set back since then. A failure to save it is ignored, and matters
+ * only if the clock is set back before the next start. */
 uint64_t node_dir_start(const char *path, uint64_t wall_ms);
 /* Returns the last result of node_dir_start, or 0 if none is stored. */
 uint64_t node_dir_last_start(const char *path);
-/* Returns whether the node's files were copied into this directory since the last node_dir_copy_settle. `node.started`
- * records the directory's creation time for this. A block-level snapshot cannot be seen, and neither can a copy between
- * file systems without creation times, unless the operator creates `node.snapshot`. Call it before the store is
- * opened. */
+/* Returns whether the node's files were copied into this directory since the last node_dir_copy_settle. It compares
+ * the directory's creation time with the one recorded in `node.started`. It cannot detect a block-level snapshot, or
+ * a copy between file systems without creation times, unless the operator creates the file `node.snapshot`. Call it
+ * before the store is opened. */
 bool node_dir_was_copied(const char *path);
 /* Returns the time since the last write to a copied store, or since the last start if the copy has lost its
  * modification times. Call it before node_dir_start. */
 uint64_t node_dir_age_ms(const char *path, uint64_t wall_ms);
+/* Records that the cluster has dealt with the copy, so that node_dir_was_copied returns false from now on. */
 void node_dir_copy_settle(const char *path);
-/* Free bytes of the directory's file system for unprivileged users. */
+/* Returns the number of bytes that unprivileged users can still allocate on the directory's file system, or
+ * UINT64_MAX if that cannot be determined. */
 uint64_t node_dir_free_bytes(const char *path);

@@ -1,5 +1,14 @@
-/* The groups of the shards that this node leads. Twice a second each takes its next step to what the node table wants
- * (placement.h). The volume's thread, unless a function says otherwise. */
+/* This module manages the Raft groups of the shards that this node leads. Twice per second it asks placement.h for
+ * each group's next step towards the membership and the leader that the node table specifies, and starts that step.
+ *
+ * Guarantees: Each run starts at most one step per group and at most eight leadership transfers. A shard's
+ * leadership is transferred at most once in 10 s, and not within 2 s of this node becoming its leader.
+ * groups_hand_over ignores these limits.
+ *
+ * Threads: Only the writer thread may call these functions, unless a function's comment says otherwise.
+ *
+ * Failures: A step that the volume refuses is retried in a later run. After a change of leader, the new leader
+ * continues from the group's current configuration. */
 #pragma once
 
 #include "storage/node/cluster/cluster.h"
@@ -8,13 +17,17 @@ struct groups;
 
 MUST_CHECK enum err groups_new(const struct node_common *n, const struct cluster *c, struct groups **out);
 void groups_free(struct groups *g);
-/* Between turns. Milliseconds until it wants to be called again. */
+/* Starts the next step of each group if a run is due. Call it between calls to volume_turn. Returns the number of
+ * milliseconds until it should be called again. */
 uint64_t groups_run(struct groups *g, uint64_t now_ms);
-/* The node stops: others lead at once, and nobody waits for an election. True: no shard is left that another node
- * could take over; else call it again. */
+/* Starts transferring the leadership of every shard to another node, so that no election is needed when this node
+ * stops. Returns true if no shard is left that another node could take over. Otherwise the caller should call it
+ * again. */
 bool groups_hand_over(struct groups *g, uint64_t now_ms);
-/* Any thread: what the last run found of a shard. False: it was not led here. */
+/* Returns the shard's Raft status as of the last run, and sets *out_settled to whether the group matched its
+ * placement and had caught up. Returns false if this node did not lead the shard then. Any thread may call it. */
 bool groups_seen(struct groups *g, struct shard_id shard, struct volume_status *out, bool *out_settled);
-/* Any thread: as writer_planner_rests and writer_planning. */
+/* Records that the planner has no moves to make for the node table with this generation. Any thread may call it. */
 void groups_planner_rests(struct groups *g, uint64_t generation);
+/* Returns true until the planner reports that the current node table needs no moves. Any thread may call it. */
 bool groups_planning(struct groups *g);

@@ -1,4 +1,14 @@
-/* Change hints (proto/rpc/transport/frame.h says what subscribers may rely on). The volume's thread only. */
+/* This module publishes change hints, which tell frontends that an account has changed. proto/rpc/transport/frame.h
+ * defines their format. It also notices when this node becomes the leader of a shard.
+ *
+ * Guarantees: Only a shard's leader publishes hints, and only for committed entries. Hints are batched for at most 5
+ * ms, and carry a sequence number per shard. A heartbeat repeats the latest numbers every second.
+ *
+ * Threads: Only the writer thread may call these functions while the node runs.
+ *
+ * Failures: A hint can be lost, and subscribers detect that by a gap in the sequence numbers. A previous leader may
+ * have left hints unsent, so the node starts a new epoch whenever it becomes a leader. Frontends then reread
+ * everything that they watch. */
 #pragma once
 
 #include "proto/rpc/server.h"
@@ -6,12 +16,13 @@
 
 struct hints;
 
-/* leads is called for each shard that the node comes to lead. */
+/* Creates the hint publisher. It calls leads(ctx, shard) whenever this node has become the leader of a shard. */
 MUST_CHECK enum err hints_new(const struct node_common *n, struct shards *shards,
                               void (*leads)(void *ctx, struct shard_id shard), void *ctx, struct hints **out);
 void hints_free(struct hints *h);
 
-/* After each turn: sends what has changed, and once a second a heartbeat. */
+/* Publishes the pending hints to the subscribers of `to`, and a heartbeat once per second. Call it after each
+ * volume_turn. */
 void hints_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms);
-/* Milliseconds until there is something to send. */
+/* Returns the number of milliseconds until hints_publish has something to send. */
 uint64_t hints_wait_ms(const struct hints *h, uint64_t now_ms);

@@ -1,83 +1,111 @@
-/* Decides which nodes should be in a group, and which of them should lead it. Each leader does so for its groups, one
- * step at a time. Pure: what is known goes in, the next step comes out (deploy/docs/CLUSTER.md, Placement). */
+/* This module decides which nodes should be in a shard's Raft group, and which of them should lead it
+ * (deploy/docs/CLUSTER.md, Placement). Each leader runs it for its own groups. The input is the group's status and
+ * the node table, and the output is the group's next step.
+ *
+ * Guarantees: A step adds, removes, promotes or demotes one server, or transfers leadership. A new server joins as a
+ * non-voting standby, and becomes a voter only after it has caught up. A voter on a live node is removed only after
+ * the group has all its intended voters.
+ *
+ * Threads: The functions do no I/O, keep no state and take no locks.
+ *
+ * Failures: No function can fail. No step is proposed while another configuration change is in progress, or while
+ * the node table is empty. A server that is newer than this node's table is left alone. */
 #pragma once
 
 #include "replication/volume.h"
 #include "storage/node/cluster/node_table.h"
 
 #define PLACEMENT_VOTERS_MAX DIR_REPLICAS_MAX
-/* A standby, or a preferred leader, that lacks no more entries than this has caught up: the rest is on its way. */
+/* A standby or a preferred leader counts as caught up if it lacks at most this many log entries, because those are
+ * probably in transit. */
 #define PLACEMENT_BEHIND_MAX 256
 
 struct placement_node {
     struct node_id id;
-    bool up;       /* it has been linked for long enough to rely on it; true for the node itself */
-    bool steady;   /* up for so long that leadership may go there without need */
-    bool draining; /* the operator wants it to hold nothing */
-    bool away;     /* dead for long: others take its place, if there are any */
-    uint64_t zone; /* a group takes as few nodes of one zone as it can */
-    bool ailing;   /* its disk is full or its clock is off: others lead, if there are any that are not */
-    uint64_t host; /* and then as few of one host; 0: not known, as for the zone */
+    /* True if the node has been reachable for long enough to rely on it. Always true for the local node. */
+    bool up;
+    /* True if the node has been up for so long that leadership may move to it merely for balance. */
+    bool steady;
+    bool draining; /* True if the operator wants all replicas moved off the node. */
+    /* True if the node has been down for so long that other nodes, if there are any, take over its replicas. */
+    bool away;
+    /* Hash of the node's zone, or 0 if it is unknown. A group uses as few nodes of one zone as possible. */
+    uint64_t zone;
+    /* True if the node's disk is full or its clock is wrong. Healthy nodes are then preferred as leaders. */
+    bool ailing;
+    /* Hash of the node's host, or 0 if it is unknown. After zones, a group is spread over as many hosts as possible. */
+    uint64_t host;
 };
 
-/* What the table says of a node. How it does (up, steady, ailing) is left false. */
+/* Converts a row of the node table to a placement_node. The health fields (up, steady and ailing) are left false. */
 struct placement_node placement_node_of(const struct node_table_row *row);
 
 enum placement_act { PLACEMENT_NOTHING, PLACEMENT_CHANGE, PLACEMENT_TRANSFER };
 
 struct placement_step {
     enum placement_act act;
-    struct raft_server_info servers[RAFT_SERVERS_MAX]; /* CHANGE: the group from now on */
+    /* For PLACEMENT_CHANGE, the group's new configuration. */
+    struct raft_server_info servers[RAFT_SERVERS_MAX];
     size_t n_servers;
-    struct node_id to; /* TRANSFER; 0: to any voter */
-    size_t voters;     /* now */
-    bool settled;      /* the group is what the table wants, and all of it has caught up */
+    struct node_id to; /* For PLACEMENT_TRANSFER, the new leader. 0 means any voter. */
+    size_t voters;     /* Number of voters that the group has before this step. */
+    bool settled;      /* True if the group matches the node table and all its servers have caught up. */
 };
 
-/* The node table as this node has it, which may be behind. */
+/* This node's copy of the cluster's node and shard tables, which may be out of date. */
 struct placement_table {
-    const struct placement_node *nodes; /* the live ones, ascending by id */
-    size_t n;                           /* 0: nothing is known, nothing is done */
-    struct node_id highest; /* of the table: a node with a higher id was not removed, but is newer than the table */
-    size_t replicas;        /* of a shard that is not pinned: 1, 3 or 5 */
-    const struct node_table_pin *pins;          /* by shard; NULL: none */
-    const struct node_table_plan *plans;        /* by shard; NULL: the cluster is below LEVEL_PLANS */
-    const struct node_table_standbys *standbys; /* with plans */
+    /* The nodes that have joined and have not been removed, in ascending order of id. */
+    const struct placement_node *nodes;
+    size_t n; /* Number of elements in `nodes`. If it is 0, the table is unknown and no group is changed. */
+    /* The highest node id in the table. A node with a higher id is newer than the table, and must not be treated as
+     * removed. */
+    struct node_id highest;
+    size_t replicas; /* Number of replicas of a shard that is not pinned to specific nodes: 1, 3 or 5. */
+    /* The nodes to which operators have pinned each shard, indexed by shard. NULL means that no shard is pinned. */
+    const struct node_table_pin *pins;
+    /* The planner's placement of each shard, indexed by shard. NULL if the cluster is below LEVEL_PLANS. */
+    const struct node_table_plan *plans;
+    /* The nodes planned to hold non-voting replicas of the directory. Used only if `plans` is not NULL. */
+    const struct node_table_standbys *standbys;
 };
 
-/* NULL: it is not live. */
+/* Returns the node with this id, or NULL if it is not among t->nodes. */
 const struct placement_node *placement_node_find(const struct placement_table *t, struct node_id id);
-/* How much two nodes are likely to fail together; 0: no more than others. */
+/* Returns a score for how likely two nodes are to fail together. It is 0 if they share neither zone nor host, and a
+ * shared zone weighs more than a shared host. */
 size_t placement_overlap(const struct placement_node *a, const struct placement_node *b);
-/* All zero if there is none. */
+/* Returns the nodes to which the shard is pinned. The result is all zeros if the shard is not pinned. */
 const struct node_table_pin *placement_pin_of(const struct placement_table *t, struct shard_id shard);
-/* How many replicas a shard with this pin is to have, given the nodes that are not draining. */
+/* Returns the number of replicas that a shard with this pin should have, limited by the number of nodes that are not
+ * draining. */
 size_t placement_target(const struct placement_table *t, const struct node_table_pin *pin);
-/* Of a server of a group that this node leads. */
+/* Returns whether st->servers[server] has caught up with the leader's log. `st` must be the status of a group that
+ * this node leads. */
 bool placement_caught_up(const struct volume_status *st, size_t server);
 
-/* The nodes that a shard belongs on. They follow from the table alone, so all leaders agree. A pinned shard takes the
- * nodes that it is pinned to, as far as they can hold it. The rest are those of its plan, which may name too few or
- * none. Without plans they are drawn by the shard's number, from as many zones and then hosts as there are, until there
- * are `replicas` nodes, or as many as the shard is pinned to. Nodes that are away come last. */
+/* The nodes on which a shard belongs. They depend only on the tables, so all leaders agree on them. A pinned shard
+ * uses the nodes to which it is pinned, as far as they can hold it. The remaining nodes come from the shard's plan,
+ * which may name too few or none. In a cluster without plans, they are chosen by a hash of the shard number, from as
+ * many zones and then hosts as possible, until the shard has `replicas` nodes or as many as its pin names. Nodes
+ * that are away (down for a long time) come last. */
 struct placement_wanted {
     struct node_id nodes[PLACEMENT_VOTERS_MAX];
     size_t n;
-    size_t voters; /* odd, or none */
-    size_t here;   /* of `nodes`, those that are not away: they come first */
+    size_t voters; /* Number of voters that the shard should have. It is odd, or 0. */
+    size_t here;   /* Number of leading elements of `nodes` that are not away (down for a long time). */
 };
 void placement_wanted(const struct placement_table *t, struct shard_id shard, struct placement_wanted *out);
-/* Whether the node is wanted for the shard, or is sure to be when the planner has seen to it, since there are no
- * others. *out_voters: how many the shard will have then. */
+/* Returns whether the shard belongs on the node `id`, or is certain to be planned there because there are no other
+ * nodes. Sets *out_voters to the number of voters that the shard will have then. */
 bool placement_expects(const struct placement_table *t, struct shard_id shard, struct node_id id, size_t *out_voters);
-/* Whether the node is to have a replica of the directory, with or without a vote. */
+/* Returns whether the node `id` should hold a replica of the directory, voting or not. */
 bool placement_has_directory(const struct placement_table *t, struct node_id id);
 
-/* `st` is what the group's leader says of itself. */
+/* Computes the group's next step in *out. `st` is the Raft status of the shard's leader, which is the node `self`. */
 void placement_decide(const struct volume_status *st, struct node_id self, struct shard_id shard,
                       const struct placement_table *t, struct placement_step *out);
-/* The voter that should lead in place of a leader that stops; 0: no other voter is up. */
+/* Returns the voter that should take over when the leader `self` stops, or 0 if no other voter is up. */
 struct node_id placement_successor(const struct volume_status *st, struct node_id self, struct shard_id shard,
                                    const struct placement_table *t);
-/* Whether two of the group's replicas are on one host. The directory's standbys do not count. */
+/* Returns whether two of the group's replicas are on the same host. The directory's non-voting replicas are ignored. */
 bool placement_shares_host(const struct volume_status *st, struct shard_id shard, const struct placement_table *t);

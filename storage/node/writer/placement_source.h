@@ -1,18 +1,27 @@
-/* One thread's copy of the cluster's tables, in the form that placement takes. */
+/* This module keeps one thread's private copy of the cluster's tables, in the form that placement.h needs.
+ *
+ * Guarantees: The copy changes only in placement_source_refresh. The nodes are read last, so a pin or a plan never
+ * names a node that appears to be removed merely because it is new.
+ *
+ * Threads: Each copy belongs to one thread. A refresh briefly takes the node table's mutex.
+ *
+ * Failures: No function can fail. */
 #pragma once
 
 #include "storage/node/writer/placement.h"
 
-/* All zero at first. It is large, and mostly unused: its memory comes from mem_sparse. */
+/* A copy of the cluster's tables. It must start as all zeros. It is large and mostly unused, so allocate it with
+ * mem_sparse. */
 struct placement_source {
-    struct placement_table table; /* points to what follows */
+    struct placement_table table; /* Its pointers refer to the arrays in this structure. */
     struct dir_cluster settings;
     uint64_t generation;
-    struct placement_node nodes[DIR_NODES_ROWS_MAX]; /* up, steady and ailing are for the owner to set */
+    /* The owner of the copy must set each node's up, steady and ailing fields. */
+    struct placement_node nodes[DIR_NODES_ROWS_MAX];
     struct node_table_standbys standbys;
     struct node_table_pin pins[SHARDS_MAX + 1];
     struct node_table_plan plans[SHARDS_MAX + 1];
 };
 
-/* Copies the tables if they have changed, and says whether they have. */
+/* Copies the tables from `from` if they have changed since the last call, and returns whether it did. */
 bool placement_source_refresh(struct placement_source *s, struct node_table *from);

@@ -1,9 +1,18 @@
-/* The threads that read pages for the volume's thread (replication/group/group_prefetch.h). A write waits here for its
- * own pages, and for earlier writes of its account (write_queue.h).
+/* This module runs the threads that load store pages ahead of the writer thread, so that the writer does not wait
+ * for the disk (replication/group/group_prefetch.h). A thread loads the pages by a dry run: it applies a write to a
+ * snapshot and discards the result.
  *
- * A dry run costs as much as applying the write. So there are none while the store is in memory: each miss of the page
- * cache, by the volume's thread or by these, turns them on for a moment longer. Scans of whole replicas always have
- * dry runs. */
+ * A dry run costs as much as applying the write, so dry runs are skipped while the store is in memory. Each page
+ * cache miss of the writer or of these threads enables them for a little longer. Scans of whole replicas always get
+ * a dry run.
+ *
+ * Guarantees: Every submitted write or job is passed to its callback exactly once. A write waits for its own dry
+ * run, and for earlier writes of its account in the order that write_queue.h defines.
+ *
+ * Threads: Sixteen pb-prefetch threads do the dry runs. Any thread may submit a write. The callbacks may run on any
+ * thread, sometimes with the pool's lock held, and must not block.
+ *
+ * Failures: Errors in a dry run are ignored, because the writer meets the same error and handles it. */
 #pragma once
 
 #include "storage/node/local/node_common.h"
@@ -11,7 +20,7 @@
 
 struct prefetcher;
 
-/* What has had its dry run, or needs none. On any thread. */
+/* Callbacks that receive a write or a job whose dry run has finished or was not needed. They may run on any thread. */
 struct prefetcher_events {
     void *ctx;
     void (*write_ready)(void *ctx, struct proposal *p);
@@ -20,10 +29,12 @@ struct prefetcher_events {
 
 MUST_CHECK enum err prefetcher_new(const struct node_common *n, uint64_t dedupe_ms, const struct prefetcher_events *on,
                                    struct prefetcher **out);
-/* What it still has becomes ready first. */
+/* Passes all queued writes and jobs to their callbacks, joins the threads, and frees `p`, which may be NULL. */
 void prefetcher_free(struct prefetcher *p);
 
-/* Any thread. */
+/* Queues the write for a dry run. If dry runs are disabled and no write is queued, calls write_ready at once. Any
+ * thread may call it. */
 void prefetcher_submit(struct prefetcher *p, struct account_write *w);
-/* On the volume's thread, before each turn: counts that thread's misses, and says who runs the turn's jobs. */
+/* Counts the writer thread's page cache misses, and returns the interface through which the volume submits prefetch
+ * jobs. The writer thread calls it before each volume_turn. */
 struct repl_prefetcher prefetcher_for_turn(struct prefetcher *p);

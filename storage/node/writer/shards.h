@@ -1,5 +1,14 @@
-/* The replicas of the shards on this node: the volume steps them, and they apply entries to the mail store. The
- * volume's thread only, but for opening and closing. */
+/* This module opens this node's replicas, and connects each one to the state machine that applies its log entries to
+ * the mail store. It also records which shards have committed changes, so that the writer can publish them.
+ *
+ * Guarantees: Events are returned only after their entries have been committed. A message from another node never
+ * opens an empty replica of a shard whose Raft group is still being created.
+ *
+ * Threads: Only the writer thread may call these functions, except that shards_open and shards_close are called
+ * while that thread is not running.
+ *
+ * Failures: If shards_open fails, the node cannot start. A replica that cannot be opened later is logged and
+ * retried. */
 #pragma once
 
 #include "storage/apply/fsm.h"
@@ -8,24 +17,27 @@
 struct node_table;
 struct shards;
 
-/* Opens the replicas that hold something, and those of node_common.replicas_always. Of these, node 1 founds the groups
- * that are missing, as their only voter; on other nodes a new replica waits for the group's leader. `each` configures
- * their state machines, but for the shard. */
+/* Opens every replica that holds data, and those below node_common.replicas_always. If one of the latter is missing,
+ * node 1 creates its Raft group with itself as the only voter, and any other node opens an empty replica that waits
+ * for the group's leader. `each` configures every state machine, except for the shard number. */
 MUST_CHECK enum err shards_open(const struct node_common *n, const struct storage_fsm_config *each,
                                 struct shards **out);
-/* Between turns: opens the replicas of added shards that have this node among their first voters, and those that other
- * nodes have sent messages for. True: they may need a turn. */
+/* Opens the replicas of newly added shards that have this node among their initial voters, and the replicas for
+ * which other nodes have sent messages. Call it between calls to volume_turn. Returns true if replicas may have been
+ * opened, in which case volume_turn should run again at once. */
 bool shards_open_wanted(struct shards *s, struct node_table *table);
-/* Before volume_close. */
+/* Frees the state machines and `s`, which may be NULL. Call it before volume_close. */
 void shards_close(struct shards *s);
 
-/* Whether committed entries have events that were not taken yet. */
+/* Returns whether any shard has committed entries whose events shards_take_events has not returned yet. */
 bool shards_have_events(const struct shards *s);
-/* The events of one such shard, valid until the next turn. False: there is none. */
+/* Returns the next shard that has committed entries, and the account changes that they made. The events are valid
+ * until the next volume_turn. Returns false if no such shard is left. */
 bool shards_take_events(struct shards *s, struct shard_id *out, const struct storage_event **out_events, size_t *out_n);
-/* The same for the events of a shard's queue. */
+/* Returns the next shard whose outgoing mail queue was changed by committed entries, and those changes. The events
+ * are valid until the next volume_turn. Returns false if no such shard is left. */
 bool shards_take_queue_events(struct shards *s, struct shard_id *out, const struct queue_event **out_events,
                               size_t *out_n);
-/* True once after entries of the directory were committed, or its replica was replaced. */
-/* *out_tables: rows of nodes or shards may be among the changes. */
+/* Returns whether the directory has committed entries, or its replica was replaced, since the last call. Sets
+ * *out_tables to true if the node or shard tables may be among the changes. */
 bool shards_take_directory_change(struct shards *s, bool *out_tables);

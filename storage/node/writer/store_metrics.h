@@ -1,19 +1,29 @@
-/* What /metrics says of the store and its volume. The volume's thread only. */
+/* This module exports the metrics of the store and its volume, such as sizes, free space and commit counts.
+ *
+ * Guarantees: Counters are updated at every call. The size metrics are refreshed before pillarbox_store_full
+ * changes, so the two agree.
+ *
+ * Threads: Only the writer thread may update the metrics. Any thread may call store_free_bytes.
+ *
+ * Failures: No function can fail. */
 #pragma once
 
 #include "storage/node/local/node_common.h"
 
-/* It begins zeroed. */
+/* The state that is kept between updates of the metrics. Initialize it to all zeros. */
 struct store_metrics {
     uint64_t checked_ms; /* The time of the last check of the store's sizes. */
     bool full;
-    uint64_t cpu_us; /* The thread's CPU time at the end of the last turn. */
+    uint64_t cpu_us; /* The writer thread's CPU time at the end of its last loop iteration. */
     uint64_t longest_turn_us;
 };
 
-/* After each turn. The sizes are renewed every five seconds, and before the store is shown as full or as free again. */
+/* Updates the metrics. Call it after each volume_turn. The sizes are refreshed every five seconds, and whenever the
+ * store becomes full or stops being full. */
 void store_metrics_update(const struct node_common *n, uint64_t now_ms, struct store_metrics *m);
-/* Counts the CPU time that the thread has used since the last call as one turn. */
+/* Measures the CPU time that the writer thread has used since the last call, and exports the highest such value as
+ * the longest turn. */
 void store_metrics_count_turn(struct store_metrics *m);
-/* What a store can still take, the reserve included, if it may take disk_bytes more of its disk. Any thread. */
+/* Returns how many more bytes the store can hold, including its reserve, if its file may grow by at most disk_bytes.
+ * Any thread may call it. */
 uint64_t store_free_bytes(const struct kv_stat *st, uint64_t disk_bytes);
