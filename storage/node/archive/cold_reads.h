@@ -1,5 +1,16 @@
-/* Reads of archived attachments: a cache, and threads that download what a read has missed. The request waits here
- * meanwhile, and takes no reader thread. Any thread; nothing blocks. Without an archive the object is NULL. */
+/* This module serves reads of archived attachments. It keeps a cache, and runs threads that download the data that a
+ * read did not find there. Meanwhile the request waits in this module without occupying a reader thread. On a node
+ * without an archive, the struct cold_reads pointer is NULL.
+ *
+ * Guarantees: Each accepted wait is completed exactly once. One account can use at most 4 of the 16 download
+ * threads, and the number of pending downloads and waits is limited, both in total and per account.
+ *
+ * Threads: Any thread may call these functions. One lock protects the cache and the downloads. Only cold_reads_close
+ * waits for the download threads.
+ *
+ * Failures: A wait ends with ERR_COLD if its download fails or its deadline passes, and with ERR_UNAVAILABLE if the
+ * node stops. Data that a reader found damaged is dropped from the cache, and downloaded from the other bucket if
+ * there is one. */
 #pragma once
 
 #include "proto/base/clock.h"
@@ -9,23 +20,27 @@
 struct cold_reads;
 
 struct cold_wait {
-    uint64_t until_ms; /* monotonic */
-    /* OK: read again. ERR_COLD. ERR_UNAVAILABLE: the node stops. It is called once, maybe at once, under the lock of
-     * the cache. */
+    uint64_t until_ms; /* The deadline of the wait, on the monotonic clock. */
+    /* Called once when the wait ends, possibly before cold_reads_fetch returns, and with the cache's lock held.
+     * `status` is OK if the read should be repeated, ERR_COLD if the data could not be downloaded in time, and
+     * ERR_UNAVAILABLE if the node is stopping. */
     void (*done)(void *ctx, void *request, enum err status);
     void *ctx;
     void *request;
 };
 
-/* The buckets outlive it. */
+/* Creates the cache, and starts the download threads. The buckets must outlive the result. */
 MUST_CHECK enum err cold_reads_open(const struct archive_buckets *buckets, uint64_t cache_bytes, struct clock *clock,
                                     struct cold_reads **out);
-/* Ends all waits, and refuses later ones. */
+/* Ends all waits with ERR_UNAVAILABLE, cancels the downloads, and refuses later fetches. `c` may be NULL. */
 void cold_reads_stop(struct cold_reads *c);
 void cold_reads_close(struct cold_reads *c);
 
+/* Returns a reader that copies archived data from the cache, and fails with ERR_COLD if the data is not cached. */
 struct archive_reader cold_reads_reader(struct cold_reads *c);
-/* Has the reader's miss downloaded; damaged bytes come from the other bucket. wait may be NULL, and is not called after
- * an error. ERR_OVERLOAD: too many wait, in all or of this account. ERR_COLD, ERR_UNAVAILABLE, ERR_NOMEM. */
+/* Schedules the download of the range that the reader `r` missed. If the reader found damaged data, the other bucket
+ * is used. `wait` may be NULL, and its callback is not called if this function fails. Returns ERR_OVERLOAD if too
+ * many downloads and waits are pending, in total or for this account. Returns ERR_COLD if there is no archive or no
+ * missed range, ERR_UNAVAILABLE if the node is stopping, and ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err cold_reads_fetch(struct cold_reads *c, const struct archive_reader *r,
                                      const struct cold_wait *wait);

@@ -1,4 +1,14 @@
-/* Downloads a range for a client who waits: from the bucket that works, with few and quick retries. Any thread. */
+/* This module downloads a byte range from the archive for a client that is waiting. It prefers the bucket that
+ * currently works, and retries only briefly.
+ *
+ * Guarantees: A successful download returns at least needed_bytes. A bucket that has failed is asked last for a
+ * minute.
+ *
+ * Threads: Several threads may download at the same time, and each call blocks. The shared state is accessed
+ * atomically.
+ *
+ * Failures: After an error, all buckets are retried for about 3 s, or only once more during an outage. The download
+ * then fails with ERR_COLD, and at most one failure per second is logged. */
 #pragma once
 
 #include "proto/base/clock.h"
@@ -6,24 +16,31 @@
 #include "storage/archive/archive_read.h"
 
 struct cold_source {
-    struct archive_buckets buckets; /* they do not retry by themselves */
+    struct archive_buckets buckets; /* The buckets, which must be opened without retries of their own. */
     struct clock *clock;
     struct archive_hedge hedge;
-    /* Atomic: */
+    /* The remaining members are accessed atomically. */
     uint64_t avoid_until_ms[ARCHIVE_BUCKETS_MAX];
-    bool is_down; /* the last download has reached no bucket */
+    bool is_down; /* True if the last download could not reach any bucket. */
     bool is_cancelled;
     uint64_t logged_ms;
 };
 
 struct cold_download {
     struct archive_range range;
-    uint32_t needed_bytes; /* an object that was cut may give fewer than the range has */
-    size_t bucket;         /* which is asked first, unless it is slow or failing; afterwards, which has answered */
-    bool insists;          /* it is asked first in any case, and alone */
-    uint64_t tried_ms;     /* when the last request began */
+    /* The download succeeds if it returns at least this many bytes. A truncated object may return less than the
+     * whole range. */
+    uint32_t needed_bytes;
+    /* On input, the bucket to ask first, unless it is slow or failing. On return, the bucket that answered. */
+    size_t bucket;
+    /* If true, `bucket` is asked first even if it is slow or failing, and no parallel request goes to the other
+     * bucket. */
+    bool insists;
+    uint64_t tried_ms; /* Set to the monotonic time at which the last request began. */
 };
 
-/* It blocks, and logs a failure. ERR_COLD. */
+/* Downloads d->range into `out`, and blocks until that is done. Returns ERR_COLD if no bucket supplied the data, and
+ * logs the reason. */
 MUST_CHECK enum err cold_source_get(struct cold_source *s, struct cold_download *d, struct buf *out);
+/* Cancels the requests to the buckets, and disables further retries. */
 void cold_source_cancel(struct cold_source *s);

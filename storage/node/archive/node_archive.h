@@ -1,19 +1,29 @@
-/* What a node is given for the archive. */
+/* This header defines the archive settings that node_start receives, and the free-space rule for imports and for
+ * recalls from the archive.
+ *
+ * Guarantees: The node does not take ownership of the buckets, so the caller closes them after the node has stopped.
+ *
+ * Threads: The node's archiver and download threads share the buckets. Any thread may call node_archive_has_room.
+ *
+ * Failures: No function can fail. */
 #pragma once
 
 #include "replication/volume.h"
 #include "storage/archive/archive_buckets.h"
 #include "storage/archive/archive_config.h"
 
-/* It outlives the node. The node cancels the buckets when it stops, unless it has failed to open its store. */
+/* The archive's buckets and settings, which must outlive the node. When the node stops, it cancels all requests to
+ * the buckets, unless it failed to open its store. */
 struct node_archive {
-    struct archive_buckets buckets;         /* at least one */
-    struct archive_buckets clients_buckets; /* the same, opened without retries */
+    struct archive_buckets buckets; /* The buckets that the archiver uses. There must be at least one. */
+    /* The same buckets, opened without retries, for reads on behalf of clients. */
+    struct archive_buckets clients_buckets;
     struct archive_config times;
     uint64_t cache_bytes;
 };
 
-/* Imports and recalls leave a quarter of the disk to deliveries. */
+/* Returns whether the store is less than 75% full. Imports and recalls from the archive wait otherwise, so that a
+ * quarter of the disk remains for deliveries. */
 static inline bool node_archive_has_room(const struct volume *v)
 {
     struct volume_stats stats;

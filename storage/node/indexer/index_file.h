@@ -1,5 +1,14 @@
-/* The file of the index, <data_dir>/text.mdb. Besides the rows of storage/text it has one that says whose it is.
- * The indexer's thread opens, writes and deletes it; searches borrow it. */
+/* This module opens, lends out and deletes the file of the full-text index, <data_dir>/text.mdb. Besides the rows of
+ * storage/text, the file has a header row with its format version, cluster and node.
+ *
+ * Guarantees: A file whose header names another version, cluster or node is never used. The file is not closed or
+ * deleted while a search has borrowed it.
+ *
+ * Threads: Only the indexer thread opens, writes and deletes the file. Any thread may borrow it. Closing or deleting
+ * it blocks until every borrower has returned it.
+ *
+ * Failures: A damaged file is deleted and created again. That loses no mail, because the index is derived from the
+ * store. Without an index, searches read the messages themselves. */
 #pragma once
 
 #include <pthread.h>
@@ -9,26 +18,31 @@
 struct index_file {
     const struct index_host *host;
     char path[1100];
-    uint64_t swept_ms; /* wall clock: when the last sweep began, or the file was made */
-    struct kv *kv;     /* NULL: it is closed. Changed under the lock */
+    /* The wall-clock time at which the last daily sweep for deleted mail began, or else at which the file was
+     * created. */
+    uint64_t swept_ms;
+    struct kv *kv; /* The open index, or NULL while it is closed. It is changed only with `lock` held. */
     uint32_t borrowed;
     pthread_mutex_t lock;
     pthread_cond_t returned;
 };
 
 void index_file_init(struct index_file *f, const struct index_host *host);
-/* Closes it. */
+/* Waits until all borrowers have returned the index, closes it, and destroys the lock. */
 void index_file_fini(struct index_file *f);
-/* A file that is damaged, another node's or of another version is logged and made anew. Errors as kv_cache_open: no
- * new one could be made, or *stop was set. */
+/* Opens the index, and creates it if it is missing. A file that is damaged, belongs to another node or has another
+ * version is logged and replaced by an empty one. Returns an error of kv_cache_open if no new file can be created or
+ * if *stop was set. */
 MUST_CHECK enum err index_file_open(struct index_file *f, const bool *stop, struct buf *why);
-/* Of the file on the disk, open or not; 0: there is none. */
+/* Returns the size of the index file on disk, whether or not it is open, or 0 if there is no file. */
 uint64_t index_file_bytes(const struct index_file *f);
-/* Waits for those who have borrowed it, and deletes it. Logs the reason if there was a file. */
+/* Waits until all borrowers have returned the index, and then closes and deletes the file. Logs `reason` if there
+ * was a file. */
 void index_file_delete(struct index_file *f, const char *reason);
-/* Saves swept_ms for later starts. */
+/* Writes swept_ms to the file's header row, so that it survives a restart. The file must be open. */
 MUST_CHECK enum err index_file_save(struct index_file *f);
 
-/* Any thread. NULL: there is no index now, and nothing is to be returned. */
+/* Returns the open index, which the caller must give back with index_file_return. Returns NULL if there is no index
+ * now, in which case index_file_return must not be called. Any thread may call it. */
 struct kv *index_file_borrow(struct index_file *f);
 void index_file_return(struct index_file *f);

@@ -1,4 +1,11 @@
-/* All that the indexer knows of its node. Tests put a shard in memory and a clock of their own behind it. */
+/* This header defines everything that the indexer needs from its node. Tests implement it with an in-memory shard
+ * and their own clock.
+ *
+ * Guarantees: The indexer only reads the mail store through this interface. The number of shards only grows.
+ *
+ * Threads: The callbacks run on the indexer thread. Any thread may call index_host_shards.
+ *
+ * Failures: Only the `prefix` callback can fail, when the node has no replica of the shard. */
 #pragma once
 
 #include "proto/base/clock.h"
@@ -11,32 +18,33 @@ struct node_config;
 struct index_facts {
     struct throttle_load load;
     uint64_t disk_free_bytes;
-    uint64_t store_free_bytes; /* The free pages in the store's file. */
-    bool above_watermark;      /* the volume refuses mail */
+    uint64_t store_free_bytes; /* Size of the free pages inside the store's file. */
+    bool above_watermark;      /* True if the volume refuses new mail because the disk is nearly full. */
 };
 
 struct index_host {
     bool enabled;
     struct u128 cluster;
     struct node_id self;
-    const uint32_t *n_shards; /* see index_host_shards */
+    const uint32_t *n_shards; /* Number of shards. Read it with index_host_shards. */
     const char *data_dir;
-    uint64_t map_bytes;     /* the index's bound */
-    uint64_t reserve_bytes; /* the volume's watermark */
+    uint64_t map_bytes;     /* Maximum size of the index file. */
+    uint64_t reserve_bytes; /* The volume refuses new mail when less than this many bytes are free. */
     struct kv *volume;
     struct clock *clock;
-    /* On the indexer's thread. */
+    /* The first argument of the two callbacks below, which run on the indexer thread. */
     const void *ctx;
     void (*facts)(const void *ctx, struct index_facts *out);
-    /* Of the shard's replica; another one after a copy has replaced it, or after it was emptied. ERR_NOTFOUND. */
+    /* Returns in `out` the key prefix of the shard's replica. The prefix changes when the replica is replaced by a
+     * copy or is emptied. Returns ERR_NOTFOUND if the node has no replica of the shard. */
     enum err (*prefix)(const void *ctx, struct shard_id shard, uint8_t out[STORE_PREFIX_BYTES]);
 };
 
-/* With the directory. It only grows. Any thread. */
+/* Returns the number of shards, including the directory. The number only grows. Any thread may call it. */
 static inline uint32_t index_host_shards(const struct index_host *h)
 {
     return __atomic_load_n(h->n_shards, __ATOMIC_ACQUIRE);
 }
 
-/* n outlives what is returned. */
+/* Returns the indexer's interface to a real node. The result points to `n`, which must outlive it. */
 struct index_host index_host_of(const struct node_common *n, const struct node_config *cfg);

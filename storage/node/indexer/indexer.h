@@ -1,5 +1,15 @@
-/* Keeps the node's full-text index up to date, on a thread of its own (README.md). Nothing that happens to the index
- * stops the node or changes an answer: searches read what it does not cover. */
+/* This module keeps the node's full-text index up to date in the background (README.md). It indexes new mail,
+ * removes the words of deleted mail in a daily sweep, and slows down while the node is busy.
+ *
+ * Guarantees: The state of the index never changes a search result, because searches read any mail that the index
+ * does not cover. The index is deleted when mail needs its disk space.
+ *
+ * Threads: The pb-indexer thread does all the indexing. Other threads only queue jobs or borrow the index, and never
+ * wait for indexing.
+ *
+ * Failures: No failure of the index stops the node. A damaged index is deleted and rebuilt, and a failed job is
+ * retried by the next daily sweep at the latest. Queued jobs are lost at a restart, so the indexer then scans all
+ * shards for outstanding work. */
 #pragma once
 
 #include "storage/method/node_info.h"
@@ -7,35 +17,43 @@
 #include "storage/text/indexing/text_index.h"
 #include "storage/text/text_query.h"
 
-/* The index does not grow when less than this is free above the volume's watermark, and is deleted at half of it. The
- * free pages in the store's file count as free. */
+/* The index stops growing when less than this much space is free beyond the volume's reserve, and it is deleted when
+ * less than half of this is free. Free pages in the store's file count as free space. */
 #define INDEXER_MARGIN_BYTES ((uint64_t)64 << 20)
-/* The index also needs this much for a segment: on the disk, or in its own free pages. */
+/* The space that must be available for a new segment, on the disk or in the index's own free pages, before the index
+ * may grow. */
 #define INDEXER_SEGMENT_BYTES ((uint64_t)8 << 20)
-#define INDEXER_RETRY_MS 10000               /* between two attempts to open the file */
-#define INDEXER_NO_ROOM_MS (10 * 60 * 1000)  /* it does not try to grow for so long after it has lacked room */
-#define INDEXER_SWEEP_MS (24u * 3600 * 1000) /* between sweeps, which erase deleted mail */
+#define INDEXER_RETRY_MS 10000 /* Interval between attempts to open the index file. */
+/* How long the index waits before it tries to grow again after it has run out of space. */
+#define INDEXER_NO_ROOM_MS (10 * 60 * 1000)
+/* Interval between the sweeps that erase the words of deleted mail from the index. */
+#define INDEXER_SWEEP_MS (24u * 3600 * 1000)
 
 struct indexer;
 
-/* The host is copied. Touches no file yet. */
+/* Creates the indexer without opening any file or starting its thread. `host` is copied. */
 MUST_CHECK enum err indexer_new(const struct index_host *host, struct indexer **out);
 MUST_CHECK enum err indexer_start(struct indexer *x);
-/* Waits for the step that is under way. Both allow NULL. */
+/* Stops the indexer thread, and waits for its current step to finish. `x` may be NULL, here and in indexer_free. */
 void indexer_stop(struct indexer *x);
 void indexer_free(struct indexer *x);
-/* What the thread repeats; tests call it instead of indexer_start. Returns how many milliseconds it may sleep. */
+/* Runs one iteration of the indexer thread's loop, and returns the number of milliseconds to sleep before the next
+ * one. Tests call it directly instead of indexer_start. */
 uint64_t indexer_turn(struct indexer *x);
 
-/* --- any thread; none of them blocks --- */
+/* --- Any thread may call the following functions, and none of them blocks. --- */
 
-/* A log entry about the account is being applied. deleted_email is the number of an email that it deletes, or 0. With
- * account 0, it says that any account of the shard may lose mail. */
+/* Notifies the indexer that a log entry which affects `account` is being applied. deleted_email is the number of an
+ * email that the entry deletes, or 0. Account 0 with a nonzero deleted_email means that any account in the shard may
+ * lose mail. */
 void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account,
                              uint64_t deleted_email);
-/* Lends the index to a read, until indexer_use_end. That records what a search of the account has found. */
+/* Lends the index to a read request until indexer_use_end is called. out->index is NULL if there is no index now. */
 void indexer_use_begin(struct indexer *x, struct text_use *out);
+/* Gives back the index that indexer_use_begin lent. Queues an urgent job for the account if the search met much
+ * unindexed mail or a damaged segment. */
 void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id account, const struct text_use *use);
-/* An operator wants the account checked and indexed now; with account 0, all of them. ERR_NOMEM. */
+/* Queues an operator's request to verify and complete the index of `account`, or of all accounts on the node if
+ * `account` is 0. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err indexer_build(struct indexer *x, struct shard_id shard, struct account_id account);
 void indexer_info(struct indexer *x, struct node_index_info *out);

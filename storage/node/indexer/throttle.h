@@ -1,24 +1,33 @@
-/* Throttles the indexer in favour of clients. While the node is busy, work that nobody waits for comes in short steps
- * with long rests between them; otherwise it goes on without a rest. Pure: time and load are passed in. */
+/* This module throttles the indexer in favour of clients. While the node is busy, background indexing runs in short
+ * steps with long pauses between them. Otherwise it runs without pauses.
+ *
+ * Guarantees: On a busy node, background indexing uses about THROTTLE_BUSY_PERCENT of the time, and a pause lasts at
+ * most THROTTLE_REST_MS_MAX.
+ *
+ * Threads: Only the indexer thread uses the throttle. The caller supplies the time and the load, so no function
+ * blocks or does I/O.
+ *
+ * Failures: No function can fail. */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The node is busy from either of these rates on, and until both have been lower for THROTTLE_QUIET_MS. */
+/* The node counts as busy once it reaches either of the next two rates, and until it has stayed below both for
+ * THROTTLE_QUIET_MS. */
 #define THROTTLE_BUSY_ENTRIES_PER_S 200
 #define THROTTLE_BUSY_CPU_MS_PER_S 500
 #define THROTTLE_QUIET_MS 2000
-#define THROTTLE_BUSY_PERCENT 2 /* of the time, which the indexer takes then */
+#define THROTTLE_BUSY_PERCENT 2 /* The share of the time that the indexer may use while the node is busy. */
 #define THROTTLE_REST_MS_MAX 30000
 
-/* Counters that only grow. */
+/* Cumulative counters from which the node's load is computed. */
 struct throttle_load {
-    uint64_t entries; /* of all logs */
-    uint64_t cpu_ms;  /* of the process's other threads */
+    uint64_t entries; /* Number of entries applied in all Raft logs. */
+    uint64_t cpu_ms;  /* CPU time used by all threads of the process except the indexer. */
 };
 
-/* All zero at first. */
+/* The throttle's state. Initialize it to all zeros. */
 struct throttle {
     struct throttle_load load;
     uint64_t checked_ms;
@@ -26,10 +35,12 @@ struct throttle {
     uint64_t rest_until_ms;
 };
 
+/* Decides whether the node is busy, from the growth of the counters in `load` since the last sample. */
 void throttle_update(struct throttle *p, struct throttle_load load, uint64_t now_ms);
-/* Whether work that nobody waits for has to wait now. */
+/* Returns whether background indexing must pause now. */
 bool throttle_rests(const struct throttle *p, uint64_t now_ms);
-/* How long its next step may take. */
+/* Returns how many milliseconds the next step of background indexing may take. */
 uint64_t throttle_step_ms(const struct throttle *p, uint64_t now_ms);
-/* A step of it has ended. */
+/* Records that a step of background indexing took took_ms, and computes the pause that must follow if the node is
+ * busy. */
 void throttle_worked(struct throttle *p, uint64_t took_ms, uint64_t now_ms);

@@ -1,7 +1,16 @@
-/* What a caller with a certificate of cluster.api_ca may ask (deploy/docs/operating/audit.md). Pure. */
+/* This module decides which RPC methods the HTTP API may call, that is, a caller with a certificate from
+ * cluster.api_ca (deploy/docs/operating/audit.md).
+ *
+ * Guarantees: Only listed methods are allowed. None of them changes nodes or shards, copies raw rows, or returns the
+ * content of a stored message. A few methods are allowed only with certain arguments.
+ *
+ * Threads: The function keeps no state and does no I/O, so any thread may call it.
+ *
+ * Failures: If a request's arguments must be inspected and cannot be decoded, the request is refused. */
 #pragma once
 
 #include "proto/base/slice.h"
 
-/* request: the packed message, with or without words for the audit log in front. */
+/* Returns whether the API may call `method` with this request. `request` is the encoded message, with or without an
+ * audit description in front of it. */
 bool api_may_call(unsigned method, struct slice request);

@@ -1,7 +1,15 @@
-/* The audit log: a line for each change that an operator makes through this node, written when the request has
- * succeeded and before it is answered. The words for it come in front of the request (proto/schema/audit.proto). The
- * log's level does not hide these lines. A write also gets a prefix, by which its entry stores them (storage/audit).
- * Any thread. */
+/* This module writes the audit log, which has a line for each change that an operator makes through this node. The
+ * caller describes the change in an Audit message in front of the request (proto/schema/audit.proto). For a write,
+ * the module also adds a prefix to the request, so that applying the entry stores the audit lines in the shard
+ * (storage/audit).
+ *
+ * Guarantees: The lines are logged after the request has succeeded and before its reply is sent, regardless of the
+ * log level. A retry of one of the last 256 audited requests is not logged again.
+ *
+ * Threads: Any thread may call audit_take. The lines are logged on the thread that sends the reply.
+ *
+ * Failures: A write whose outcome is unknown, for example after a timeout or a change of leader, is logged as
+ * audit.unsure. Other failed requests are not logged. If audit_take fails, the request must not be executed. */
 #pragma once
 
 #include "proto/rpc/server.h"
@@ -10,11 +18,12 @@ struct audit;
 struct cluster;
 
 MUST_CHECK enum err audit_new(const struct cluster *c, struct audit **out);
-/* All requests were answered. */
+/* Frees `a`, which may be NULL. All audited requests must have been answered. */
 void audit_free(struct audit *a);
 
-/* Takes the words off a request of a known method, puts the prefix in their place, and arranges for its lines. An error
- * is to be the request's answer: ERR_INVAL (the words cannot be read), ERR_PERM (a prefix that no node has made),
- * ERR_LIMIT (the prefix does not fit into the frame), ERR_OVERLOAD (the log has no room for its lines now), ERR_NOMEM.
- */
+/* Prepares the auditing of a request whose method is known. It removes the audit description from the front of the
+ * request, adds the audit prefix if the lines are to be stored, and arranges for them to be logged with the reply.
+ * The caller must reply with any error that it returns. Returns ERR_INVAL if the description cannot be decoded or
+ * lists too many changes, ERR_PERM if a caller other than a node supplied a prefix, ERR_LIMIT if the prefix does not
+ * fit into the frame, ERR_OVERLOAD if the log cannot buffer the lines now, and ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err audit_take(struct audit *a, struct rpc_request *r);

@@ -1,6 +1,15 @@
-/* What a caller may ask of a storage node: frontends only what they need (METHOD_FRONTEND_LIST, and the
- * list of domains), the API what api_methods.h allows, and restricted callers what the descriptors grant. Any thread.
- */
+/* This module decides which requests each kind of caller may send to a storage node. Frontends may call only the
+ * methods that they need (METHOD_FRONTEND_LIST, certain settings and the list of domains). The API may call what
+ * api_methods.h allows. Restricted callers, which are MX frontends and relays with their own CA, may call what each
+ * method's descriptor grants them.
+ *
+ * Guarantees: The `forward` flag is cleared in the requests of frontends and restricted callers, because the next
+ * node would grant a forwarded request the rights of this node.
+ *
+ * Threads: Any thread may call these functions. They take no locks.
+ *
+ * Failures: A forbidden request fails with ERR_PERM, which the caller must send as the reply. Each refusal is
+ * counted in a metric, and at most one per second is logged. */
 #pragma once
 
 #include "proto/rpc/server.h"
@@ -9,17 +18,23 @@
 
 struct callers {
     const struct node_common *node;
-    bool operators;     /* they have a CA of their own, which frontends' certificates are not from */
-    bool frontend_here; /* calls from this process are a frontend's */
+    /* True if operators have their own CA, so that their certificates can be told from those of frontends. */
+    bool operators;
+    bool frontend_here; /* True if calls from within this process have only a frontend's rights. */
     const char *mx_hosts;
-    uint64_t refused_ms; /* atomic: when a refusal was last logged */
+    uint64_t refused_ms; /* When a refusal was last logged. Accessed atomically. */
 };
 
+/* Returns whether the request comes from an MX frontend, from a relay with restricted rights, or from neither. */
 enum restricted callers_restricted(const struct rpc_request *r);
-/* ERR_PERM, and for a restricted caller the errors of decoding. *out_mx_mail: the request is for mx_mail_take. */
+/* Checks whether the request's caller may send it. Returns ERR_PERM if not, or a decoding error if a restricted
+ * caller's request is malformed. Sets *out_mx_mail to true if the request would queue mail for an MX frontend, in
+ * which case it must be passed to mx_mail_take. */
 MUST_CHECK enum err callers_allow(struct callers *c, struct rpc_request *r, bool *out_mx_mail);
-/* Whether the state has to be looked at first: callers_check. */
+/* Returns whether the caller's permission also depends on stored data, so that callers_check must be called before
+ * the request is proposed. */
 bool callers_needs_check(const struct callers *c, const struct rpc_request *r);
-/* A frontend replaces credentials only where they are an imported hash, which it has just seen the password of. OK,
- * ERR_PERM, and the errors of reading. */
+/* Checks a frontend's CREDENTIALS_SET request against the snapshot `t`. A frontend may replace credentials only
+ * after it has verified the password against an imported hash or at the account's old server. Returns ERR_PERM if
+ * the credentials may not be replaced, ERR_STALE if their version has changed, or an error from reading the store. */
 MUST_CHECK enum err callers_check(struct callers *c, const struct rpc_request *r, struct kv_txn *t);

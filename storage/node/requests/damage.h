@@ -1,5 +1,14 @@
-/* Requests that meet damage in this node's store, and the method SCRUB, which asks about it. On the readers' threads.
- */
+/* This module handles requests that run into damage in this node's store. It also implements the SCRUB method, which
+ * reports damage and controls scrubs, online checks and repairs.
+ *
+ * Guarantees: A SCRUB reply that shows a pass as finished includes all findings of that pass. Damage is listed in
+ * pages of at most 128 items, so the reply fits into a frame.
+ *
+ * Threads: The reader threads call these functions. Repair orders are queued for the writer thread, and the reply
+ * does not wait for them.
+ *
+ * Failures: While a shard is being repaired, ERR_CORRUPT is reported to clients as ERR_UNAVAILABLE, so that they
+ * retry. Otherwise ERR_CORRUPT is passed on. */
 #pragma once
 
 #include "proto/base/arena.h"
@@ -15,9 +24,13 @@ struct damage_parts {
     struct scrub *scrub;
 };
 
-/* The answer to a request whose read has ended with `e`. While damage is being repaired it is ERR_UNAVAILABLE, after
- * which callers try again and look for another leader. */
+/* Returns the status to send for a request whose read of `shard` ended with `e`. That is `e` itself, except that
+ * ERR_CORRUPT becomes ERR_UNAVAILABLE while the damage is being repaired, so that the client retries and looks for
+ * another leader. */
 enum err damage_status(const struct node_common *n, struct shard_id shard, enum err e);
-/* As node_info.scrub (storage/method/node_info.h). */
+/* Performs the action of a SCRUB request, and fills `out` with the node's scrub and damage status. It implements
+ * node_info.scrub (storage/method/node_info.h). Returns ERR_NOTFOUND if the shard or its replica does not exist,
+ * ERR_INVAL if the action is invalid, ERR_LOCKED if another shard's online check is running, and ERR_STALE if this
+ * node cannot be the source of a rebuild. */
 MUST_CHECK enum err damage_answer(const struct damage_parts *p, const Pb__ReadScrub *req, struct arena *arena,
                                   Pb__ReadScrubResult *out);

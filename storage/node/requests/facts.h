@@ -1,4 +1,12 @@
-/* What the methods STATUS, MAP, SHARD, INDEX_*, BACKUP_HOLD and SCRUB ask their node (storage/method/node_info.h). */
+/* This module implements struct node_info (storage/method/node_info.h), the callbacks through which the methods
+ * STATUS, MAP, SHARD, INDEX_*, BACKUP_HOLD and SCRUB query and control their node.
+ *
+ * Guarantees: The module keeps no state, so each callback returns what the underlying component currently reports.
+ *
+ * Threads: The reader threads and the readiness thread call the callbacks, which rely on the locks of the underlying
+ * components.
+ *
+ * Failures: facts_info cannot fail. The callbacks return the errors of the underlying components. */
 #pragma once
 
 #include "storage/method/node_info.h"
@@ -18,5 +26,5 @@ struct facts {
     struct log_pins *log_pins;
 };
 
-/* f must outlive what is returned. */
+/* Returns the node_info callbacks for this node. They point to `f`, which must outlive them. */
 struct node_info facts_info(struct facts *f);

@@ -1,5 +1,15 @@
-/* Linearizable reads (replication/reads/reads.h): a read request waits here until the node is known to lead its shard,
- * then goes to the readers. Of a group that is alone it goes there at once. Any thread. */
+/* This module makes reads linearizable (replication/reads/reads.h). A read request waits here until this node is
+ * confirmed to be the leader of its shard, and is then passed to the reader threads. If this node is alone in the
+ * shard's Raft group, the request is passed on at once.
+ *
+ * Guarantees: A read that passes through linear_submit sees every write that was acknowledged before it arrived. At
+ * most 8,192 requests wait at a time.
+ *
+ * Threads: Any thread may submit requests and frames, and no function waits for another node. The writer thread
+ * calls linear_tick.
+ *
+ * Failures: If this node is not the leader, the request is forwarded or refused with ERR_NOT_LEADER. If too many
+ * requests are waiting, it is refused with ERR_OVERLOAD. The module sends these replies itself. */
 #pragma once
 
 #include "proto/rpc/server.h"
@@ -9,16 +19,20 @@ struct linear;
 struct readers;
 
 MUST_CHECK enum err linear_new(const struct cluster *c, struct readers *readers, struct linear **out);
-/* Answers what waits; nothing goes to the readers any more. */
+/* Fails all waiting requests, and stops passing waiting requests to the reader threads. `l` may be NULL. */
 void linear_stop(struct linear *l);
 void linear_free(struct linear *l);
-/* Answers by itself, with the leader as hint, what this node cannot serve. */
+/* Takes ownership of a request, and passes it to the reader threads once this node's leadership is confirmed. If
+ * another node leads the shard, the request is forwarded, or refused with that leader as the hint. */
 void linear_submit(struct linear *l, struct rpc_request *r);
-/* For a write that apply checks again (propose.h): a majority is asked only before a refusal. */
+/* Passes a write request to the reader threads for its preliminary check without confirming leadership. Use it only
+ * if apply repeats that check (propose_is_checked_again). Leadership is confirmed only if the check would answer the
+ * request instead of proposing it. */
 void linear_submit_unconfirmed(struct linear *l, struct rpc_request *r);
-/* A ping or its answer came from another node. */
+/* Processes a leadership ping, or the reply to one, from the node `from`. */
 void linear_frame(struct linear *l, struct node_id from, struct slice frame);
-/* On the volume's thread, after each turn: milliseconds until it wants to be called again. */
+/* Continues the reads that were waiting for entries to be applied or for a timer. The writer thread calls it after
+ * each volume_turn. Returns the number of milliseconds until it should be called again. */
 uint64_t linear_tick(struct linear *l, uint64_t now_ms);
-/* Reads that wait. */
+/* Returns the number of reads that are waiting for leadership to be confirmed. */
 uint32_t linear_waiting(const struct linear *l);

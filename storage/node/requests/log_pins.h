@@ -1,5 +1,14 @@
-/* The backups that pin this node's logs (volume_logs_pin). Each pin ends by itself unless it is renewed. A node that
- * stopped with a pin starts with one, which lasts until a backup calls, or for LOG_PIN_MS_MAX. Any thread. */
+/* This module tracks the backups that have pinned this node's Raft logs. A pin keeps the logs from being trimmed
+ * while a backup runs (volume_logs_pin).
+ *
+ * Guarantees: The logs stay pinned until the last pin ends. Each pin expires after at most LOG_PIN_MS_MAX unless it
+ * is renewed, so a backup that crashes cannot pin the logs forever.
+ *
+ * Threads: Any thread may call log_pins_set. It holds a mutex, and may block while it creates or deletes the file
+ * `node.hold`.
+ *
+ * Failures: A node that stops or crashes while its logs are pinned restarts with a pin, which lasts until a backup
+ * calls again or for LOG_PIN_MS_MAX. A failure to write `node.hold` is ignored. */
 #pragma once
 
 #include <pthread.h>
@@ -11,7 +20,7 @@
 
 struct log_pin {
     uint64_t run;
-    uint64_t until_ms; /* monotonic */
+    uint64_t until_ms; /* When the pin expires, on the monotonic clock. */
 };
 
 struct log_pins {
@@ -21,8 +30,10 @@ struct log_pins {
     struct log_pin pins[LOG_PINS_MAX];
 };
 
-/* Before the volume's first turn. */
+/* Initializes `h`, and pins the logs again if they were pinned when the node last ran. Call it before the first
+ * volume_turn. */
 void log_pins_init(struct log_pins *h, const struct node_common *n);
 void log_pins_fini(struct log_pins *h);
-/* The pin of this run lasts for pin_ms from now on; 0 ends it. ERR_INVAL: that is too long. ERR_LIMIT. */
+/* Pins the logs for the backup run `run` for pin_ms from now, or releases that run's pin if pin_ms is 0. Returns
+ * ERR_INVAL if pin_ms exceeds LOG_PIN_MS_MAX, and ERR_LIMIT if LOG_PINS_MAX other runs already hold pins. */
 MUST_CHECK enum err log_pins_set(struct log_pins *h, uint64_t run, uint32_t pin_ms);

@@ -1,16 +1,26 @@
-/* Whether a forward or a user's rule asks for mail that an MX frontend would queue. The directory and the user's shard
- * know that, wherever they are led. */
+/* This module checks whether a forward, a mailing list, a relayed domain or a user's rule justifies a message that
+ * an MX frontend wants to queue. It reads the directory and the user's shard, either locally or from their leaders.
+ *
+ * Guarantees: The check only reads. It does not parse Sieve, so a script justifies a message if its text contains
+ * the name of a command that could send it.
+ *
+ * Threads: The check blocks on RPC calls to other nodes, so it runs on the threads of mx_mail.h. It keeps no state.
+ *
+ * Failures: If a shard cannot be read, the check fails with ERR_UNAVAILABLE, and the mail must not be queued. */
 #pragma once
 
 #include "storage/mailbox/grant.h"
 #include "storage/node/cluster/cluster.h"
 
-/* What a granted mail counts against. */
+/* Identifies the rate limit against which an accepted message is counted. */
 struct mx_charge {
-    const char *name; /* a user or a domain, as stored. NULL: the directory names the recipients, and each counts */
+    /* The stored name of the user or domain to charge. If it is NULL, the recipients come from the directory, and
+     * each recipient is counted separately. */
+    const char *name;
 };
 
-/* Blocks until deadline_ms at the latest. The charge lies in the arena. ERR_STALE: nothing asks for the mail, or not
- * any more. ERR_UNAVAILABLE: a shard could not be asked. */
+/* Checks that a forward or a rule justifies the message `m`, and sets *out to the rate limit to charge, allocating
+ * from `arena`. Blocks until deadline_ms at the latest. Returns ERR_STALE if nothing justifies the message, for
+ * example because the rule was removed, and ERR_UNAVAILABLE if a shard could not be read. */
 MUST_CHECK enum err mx_rules_check(const struct cluster *c, const struct grant_mail *m, uint64_t deadline_ms,
                                    struct arena *arena, struct mx_charge *out);

@@ -1,6 +1,18 @@
-/* Write requests become entries: header with time, random bits and whether it keeps what it expunges, then the
- * request's own bytes. So do the writes of the node itself. Nothing is decoded here but what fills staged bodies: apply
- * decodes once and decides, and its answer is on record. */
+/* This module turns write requests, and the node's own writes, into Raft log entries. An entry consists of a header
+ * and the request's unchanged bytes. The header records the time, random bits, the feature level and whether
+ * expunged messages are kept, so that every replica applies the entry in the same way. Most requests are validated
+ * only when they are applied, and the result is recorded with the entry's request id.
+ *
+ * Guarantees: A successful reply is sent only after the entry is durable and applied. The reply to a delivery with
+ * handoffs (copies for other shards) also waits for those, for at most 2 s. An operation that needs a higher feature
+ * level than the cluster's is not proposed.
+ *
+ * Threads: Any thread may propose without blocking. Replies and callbacks for committed entries run on the writer
+ * thread.
+ *
+ * Failures: If this node is not the leader, a request is forwarded or refused with ERR_NOT_LEADER. After
+ * ERR_UNAVAILABLE the outcome may be unknown, and the client must retry with the same request id. A request whose
+ * issue time is too far from the leader's clock fails with ERR_EXPIRED, and must not be retried. */
 #pragma once
 
 #include "proto/rpc/method.h"
@@ -11,60 +23,74 @@
 
 struct proposer;
 
-/* What a committed entry owes to other shards: handoffs and cross copies. On the volume's thread. */
+/* Callbacks that report work which a committed entry has created for other shards: handoffs (mail to deliver there)
+ * and copies between accounts. They run on the writer thread. */
 struct propose_events {
     void *ctx;
-    /* The shard has new ones. */
+    /* Called when `shard` has new handoffs to deliver. */
     void (*handoffs_made)(void *ctx, struct shard_id shard);
-    /* The same, and the request should be answered once they are delivered. Takes the request over; result is copied.
-     */
+    /* Called for a request that has created handoffs and should be answered once they are delivered. The callee
+     * takes ownership of `r`, and must copy `result`. */
     void (*reply_after_handoffs)(void *ctx, struct rpc_request *r, struct slice result);
+    /* Called when a COPY or MOVE from one account to another has been started. */
     void (*cross_copy_started)(void *ctx);
 };
 
 MUST_CHECK enum err proposer_new(const struct cluster *c, struct writer *w, struct callers *callers,
                                  const struct propose_events *on, struct proposer **out);
-/* The volume's thread has ended. */
+/* Frees `p`. The writer thread must have ended. */
 void proposer_free(struct proposer *p);
 
-/* --- requests --- */
+/* --- Proposing RPC requests --- */
 
-/* Answers the request by itself when it is refused. Any thread. */
+/* Takes ownership of a write request, and proposes it. The request is answered when its entry has been applied, or
+ * at once if it is refused. Any thread may call it. */
 void propose_request(struct proposer *p, struct rpc_request *r);
-/* Whether it is a SEND by which a relay completes notices, or mail for one of our users. */
+/* Returns whether the request is a SEND with which a relay completes queued items: notices from which it wrote a
+ * DSN, or mail for a local user. */
 bool propose_settles_parcels(const struct rpc_request *r);
-/* Requests that fill staged bodies, and credentials from frontends, want a look at the state first. */
+/* Returns whether the request must be checked against a snapshot before it is proposed (propose_checked). That
+ * applies to requests that upload a message body in chunks, and to credential changes by frontends. */
 bool propose_needs_check(const struct proposer *p, const struct rpc_request *r);
-/* Whether apply takes that look again. A request that passes it then needs no proof that this node still leads. */
+/* Returns whether apply repeats the request's preliminary check. If so, a request that passes the check can be
+ * proposed without first confirming that this node is still the leader. */
 bool propose_is_checked_again(const struct proposer *p, const struct rpc_request *r);
-/* The `user` of such a request while there is no proof. It gets the request in place of any answer from the snapshot,
- * which may be out of date. */
+/* A callback that is stored in rpc_request.user while a request is checked without confirmed leadership. The
+ * snapshot may be out of date, so propose_checked calls `confirm` instead of answering the request from it. */
 struct propose_unconfirmed {
     void (*confirm)(struct propose_unconfirmed *u, struct rpc_request *r);
 };
-/* As propose_request, after that look. On a reader thread. */
+/* Checks the request against the snapshot `t`, and then proposes it as propose_request does. If the check fails or
+ * the request was already applied, answers it instead. A reader thread calls it. */
 void propose_checked(struct proposer *p, struct rpc_request *r, struct kv_txn *t);
-/* Where the account of a request refused with ERR_MOVED lives, for the reply's head; 0: not known. */
+/* Returns the shard to which the request's account has moved, for use as the hint in an ERR_MOVED reply. Returns 0
+ * if that shard is unknown. */
 uint64_t propose_moved_to(const struct node_common *n, const struct rpc_request *r, struct kv_txn *t);
 
-/* --- the node's own writes --- */
+/* --- Proposing the node's own writes --- */
 
 struct proposal_spec {
     struct shard_id shard;
     struct account_id account;
     enum method method;
-    const struct u128 *request_id; /* NULL = fresh */
+    /* The id by which retries are recognized. If it is NULL, a random id is generated. */
+    const struct u128 *request_id;
     struct slice op;
-    struct slice body;     /* must stay until done */
-    uint64_t staged_index; /* != 0: `body` is a chunk of it, and there is no op */
+    struct slice body; /* The message body. It must stay valid until `done` is called. */
+    /* If it is not 0, `body` is a chunk of the staged (partly uploaded) body with this index, and `op` is empty. */
+    uint64_t staged_index;
     uint64_t staged_offset;
-    uint32_t staged_raw_bytes; /* != 0: the chunk is a blob of so many octets */
-    bool raises_level;         /* of the cluster: all nodes were asked */
-    uint32_t remote_ms;        /* how long another node is waited for; 0: 10 s */
-    /* On the volume's thread, with the operation's status and result bytes. */
+    uint32_t staged_raw_bytes; /* If it is not 0, the chunk is compressed, and this is its uncompressed size. */
+    /* True if the write raises the cluster's feature level, which all nodes have agreed to. The level check is then
+     * skipped. */
+    bool raises_level;
+    uint32_t remote_ms; /* How long to wait if another node leads the shard. 0 selects 10 s. */
+    /* Called on the writer thread with the operation's status and encoded result. */
     void (*done)(void *user, enum err status, struct slice result);
     void *user;
 };
-/* To a shard that this node leads. Any thread. ERR_UNSUPPORTED: some node of the cluster does not know the operation.
- * ERR_NOMEM. */
+/* Proposes a write to a shard that this node leads. spec->done is called later only if this returns OK. Returns
+ * ERR_UNSUPPORTED if the cluster's feature level is too low for the operation, and ERR_NOMEM if memory is exhausted.
+ * Returns ERR_UNAVAILABLE while the node distrusts its clock, or runs on copied files whose UIDs have not been
+ * advanced yet. Any thread may call it. */
 MUST_CHECK enum err propose_own(struct proposer *p, const struct proposal_spec *spec);

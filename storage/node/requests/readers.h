@@ -1,5 +1,17 @@
-/* The reader threads: they answer read methods, and check writes that need a look at the state, over short snapshots of
- * the store. What they share (POP3's locks, logins, sessions and counts of frontends) is theirs alone. */
+/* This module runs the reader threads. They answer read requests from short-lived snapshots of the store, and check
+ * the writes that must be validated before they are proposed. The module also owns the in-memory tables that read
+ * methods use, such as POP3 locks, cached logins, sessions and the search cache.
+ *
+ * Guarantees: The chunks of an account's upload are checked in order of arrival. An account runs one search at a
+ * time, and searches never occupy all threads of a pool that has several. The module does not confirm leadership
+ * with other nodes, so linearizable reads must go through linear.h.
+ *
+ * Threads: Any thread may submit a request without blocking. The pb-reader threads share one queue of at most 8,192
+ * requests, and block on disk reads. A request that needs an archived attachment waits without occupying a thread.
+ *
+ * Failures: The module replies with every error itself: ERR_OVERLOAD if the queue is full, ERR_TIMEOUT if the
+ * deadline passed in the queue, and ERR_NOT_LEADER if leadership was lost. The in-memory tables are lost at a
+ * restart. */
 #pragma once
 
 #include "proto/rpc/server.h"
@@ -8,9 +20,11 @@
 
 struct readers;
 
-/* The facts are copied; their `holds` are the readers' own. */
+/* Starts `threads` reader threads. `own` is copied, and the copy's log_pins member is replaced by a table that the
+ * readers own. */
 MUST_CHECK enum err readers_open(const struct facts *own, struct proposer *p, uint32_t threads, struct readers **out);
-/* Answers what waits, and ends the threads. */
+/* Processes the requests that are still queued, joins the threads, and frees `r`, which may be NULL. */
 void readers_close(struct readers *r);
-/* Any thread. Answers ERR_OVERLOAD when the queue is full. */
+/* Takes ownership of the request, and queues it for a reader thread. Replies with ERR_OVERLOAD if the queue is full.
+ * Any thread may call it. */
 void readers_submit(struct readers *r, struct rpc_request *request);

@@ -1,5 +1,16 @@
-/* What arrives by RPC. Writes become proposals in the volume's inbox; reads go to the reader threads, as a rule after a
- * majority has confirmed that this node leads the shard. */
+/* This module admits and dispatches the RPC requests that a storage node receives. Writes become Raft proposals
+ * (propose.h). Reads go to the reader threads (readers.h), normally after this node has been confirmed as the
+ * shard's leader (linear.h).
+ *
+ * Guarantees: A request is dispatched only after its method, shard number, encoding and caller's rights have been
+ * checked.
+ *
+ * Threads: requests_take runs on the RPC server's threads, or on the caller's thread for a request from within the
+ * process. It does not wait for the request to be executed.
+ *
+ * Failures: A request that is not admitted is answered at once with the error. A shard that this node does not know
+ * yields ERR_NOT_LEADER in a cluster, because it may have been added recently and clients would take ERR_NOTFOUND to
+ * mean that the account does not exist. */
 #pragma once
 
 #include "storage/node/requests/audit.h"
@@ -9,7 +20,7 @@
 #include "storage/node/requests/propose.h"
 #include "storage/node/requests/readers.h"
 
-/* Takes over calls that a thread of jobs/ answers. It must not block. */
+/* A callback that takes ownership of a request which a background thread in jobs/ will answer. It must not block. */
 struct maintenance_calls {
     void *ctx;
     void (*take)(void *ctx, struct rpc_request *r);
@@ -26,7 +37,7 @@ struct requests {
     struct mx_mail *mx_mail;
     struct maintenance_calls relays;
     struct maintenance_calls balancer;
-    uint32_t *counts; /* atomic, by shard: writes, and reads about an account */
+    uint32_t *counts; /* Number of writes and account reads received, indexed by shard. Accessed atomically. */
 };
 
 struct requests_config {
@@ -35,19 +46,23 @@ struct requests_config {
     struct indexer *indexer;
     struct scrub *scrub;
     struct propose_events on;
-    struct maintenance_calls relays;   /* QUEUE_TAKE, which may wait for long, and QUEUE_RELAYS */
-    struct maintenance_calls balancer; /* LOAD_REPORT and BALANCE */
-    uint32_t readers;                  /* threads */
-    bool operators;                    /* struct callers has the meaning of both */
+    /* Receives QUEUE_TAKE requests, which may wait for a long time, and QUEUE_RELAYS requests. */
+    struct maintenance_calls relays;
+    struct maintenance_calls balancer; /* Receives LOAD_REPORT and BALANCE requests. */
+    uint32_t readers;                  /* Number of reader threads. */
+    bool operators;                    /* `operators` and `frontend_here` have the same meaning as in struct callers. */
     bool frontend_here;
     struct mx_config mx;
 };
 
-/* Starts the readers. When it fails, requests_stop and requests_close are still to be called. */
+/* Creates the components that handle requests, and starts the reader threads. Even if it fails, the caller must call
+ * requests_stop and requests_close. */
 MUST_CHECK enum err requests_open(struct requests *r, const struct requests_config *cfg);
-/* The RPC server's on_request; requests is a struct requests. */
+/* Takes ownership of an incoming request, and dispatches or refuses it. This is the RPC server's on_request
+ * callback, and `requests` points to a struct requests. */
 void requests_take(void *requests, struct rpc_request *r);
-/* No request comes any more: those that came are answered or handed on. The volume's thread still runs. */
+/* Answers or proposes all requests that are still queued, and stops the reader threads. No new requests may arrive,
+ * and the writer thread must still be running. */
 void requests_stop(struct requests *r);
-/* The volume's thread has ended, and no frame comes from other nodes. */
+/* Frees the remaining components. The writer thread must have ended, and no more frames may arrive from other nodes. */
 void requests_close(struct requests *r);

@@ -1,28 +1,39 @@
-/* A read transaction that shows one replica as it was at one moment, for hours, while the writer goes on changing it.
+/* This module provides a read transaction that shows one replica as it was at one moment, for hours if necessary,
+ * while the writer keeps changing it. A real read transaction of that length would keep LMDB from reusing any page.
+ * So the view uses short transactions, and overlays them with the old values of the rows that have changed since. A
+ * watch on the store reports those values (kv_checked_watch.h).
  *
- * A real read transaction of that length would keep LMDB from reusing any page. So the view uses short ones, and lays
- * over them the old values of the rows that have changed since, which a watch reports (kv_checked_watch.h). Its memory
- * grows with the changed rows, not with the replica. Rows of other replicas are shown as they are now.
+ * Guarantees: The replica's rows never appear to change, but rows of other replicas are shown in their current
+ * state. Memory use grows with the changed rows and not with the size of the replica, and is limited to bytes_max.
  *
- * One thread uses a view, and a store has one view at a time. */
+ * Threads: Only one thread may use a view, and a store can have only one view at a time. The writer thread only
+ * appends old values under a mutex, and never waits for the view's reads.
+ *
+ * Failures: If the old values exceed bytes_max, the view becomes unusable and must be closed. The writer is not
+ * affected. */
 #pragma once
 
 #include "proto/base/kv.h"
 
 struct frozen_view;
 
-/* `kv` is a checked store. The old values may take bytes_max. The view begins suspended. ERR_NOMEM. */
+/* Opens a view of `replica` in the kv_checked store `kv`. The old row values may use up to bytes_max of memory. The
+ * view starts suspended, so call frozen_view_resume before reading. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err frozen_view_open(struct kv *kv, uint32_t replica, size_t bytes_max, struct frozen_view **out);
-/* The view's cursors must be closed. Takes NULL. */
+/* Closes the view, which may be NULL. All its cursors must have been closed. */
 void frozen_view_close(struct frozen_view *f);
 
-/* The transaction may be read while the view is not suspended. The caller does not end it. */
+/* Returns the view's transaction, which may be read only while the view is not suspended. The caller must not commit
+ * or abort it. */
 struct kv_txn *frozen_view_txn(struct frozen_view *f);
-/* Ends the real transaction, which invalidates all slices. Cursors keep their places. */
+/* Ends the underlying LMDB transaction, which invalidates all slices that were read through the view. Cursors keep
+ * their positions. */
 void frozen_view_suspend(struct frozen_view *f);
-/* Begins another real transaction. ERR_LOCKED, only before the first success: the writer is still in the transaction
- * that was open at frozen_view_open, so try again. ERR_LIMIT: the old values need more than bytes_max, and the view is
- * useless. Errors of kv_begin. */
+/* Begins a new underlying LMDB transaction. Returns ERR_LOCKED if the writer is still in the transaction that was
+ * open at frozen_view_open. That happens only before the first success, and the caller should retry. Returns
+ * ERR_LIMIT if the old values need more than bytes_max, which makes the view unusable. Other errors are ERR_NOMEM
+ * and those of kv_begin. */
 MUST_CHECK enum err frozen_view_resume(struct frozen_view *f);
-/* Whether a read has met a row with a wrong checksum. The store has then noted that row for repair. */
+/* Returns whether a read through the view has found a row with a wrong checksum. The store has then already recorded
+ * that row for repair. */
 bool frozen_view_met_damage(const struct frozen_view *f);

@@ -1,5 +1,13 @@
-/* The first reported value of each key, sorted for an overlay (storage/kv/overlay.h). The writer's thread reports rows
- * by appending them to a buffer, and the reader's thread sorts them in. */
+/* This module collects the values that rows had before the writer changed them, and keeps them sorted for use in an
+ * overlay (storage/kv/overlay.h). frozen_view.h uses it to show a replica's earlier state.
+ *
+ * Guarantees: Only the first value reported for each key is kept. Memory use is limited to about bytes_max.
+ *
+ * Threads: The writer thread reports rows by appending them to a buffer under a mutex. One reading thread merges
+ * that buffer into the sorted array outside the mutex.
+ *
+ * Failures: Reporting never fails for the writer. If a row cannot be stored, old_rows_collect returns the error, and
+ * the collection is incomplete and must be discarded. */
 #pragma once
 
 #include <pthread.h>
@@ -10,18 +18,21 @@
 
 struct old_rows {
     pthread_mutex_t lock;
-    struct buf reported; /* With the lock: records that are not sorted in yet. */
-    enum err failure;    /* With the lock: why a record is missing. */
+    struct buf reported; /* The rows that have not been merged into `sorted` yet. Protected by `lock`. */
+    enum err failure;    /* The error that caused a reported row to be lost, or OK. Protected by `lock`. */
 
     size_t bytes_left;
-    struct arena kept; /* The keys and values of `sorted`. */
-    struct buf sorted; /* struct overlay_change */
+    struct arena kept; /* Holds the keys and values to which `sorted` points. */
+    struct buf sorted; /* An array of struct overlay_change, sorted by key. */
 };
 
-/* The rows may take bytes_max, of which a quarter is for rows that are not sorted in yet. */
+/* Initializes an empty collection that may use bytes_max of memory. A quarter of that is for rows that have not been
+ * merged yet. */
 void old_rows_init(struct old_rows *o, size_t bytes_max);
 void old_rows_fini(struct old_rows *o);
-/* As kv_watch.before_write. ctx is the struct old_rows. */
+/* Records the value of the row `key` before the writer changes it. `old` is NULL if the row did not exist. This is a
+ * kv_watch.before_write callback, and `ctx` points to the struct old_rows. */
 void old_rows_report(void *ctx, struct slice key, const struct slice *old);
-/* Sorts in all rows that were reported so far, and points `out` at the result. ERR_LIMIT, ERR_NOMEM. */
+/* Merges all rows reported so far into the sorted array, and points `out` at that array. Returns ERR_LIMIT if the
+ * rows exceed bytes_max, and ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err old_rows_collect(struct old_rows *o, struct overlay *out);

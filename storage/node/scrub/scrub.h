@@ -1,10 +1,16 @@
-/* The scrub: a thread that reads and checks all replicas of the node, slowly, so that damage is found before somebody
- * needs the data. The volume repairs what it finds (replication/volume_health.h).
+/* This module runs the scrub, a thread that slowly reads and verifies all replicas on the node, so that damage is
+ * found before the data is needed. The volume repairs what the scrub finds (replication/volume_health.h). The module
+ * also owns the node's online consistency check (shard_check.h).
  *
- * A pass takes the replicas in the order of their shards. After a restart it goes on at its saved position. The
- * volume forgets its damage at a restart, so the replicas that were damaged then are read first.
+ * Guarantees: A pass reads the replicas in shard order, at a limited rate. Its position is saved about every 10 s,
+ * and never moves past damage whose repair is still in progress.
  *
- * The scrub also owns the node's online check (shard_check.h). */
+ * Threads: The pb-scrub thread runs at low priority. Any thread may start or abort a pass, or query the state, under
+ * a mutex.
+ *
+ * Failures: After a restart, a pass continues at its saved position. The volume forgets known damage at a restart,
+ * so replicas that were damaged before it are read first. If a replica cannot be read to its end, or makes no
+ * progress for a minute, the rest of it is skipped and the pass counts as incomplete. */
 #pragma once
 
 #include "storage/node/local/node_common.h"
@@ -15,23 +21,27 @@
 struct node_config;
 struct scrub;
 
-/* Reads `node.scrub`. One that is missing or damaged is begun anew. */
+/* Creates the scrub, and loads its state from `node.scrub`. If the file is missing, the first pass is due after one
+ * interval. If it is damaged, a pass begins as soon as the thread starts. */
 MUST_CHECK enum err scrub_new(const struct node_common *n, const struct node_config *cfg, struct scrub **out);
-/* The volume's thread runs from before scrub_start until after scrub_stop. The last two take NULL. */
+/* Starts the threads of the scrub and the online check. The writer thread must be running until scrub_stop has
+ * returned. */
 MUST_CHECK enum err scrub_start(struct scrub *s);
+/* Stops both threads, and saves the scrub's position. `s` may be NULL, here and in scrub_free. */
 void scrub_stop(struct scrub *s);
 void scrub_free(struct scrub *s);
 
-/* --- any thread --- */
+/* --- Any thread may call the following functions. --- */
 
-/* Begins a pass, in place of one that is under way. */
+/* Starts a new pass from the first replica, abandoning any pass that is in progress. */
 void scrub_pass_begin(struct scrub *s);
-/* Gives up the pass that is under way. The next one is due an interval later. */
+/* Aborts the pass that is in progress, if there is one. The next pass is then due one interval later. */
 void scrub_pass_abort(struct scrub *s);
-/* *out_next_ms: when the next pass is due; 0: never. */
+/* Returns a copy of the scrub's state. Sets *out_next_ms to the Unix time at which the next pass is due, or to 0 if
+ * passes are only started by an operator. */
 struct scrub_state scrub_state(struct scrub *s, uint64_t *out_next_ms);
-/* The rate for the present size of the store. */
+/* Returns the scrub's read rate for the current size of the store. */
 struct scrub_rate scrub_rate(const struct scrub *s);
 struct shard_check *scrub_shard_check(const struct scrub *s);
-/* Whether the replica was damaged when the node last ran, and has not been read again since. */
+/* Returns whether the replica of `shard` was damaged when the node last ran, and has not been read again since. */
 bool scrub_was_damaged(struct scrub *s, struct shard_id shard);

@@ -1,4 +1,5 @@
-/* What the scrub keeps over a restart, and the text of `node.scrub` that holds it. Pure.
+/* This module defines the state that the scrub keeps across restarts, and encodes it as the text of the file
+ * `node.scrub`:
  *
  *     pillarbox-scrub 1
  *     since COMPLETE_MS SINCE_MS
@@ -6,14 +7,20 @@
  *     pass STARTED_MS SHARD BYTES FOUND SKIPPED
  *     damaged SHARD
  *
- * The last line comes once for each such shard. Times are Unix milliseconds.
- *
- * The position within a replica has a file of its own, `node.scrub.position`, because older programs refuse a
- * `node.scrub` with further lines. It applies only while `node.scrub` names the same pass and shard.
+ * There is one `damaged` line for each shard whose replica is damaged. Times are Unix milliseconds. The position
+ * within a replica is stored in a separate file, `node.scrub.position`, because older programs refuse a `node.scrub`
+ * with additional lines. The position is valid only while `node.scrub` names the same pass and shard.
  *
  *     pillarbox-scrub-position 1
  *     replica STARTED_MS SHARD BYTES FOUND
- *     KEY_IN_HEX */
+ *     KEY_IN_HEX
+ *
+ * Guarantees: Decoding checks the format number, the syntax of every line and the range of shard numbers. The files
+ * have no checksum.
+ *
+ * Threads: The functions do no I/O, keep no state and take no locks.
+ *
+ * Failures: Decoding returns ERR_CORRUPT for malformed text. Encoding fails only if the buffer cannot grow. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -22,26 +29,32 @@
 
 #define SCRUB_FILE_BYTES_MAX ((size_t)(SHARDS_MAX + 1) * 16 + 1024)
 
-/* One reading of all replicas. */
+/* The statistics of one scrub pass, which reads all replicas once. */
 struct scrub_pass {
-    uint64_t started_ms; /* 0: there is no such pass */
+    uint64_t started_ms; /* When the pass began. 0 means that there is no such pass. */
     uint64_t ended_ms;
     uint64_t bytes;
-    uint64_t found; /* damaged rows and bodies, and states that are not what was written */
+    /* Number of damaged rows and bodies found, plus replicas whose state differs from what was written or could not
+     * be read. */
+    uint64_t found;
 };
 
 struct scrub_state {
-    uint64_t complete_ms; /* the end of the last pass that skipped nothing, or else the first start with a scrub */
-    uint64_t since_ms;    /* the interval to the next pass counts from here */
+    /* When the last pass that skipped nothing ended. Before the first such pass, when the node first started with a
+     * scrub. */
+    uint64_t complete_ms;
+    uint64_t since_ms; /* The time from which the interval until the next pass is measured. */
     struct scrub_pass last;
-    struct scrub_pass pass; /* is under way, */
-    struct shard_id shard;  /* and has read the replicas before this one, */
-    bool skipped;           /* but not each to its end */
+    struct scrub_pass pass; /* The pass that is in progress. */
+    struct shard_id shard;  /* The shard that the current pass is reading. It has finished all lower shards. */
+    bool skipped;           /* True if the current pass could not read some replica to its end. */
 };
 
-/* `damaged` has SHARDS_MAX + 1 elements in both. */
+/* Appends the text of `node.scrub` to `out`. `damaged` is indexed by shard, and has SHARDS_MAX + 1 elements. */
 MUST_CHECK enum err scrub_file_encode(const struct scrub_state *state, const bool *damaged, struct buf *out);
-/* ERR_CORRUPT: `out` is untouched, but some of `out_damaged` may be set. */
+/* Parses the text of `node.scrub`, and sets out_damaged[shard] for each damaged shard. That array has SHARDS_MAX + 1
+ * elements. Returns ERR_CORRUPT if the text is malformed. `out` is then unchanged, but some elements of out_damaged
+ * may have been set. */
 MUST_CHECK enum err scrub_file_decode(struct slice text, struct scrub_state *out, bool *out_damaged);
 
 /* How far the pass that began at started_ms has read the replica of `shard`. */
@@ -50,10 +63,11 @@ struct scrub_position {
     struct shard_id shard;
     uint64_t bytes;
     uint64_t found;
-    size_t key_n; /* 0: there is no position */
+    size_t key_n; /* Length of `key`. 0 means that no position is stored. */
     uint8_t key[KV_KEY_BYTES_MAX];
 };
 
 MUST_CHECK enum err scrub_position_encode(const struct scrub_position *position, struct buf *out);
-/* ERR_CORRUPT. */
+/* Parses the text of `node.scrub.position`. Returns ERR_CORRUPT, and leaves `out` unchanged, if the text is
+ * malformed. */
 MUST_CHECK enum err scrub_position_decode(struct slice text, struct scrub_position *out);

@@ -1,5 +1,14 @@
-/* The online check (`ctl shard check`): a thread that runs storage_check on a frozen view of one replica, at a bounded
- * rate, while the replica serves. A node runs one check at a time, and remembers the last one until it stops. */
+/* This module runs the online consistency check (`ctl shard check`). A thread runs storage_check on an unchanging
+ * view of one replica (frozen_view.h), at a limited rate, while the replica keeps serving.
+ *
+ * Guarantees: A node runs one check at a time. The check changes no data, and ends each LMDB read transaction after
+ * about 50 ms or 1 MiB. The first 100 findings are logged and kept for the status.
+ *
+ * Threads: The pb-check thread runs at low priority. Any thread may begin, cancel or query a check, under a mutex.
+ *
+ * Failures: A check ends without a verdict if it is cancelled, if the replica is replaced, if it meets a damaged
+ * row, or if the old values of changed rows exceed 256 MiB. The status then gives the reason. Only the last check's
+ * result is kept, and it is lost when the node stops. */
 #pragma once
 
 #include "proto/base/arena.h"
@@ -9,17 +18,20 @@
 struct shard_check;
 
 MUST_CHECK enum err shard_check_new(const struct node_common *n, struct shard_check **out);
-/* The volume's thread runs from before shard_check_start until after shard_check_stop. The last two take NULL. */
+/* Starts the thread that runs checks. The writer thread must be running until shard_check_stop has returned. */
 MUST_CHECK enum err shard_check_start(struct shard_check *c);
+/* Cancels any running check, and joins the thread. `c` may be NULL, here and in shard_check_free. */
 void shard_check_stop(struct shard_check *c);
 void shard_check_free(struct shard_check *c);
 
-/* --- any thread --- */
+/* --- Any thread may call the following functions. --- */
 
-/* Begins a check, unless one of this shard is running. bytes_per_s 0: the default rate. ERR_NOTFOUND: the node has no
- * such replica. ERR_LOCKED: another shard is being checked. */
+/* Starts a check of `shard`, or returns OK if one is already running for it. If bytes_per_s is 0, the default rate
+ * is used. Returns ERR_NOTFOUND if this node has no replica of the shard, and ERR_LOCKED if another shard is being
+ * checked. */
 MUST_CHECK enum err shard_check_begin(struct shard_check *c, struct shard_id shard, uint64_t bytes_per_s);
-/* Ends the running check soon, if it is that of this shard. */
+/* Asks the running check to stop if it is checking `shard`. Does not wait for the check to end. */
 void shard_check_cancel(struct shard_check *c, struct shard_id shard);
-/* Describes the running or the last check, in the arena. *out is untouched if there was none. */
+/* Sets *out to the status of the running check, or else of the last one, allocating from `arena`. Leaves *out
+ * unchanged if there has been no check. */
 MUST_CHECK enum err shard_check_status(struct shard_check *c, struct arena *arena, Pb__ShardCheck **out);
