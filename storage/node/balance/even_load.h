@@ -1,9 +1,17 @@
-/* Relieves nodes that get far more requests than the mean. Such a node hands a busy shard over, and gets a quiet one
- * back, directly or along a chain of nodes. So all nodes lead as many shards as before, and nothing has to move back
- * when the load is gone. */
+/* This step of the planner relieves nodes that receive far more requests than the mean. Such a node gives up the
+ * leadership of a busy shard and receives a quiet one in exchange, either directly or along a chain of nodes.
+ *
+ * Guarantees: Every node leads as many shards as before, so nothing has to move back when the load ends. A node must
+ * be overloaded for more than a minute before anything moves, and a shard moves for load at most once per hour.
+ *
+ * Threads: The function only changes the model and the nodes' overload timers, and runs on the planner's thread.
+ *
+ * Failures: It fails only if the model's arena is exhausted. An overload that no exchange can reduce is recorded as
+ * an obstacle for the operator. */
 #pragma once
 
 #include "storage/node/balance/model.h"
 
-/* The model is complete, and has its leaders. ERR_NOMEM. */
+/* Plans leadership exchanges for overloaded nodes. m->complete must be true, and the model's leaders must have been
+ * assigned. Returns ERR_NOMEM if the arena is exhausted. */
 MUST_CHECK enum err even_load(struct model *m);

@@ -1,10 +1,18 @@
-/* Evens out the replicas: by fill, and by count as far as that does no harm to the fill.
+/* This step of the planner moves replicas so that all disks are equally full. It also equalizes the number of
+ * replicas per node, as far as that does not make disk usage less even.
  *
- * It comes to rest. A move for fill lowers the sum of all model_cost. A move for count does not raise that sum, and
- * lowers the differences of the counts. It stays at rest, because starting takes a larger difference than going on. */
+ * Guarantees: Balancing converges. A move for disk usage lowers the sum of model_cost over all nodes, and a move for
+ * replica counts reduces their differences without raising that sum. Balancing does not oscillate, because it takes
+ * a larger imbalance to start than to continue.
+ *
+ * Threads: The function only changes the model, and runs on the planner's thread.
+ *
+ * Failures: It fails only if the model's arena is exhausted. A large imbalance that cannot be removed is recorded as
+ * an obstacle for the operator. */
 #pragma once
 
 #include "storage/node/balance/model.h"
 
-/* The model is complete. *io_active: the round before has not come to rest. ERR_NOMEM. */
+/* Plans replica moves that even out disk usage and replica counts. m->complete must be true. *io_active carries over
+ * between rounds, and is true while balancing is in progress. Returns ERR_NOMEM if the arena is exhausted. */
 MUST_CHECK enum err even_replicas(struct model *m, bool *io_active);

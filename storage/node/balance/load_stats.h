@@ -1,16 +1,26 @@
-/* The load statistics that a node sends to the leader of the directory (ReadLoadReport), and when it sends them. */
+/* This module builds the load statistics that a node sends to the directory's leader (ReadLoadReport), and decides
+ * when they are due.
+ *
+ * Guarantees: A change in a shard's leader, term or members is due at once. A large change in size is due after 2 s,
+ * a small change after LOAD_STATS_WINDOW_MS, and an unchanged report after two minutes.
+ *
+ * Threads: The functions do no I/O, keep no state and take no locks.
+ *
+ * Failures: load_stats_shard returns NULL if the arena is exhausted. Nothing else can fail. */
 #pragma once
 
 #include "proto/base/arena.h"
 #include "proto/schema/placement.pb-c.h"
 #include "replication/volume.h"
 
-/* Requests are counted for this long. Statistics that have hardly changed are sent again after the same time. */
+/* The window over which requests are counted. It is also the interval at which statistics that have changed only
+ * slightly are sent. */
 #define LOAD_STATS_WINDOW_MS 20000
 
-/* Of a shard that this node leads; `requests` as in ShardLoad. In the arena; NULL without memory. */
+/* Builds the statistics of a shard that this node leads, allocating from the arena `a`. `requests` is encoded as in
+ * ShardLoad: requests per minute plus 1, or 0 if unknown. Returns NULL if the arena is exhausted. */
 Pb__ShardLoad *load_stats_shard(struct arena *a, struct shard_id shard, const struct volume_status *st, uint64_t bytes,
                                 uint32_t requests);
-/* Whether `fresh` is worth sending, elapsed_ms after `sent` went to the same leader. Both list their shards in the same
- * order. */
+/* Returns whether the report `fresh` should be sent, given that the report `sent` went to the same leader elapsed_ms
+ * ago. Both reports must list their shards in the same order. */
 bool load_stats_is_due(const Pb__ReadLoadReport *sent, const Pb__ReadLoadReport *fresh, uint64_t elapsed_ms);

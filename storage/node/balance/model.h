@@ -1,62 +1,83 @@
-/* The cluster as one round of the planner sees it: as it will be when all plans are carried out. The planner changes
- * it move by move. A move that may begin now also changes the row of its shard; the others wait, and a later round
- * finds them again. All of it lies in the arena of the round. */
+/* This module holds the planner's model of the cluster for one round. The model shows the cluster as it will be once
+ * all current plans have been carried out, and the planner's steps change it one move at a time. A move that may
+ * begin now also changes its shard's row, which is the plan that is stored in the directory (ShardPlan). Any other
+ * move waits, and a later round finds it again.
+ *
+ * Guarantees: A round records at most MODEL_MOVES_MAX moves and changes at most MODEL_ROWS_MAX rows. The whole model
+ * is allocated in the round's arena, and changing it does not affect the cluster until the rows are proposed.
+ *
+ * Threads: The model has no lock, does no I/O, and is used by one thread at a time.
+ *
+ * Failures: Only model_build can fail, when the arena is exhausted. Problems that prevent balancing are recorded as
+ * obstacles for the operator. */
 #pragma once
 
 #include "storage/node/balance/loads.h"
 #include "proto/base/arena.h"
 
-#define MODEL_MOVES_MAX 1024                 /* of replicas, in a round */
-#define MODEL_ROWS_MAX 1024                  /* changed in a round */
-#define MODEL_OBSTACLES_MAX 16               /* further ones are not told */
-#define MODEL_SMALL_BYTES (16.0 * (1 << 20)) /* shards up to this size move in bulk */
-#define MODEL_COPIES_MAX 2                   /* of larger ones, that a node sends or receives at a time */
+#define MODEL_MOVES_MAX 1024 /* Maximum number of replica moves in one round. */
+#define MODEL_ROWS_MAX 1024  /* Maximum number of shard plans that one round may change. */
+/* Maximum number of obstacles that one round reports. Further ones are dropped. */
+#define MODEL_OBSTACLES_MAX 16
+/* A shard up to this size counts as small. Many small shards may be copied to a node at the same time. */
+#define MODEL_SMALL_BYTES (16.0 * (1 << 20))
+#define MODEL_COPIES_MAX 2 /* Maximum number of large shards that one node sends or receives at a time. */
 
 struct model_input {
-    struct placement_table table; /* with plans. Of a node's state `up` and `ailing` count */
-    uint32_t n_shards;            /* the directory included */
-    uint32_t directory_replicas;  /* 0: DIR_DIRECTORY_REPLICAS_MAX */
-    bool stopped;
-    bool alone;      /* the only node cannot be joined by others, so its shards need no plans */
-    uint64_t now_ms; /* monotonic, not 0 */
+    /* The cluster's tables, including the plans. Of the nodes' health fields, only `up` and `ailing` are used. */
+    struct placement_table table;
+    uint32_t n_shards; /* Number of shards, including the directory. */
+    /* Number of replicas that the directory should have. 0 selects DIR_DIRECTORY_REPLICAS_MAX. */
+    uint32_t directory_replicas;
+    bool stopped; /* True if balancing is stopped, so that only repairs are planned. */
+    /* True if this is the only node and no other node can join it, so that its shards need no plans. */
+    bool alone;
+    uint64_t now_ms; /* The current monotonic time. It must not be 0. */
     uint64_t wall_ms;
 };
 
 struct model_node;
 struct model_shard;
 
-/* One of the places of a shard. */
+/* A slot for one replica of a shard. */
 struct model_replica {
-    uint64_t id;             /* 0: the place is free */
-    struct model_node *node; /* NULL also when the node was removed */
+    uint64_t id; /* The id of the node that holds the replica, or 0 if the slot is free. */
+    /* The node that holds the replica. NULL if the slot is free or the node was removed. */
+    struct model_node *node;
     struct model_shard *shard;
-    struct model_replica *next; /* on the same node; the directory is in no such list */
+    /* The next replica on the same node. The directory's replicas are not in these lists. */
+    struct model_replica *next;
     struct model_replica **link;
 };
 
 struct model_node {
     const struct placement_node *at;
-    struct node_load *load; /* NULL: it has not reported */
-    bool takes;             /* it is neither draining nor away */
-    bool ready;             /* it is up and has reported */
+    struct node_load *load; /* The node's statistics, or NULL if it has not reported. */
+    /* True if the node may receive replicas, because it is neither draining nor away (down for a long time). */
+    bool takes;
+    bool ready; /* True if the node is up and has reported its statistics. */
     double capacity;
-    double share; /* of the replicas, where bytes do not matter; 1 for the usual disk */
+    /* The node's relative share of replicas when they are balanced by count. It is 1 for a disk of the median size. */
+    double share;
     double bytes;
-    double room;    /* above the reserve, less what is on its way */
-    uint32_t count; /* of account shards */
-    uint32_t small; /* of those */
+    double room;    /* Free bytes beyond the reserve, minus the copies that are on their way to the node. */
+    uint32_t count; /* Number of account shards with a replica on the node. */
+    uint32_t small; /* Number of the node's account shards that are at most MODEL_SMALL_BYTES in size. */
     struct model_replica *replicas;
-    uint32_t copies;   /* of large shards, under way */
-    double bulk_bytes; /* of small shards, on their way here */
-    uint32_t filling;  /* replicas that splits are filling; counted only while new shards are placed */
-    /* By the rows, from model_leaders_count on: */
+    uint32_t copies;   /* Number of large shards that the node is currently sending or receiving. */
+    double bulk_bytes; /* Total size of the small shards that are being copied to the node. */
+    /* Number of the node's replicas that shard splits are filling. It is counted only while new shards are placed. */
+    uint32_t filling;
+    /* The remaining fields describe the shards that the plans make this node lead. model_leaders_count sets them. */
     struct model_shard *led;
-    uint32_t weight; /* MODEL_LEADER_WEIGHT for each account shard, and 1 for the directory */
-    double recent;   /* requests a second */
+    /* Leadership weight: MODEL_LEADER_WEIGHT for each account shard that the node leads, plus 1 for the directory. */
+    uint32_t weight;
+    double recent; /* Recent requests per second to the shards that the node leads. */
     double average;
 };
 
-/* So account shards are spread exactly, and the directory's leader is among the nodes that have fewer. */
+/* The leadership weight of an account shard, where the directory weighs 1. Account shards are therefore spread
+ * exactly evenly, and the directory's leader is one of the nodes that lead fewer of them. */
 #define MODEL_LEADER_WEIGHT 2
 
 struct model_shard {
@@ -64,19 +85,21 @@ struct model_shard {
     const struct shard_load *load;
     const struct node_table_pin *pin;
     double bytes;
-    uint32_t target; /* replicas */
+    uint32_t target; /* Number of replicas that the shard should have. */
     uint32_t n;
     struct model_replica places[DIR_REPLICAS_MAX];
-    struct node_table_plan row; /* n 0: the shard has no plan, and was not reported either */
-    bool changed;               /* the row */
-    bool grown;                 /* the row is new, or has more nodes */
-    bool moving;                /* the group is not yet as the row says */
-    bool waits;                 /* `places` is ahead of the row */
-    bool whole;                 /* it has all its places, on nodes where they can stay */
-    /* From model_leaders_count on: */
+    /* The shard's plan. row.n is 0 if the shard has no plan and no leader has reported on it. */
+    struct node_table_plan row;
+    bool changed; /* True if this round has changed the plan in `row`. */
+    bool grown;   /* True if the shard's plan is new, or names more nodes than before. */
+    bool moving;  /* True if the shard's Raft group does not match its plan yet. */
+    bool waits;   /* True if `places` includes a move that has to wait, and is therefore not in the plan yet. */
+    bool whole;   /* True if the shard has all its replicas, and all are on nodes where they can stay. */
+    /* The remaining fields are set by model_leaders_count. */
     struct model_node *leader;
     struct model_shard *next_led;
-    struct model_node *electable[DIR_REPLICAS_MAX]; /* ascending by id; none if the leader is pinned */
+    /* The nodes that may lead the shard, in ascending order of id. Empty if the leader is pinned. */
+    struct model_node *electable[DIR_REPLICAS_MAX];
     uint32_t n_electable;
 };
 
@@ -84,20 +107,22 @@ struct model {
     const struct model_input *in;
     struct arena *arena;
     size_t n_nodes;
-    struct model_node *nodes; /* as in the table */
+    struct model_node *nodes; /* The nodes, in the same order as in the input's table. */
     struct model_shard *shards;
     struct node_table_standbys standbys;
     size_t n_eligible;
-    struct model_node **eligible; /* the nodes that take replicas */
+    struct model_node **eligible; /* The nodes that may receive replicas. */
     double mean_fill;
-    bool complete; /* all nodes that take replicas are ready, and all shards were reported */
-    bool copying;  /* some move is under way among nodes that are ready */
-    /* What the round has found: */
+    /* True if every node that may receive replicas is up and has reported, and every shard has a plan and a known
+     * size. */
+    bool complete;
+    bool copying; /* True if some replica is being copied to a node that is up and has reported. */
+    /* The remaining fields hold the results of the round. */
     size_t n_changed;
-    bool evens; /* some row has changed only to even the cluster out */
-    bool waits; /* some move does */
+    bool evens; /* True if some plan was changed only to balance the cluster, rather than to repair it. */
+    bool waits; /* True if some move has to wait for a later round. */
     size_t n_moves;
-    Pb__BalanceMove *moves; /* of replicas */
+    Pb__BalanceMove *moves; /* The replica moves that this round has found. */
     size_t n_obstacles;
     Pb__BalanceObstacle obstacles[MODEL_OBSTACLES_MAX];
 };
@@ -112,45 +137,56 @@ static inline double model_max(double a, double b)
     return a > b ? a : b;
 }
 
-/* 0 for NULL. */
+/* Returns the node's id, or 0 if `n` is NULL. */
 static inline uint64_t model_id(const struct model_node *n)
 {
     return n == NULL ? 0 : n->at->id.v;
 }
 
-/* A shard without a plan gets one that names the members of its group. `extra` empty shards follow the cluster's.
- * ERR_NOMEM. */
+/* Builds the model from the tables and the load statistics. A shard without a plan gets one that names the current
+ * members of its Raft group. `extra` empty shards are added after the existing ones. Returns ERR_NOMEM if the arena
+ * is exhausted. */
 MUST_CHECK enum err model_build(struct model *m, const struct model_input *in, struct loads *loads, uint32_t extra,
                                 struct arena *a);
 
-/* NULL: it was removed. */
+/* Returns the node with this id, or NULL if it was removed from the cluster. */
 struct model_node *model_node(const struct model *m, uint64_t id);
-/* NULL: the shard has no place there. With id 0: a free place. */
+/* Returns the shard's replica slot on the node `id`, or NULL if it has none there. With id 0, returns a free slot. */
 struct model_replica *model_place(struct model_shard *s, uint64_t id);
-/* Whether the node has the shard's data, as far as was reported. */
+/* Returns whether the node `id` has the shard's data, according to the latest report. */
 bool model_holds(const struct model_shard *s, uint64_t id);
 bool model_is_pinned(const struct model_replica *r);
-/* Of a node with the shard's other replicas, `leaving` left out. */
+/* Returns how likely the node `n` is to fail together with the shard's replicas other than `leaving`, as the sum of
+ * placement_overlap. */
 size_t model_overlap(const struct model_shard *s, const struct model_replica *leaving, const struct model_node *n);
 bool model_has_room(const struct model_node *n, const struct model_shard *s);
-/* Whether a copy of the shard could begin now. */
+/* Returns whether the limits on concurrent copies allow a copy of the shard to the node `to` to begin now. */
 bool model_may_start(const struct model *m, const struct model_shard *s, const struct model_node *to);
-/* By how much a node's fill may differ from the mean. */
+/* Returns how far the node's disk usage may differ from the mean before it counts as unbalanced, as a fraction of
+ * its capacity. */
 double model_tolerance(const struct model *m, const struct model_node *n);
-/* What it costs that the node, with `more` bytes, is further from the mean than this fraction of its tolerance. */
+/* Returns the imbalance cost of the node if it held `more` additional bytes. The cost is 0 while its disk usage is
+ * within `part` times its tolerance of the mean, and grows quadratically beyond that. */
 double model_cost(const struct model *m, const struct model_node *n, double more, double part);
-/* Between 0 and 1, always the same: it decides among equals, so that shards do not all share the same nodes. */
+/* Returns a deterministic pseudo-random number between 0 and 1 for this shard and node. It breaks ties, so that
+ * shards do not all end up on the same nodes. */
 double model_draw(const struct model_shard *s, const struct model_node *n);
 
-/* Gives a place to a node, and records nothing. NULL frees it. */
+/* Assigns the replica slot `r` to the node `to`, or frees it if `to` is NULL. It records no move and changes no
+ * plan. */
 void model_put(struct model_replica *r, struct model_node *to);
-/* The same as a move. There are fewer than MODEL_MOVES_MAX so far. */
+/* Moves the replica slot `r` to the node `to`, or frees it if `to` is NULL, and records the move. The shard's plan
+ * changes only if the move may begin now. The round must have fewer than MODEL_MOVES_MAX moves so far. */
 void model_move(struct model *m, struct model_replica *r, struct model_node *to, Pb__MoveReason reason);
-/* Records that the shard's row changes. False: it must not, since the round has changed enough rows. */
+/* Marks the shard's plan as changed. Returns false if the round has already changed MODEL_ROWS_MAX other plans, in
+ * which case the caller must leave the plan unchanged. */
 bool model_change(struct model *m, struct model_shard *s);
+/* Records a problem to show to the operator, unless the same kind is already recorded for `node`. */
 void model_obstacle(struct model *m, Pb__Obstacle what, uint64_t node, uint32_t shard);
 
-/* When the rows have their nodes: finds who may lead each shard, and what each node leads. */
+/* Determines which nodes may lead each shard, and which shards each node leads. Call it after the plans' nodes have
+ * been chosen. */
 void model_leaders_count(struct model *m);
-/* Sets the leader of a shard whose row may change; NULL: none. */
+/* Sets the shard's planned leader to the node `to`, or to none if `to` is NULL. The caller must be allowed to change
+ * the shard's plan (model_change). */
 void model_lead(struct model_shard *s, struct model_node *to);

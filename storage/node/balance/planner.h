@@ -1,5 +1,15 @@
-/* Decides where shards lie and who leads them (README.md). Pure: load statistics, tables and the time go in, and rows
- * come out. One thread at a time. */
+/* This module is the planner, which decides which nodes hold each shard and which node leads it (README.md). Its
+ * input is the load statistics, the cluster's tables and the time. Its output is a set of changed shard plans, which
+ * the caller proposes to the directory.
+ *
+ * Guarantees: The planner changes nothing in the cluster itself. Repairs are planned before balancing, and also
+ * while balancing is stopped. Replicas are balanced only when all nodes that can receive them, and all shards, have
+ * reported.
+ *
+ * Threads: The planner does no I/O and has no lock, so only one thread at a time may call it.
+ *
+ * Failures: A round fails only with ERR_NOMEM, and can simply be repeated. The planner's state is kept in memory,
+ * and a new leader of the directory rebuilds it from the stored plans and new reports. */
 #pragma once
 
 #include "storage/directory/growth.h"
@@ -7,18 +17,22 @@
 
 struct planner;
 
-/* A planner lasts as long as its node leads the directory in one term. ERR_NOMEM. */
+/* Creates a planner, which is valid for as long as its node leads the directory in one term. Returns ERR_NOMEM if
+ * memory is exhausted. */
 MUST_CHECK enum err planner_new(struct planner **out);
 void planner_free(struct planner *p);
-/* Errors of loads_take. */
+/* Stores a node's load report. Returns ERR_INVAL if the report is invalid, and ERR_LIMIT if too many nodes have
+ * reported. */
 MUST_CHECK enum err planner_take_stats(struct planner *p, const Pb__ReadLoadReport *load_stats);
-/* What was reported of a shard. */
+/* Returns the latest reported statistics of `shard`. */
 const struct shard_load *planner_shard(const struct planner *p, struct shard_id shard);
-/* The table has at least one node. It has the change of the round before, or that has failed. The round is valid until
- * the next call. ERR_NOMEM. */
+/* Runs one round of planning, and returns its result in *out, which is valid until the next call. in->table must
+ * contain at least one node. It must also include the previous round's change, unless proposing that change failed.
+ * Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err planner_run(struct planner *p, const struct model_input *in, const struct round **out);
-/* Nodes and leaders for n_new shards, after the n_founding in `io` that have theirs but are not in the table yet. A
- * shard gets too few nodes, or none, if too few are up and have room. Nodes that many of the splits in `growth` write
- * to are avoided. ERR_NOMEM. */
+/* Chooses nodes and leaders for n_new new shards. The first n_founding elements of `io` hold the plans of shards
+ * that are already placed but are not in the table yet, and the new plans are stored after them. A plan names too
+ * few nodes, or none, if too few are up and have free space. Nodes to which many of the splits in `growth` are
+ * writing are avoided. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err planner_place_new(struct planner *p, const struct model_input *in, const struct dir_growth *growth,
                                       size_t n_new, struct node_table_plan *io, size_t n_founding);

@@ -1,9 +1,19 @@
-/* The moves that are made also while balancing is stopped. Each shard gets the nodes that it is pinned to, leaves nodes
- * that are removed, draining or away, gets its number of replicas, and is spread over zones and hosts. */
+/* This step of the planner makes the moves that are needed even while balancing is stopped. It puts each shard on
+ * the nodes to which it is pinned, and takes it off nodes that are removed, draining or away (down for a long time).
+ * It also gives each shard the required number of replicas, and spreads them over zones and hosts.
+ *
+ * Guarantees: Shards that lack a replica are handled before shards that are only badly spread. Unless a pin demands
+ * it, a replica moves only to a node that is up, has reported and has enough free space.
+ *
+ * Threads: The functions only change the model, and run on the planner's thread.
+ *
+ * Failures: No function can fail. A move that is impossible now is left for a later round, and a lack of free space
+ * is recorded as an obstacle for the operator. */
 #pragma once
 
 #include "storage/node/balance/model.h"
 
 void repair_shards(struct model *m);
-/* Gives an empty shard its nodes, of those that are ready. There may be too few. */
+/* Chooses the nodes for a new, empty shard from those that are up and have reported. The shard gets too few replicas
+ * if there are not enough suitable nodes. */
 void repair_place_new(struct model *m, struct model_shard *s);

@@ -1,16 +1,26 @@
-/* What a round of the planner has found: the rows to write, and what an operator is told. */
+/* This module turns the planner's model into the result of a round: the changed shard plans to propose, and the
+ * overview that `ctl balance status` shows.
+ *
+ * Guarantees: The overview lists at most 2,048 moves, so that it fits into an RPC frame. The result is valid for as
+ * long as the model's arena.
+ *
+ * Threads: The functions do no I/O, and run on the planner's thread.
+ *
+ * Failures: round_finish fails only if the arena is exhausted. Its result must then not be used. */
 #pragma once
 
 #include "storage/node/balance/model.h"
 
 struct round {
-    Pb__OpPlacementSet change; /* to be proposed if it has plans */
+    /* The changed plans. The caller must propose this operation if change.n_plans is not 0. */
+    Pb__OpPlacementSet change;
     size_t n_begun;
-    Pb__BalanceMove **begun; /* the moves of that change */
+    Pb__BalanceMove **begun; /* The moves that begin when `change` is committed. */
     Pb__ReadBalanceResult overview;
 };
 
-/* In the model's arena. ERR_NOMEM. */
+/* Builds the round's result from the model, allocating from the model's arena. Returns ERR_NOMEM if the arena is
+ * exhausted. */
 MUST_CHECK enum err round_finish(struct model *m, struct round *out);
-/* A view of the row. */
+/* Returns the plan `row` as a ShardPlan message, which points into `row`. */
 Pb__ShardPlan round_plan_of(struct shard_id shard, struct node_table_plan *row);

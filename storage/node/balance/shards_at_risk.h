@@ -1,5 +1,12 @@
-/* How many shards the loss of each zone, and of each host, would stop. Pure. The gauges of the directory's leader and
- * the verbs (deploy/admin/verbs/cluster/risk.h) count with it, so they agree. */
+/* This module counts how many shards would lose their Raft majority if a whole zone, or a whole host, failed. The
+ * metrics of the directory's leader and the administrative commands (deploy/admin/verbs/cluster/risk.h) both use it,
+ * so their numbers agree.
+ *
+ * Guarantees: A shard counts as at risk only if it has a majority now. Nodes that are already down count as lost.
+ *
+ * Threads: The function does no I/O, keeps no state and takes no locks.
+ *
+ * Failures: It fails only if the arena is exhausted, and then leaves its output unchanged. */
 #pragma once
 
 #include "proto/base/arena.h"
@@ -11,25 +18,30 @@ struct shard_voters {
 };
 
 struct shards_at_risk_input {
-    Pb__NodeRow *const *nodes; /* the node table, ascending by id. A single server may have none */
+    /* The rows of the node table, in ascending order of id. A single server may have no rows. */
+    Pb__NodeRow *const *nodes;
     size_t n_nodes;
-    const bool *down;                  /* of nodes[i]; NULL: none is known to be down */
-    const struct shard_voters *shards; /* a voter that is no member counts as down */
+    const bool *down; /* down[i] is true if nodes[i] is down. NULL means that no node is known to be down. */
+    /* The voters of each shard. A voter that is not a cluster member counts as down. */
+    const struct shard_voters *shards;
     size_t n_shards;
 };
 
-/* A zone or a host. */
+/* A zone or a host, whose nodes can fail together. */
 struct failure_domain {
-    const char *name; /* points into the node table. The nodes that have none are counted together, under "" */
-    uint32_t nodes;   /* its members */
-    uint32_t shards;  /* that have a majority, and would have none without it */
+    /* The zone's or host's name, which points into the node table. Nodes without a name are counted together under
+     * "". */
+    const char *name;
+    uint32_t nodes; /* Number of cluster members in this zone or on this host. */
+    /* Number of shards that have a majority now, and would lose it if this zone or host failed. */
+    uint32_t shards;
 };
 
 struct failure_domains {
-    struct failure_domain *at; /* the one with most shards first, then by name */
+    struct failure_domain *at; /* Sorted by the number of shards at risk, highest first, and then by name. */
     size_t n;
-    /* Two or more have a name, and some shard has several voters. Only then is a shard at risk a reason for an alert:
-     * otherwise the cluster was not set up to survive such a loss. */
+    /* True if at least two zones or hosts have a name and some shard has several voters. Only then should a shard at
+     * risk raise an alert, because otherwise the cluster was not set up to survive such a loss. */
     bool redundant;
 };
 
@@ -38,6 +50,7 @@ struct shards_at_risk {
     struct failure_domains hosts;
 };
 
-/* The result lies in the arena. ERR_NOMEM. */
+/* Counts the shards at risk for each zone and each host, allocating the result from the arena `a`. Returns ERR_NOMEM
+ * if the arena is exhausted. */
 MUST_CHECK enum err shards_at_risk_count(const struct shards_at_risk_input *in, struct arena *a,
                                          struct shards_at_risk *out);

@@ -1,8 +1,15 @@
-/* The further replicas of the directory: as many as the setting says, spread over zones and hosts. A standby stays
- * where it is unless its node goes, or another node is in a zone or on a host that has fewer. */
+/* This step of the planner chooses the nodes for the directory's standbys, which are its additional, non-voting
+ * replicas. It fills up to the configured number of directory replicas, and spreads them over zones and hosts.
+ *
+ * Guarantees: A standby stays on its node unless that node leaves or another node would spread the replicas better.
+ *
+ * Threads: The function only changes the model, and runs on the planner's thread.
+ *
+ * Failures: It cannot fail. If too few nodes are suitable, the directory gets fewer standbys. */
 #pragma once
 
 #include "storage/node/balance/model.h"
 
-/* When the directory's row has its nodes. */
+/* Chooses the directory's standbys, and marks its plan as changed if they differ from before. Call it after the
+ * nodes of the directory's plan have been chosen. */
 void standbys_choose(struct model *m);

@@ -1,5 +1,15 @@
-/* The thread that runs the archiver (storage/archive/README.md) for the shards that this node leads, and the archive's
- * gauges. Without a bucket it keeps only the gauges. */
+/* This module runs the archiver (storage/archive/README.md) for the shards that this node leads, and exports the
+ * archive's metrics. If no bucket is configured, it only exports the metrics.
+ *
+ * Guarantees: Before a local read on which the deletion of archived data depends, a no-op entry confirms that this
+ * node is still the leader. The archiver only reads while the cluster is a test copy, is in a failover drill, is
+ * being restored, or is below LEVEL_ARCHIVE.
+ *
+ * Threads: The pb-archive thread does the work, and blocks on the buckets and on its proposals. Other threads reach
+ * it through struct archive_orders.
+ *
+ * Failures: Failures are logged and counted in the metrics, and do not stop the thread. The archiver gets no
+ * snapshot of a shard while this node does not lead it or distrusts its own clock. */
 #pragma once
 
 #include "storage/archive/archive_orders.h"
@@ -8,11 +18,11 @@
 
 struct archive_job;
 
-/* cfg may be NULL. *out_orders stays NULL without a bucket, and lasts as long as the job. After an error the job is
- * still to be freed. */
+/* Creates the job without starting its thread. `cfg` is NULL if there is no archive, and *out_orders is then left
+ * unchanged. Otherwise *out_orders is valid until the job is freed. The caller must free *out even after an error. */
 MUST_CHECK enum err archive_job_new(const struct node_archive *cfg, struct archive_job **out,
                                     struct archive_orders **out_orders);
 MUST_CHECK enum err archive_job_start(struct archive_job *j, const struct worker *by);
-/* These two take NULL. */
+/* Cancels the requests to the buckets, and joins the thread. `j` may be NULL, here and in archive_job_free. */
 void archive_job_stop(struct archive_job *j);
 void archive_job_free(struct archive_job *j);

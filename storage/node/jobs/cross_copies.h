@@ -1,5 +1,13 @@
-/* Drives the cross copies of the shards that this node leads (storage/driver/cross_driver.h), on one thread. It never
- * waits for an answer, so a target that is slow or away holds up no other. */
+/* This module carries out cross copies, which are COPY and MOVE commands from one account to another, for the shards
+ * that this node leads (storage/driver/cross_driver.h).
+ *
+ * Guarantees: Up to 64 copies run at a time. The thread never waits for a single reply, so a slow or unreachable
+ * target shard does not delay the other copies.
+ *
+ * Threads: One pb-cross-copies thread does the work. Any thread may wake it.
+ *
+ * Failures: A failed batch is retried after 100 ms. Each copy is recorded in its source shard, and the thread looks
+ * for such records twice per second, so a restarted node or a new leader continues it. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
@@ -8,9 +16,9 @@ struct cross_copies;
 
 MUST_CHECK enum err cross_copies_new(const struct worker *by, struct cross_copies **out);
 MUST_CHECK enum err cross_copies_start(struct cross_copies *c);
-/* Waits for the requests that are out. Both take NULL. */
+/* Stops the thread, and waits for its outstanding requests. `c` may be NULL, here and in cross_copies_free. */
 void cross_copies_stop(struct cross_copies *c);
 void cross_copies_free(struct cross_copies *c);
 
-/* A cross copy was started. Any thread. */
+/* Tells the thread that a new copy between accounts has been started. Any thread may call it. */
 void cross_copies_wake(struct cross_copies *c);

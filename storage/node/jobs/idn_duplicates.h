@@ -1,8 +1,16 @@
-/* Internationalised domains that somebody has made in both spellings (storage/directory/directory.h). Mail goes on to
- * each, and each start names them, since the users of one are not found under the other's name. */
+/* This module warns about internationalised domains that exist in the directory in both their Unicode and their
+ * ASCII spelling (storage/directory/directory.h). Both domains keep receiving mail, but the users of one are not
+ * found under the other's name.
+ *
+ * Guarantees: It only reads the directory, and logs each pair once per start.
+ *
+ * Threads: The thread that starts the node calls it, and it blocks while it reads all domains.
+ *
+ * Failures: An error is logged, and does not keep the node from starting. */
 #pragma once
 
 #include "storage/node/local/node_common.h"
 
-/* At the start, once the replicas are open. */
+/* Logs a warning for each domain that exists in both spellings. Call it at startup, after the replicas have been
+ * opened. */
 void idn_duplicates_log(const struct node_common *n);

@@ -1,4 +1,12 @@
-/* The zone and the host of this node, and their way into its row of the node table. Any thread. */
+/* This module holds the zone and the host of this node, and writes them to the node's row of the node table.
+ *
+ * Guarantees: While the zone is still unknown (node_config.zone_follows), the row keeps its current zone. Nothing is
+ * written below LEVEL_LOCATION.
+ *
+ * Threads: A mutex protects the names, so any thread may set or query them. Only the maintenance thread calls
+ * own_location_tick, which blocks on its proposal.
+ *
+ * Failures: A failed update is retried at the next tick. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
@@ -6,15 +14,19 @@
 
 struct own_location;
 
-/* An empty zone or host replaces the row's, since the node may have moved; but see zone_follows. ERR_LIMIT: a name is
- * too long. ERR_NOMEM. */
+/* Creates the location from cfg->zone and cfg->host. Even an empty name replaces the one in the node's row, because
+ * the node may have moved, unless cfg->zone_follows defers the zone. Returns ERR_LIMIT if a name is too long, and
+ * ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err own_location_new(const struct node_config *cfg, struct own_location **out);
 void own_location_free(struct own_location *l);
 
-/* As node_set_zone. */
+/* Sets the zone that the node reports from now on. `zone` is copied. NULL means that the zone could not be
+ * determined, and leaves it unchanged. */
 void own_location_set_zone(struct own_location *l, const char *zone);
-/* Brings the row up to date. It blocks for a second at most. The maintenance thread, once a second. */
+/* Proposes an update of the node's row if its zone or host is out of date. It waits at most one second for another
+ * node. The maintenance thread calls it once per second. */
 void own_location_tick(struct own_location *l, const struct worker *by);
-/* Whether the node has just started, and its row does not yet say where it runs. Replicas that it got meanwhile might
- * have to move again. It is false after ten seconds in any case. */
+/* Returns whether the node has just started and its row does not show its current zone and host yet. Replicas that
+ * were placed on it during that time might have to move again. Always returns false from ten seconds after the
+ * start. */
 bool own_location_is_pending(struct own_location *l, const struct worker *by);

@@ -1,4 +1,15 @@
-/* What a background job of the node works with: its view of the node, and a way to propose writes. */
+/* This module gives a background job access to its node. A job uses it to find out which shards it is responsible
+ * for, and to read from any shard. Writes go through propose_wait.h.
+ *
+ * Guarantees: worker_term and worker_led_prefix report a shard only while this node leads it and no restore is in
+ * progress. A local read does not confirm leadership with a majority, so a node that has just been deposed can read
+ * stale data.
+ *
+ * Threads: Any background thread may call these functions. worker_read blocks, so the writer thread must not call
+ * it.
+ *
+ * Failures: Nothing is retried here. A job that gets ERR_UNAVAILABLE, ERR_NOT_LEADER or ERR_TIMEOUT should try again
+ * later. */
 #pragma once
 
 #include <protobuf-c/protobuf-c.h>
@@ -15,12 +26,14 @@ struct worker {
     struct writer *writer;
 };
 
-/* The term in which this node runs a shard's background jobs: it leads the shard, and no restore is under way. 0: it
- * does not. */
+/* Returns the Raft term in which this node leads `shard`, if it should run the shard's background jobs. Returns 0 if
+ * this node is not the leader or a restore is in progress. */
 uint64_t worker_term(const struct worker *w, struct shard_id shard);
-/* Key prefix of the state of a shard whose background jobs this node runs. ERR_UNAVAILABLE: it does not. */
+/* Returns in out_prefix the key prefix of the shard's state. Returns ERR_UNAVAILABLE if this node should not run the
+ * shard's background jobs (worker_term). */
 MUST_CHECK enum err worker_led_prefix(const struct worker *w, struct shard_id shard, uint8_t out_prefix[5]);
-/* Asks a shard's leader, which may be this node, by a method that needs nothing but a snapshot, or for its group.
- * It blocks for some seconds at most. The answer lies in the arena. */
+/* Calls a read method at the shard's leader, which may be this node, and decodes the reply into `arena`. The method
+ * must need only a snapshot or the status of the shard's Raft group. A call to another node times out after 2 s.
+ * Returns ERR_NOT_LEADER if no leader is known, and ERR_UNAVAILABLE if this node does not know the shard yet. */
 MUST_CHECK enum err worker_read(const struct worker *w, struct shard_id shard, struct method_call call,
                                 struct arena *arena);

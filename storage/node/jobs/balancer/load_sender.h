@@ -1,5 +1,12 @@
-/* Sends this node's load statistics to the directory's leader: its store, and size, members and requests of the shards
- * that it leads (balance/load_stats.h says when). The balancer's thread. */
+/* This module sends this node's load statistics to the directory's leader: the store's size and free space, and the
+ * size, members and request rate of each shard that the node leads. balance/load_stats.h decides when they are due.
+ *
+ * Guarantees: A new leader of the directory gets a full report at the next tick. Large reports are split so that
+ * each part fits into an RPC frame.
+ *
+ * Threads: Only the balancer thread calls it. Each RPC call blocks for up to 1.5 s.
+ *
+ * Failures: If sending fails, the statistics are sent again at the next tick. */
 #pragma once
 
 #include "proto/schema/placement.pb-c.h"
@@ -7,10 +14,11 @@
 
 struct load_sender;
 
-/* `requests` has a counter for each shard, which other threads raise. */
+/* Creates the sender. `requests` is an array of request counters, indexed by shard, which other threads increment
+ * atomically. */
 MUST_CHECK enum err load_sender_new(const struct worker *by, struct writer *writer, const uint32_t *requests,
                                     struct load_sender **out);
 void load_sender_free(struct load_sender *l);
-/* Sends the statistics if they are due, and waits for the answer. If this node leads the directory, it returns them
- * instead, valid until the next call. Otherwise NULL. */
+/* Sends the statistics if they are due, and waits for the reply. If they are due and this node leads the directory
+ * itself, returns them instead, valid until the next call. Returns NULL in all other cases. */
 const Pb__ReadLoadReport *load_sender_tick(struct load_sender *l);

@@ -1,11 +1,20 @@
-/* What /metrics says of the shards that the loss of a zone or host would stop. The balancer's thread. */
+/* This module exports, as metrics, how many shards would lose their majority if a zone or a host failed
+ * (balance/shards_at_risk.h).
+ *
+ * Guarantees: Only the directory's leader exports values. If there are more than METRIC_TOP_MAX zones or hosts,
+ * those with the most shards at risk are shown.
+ *
+ * Threads: Only the balancer thread calls these functions.
+ *
+ * Failures: If the counts cannot be computed, the gauges keep their previous values. */
 #pragma once
 
 #include "storage/node/balance/shards_at_risk.h"
 #include "storage/node/cluster/cluster.h"
 
-/* At the directory's leader, with the voters of all shards. After an error the gauges stay as they are. */
+/* Sets the gauges from `shards`, which lists the voters of all `n` shards. Call it only at the directory's leader.
+ * After an error, the gauges keep their previous values. */
 MUST_CHECK enum err risk_gauges_set(const struct cluster *c, const struct shard_voters *shards, size_t n,
                                     struct arena *a);
-/* This node does not lead the directory, or has only begun to. */
+/* Clears the gauges. Call it when this node stops leading the directory or starts a new term as its leader. */
 void risk_gauges_clear(void);

@@ -1,6 +1,14 @@
-/* Bootstraps the Raft groups of added shards (deploy/docs/adr/0016): the directory's leader names their first voters,
- * and the node that comes to lead such a group says so. The replicas are made by writer/shards.c. On the thread of
- * growth.h. */
+/* This module bootstraps the Raft groups of shards that are added to the cluster (deploy/docs/adr/0016). The
+ * directory's leader chooses each group's initial voters, and writer/shards.c creates the replicas on those nodes.
+ * The node that is elected leader then reports that to the directory.
+ *
+ * Guarantees: A new group gets an odd number of voters, of which a majority are nodes that the planner found up and
+ * with free space.
+ *
+ * Threads: Only the growth thread (growth.h) calls it, and it blocks on its proposals.
+ *
+ * Failures: A failed proposal is retried at the next tick. The progress is stored in the directory, so a new leader
+ * continues the work. If all initial voters of a group are removed from the cluster, new ones are chosen. */
 #pragma once
 
 #include "storage/directory/cluster.h"
@@ -8,4 +16,5 @@
 
 struct balancer;
 
+/* Chooses voters for added shards if this node leads the directory, and reports the new groups that this node leads. */
 void founding_tick(const struct worker *by, struct balancer *balancer, const struct dir_cluster *c);

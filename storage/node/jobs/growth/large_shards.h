@@ -1,19 +1,31 @@
-/* Watches the sizes of the shards that this node leads (deploy/docs/adr/0016). It tells the directory which ones new
- * accounts are to avoid, and has those split that are above the cluster's size for that, two at a time. On the thread
- * of growth.h. */
+/* This module watches the sizes of the shards that this node leads (deploy/docs/adr/0016). It marks large shards in
+ * the directory so that new accounts avoid them, and starts a split of any shard that exceeds the cluster's split
+ * size.
+ *
+ * Guarantees: A shard is marked as large above 6/8 of the split size, and unmarked at 5/8. The node starts no split
+ * while two of its shards are being split, or while its disk is nearly full.
+ *
+ * Threads: Only the growth thread (growth.h) calls it. It blocks while it reads a shard's accounts, and on its
+ * proposals.
+ *
+ * Failures: A failed step is retried at a later tick. An oversized shard that cannot be split, for example because
+ * it has only one account, is logged and left unchanged. */
 #pragma once
 
 #include "storage/directory/cluster.h"
 #include "storage/node/jobs/worker.h"
 
-/* What is remembered of a shard; zero at first. */
+/* The state that is kept for one shard between checks. Initialize it to all zeros. */
 struct large_shard {
-    uint64_t next_ms;  /* its accounts are not read before then */
-    uint64_t stored;   /* bytes at the last look; 0: it was being split */
-    uint64_t begun_ms; /* when this node began a split of it that its tables do not show yet; else 0 */
-    bool over;         /* it was above the size */
-    bool told;         /* the log has said that it cannot be split */
+    uint64_t next_ms; /* The shard's accounts are not read again before this monotonic time. */
+    /* The replica's size in bytes at the last check, or 0 if the shard was being split then. */
+    uint64_t stored;
+    /* When this node started a split of the shard that its tables do not show yet, or 0 if there is no such split. */
+    uint64_t begun_ms;
+    bool over; /* True if the shard exceeded the split size at the last check. */
+    bool told; /* True once a warning has been logged that the shard cannot be split. */
 };
 
-/* by_shard has room for SHARDS_MAX + 1. */
+/* Checks the size of each shard that this node leads, and marks or splits it if necessary. by_shard is indexed by
+ * shard, and must have SHARDS_MAX + 1 elements. */
 void large_shards_tick(struct large_shard *by_shard, const struct worker *by, const struct dir_cluster *c);

@@ -1,20 +1,30 @@
-/* Drives the splits of the shards that this node leads (deploy/docs/adr/0016): starts the moves of their accounts, some
- * at a time, and tells the directory when none is left. On the thread of growth.h. */
+/* This module carries out the splits of the shards that this node leads (deploy/docs/adr/0016). It starts the moves
+ * of the affected accounts, a few at a time, and tells the directory when the split is complete.
+ *
+ * Guarantees: If the source shard's outgoing queue is stopped, the target shard's queue is stopped before any
+ * account moves, so that a split does not release stopped mail.
+ *
+ * Threads: Only the growth thread (growth.h) calls it, and it blocks on its proposals.
+ *
+ * Failures: A failed step is retried at the next tick, and a new leader continues a split from the stored state. An
+ * account whose moves blocked its writes for too long is logged and stays in the source shard. */
 #pragma once
 
 #include "storage/directory/cluster.h"
 #include "storage/driver/splitter.h"
 #include "storage/node/jobs/worker.h"
 
-/* Zero at first. */
+/* The splits that this node is carrying out. Initialize it to all zeros. */
 struct splits {
     size_t n;
     struct split_run {
         struct splitter splitter;
         bool queue_checked;
-        bool told; /* the log has named the accounts that are left behind */
-        bool over; /* the directory was told, though the tables may not show it yet */
+        bool told; /* True once the accounts that stay in the source shard have been logged. */
+        /* True once the split's end is committed in the directory, even if this node's tables do not show that yet. */
+        bool over;
     } at[DIR_SPLITS_MAX];
 };
 
+/* Advances each split in `c` whose source shard this node leads. */
 void splits_tick(struct splits *s, const struct worker *by, const struct dir_cluster *c);

@@ -1,9 +1,19 @@
-/* Shows as metrics how many handoffs wait in the shards that this node leads, and for how long. It does not run on the
- * thread that delivers them, since that one blocks while their target is down. */
+/* This module exports metrics for the handoffs (mail in transit between shards) that are waiting in the shards that
+ * this node leads: their number and their age.
+ *
+ * Guarantees: It only reads, and uses each snapshot for at most 500 handoffs. Consecutive counts start 50 times the
+ * last count's duration apart, or a minute apart if that is less.
+ *
+ * Threads: It runs on the housekeeper thread, because the thread that delivers handoffs blocks while a target is
+ * down.
+ *
+ * Failures: A row that cannot be read silently ends the count of its shard. The delivery of handoffs logs the same
+ * error. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
-/* Once a second, on the housekeeping thread. A count reads every handoff, so a long one is followed by a pause, until
- * *io_due_ms (monotonic; 0 at first). Ends early when *stop (atomic) is set. */
+/* Counts the waiting handoffs and updates the metrics, unless the monotonic time *io_due_ms has not come yet. A
+ * count reads every handoff, so a slow count sets *io_due_ms further ahead. Initialize that to 0. Returns early if
+ * the atomic flag *stop is set. The housekeeper thread calls it once per second. */
 void handoff_gauges_tick(const struct worker *by, uint64_t *io_due_ms, const bool *stop);

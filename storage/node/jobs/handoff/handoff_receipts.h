@@ -1,22 +1,32 @@
-/* Releases the receipts of handoffs (storage/apply/delivery/handoff_receipt.h). Every ten minutes a shard's leader asks
- * the sources of its receipts which handoffs have ended, and deletes those once all replicas of the source have the
- * end. So `ctl cluster recover` finds a handoff's end or its receipt on whichever node is left. The housekeeping
- * thread. */
+/* This module deletes handoff receipts that are no longer needed. A receipt is the row by which a target shard
+ * recognizes a handoff that it has already applied (storage/apply/delivery/handoff_receipt.h). Every ten minutes, a
+ * shard's leader asks the source shards of its receipts which handoffs have ended.
+ *
+ * Guarantees: A receipt is deleted only after every replica of the source shard has the entry that ended the
+ * handoff. So whichever node survives, `ctl cluster recover` finds either the handoff's end or its receipt.
+ *
+ * Threads: Only the housekeeper thread calls it. It blocks on reads from other nodes and on its proposals.
+ *
+ * Failures: If a source shard does not answer or one of its replicas is behind, its receipts are kept until the next
+ * scan. */
 #pragma once
 
 #include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/node/jobs/worker.h"
 
-/* A shard's walk over its receipts. It begins as all zero. */
+/* The state of a scan over one shard's receipts. Initialize it to all zeros. */
 struct handoff_receipts_walk {
     struct handoff_receipt_place at;
-    uint64_t ended_wall_ms;     /* of the last walk; 0: one is due, or under way */
-    struct ended_page *waiting; /* for the replicas of their sources */
-    uint64_t asked_ms;          /* for those pages; monotonic */
+    uint64_t ended_wall_ms; /* When the last scan ended. 0 means that a scan is due or in progress. */
+    /* Batches of ended handoffs that are waiting for all replicas of their source shard to catch up. */
+    struct ended_page *waiting;
+    /* The monotonic time at which the source shards were asked about the batches in `waiting`. */
+    uint64_t asked_ms;
 };
 
-/* Goes on with the walk, for some pages at most. The receipts of a source that does not answer, or one of whose
- * replicas is behind, stay for the next walk. ERR_UNAVAILABLE: this node does not lead the shard. */
+/* Continues the scan of the shard's receipts for at most 20 batches, and deletes the receipts that can be released.
+ * If a source shard does not answer or one of its replicas is behind, its receipts stay until the next scan. Returns
+ * ERR_UNAVAILABLE if this node does not lead the shard. */
 MUST_CHECK enum err handoff_receipts_run(const struct worker *by, struct shard_id shard,
                                          struct handoff_receipts_walk *walk);
 void handoff_receipts_walk_fini(struct handoff_receipts_walk *walk);

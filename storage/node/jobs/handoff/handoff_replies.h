@@ -1,6 +1,15 @@
-/* The replies of deliveries that have made handoffs. Each waits for them up to HANDOFF_REPLY_MS, so that mail is
- * normally visible everywhere when SMTP answers; the acknowledgement itself rests on the first commit. A thread that
- * waits for nothing else keeps this limit, since a sender that gets no answer in time sends the message again. */
+/* This module delays the reply to a delivery that created handoffs (copies of the mail for other shards) until those
+ * have been delivered. The mail is then normally visible to all recipients when the SMTP server answers. The
+ * acknowledgement itself depends only on the first commit.
+ *
+ * Guarantees: Each reply is sent exactly once, with the status OK, and waits at most HANDOFF_REPLY_MS. The limit
+ * matters because a sender that gets no answer in time sends the message again.
+ *
+ * Threads: Any thread may add or send replies, under a mutex. The pb-replies thread enforces the time limit, and
+ * waits for nothing else.
+ *
+ * Failures: If memory is exhausted or the thread has been stopped, a reply is sent immediately. That is safe because
+ * the mail and its handoffs are already committed. */
 #pragma once
 
 #include "proto/base/clock.h"
@@ -10,14 +19,15 @@
 
 struct handoff_replies;
 
-/* Starts the thread. */
+/* Creates the list of waiting replies, and starts the thread that enforces their time limit. */
 MUST_CHECK enum err handoff_replies_new(struct clock *clock, struct handoff_replies **out);
-/* Ends the thread, and sends all replies. Later ones are sent at once. */
+/* Sends all waiting replies, and joins the thread. Replies that are added later are sent immediately. */
 void handoff_replies_stop(struct handoff_replies *h);
-/* Takes NULL. */
+/* Stops the thread if it is still running, and frees `h`, which may be NULL. */
 void handoff_replies_free(struct handoff_replies *h);
 
-/* Takes the request over; result is copied. Returns the reply's number, which is higher than all before. Any thread. */
+/* Takes ownership of the request, copies `result`, and delays the reply. Returns the reply's sequence number, which
+ * is higher than all earlier ones. Any thread may call it. */
 uint64_t handoff_replies_add(struct handoff_replies *h, struct rpc_request *r, struct slice result);
-/* Sends the replies up to this number. */
+/* Sends the waiting replies whose sequence number is at most `last`, and any whose time limit has passed. */
 void handoff_replies_send(struct handoff_replies *h, uint64_t last);

@@ -1,4 +1,12 @@
-/* What the log says of handoffs that are over: their mail was accepted, so an operator must be able to find it. */
+/* This module logs the outcome of finished handoffs (mail in transit between shards). Their mail was already
+ * accepted from the sender, so an operator must be able to find out what happened to it.
+ *
+ * Guarantees: A line about a refusal, a delayed delivery or a possible duplicate names the recipient, the sender and
+ * the Message-ID. An ordinary delivery is not logged.
+ *
+ * Threads: The maintenance thread calls it. It keeps no state.
+ *
+ * Failures: If the request or the result cannot be decoded, nothing is logged. */
 #pragma once
 
 #include "proto/schema/op.pb-c.h"
@@ -7,12 +15,12 @@
 struct handoff_outcome {
     struct shard_id from;
     const struct handoff_due *due;
-    struct slice op;     /* the packed request */
-    struct slice result; /* the packed result, empty when status is none for each */
+    struct slice op;     /* The handoff's encoded request. */
+    struct slice result; /* The encoded result. It is empty if `status` applies to all recipients. */
     enum err status;
-    bool unverified; /* an earlier try may have delivered it, and left no evidence */
+    bool unverified; /* True if an earlier attempt may have delivered the handoff without leaving a record. */
 };
 
-/* Names each recipient that was refused for good, those whose copy had waited for room and is in their mailbox now, and
- * those who may have got it twice. */
+/* Logs each recipient that was permanently refused, whose copy was delivered after waiting for mailbox space, whose
+ * copy was queued for a remote or frozen account, or who may have received the message twice. */
 void handoffs_log(const struct handoff_outcome *c);

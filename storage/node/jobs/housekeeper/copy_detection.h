@@ -1,13 +1,22 @@
-/* Decides what it means that this node's data directory was copied. If another node still has its old directory, then
- * this node has only moved to a new disk. Otherwise the whole cluster is a copy. The directory's leader then skips UIDs
- * in all accounts, and stores a new CopyMark. The archive and the backups compare that mark with the one under which
- * they last wrote. Until the decision is made, the node accepts no writes to accounts. */
+/* This module decides what to do when this node's data directory turns out to be a copy. If some shard's leader is
+ * not running on an undecided copy, this node has merely moved to a new disk. Otherwise the whole cluster is a copy,
+ * which may be older than what clients have seen. The directory's leader then advances the UIDs of all accounts
+ * (skip_pass.h), and stores a new CopyMark. The archive and the backups compare that mark with the one under which
+ * they last wrote.
+ *
+ * Guarantees: From LEVEL_OWNERSHIP on, the node accepts no writes to accounts until the decision has been made.
+ *
+ * Threads: Only the housekeeper thread calls it. It blocks on reads from other nodes and on its proposals.
+ *
+ * Failures: If a shard is unavailable, the decision is retried at each tick. After ten minutes the directory's
+ * leader proceeds without that shard, which may then assign UIDs a second time. An undecided copy is detected again
+ * after a restart. */
 #pragma once
 
 #include "proto/base/job.h"
 #include "storage/node/jobs/housekeeper/skip_pass.h"
 
-/* The state between ticks. The caller initializes it to zero. */
+/* The state that is kept between calls to copy_detection_tick. Initialize it to all zeros. */
 struct copy_detection {
     struct skip_pass pass;
     uint64_t waiting_since_ms; /* When this node, as the directory's leader, first found a shard unavailable, or 0. */

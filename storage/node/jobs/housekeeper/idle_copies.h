@@ -1,9 +1,18 @@
-/* Below LEVEL_COPY_STEPS an OpPurge undoes a COPY that a crash has cut, although users have seen its messages
- * (storage/apply/copy/copy_record.h). So the leader first completes such a copy by a last step without messages, which
- * nodes of every level apply alike. The housekeeping thread. */
+/* This module protects interrupted COPY commands in clusters below LEVEL_COPY_STEPS. At those levels, an OpPurge
+ * undoes a COPY that a crash interrupted, even though users have already seen its messages
+ * (storage/apply/copy/copy_record.h). So before a purge, the leader completes each such copy with a final step that
+ * copies no messages.
+ *
+ * Guarantees: Nodes of every level apply that final step in the same way.
+ *
+ * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ *
+ * Failures: After an error, the caller must postpone the purge. A lasting refusal, such as a full disk or a frozen
+ * account, is not reported as an error, so the purge proceeds and may undo that copy. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
-/* Before each OpPurge, which has to wait after an error. Does nothing from LEVEL_COPY_STEPS on. */
+/* Completes the shard's interrupted COPY commands that a purge would undo. Call it before each OpPurge, and postpone
+ * the purge if it fails. Does nothing from LEVEL_COPY_STEPS on. */
 MUST_CHECK enum err idle_copies_complete(const struct worker *by, struct shard_id shard);

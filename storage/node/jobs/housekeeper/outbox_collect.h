@@ -1,15 +1,25 @@
-/* Sends the outboxes of the shards that this node leads to the directory, and drops old rows from both
- * (storage/outbox). It blocks; the housekeeper's thread. */
+/* This module sends the outboxes of the shards that this node leads to the directory (storage/outbox). An outbox
+ * holds rows, such as audit lines, that a shard has produced and the directory stores. The module also deletes old
+ * rows from the outboxes and from the directory.
+ *
+ * Guarantees: A row stays in its outbox for at least ten minutes. It is then sent a second time, and is deleted only
+ * after the directory has committed it.
+ *
+ * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ *
+ * Failures: After an error, the rows stay in the outbox and are sent at a later tick. A new leader sends the whole
+ * outbox again. A damaged outbox is skipped until it is repaired. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 #include "storage/outbox/outbox.h"
 
-/* How far a shard's outboxes have been sent. Zero at first. */
+/* Records how much of one shard's outboxes has been sent in the current term. Initialize it to all zeros. */
 struct outbox_sent {
     uint64_t term;
-    uint64_t positions[OUTBOX_KINDS]; /* of the next rows */
+    uint64_t positions[OUTBOX_KINDS]; /* The position of the next row to send, for each kind of outbox. */
 };
 
-/* sent: by shard. */
+/* Sends new outbox rows to the directory, and deletes old ones. `sent` is an array indexed by shard. Returns early
+ * if the atomic flag *stop is set. */
 void outbox_collect_tick(const struct worker *by, struct outbox_sent *sent, const bool *stop);

@@ -1,22 +1,32 @@
-/* Housekeeping that apply asks for: what deleted mailboxes and removed accounts leave, old dedupe records, uploads and
- * copies that were given up. Each step is an entry. The housekeeping thread. */
+/* This module proposes the purges that remove a shard's obsolete data: the remains of deleted mailboxes and removed
+ * accounts, expired deduplication records, and abandoned uploads and copies. Each step is one log entry.
+ *
+ * Guarantees: One call proposes at most 100 steps. A scan reads pages of every account, so each complete scan is
+ * followed by a pause of 2 s per account, and at most ten minutes.
+ *
+ * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ *
+ * Failures: An error ends the call, and the remaining work is found again later. The scan's position is kept only in
+ * memory, so it starts from the beginning after a restart. */
 #pragma once
 
 #include "storage/driver/housekeeping.h"
 #include "storage/node/jobs/worker.h"
 
-/* A shard's walk over its accounts. It begins as all zero. */
+/* The state of the scan over one shard's accounts. Initialize it to all zeros. */
 struct purge_walk {
     struct housekeeping at;
-    uint32_t repeats;       /* times that it has gone back to the accounts of a step */
-    uint64_t ended_wall_ms; /* of the last walk, */
-    uint64_t rest_ms;       /* and the time until the next one */
+    /* How often this scan has returned to the accounts of a step, which may have left rows for another step. */
+    uint32_t repeats;
+    uint64_t ended_wall_ms; /* The wall-clock time at which the last scan ended. */
+    uint64_t rest_ms;       /* The pause between the end of the last scan and the start of the next. */
 };
 
-/* As housekeeping_purge_due, but it looks at no account while the walk rests. */
+/* Finds the shard's next purge step by calling housekeeping_purge_due, and advances the scan. During the pause
+ * between scans, it looks only for work that needs no scan of the accounts. */
 MUST_CHECK enum err purge_walk_next(struct purge_walk *walk, struct kv_txn *t, const uint8_t prefix[5],
                                     uint64_t wall_ms, uint8_t level, struct housekeeping_purge *out);
 
-/* Does the steps that are due in a shard, at most 100. ERR_UNAVAILABLE: this node does not lead it. *io_walk: what
- * earlier calls have learned of the shard; zero at first. */
+/* Proposes the purge steps that are due in `shard`, at most 100. *io_walk keeps the scan's state between calls, and
+ * must start as all zeros. Returns ERR_UNAVAILABLE if this node does not lead the shard. */
 MUST_CHECK enum err purge_due_run(const struct worker *by, struct shard_id shard, struct purge_walk *io_walk);

@@ -1,8 +1,18 @@
-/* Fills the directory's index of referrers (storage/directory/referrers.h) after an upgrade, and after the restore of a
- * backup that lacks it. */
+/* This module builds the directory's index of referrers, which finds aliases and grants by the addresses that they
+ * name (storage/directory/referrers.h). That is needed after an upgrade, and after the restore of a backup that
+ * lacks the index.
+ *
+ * Guarantees: It starts new steps for at most 100 ms per tick, and proposes nothing once the index is complete or
+ * below LEVEL_REFERRERS.
+ *
+ * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ *
+ * Failures: A failed step is retried at the next tick. The progress is stored in the directory, so a new leader
+ * continues the work. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
-/* Takes steps for a moment, if this node leads the directory. Blocks. */
+/* Proposes indexing steps for about 100 ms, if this node leads the directory and the index is incomplete. It blocks
+ * until they are committed. */
 void referrers_fill_tick(const struct worker *by);

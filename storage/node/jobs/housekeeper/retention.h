@@ -1,9 +1,18 @@
-/* Retention of expunged messages (deploy/docs/adr/0007): drops those that were kept for long enough. requests/propose.c
- * says in each entry whether the messages that it expunges are kept. */
+/* This module permanently deletes expunged messages whose retention time has passed (deploy/docs/adr/0007). Until
+ * then they are kept, so that they can be restored. requests/propose.c records in each log entry whether the
+ * messages that it expunges are kept.
+ *
+ * Guarantees: Only messages that were already expunged are deleted, and none during a restore. While the disk is
+ * nearly full, the oldest ones are deleted even before their retention time has passed.
+ *
+ * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ *
+ * Failures: A failed step is retried at the next tick, and unexpected errors are logged. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
-/* Once a second, on the housekeeping thread. Above the disk watermark it drops the oldest of what is kept. Ends early
- * when *stop (atomic) is set. */
+/* Deletes the expunged messages that are due in the shards that this node leads. If the disk is nearly full, it
+ * instead deletes a few of the oldest ones, whether or not they are due. Returns early if the atomic flag *stop is
+ * set. The housekeeper thread calls it once per second. */
 void retention_tick(const struct worker *by, const bool *stop);

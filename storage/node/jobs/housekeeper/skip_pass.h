@@ -1,6 +1,12 @@
-/* Advances the UIDs and MODSEQs of all accounts after a cluster has started on copied data directories. The copies may
- * be older than a state that clients have seen. The directory's leader runs the pass on the housekeeper's thread.
- * Progress is kept in memory, so a new leader starts again, which only skips more numbers. */
+/* This module advances the UIDs and MODSEQs of all accounts after a cluster has started on copied data directories.
+ * The copies may be older than a state that clients have seen, so the next numbers may already have been used.
+ *
+ * Guarantees: When the pass is complete, every shard has either been advanced or been named in an error in the log.
+ *
+ * Threads: The directory's leader runs the pass on the housekeeper thread, and each step blocks on its proposals.
+ *
+ * Failures: A shard whose step fails is retried in the next step, unless skip_pass_step abandons it. Progress is
+ * kept in memory, so a new leader starts again, which only skips more numbers. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
@@ -16,7 +22,7 @@ struct skip_pass {
     } cursors[SKIP_PASS_SHARDS];
 };
 
-/* Takes one step in each of several shards, and blocks until they have answered. Returns ERR_NOTFOUND when the pass is
- * complete, and ERR_UNAVAILABLE if no shard made progress. A shard with damaged rows is abandoned with an error in the
- * log. With `is_overdue`, so is a shard that fails for any other reason. */
+/* Proposes one step of the UID advance in each of several shards, and blocks until all have answered. Returns
+ * ERR_NOTFOUND when the pass is complete, and ERR_UNAVAILABLE if no shard made progress. A shard with damaged rows
+ * is abandoned with an error in the log. If is_overdue is true, so is a shard that fails for any other reason. */
 MUST_CHECK enum err skip_pass_step(const struct worker *by, struct skip_pass *pass, bool is_overdue);

@@ -1,19 +1,25 @@
-/* Proposes the steps that give summaries to mailboxes from before LEVEL_SUMMARIES
- * (storage/apply/account/summarizing.h), in the shards that this node leads. A shard is looked through when the node
- * begins to lead it, and again now and then, since an account may move in before it has its summaries. The
- * housekeeping thread. */
+/* This module builds the summaries that mailboxes created before LEVEL_SUMMARIES lack
+ * (storage/apply/account/summarizing.h), in the shards that this node leads. A summary stores a mailbox's UIDs, and
+ * its unseen and deleted messages, as ranges.
+ *
+ * Guarantees: A shard is scanned when this node becomes its leader, and again every 15 minutes, because an account
+ * without summaries may move in. New steps are started for at most 100 ms per tick.
+ *
+ * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ *
+ * Failures: A failed step is retried at the next tick. After a change of leader, the scan starts from the beginning. */
 #pragma once
 
 #include "storage/apply/account/summarizing.h"
 #include "storage/node/jobs/worker.h"
 
-/* A pass through one shard. All zero at first. */
+/* The state of the scan of one shard for mailboxes without summaries. Initialize it to all zeros. */
 struct summaries_pass {
-    uint64_t term;    /* in which this node leads the shard */
-    uint64_t rest_ms; /* monotonic: the pass does not begin earlier */
-    uint64_t steps;   /* proposed so far */
+    uint64_t term;    /* The Raft term in which this node leads the shard. */
+    uint64_t rest_ms; /* The monotonic time before which the scan does not begin. */
+    uint64_t steps;   /* Number of steps that this scan has committed so far. */
     struct summarizing_place at;
 };
 
-/* Works for a small part of a second. passes: one for each shard. */
+/* Proposes steps that build mailbox summaries, for about 100 ms. `passes` is an array indexed by shard. */
 void summaries_tick(const struct worker *by, struct summaries_pass *passes);

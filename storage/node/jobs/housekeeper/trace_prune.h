@@ -1,7 +1,15 @@
-/* Keeps the traces (storage/queue/trace.h) of the shards that this node leads within their age and size. */
+/* This module deletes old mail traces (storage/queue/trace.h), so that the shards that this node leads stay within
+ * the configured age and size limits for them.
+ *
+ * Guarantees: One tick proposes at most 25 deletion steps per shard, and none for a shard that is within its limits.
+ *
+ * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ *
+ * Failures: A failed step is retried at the next tick, and unexpected errors are logged. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
-/* Once a second, on the housekeeping thread. Ends early when *stop (atomic) is set. */
+/* Deletes the traces that exceed the age or size limit. Returns early if the atomic flag *stop is set. The
+ * housekeeper thread calls it once per second. */
 void trace_prune_tick(const struct worker *by, const bool *stop);

@@ -1,8 +1,16 @@
-/* The directory's leader exports how the webhooks stand, so that it shows also while no process sends. The
- * housekeeper's thread. */
+/* This module exports the numbers of waiting and failed webhook events and of failing webhooks, and logs events that
+ * were dropped undelivered. It runs on the storage node, so the metrics exist even while no process is sending
+ * webhooks.
+ *
+ * Guarantees: Only the directory's leader counts, and all other nodes export 0.
+ *
+ * Threads: The housekeeper thread calls it once per second. It only reads the local store.
+ *
+ * Failures: If the directory cannot be read, the gauges keep their previous values. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
-/* *io_logged_ms: the time up to which dropped events have been logged; at first the node's start. */
+/* Updates the webhook gauges, and logs each webhook that has dropped events since *io_logged_ms, which it then
+ * advances. Initialize *io_logged_ms to the wall-clock time of the node's start. */
 void webhook_gauges_tick(const struct worker *by, uint64_t *io_logged_ms);

@@ -1,4 +1,12 @@
-/* Exports the time of the last scheduled backup, which `ctl backup rotate` has written into the directory. */
+/* This module exports the time of the last scheduled backup as a metric. `ctl backup rotate` stores that time in the
+ * directory.
+ *
+ * Guarantees: Every node exports the value from its own copy of the cluster's tables. The value is 0 if there has
+ * been no scheduled backup.
+ *
+ * Threads: The maintenance thread calls it once per second, and it does no I/O.
+ *
+ * Failures: No function can fail. */
 #pragma once
 
 #include "storage/node/cluster/node_table.h"

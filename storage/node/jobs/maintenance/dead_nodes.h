@@ -1,13 +1,22 @@
-/* Nodes that are dead for longer than cluster.replace_after, as the directory's leader sees them. It marks them in the
- * node table, and placement gives what they held to others. A new leader of the directory starts all times again. */
+/* This module runs at the directory's leader, and marks a node as away in the node table once it has been
+ * unreachable for cluster.replace_after. Placement then moves that node's replicas to other nodes.
+ *
+ * Guarantees: A node is marked only after this leader has found it unreachable for the whole time. The mark is
+ * removed after the node has been reachable for 10 s.
+ *
+ * Threads: Only the maintenance thread calls it, and it blocks on its proposals.
+ *
+ * Failures: A failed proposal is retried at the next tick. The timers are kept in memory, so a new leader of the
+ * directory starts them again from zero. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
 struct dead_nodes;
 
-/* replace_after_ms 0: never. */
+/* Creates the state. If replace_after_ms is 0, no node is ever marked as away. */
 MUST_CHECK enum err dead_nodes_new(uint64_t replace_after_ms, struct dead_nodes **out);
 void dead_nodes_free(struct dead_nodes *d);
-/* Once a second, on the maintenance thread. */
+/* Sets or clears the away mark of each node whose time has come, if this node leads the directory. The maintenance
+ * thread calls it once per second. */
 void dead_nodes_tick(struct dead_nodes *d, const struct worker *by);

@@ -1,9 +1,17 @@
-/* The cluster's level (proto/cluster/level.h): the directory's leader raises it when every member says that its program
- * knows the next one. */
+/* This module raises the cluster's feature level (proto/cluster/level.h). The directory's leader does so when the
+ * programs of all members support a higher level.
+ *
+ * Guarantees: The level rises only to the lowest level that any member supports, and never falls. A member that has
+ * not been heard from recently prevents any rise.
+ *
+ * Threads: Only the maintenance thread calls it, and it blocks on its proposal.
+ *
+ * Failures: A failed proposal is retried at the next tick. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
-/* Once a second, on the maintenance thread. Only a new cluster is at the first level: it gets first_replicas with its
- * first rise. */
+/* Raises the cluster's feature level if this node leads the directory and all members support a higher one. Only a
+ * new cluster is at the first level, so the first rise also sets the number of replicas per shard to first_replicas.
+ * The maintenance thread calls it once per second. */
 void level_tick(const struct worker *by, uint32_t first_replicas);

@@ -1,16 +1,26 @@
-/* This node's row of the node table: the directory's leader sees to it that its own row has the addresses of its
- * configuration. The maintenance thread. */
+/* This module keeps the addresses in this node's row of the node table equal to those in its configuration. It acts
+ * only while this node leads the directory.
+ *
+ * Guarantees: An address that is not configured causes no update, and a node without a peer address writes nothing.
+ * Only node 1 creates its own row if that is missing.
+ *
+ * Threads: Only the maintenance thread calls it, and it blocks on its proposal.
+ *
+ * Failures: A failed update is retried at every tick. A permanent refusal is logged once. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
 struct own_row {
-    /* Of the configuration; an empty one has nothing to say. */
+    /* The node's three configured addresses. An empty string means that the address is not configured. */
     char *peer;
     char *rpc;
     char *events;
-    bool refused; /* said once: the configuration does not change while the node runs */
+    /* True once a refusal has been logged. It is logged only once, because the configuration does not change while
+     * the node runs. */
+    bool refused;
 };
 
-/* Once a second. */
+/* Proposes an update of this node's row if its addresses differ from the configured ones and this node leads the
+ * directory. Call it once per second. */
 void own_row_tick(struct own_row *r, const struct worker *by);

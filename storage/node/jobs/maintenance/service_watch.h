@@ -1,8 +1,17 @@
-/* Exports the metrics about services (proto/cluster/services.h). The directory's leader also records each service that
- * has begun to be served. */
+/* This module exports the metrics that show which services, such as IMAP, the frontends are serving
+ * (proto/cluster/services.h). The directory's leader also records each service that has begun to be served, so that
+ * its later absence can be noticed.
+ *
+ * Guarantees: The record is written only if it has not changed since it was read, so an operator's concurrent
+ * retirement of a service is not overwritten.
+ *
+ * Threads: Only the maintenance thread calls it, and it blocks on its proposal.
+ *
+ * Failures: A failed read or write of the record is retried at the next tick. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
-/* Call it once per second. It blocks while the record is written. */
+/* Updates the service metrics, and the directory's record of services if this node leads the directory. It blocks
+ * while the record is written. Call it once per second. */
 void service_watch_tick(const struct worker *by);

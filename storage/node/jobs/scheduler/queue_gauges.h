@@ -1,7 +1,14 @@
-/* Shows the scheduler's queue statistics as metrics, and logs when shards' queues are stopped. */
+/* This module exports the scheduler's statistics of the outgoing mail queue as metrics, and logs a warning when the
+ * queue is stopped.
+ *
+ * Guarantees: The warning is logged once, and again only after all shards' queues have been running in between.
+ *
+ * Threads: Only the scheduler thread calls it.
+ *
+ * Failures: No function can fail. */
 #pragma once
 
 #include "storage/scheduler/queue_stats.h"
 
-/* *io_stopped: whether a shard was stopped at the last call. */
+/* Sets the queue's metrics from `c`. *io_stopped records between calls whether any shard's queue was stopped. */
 void queue_gauges_set(const struct queue_stats *c, uint64_t wall_ms, bool *io_stopped);

@@ -1,5 +1,14 @@
-/* Does what the scheduler's knowledge of relays' hosts needs, and its own thread must not wait for: it writes
- * `node.relays`, and asks about pods. The scheduler's thread calls all functions but the last two. */
+/* This module runs a helper thread for the slow work that the queue scheduler needs to track the hosts of its
+ * relays. The thread writes the list of known relays to the file `node.relays`, and asks Kubernetes whether a
+ * relay's pod is dead.
+ *
+ * Guarantees: The file is replaced atomically, and always with the newest list.
+ *
+ * Threads: The pb-relay-hosts thread blocks on the disk and on Kubernetes. The scheduler thread calls all functions
+ * except relay_hosts_thread_start and relay_hosts_thread_stop, and never waits for the helper.
+ *
+ * Failures: A failed write is logged, and retried within a minute. If the file is missing or damaged, the scheduler
+ * starts with an empty list. */
 #pragma once
 
 #include "proto/base/job.h"
@@ -8,23 +17,25 @@
 #include "storage/scheduler/scheduler.h"
 
 struct relay_hosts_thread {
-    const char *data_dir; /* outlives it */
+    const char *data_dir; /* The node's data directory. The string must outlive the thread. */
     struct node_pods pods;
     struct job job;
-    struct queue lists; /* to be written */
+    struct queue lists; /* Lists of relays that are waiting to be written to the file. */
     struct queue questions, answers;
 };
 
-/* Gives the scheduler what the file has. A file that is missing or damaged is begun anew. */
+/* Reads `node.relays`, and passes its list of relays to the scheduler. A missing file is ignored, and a damaged one
+ * is logged and ignored. */
 void relay_hosts_thread_load(const struct relay_hosts_thread *t, struct scheduler *sched, struct scheduler_time now);
-/* Has the file written, if the scheduler has learnt of further relays. */
+/* Queues a write of `node.relays` if the scheduler has learned of new relays. */
 void relay_hosts_thread_save(struct relay_hosts_thread *t, struct scheduler *sched);
-/* As scheduler_host.ask_pod. ERR_NOMEM. */
+/* Queues the question whether `pod` is dead, for scheduler_host.ask_pod. relay_hosts_thread_answer delivers the
+ * answer later. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err relay_hosts_thread_ask(struct relay_hosts_thread *t, const Pb__QueueRelayHost *pod);
-/* Gives the scheduler the answers that have come. */
+/* Passes the answers about pods that have arrived so far to the scheduler. */
 void relay_hosts_thread_answer(struct relay_hosts_thread *t, struct scheduler *sched, struct scheduler_time now);
 
-/* It begins zeroed, but for its first two fields. */
+/* Starts the helper thread. t->data_dir and t->pods must be set, and all other members must be zero. */
 MUST_CHECK enum err relay_hosts_thread_start(struct relay_hosts_thread *t);
-/* The scheduler's thread has ended. The last list is written first. */
+/* Writes the last queued list, and joins the helper thread. The scheduler thread must have ended. */
 void relay_hosts_thread_stop(struct relay_hosts_thread *t);
