@@ -38,7 +38,7 @@ void ready_progress_update(struct ready_progress *p, const struct node_group_inf
 struct ready_shard {
     const struct node_group_info *group; /* The shard's Raft group, as its leader reports it. */
     struct node_id self;
-    /* True if the shard is the directory and this node should hold a replica of it, voting or not. */
+    /* True if the shard is the directory shard and this node should hold a replica of it, voting or not. */
     bool directory;
     bool wanted;          /* True if placement assigns the shard to this node. */
     size_t wanted_voters; /* Number of voters that placement wants the shard to have. */

@@ -6,8 +6,8 @@
  *
  * Threads: The function only changes the model and the nodes' overload timers, and runs on the planner's thread.
  *
- * Failures: It fails only if the model's arena is exhausted. An overload that no exchange can reduce is recorded as
- * an obstacle for the operator. */
+ * Failures: The function fails only if the model's arena is exhausted. An overload that no exchange can reduce is
+ * recorded as an obstacle for the operator. */
 #pragma once
 
 #include "storage/node/balance/model.h"

@@ -7,8 +7,8 @@
  *
  * Threads: The function only changes the model, and runs on the planner's thread.
  *
- * Failures: It fails only if the model's arena is exhausted. A large imbalance that cannot be removed is recorded as
- * an obstacle for the operator. */
+ * Failures: The function fails only if the model's arena is exhausted. A large imbalance that cannot be removed is
+ * recorded as an obstacle for the operator. */
 #pragma once
 
 #include "storage/node/balance/model.h"

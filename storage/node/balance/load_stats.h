@@ -1,5 +1,5 @@
-/* This module builds the load statistics that a node sends to the directory's leader (ReadLoadReport), and decides
- * when they are due.
+/* This module builds the load statistics that a node sends to the leader of the directory shard (ReadLoadReport),
+ * and decides when they are due.
  *
  * Guarantees: A change in a shard's leader, term or members is due at once. A large change in size is due after 2 s,
  * a small change after LOAD_STATS_WINDOW_MS, and an unchanged report after two minutes.

@@ -1,5 +1,5 @@
-/* This module stores the load statistics that the nodes have reported to the directory's leader, for use by the
- * planner.
+/* This module stores the load statistics that the nodes have reported to the leader of the directory shard, for use
+ * by the planner.
  *
  * Guarantees: A report is validated before any of it is stored. Statistics for a shard from an older term never
  * replace those from a newer term.
@@ -42,7 +42,7 @@ struct shard_load {
 struct loads {
     uint64_t averaged_ms;
     size_t n_nodes;
-    struct node_load nodes[DIR_NODES_ROWS_MAX]; /* In ascending order of node id. */
+    struct node_load nodes[DIR_NODES_ROWS_MAX]; /* The array is sorted by node id, in ascending order. */
     struct shard_load shards[SHARDS_MAX + 1];
 };
 

@@ -26,8 +26,8 @@
 struct model_input {
     /* The cluster's tables, including the plans. Of the nodes' health fields, only `up` and `ailing` are used. */
     struct placement_table table;
-    uint32_t n_shards; /* Number of shards, including the directory. */
-    /* Number of replicas that the directory should have. 0 selects DIR_DIRECTORY_REPLICAS_MAX. */
+    uint32_t n_shards; /* Number of shards, including the directory shard. */
+    /* Number of replicas that the directory shard should have. 0 selects DIR_DIRECTORY_REPLICAS_MAX. */
     uint32_t directory_replicas;
     bool stopped; /* True if balancing is stopped, so that only repairs are planned. */
     /* True if this is the only node and no other node can join it, so that its shards need no plans. */
@@ -45,7 +45,7 @@ struct model_replica {
     /* The node that holds the replica. NULL if the slot is free or the node was removed. */
     struct model_node *node;
     struct model_shard *shard;
-    /* The next replica on the same node. The directory's replicas are not in these lists. */
+    /* The next replica on the same node. The directory shard's replicas are not in these lists. */
     struct model_replica *next;
     struct model_replica **link;
 };
@@ -70,14 +70,15 @@ struct model_node {
     uint32_t filling;
     /* The remaining fields describe the shards that the plans make this node lead. model_leaders_count sets them. */
     struct model_shard *led;
-    /* Leadership weight: MODEL_LEADER_WEIGHT for each account shard that the node leads, plus 1 for the directory. */
+    /* Leadership weight: MODEL_LEADER_WEIGHT for each account shard that the node leads, plus 1 for the directory
+     * shard. */
     uint32_t weight;
     double recent; /* Recent requests per second to the shards that the node leads. */
     double average;
 };
 
-/* The leadership weight of an account shard, where the directory weighs 1. Account shards are therefore spread
- * exactly evenly, and the directory's leader is one of the nodes that lead fewer of them. */
+/* The leadership weight of an account shard, where the directory shard weighs 1. Account shards are therefore spread
+ * exactly evenly, and the leader of the directory shard is one of the nodes that lead fewer of them. */
 #define MODEL_LEADER_WEIGHT 2
 
 struct model_shard {
@@ -155,10 +156,12 @@ struct model_node *model_node(const struct model *m, uint64_t id);
 struct model_replica *model_place(struct model_shard *s, uint64_t id);
 /* Returns whether the node `id` has the shard's data, according to the latest report. */
 bool model_holds(const struct model_shard *s, uint64_t id);
+/* Returns whether an operator has pinned the shard, or its leadership, to this replica's node. */
 bool model_is_pinned(const struct model_replica *r);
 /* Returns how likely the node `n` is to fail together with the shard's replicas other than `leaving`, as the sum of
  * placement_overlap. */
 size_t model_overlap(const struct model_shard *s, const struct model_replica *leaving, const struct model_node *n);
+/* Returns whether the node has space for a copy of the shard, or already has its data. n->load must not be NULL. */
 bool model_has_room(const struct model_node *n, const struct model_shard *s);
 /* Returns whether the limits on concurrent copies allow a copy of the shard to the node `to` to begin now. */
 bool model_may_start(const struct model *m, const struct model_shard *s, const struct model_node *to);

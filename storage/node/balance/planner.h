@@ -6,10 +6,10 @@
  * while balancing is stopped. Replicas are balanced only when all nodes that can receive them, and all shards, have
  * reported.
  *
- * Threads: The planner does no I/O and has no lock, so only one thread at a time may call it.
+ * Threads: The planner does no I/O and has no lock, so only one thread at a time may call this module.
  *
  * Failures: A round fails only with ERR_NOMEM, and can simply be repeated. The planner's state is kept in memory,
- * and a new leader of the directory rebuilds it from the stored plans and new reports. */
+ * and a new leader of the directory shard rebuilds it from the stored plans and new reports. */
 #pragma once
 
 #include "storage/directory/growth.h"
@@ -17,8 +17,8 @@
 
 struct planner;
 
-/* Creates a planner, which is valid for as long as its node leads the directory in one term. Returns ERR_NOMEM if
- * memory is exhausted. */
+/* Creates a planner, which is valid for as long as its node leads the directory shard in one term. Returns ERR_NOMEM
+ * if memory is exhausted. */
 MUST_CHECK enum err planner_new(struct planner **out);
 void planner_free(struct planner *p);
 /* Stores a node's load report. Returns ERR_INVAL if the report is invalid, and ERR_LIMIT if too many nodes have

@@ -13,6 +13,7 @@
 
 #include "storage/node/balance/model.h"
 
+/* Plans the moves that repair every shard which has a plan and whose leader has reported. */
 void repair_shards(struct model *m);
 /* Chooses the nodes for a new, empty shard from those that are up and have reported. The shard gets too few replicas
  * if there are not enough suitable nodes. */

@@ -1,12 +1,12 @@
 /* This module counts how many shards would lose their Raft majority if a whole zone, or a whole host, failed. The
- * metrics of the directory's leader and the administrative commands (deploy/admin/verbs/cluster/risk.h) both use it,
- * so their numbers agree.
+ * metrics of the leader of the directory shard and the administrative commands (deploy/admin/verbs/cluster/risk.h)
+ * both use it, so their numbers agree.
  *
  * Guarantees: A shard counts as at risk only if it has a majority now. Nodes that are already down count as lost.
  *
  * Threads: The function does no I/O, keeps no state and takes no locks.
  *
- * Failures: It fails only if the arena is exhausted, and then leaves its output unchanged. */
+ * Failures: The function fails only if the arena is exhausted, and then leaves its output unchanged. */
 #pragma once
 
 #include "proto/base/arena.h"

@@ -1,15 +1,16 @@
-/* This step of the planner chooses the nodes for the directory's standbys, which are its additional, non-voting
- * replicas. It fills up to the configured number of directory replicas, and spreads them over zones and hosts.
+/* This step of the planner chooses the nodes for the directory shard's standbys, which are its additional,
+ * non-voting replicas. It fills up to the configured number of directory replicas, and spreads them over zones and
+ * hosts.
  *
  * Guarantees: A standby stays on its node unless that node leaves or another node would spread the replicas better.
  *
  * Threads: The function only changes the model, and runs on the planner's thread.
  *
- * Failures: It cannot fail. If too few nodes are suitable, the directory gets fewer standbys. */
+ * Failures: The function cannot fail. If too few nodes are suitable, the directory gets fewer standbys. */
 #pragma once
 
 #include "storage/node/balance/model.h"
 
-/* Chooses the directory's standbys, and marks its plan as changed if they differ from before. Call it after the
- * nodes of the directory's plan have been chosen. */
+/* Chooses the directory shard's standbys, and marks its plan as changed if they differ from before. Call it after
+ * the nodes of the directory shard's plan have been chosen. */
 void standbys_choose(struct model *m);

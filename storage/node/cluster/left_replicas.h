@@ -4,8 +4,8 @@
  *
  * Guarantees: A replica is deleted only if the leader reported, within the last 4 s, that the group is settled and
  * does not include this node, and if the replica has heard from no leader since well before the question. The
- * comment of volume_replica_empty explains why that is safe. Below LEVEL_MANY_NODES, the directory's replica is
- * never deleted.
+ * comment of volume_replica_empty explains why that is safe. Below LEVEL_MANY_NODES, the directory shard's replica
+ * is never deleted.
  *
  * Threads: The cluster thread sends the queries, and the writer thread deletes the replicas. A mutex protects the
  * state that they share.

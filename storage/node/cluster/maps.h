@@ -39,7 +39,7 @@ void maps_wait(struct maps *m, uint64_t ms);
 
 void maps_wake(struct maps *m);
 /* Schedules a fetch of the cluster's tables from the node `from`. Call it when that node has just changed the
- * directory at this node's request, so that its tables may be newer. */
+ * directory shard at this node's request, so that its tables may be newer. */
 void maps_expect_tables(struct maps *m, struct node_id from);
 /* Fills `out` with the reply to another node's gossip request, by calling gossip_answer with the necessary locks
  * held. */

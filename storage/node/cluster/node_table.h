@@ -1,6 +1,6 @@
 /* This module keeps the cluster's tables of nodes and shards in memory. At startup they are read from the file
- * `node.tables`. Later they come from this node's replica of the directory or from other nodes (maps.h), whichever
- * has the newer version.
+ * `node.tables`. Later they come from this node's replica of the directory shard or from other nodes (maps.h),
+ * whichever has the newer version.
  *
  * Guarantees: The tables never return to an earlier version, and the feature level never decreases. Each lookup sees
  * one consistent version, but the tables can change between two lookups.
@@ -18,16 +18,16 @@
 
 struct node_table;
 
-/* Loads the tables from `node.tables` and from the directory's replica. `level` is the feature level that node.id
- * records, and node_table_level never returns less. Returns ERR_NOMEM if memory is exhausted. */
+/* Loads the tables from `node.tables` and from the directory shard's replica. `level` is the feature level that
+ * node.id records, and node_table_level never returns less. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err node_table_new(const struct node_common *n, uint8_t level, struct node_table **out);
 void node_table_free(struct node_table *t);
 
 /* --- Only the writer thread may call the following functions, between calls to volume_turn. --- */
 
-/* Updates the tables after the directory's replica has changed. Set rows_too if node or shard rows may have changed
- * (dir_tables_may_change). Otherwise only a few rows are read, unless those differ. A failure is logged, and leaves
- * the tables unchanged. */
+/* Updates the tables after the directory shard's replica has changed. Set rows_too if node or shard rows may have
+ * changed (dir_tables_may_change). Otherwise only a few rows are read, unless those differ. A failure is logged, and
+ * leaves the tables unchanged. */
 void node_table_refresh(struct node_table *t, bool rows_too);
 /* Returns whether the last node_table_refresh failed at least a second ago, and should be repeated. */
 bool node_table_retry_is_due(const struct node_table *t, uint64_t now_ms);
@@ -74,11 +74,11 @@ bool node_table_restoring(struct node_table *t);
 /* Returns whether the cluster is a standby site in a failover drill, during which it sends no mail. It takes no
  * lock. */
 bool node_table_is_drill(struct node_table *t);
-/* Copies the pin of every shard, including the directory, to `out`, which is indexed by shard and must have
+/* Copies the pin of every shard, including the directory shard, to `out`, which is indexed by shard and must have
  * SHARDS_MAX + 1 elements. */
 void node_table_pins(struct node_table *t, struct node_table_pin *out);
-/* Copies the plan of every shard, including the directory, to `out`, which is indexed by shard and must have
- * SHARDS_MAX + 1 elements. Copies the list of the directory's standbys to *out_standbys. */
+/* Copies the plan of every shard, including the directory shard, to `out`, which is indexed by shard and must have
+ * SHARDS_MAX + 1 elements. Copies the list of the directory shard's standbys to *out_standbys. */
 void node_table_plans(struct node_table *t, struct node_table_plan *out, struct node_table_standbys *out_standbys);
 /* Stores in `out` the ids of the other nodes that share at least one shard's plan with this node, and returns their
  * number. */

@@ -1,7 +1,7 @@
 /* This module reports the damage in this node's store (replication/volume_health.h) for gossip, the metrics and
  * /readyz.
  *
- * Guarantees: It only reads the volume's current health. It keeps no state and repairs nothing.
+ * Guarantees: The module only reads the volume's current health. It keeps no state and repairs nothing.
  *
  * Threads: Any thread may call these functions.
  *

@@ -19,7 +19,7 @@ struct node_table_row {
     bool claimed; /* True if a data directory has claimed this node id. Always true for node 1. */
     bool draining;
     bool away;
-    /* The next three members are hashes of names, computed by node_table_name_hash. */
+    /* `zone`, `reported_zone` and `host` are hashes of names, computed by node_table_name_hash. */
     uint64_t zone; /* The zone that placement uses for the node. */
     uint64_t reported_zone;
     uint64_t host;
@@ -45,7 +45,7 @@ struct node_table_plan {
     uint64_t load_moved_ms;
 };
 
-/* The nodes that the directory's plan names for additional, non-voting replicas. */
+/* The nodes that the directory shard's plan names for additional, non-voting replicas. */
 struct node_table_standbys {
     uint64_t nodes[DIR_DIRECTORY_REPLICAS_MAX];
     size_t n;
@@ -59,8 +59,9 @@ struct table_content {
     int64_t backup_s;
     struct node_table_standbys standbys;
     size_t n_rows;
-    struct node_table_row rows[DIR_NODES_ROWS_MAX]; /* In ascending order of node id. */
-    struct node_table_pin pins[SHARDS_MAX + 1];     /* `pins` and `plans` are indexed by shard. */
+    /* The array is sorted by node id, in ascending order. */
+    struct node_table_row rows[DIR_NODES_ROWS_MAX];
+    struct node_table_pin pins[SHARDS_MAX + 1]; /* `pins` and `plans` are indexed by shard. */
     struct node_table_plan plans[SHARDS_MAX + 1];
 };
 

@@ -53,7 +53,7 @@ struct gossip_row {
 };
 
 struct gossip_table {
-    const struct gossip_row *rows; /* In ascending order of node id. */
+    const struct gossip_row *rows; /* The array is sorted by node id, in ascending order. */
     size_t n;
     /* True if some members may run an older program. Every node then polls every other node. */
     bool older_programs;

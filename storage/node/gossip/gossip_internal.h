@@ -108,9 +108,9 @@ struct member {
 struct gossip {
     struct gossip_config cfg;
     struct changes changes;
-    struct leader *leaders; /* Indexed by shard. */
+    struct leader *leaders; /* The leader of each shard, indexed by shard number. */
 
-    struct member **members; /* In ascending order of node id. */
+    struct member **members; /* The array is sorted by node id, in ascending order. */
     size_t n_members;
     struct member *self;
     struct node_id highest; /* The highest node id in the node table. */
@@ -150,9 +150,9 @@ static inline bool clocks_are_near(int64_t a, int64_t b, int64_t ms)
 
 /* --- Defined in members.c --- */
 struct member *member_find(const struct gossip *x, struct node_id id);
-/* Returns the member with this id in *out, and adds it if it is newer than the node table. Returns ERR_NOTFOUND if
- * the node's row was deleted from the table long ago, ERR_LIMIT if the member list is full, and ERR_NOMEM if memory
- * is exhausted. */
+/* Stores in *out the member with this id, which is added first if it is newer than the node table. Returns
+ * ERR_NOTFOUND if the node's row was deleted from the table long ago, ERR_LIMIT if the member list is full, and
+ * ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err member_get(struct gossip *x, struct node_id id, struct member **out);
 
 /* --- Defined in neighbours.c --- */

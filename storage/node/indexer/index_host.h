@@ -40,7 +40,7 @@ struct index_host {
     enum err (*prefix)(const void *ctx, struct shard_id shard, uint8_t out[STORE_PREFIX_BYTES]);
 };
 
-/* Returns the number of shards, including the directory. The number only grows. Any thread may call it. */
+/* Returns the number of shards, including the directory shard. The number only grows. Any thread may call it. */
 static inline uint32_t index_host_shards(const struct index_host *h)
 {
     return __atomic_load_n(h->n_shards, __ATOMIC_ACQUIRE);

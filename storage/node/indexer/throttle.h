@@ -13,8 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The node counts as busy once it reaches either of the next two rates, and until it has stayed below both for
- * THROTTLE_QUIET_MS. */
+/* The node counts as busy once it reaches either THROTTLE_BUSY_ENTRIES_PER_S or THROTTLE_BUSY_CPU_MS_PER_S, and
+ * until it has stayed below both for THROTTLE_QUIET_MS. */
 #define THROTTLE_BUSY_ENTRIES_PER_S 200
 #define THROTTLE_BUSY_CPU_MS_PER_S 500
 #define THROTTLE_QUIET_MS 2000

@@ -2,9 +2,9 @@
  * ASCII spelling (storage/directory/directory.h). Both domains keep receiving mail, but the users of one are not
  * found under the other's name.
  *
- * Guarantees: It only reads the directory, and logs each pair once per start.
+ * Guarantees: The module only reads the directory, and logs each pair once per start.
  *
- * Threads: The thread that starts the node calls it, and it blocks while it reads all domains.
+ * Threads: The thread that starts the node calls this module, which blocks while it reads all domains.
  *
  * Failures: An error is logged, and does not keep the node from starting. */
 #pragma once

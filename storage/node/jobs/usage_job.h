@@ -1,6 +1,6 @@
 /* This module keeps the tenants' usage records up to date. In each shard that this node leads, it moves the message
- * counts into the shard's outbox, from which they are sent to the directory. If the node leads the directory, it
- * also measures the size of every tenant's mail.
+ * counts into the shard's outbox, from which they are sent to the directory. If the node leads the directory shard,
+ * it also measures the size of every tenant's mail.
  *
  * Guarantees: A measurement lists the users from one snapshot of the directory, so an account that moves is never
  * counted twice. Intervals restart at midnight, so every day has its own measurement.

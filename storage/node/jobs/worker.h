@@ -29,7 +29,7 @@ struct worker {
 /* Returns the Raft term in which this node leads `shard`, if it should run the shard's background jobs. Returns 0 if
  * this node is not the leader or a restore is in progress. */
 uint64_t worker_term(const struct worker *w, struct shard_id shard);
-/* Returns in out_prefix the key prefix of the shard's state. Returns ERR_UNAVAILABLE if this node should not run the
+/* Stores in out_prefix the key prefix of the shard's state. Returns ERR_UNAVAILABLE if this node should not run the
  * shard's background jobs (worker_term). */
 MUST_CHECK enum err worker_led_prefix(const struct worker *w, struct shard_id shard, uint8_t out_prefix[5]);
 /* Calls a read method at the shard's leader, which may be this node, and decodes the reply into `arena`. The method

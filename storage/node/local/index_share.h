@@ -5,7 +5,7 @@
  * Guarantees: The reserved share is one twentieth of the size of volume.mdb, less what text.mdb already occupies.
  * Nothing is reserved on a node without a full-text index.
  *
- * Threads: Any thread may call it. Each call queries the file system, and takes no lock.
+ * Threads: Any thread may call this module. Each call queries the file system, and takes no lock.
  *
  * Failures: No function can fail. A missing file counts as empty, and free space that cannot be determined counts as
  * practically unlimited. */

@@ -35,7 +35,8 @@ struct node_common {
     struct kv *kv;
     struct volume *volume;
     struct process_table *processes;
-    struct proxy_table *proxies; /* See storage/method/proxy_table.h. */
+    /* The leases of proxied sessions that this node has granted (storage/method/proxy_table.h). */
+    struct proxy_table *proxies;
     /* The cache and downloader for archived attachments. NULL if no archive is configured. */
     struct cold_reads *cold_reads;
     struct archive_orders *archive_orders; /* Requests to the archiver. NULL if no archive is configured. */
@@ -54,18 +55,19 @@ struct node_common {
     uint64_t reserve_bytes;
     bool text_index;     /* True if the node keeps a full-text index. */
     uint8_t level_known; /* The highest cluster feature level that this node may be asked to support. */
-    bool self_started;   /* See node_config.self_started. */
+    /* True if the cluster was created automatically rather than by an operator (node_config.self_started). */
+    bool self_started;
 };
 
-/* Returns the number of shards, including the directory. The number can grow at any moment and never shrinks, so an
- * array indexed by shard needs SHARDS_MAX + 1 elements (allocate it with mem_sparse). Any thread may call it. */
+/* Returns the number of shards, including the directory shard. The number can grow at any moment and never shrinks,
+ * so an array indexed by shard needs SHARDS_MAX + 1 elements (allocate it with mem_sparse). Any thread may call it. */
 static inline uint32_t node_n_shards(const struct node_common *n)
 {
     return __atomic_load_n(n->shard_count, __ATOMIC_ACQUIRE);
 }
 
-/* Raises the shard count to account_shards plus the directory, unless it is already that high or account_shards
- * exceeds SHARDS_MAX. Only one thread at a time may call it. */
+/* Raises the shard count to account_shards plus the directory shard, unless it is already that high or
+ * account_shards exceeds SHARDS_MAX. Only one thread at a time may call it. */
 static inline void node_shards_grow(const struct node_common *n, uint32_t account_shards)
 {
     if (account_shards >= node_n_shards(n) && account_shards <= SHARDS_MAX) {

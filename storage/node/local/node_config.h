@@ -92,10 +92,9 @@ struct node_config {
     uint64_t replace_after_ms;
     /* Number of replicas per shard in a new cluster that this node creates. 0 selects the default. */
     uint32_t first_replicas;
-    uint8_t
-        /* The highest cluster feature level that this node agrees to (proto/cluster/level.h). 0 means the highest
-         * level that the program supports. */
-        level_max;
+    /* The highest cluster feature level that this node agrees to (proto/cluster/level.h). 0 means the highest
+     * level that the program supports. */
+    uint8_t level_max;
     bool is_copy; /* True if the cluster is a test copy of another cluster (the key cluster.copy). */
     /* The URL on which the node accepts connections from other nodes. If it is NULL or empty, the node runs alone. */
     const char *peer_listen;
@@ -114,6 +113,6 @@ struct node_config {
     /* The archive's buckets and settings, or NULL if the archive is disabled. */
     const struct node_archive *archive;
     /* The TLS settings for TCP connections must outlive the node. NULL means that the connections are not encrypted. */
-    const struct rpc_tls *rpc_tls;  /* Used for RPC and change hints. */
-    const struct rpc_tls *peer_tls; /* Used for replication between nodes. */
+    const struct rpc_tls *rpc_tls;  /* TLS settings for RPC and change hints. */
+    const struct rpc_tls *peer_tls; /* TLS settings for replication between nodes. */
 };

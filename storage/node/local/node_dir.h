@@ -52,7 +52,7 @@ MUST_CHECK enum err node_dir_read(const char *path, struct node_identity *out, s
 /* Creates the directory and the identity of node 1 of a new cluster, at an operator's request. Returns ERR_EXISTS if
  * the directory already has an identity. */
 MUST_CHECK enum err node_dir_found(const char *path, uint32_t shards, struct node_identity *out, struct buf *why);
-/* Returns in *out the token with which the directory claims its row of the node table when it joins a cluster. The
+/* Stores in *out the token with which the directory claims its row of the node table when it joins a cluster. The
  * first call creates the directory and the token, and flushes them. Returns ERR_CORRUPT if `node.claim` is damaged,
  * and ERR_IO if a system call fails. */
 MUST_CHECK enum err node_dir_claim_token(const char *path, struct u128 *out, struct buf *why);
@@ -74,21 +74,22 @@ MUST_CHECK enum err node_dir_level(const char *path, uint8_t level, struct node_
 MUST_CHECK enum err node_dir_tables_get(const char *path, struct buf *out);
 /* Atomically and durably replaces the file `node.tables` with `bytes`. Returns ERR_IO if a system call fails. */
 MUST_CHECK enum err node_dir_tables_put(const char *path, struct slice bytes);
-/* These two functions read and atomically replace `node.scrub` (scrub/scrub_file.h). Reading returns ERR_NOTFOUND if
- * the file does not exist. */
+/* Reads the file `node.scrub` (scrub/scrub_file.h) into `out`. Returns ERR_NOTFOUND if the file does not exist. */
 MUST_CHECK enum err node_dir_scrub_get(const char *path, struct buf *out);
+/* Atomically and durably replaces the file `node.scrub` with `bytes`. */
 MUST_CHECK enum err node_dir_scrub_put(const char *path, struct slice bytes);
-/* These two functions read and atomically replace `node.scrub.position`. Reading returns ERR_NOTFOUND if the file
- * does not exist. */
+/* Reads the file `node.scrub.position` into `out`. Returns ERR_NOTFOUND if the file does not exist. */
 MUST_CHECK enum err node_dir_scrub_position_get(const char *path, struct buf *out);
+/* Atomically and durably replaces the file `node.scrub.position` with `bytes`. */
 MUST_CHECK enum err node_dir_scrub_position_put(const char *path, struct slice bytes);
-/* These two functions read and atomically replace `node.stamps` (cluster/stamps.h). Reading returns ERR_NOTFOUND if
- * the file does not exist. */
+/* Reads the file `node.stamps` (cluster/stamps.h) into `out`. Returns ERR_NOTFOUND if the file does not exist. */
 MUST_CHECK enum err node_dir_stamps_get(const char *path, struct buf *out);
+/* Atomically and durably replaces the file `node.stamps` with `bytes`. */
 MUST_CHECK enum err node_dir_stamps_put(const char *path, struct slice bytes);
-/* These two functions read and atomically replace `node.relays` (jobs/scheduler/relay_hosts_thread.h). Reading
- * returns ERR_NOTFOUND if the file does not exist. */
+/* Reads the file `node.relays` (jobs/scheduler/relay_hosts_thread.h) into `out`. Returns ERR_NOTFOUND if the file
+ * does not exist. */
 MUST_CHECK enum err node_dir_relays_get(const char *path, struct buf *out);
+/* Atomically and durably replaces the file `node.relays` with `bytes`. */
 MUST_CHECK enum err node_dir_relays_put(const char *path, struct slice bytes);
 /* Returns whether the empty file `node.hold` exists, which means that a backup was keeping the Raft logs from being
  * trimmed when the node last ran. */

@@ -4,7 +4,7 @@
  * Guarantees: Only listed methods are allowed. None of them changes nodes or shards, copies raw rows, or returns the
  * content of a stored message. A few methods are allowed only with certain arguments.
  *
- * Threads: The function keeps no state and does no I/O, so any thread may call it.
+ * Threads: The function keeps no state and does no I/O, so any thread may call this module.
  *
  * Failures: If a request's arguments must be inspected and cannot be decoded, the request is refused. */
 #pragma once

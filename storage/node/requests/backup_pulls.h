@@ -3,7 +3,7 @@
  *
  * Guarantees: Each request is answered exactly once.
  *
- * Threads: Any thread may call it, and it does not block. The writer thread sends the reply with the rows.
+ * Threads: Any thread may call this module, which does not block. The writer thread sends the reply with the rows.
  *
  * Failures: A malformed request is answered with ERR_INVAL, and a request during shutdown with ERR_SHUTDOWN. If this
  * node does not lead the shard, the request is forwarded or refused with ERR_NOT_LEADER. */

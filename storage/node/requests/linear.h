@@ -9,7 +9,8 @@
  * calls linear_tick.
  *
  * Failures: If this node is not the leader, the request is forwarded or refused with ERR_NOT_LEADER. If too many
- * requests are waiting, it is refused with ERR_OVERLOAD. The module sends these replies itself. */
+ * requests are waiting, it is refused with ERR_OVERLOAD. If its deadline passes or the node stops, it fails with
+ * ERR_UNAVAILABLE. The module sends these replies itself. */
 #pragma once
 
 #include "proto/rpc/server.h"
@@ -19,7 +20,8 @@ struct linear;
 struct readers;
 
 MUST_CHECK enum err linear_new(const struct cluster *c, struct readers *readers, struct linear **out);
-/* Fails all waiting requests, and stops passing waiting requests to the reader threads. `l` may be NULL. */
+/* Fails all waiting requests with ERR_UNAVAILABLE, as well as any later request that would have to wait. `l` may be
+ * NULL. */
 void linear_stop(struct linear *l);
 void linear_free(struct linear *l);
 /* Takes ownership of a request, and passes it to the reader threads once this node's leadership is confirmed. If

@@ -14,8 +14,8 @@
 
 /* Identifies the rate limit against which an accepted message is counted. */
 struct mx_charge {
-    /* The stored name of the user or domain to charge. If it is NULL, the recipients come from the directory, and
-     * each recipient is counted separately. */
+    /* The stored name of the user or domain to charge. If it is NULL, the recipients come from the directory shard,
+     * and each recipient is counted separately. */
     const char *name;
 };
 

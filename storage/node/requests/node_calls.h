@@ -4,7 +4,7 @@
  *
  * Guarantees: A well-formed request that names another node is never executed on this node.
  *
- * Threads: The reader threads call it. It does not wait for the other node.
+ * Threads: The reader threads call this module. It does not wait for the other node.
  *
  * Failures: If the request cannot be forwarded, it is answered with ERR_UNAVAILABLE. A malformed request is left for
  * its method to refuse. */

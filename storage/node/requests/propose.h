@@ -4,8 +4,8 @@
  * only when they are applied, and the result is recorded with the entry's request id.
  *
  * Guarantees: A successful reply is sent only after the entry is durable and applied. The reply to a delivery with
- * handoffs (copies for other shards) also waits for those, for at most 2 s. An operation that needs a higher feature
- * level than the cluster's is not proposed.
+ * handoffs (copies for other shards) also waits for their first delivery attempt, for at most 2 s. An operation that
+ * needs a higher feature level than the cluster's is not proposed.
  *
  * Threads: Any thread may propose without blocking. Replies and callbacks for committed entries run on the writer
  * thread.

@@ -10,8 +10,8 @@
  * requests, and block on disk reads. A request that needs an archived attachment waits without occupying a thread.
  *
  * Failures: The module replies with every error itself: ERR_OVERLOAD if the queue is full, ERR_TIMEOUT if the
- * deadline passed in the queue, and ERR_NOT_LEADER if leadership was lost. The in-memory tables are lost at a
- * restart. */
+ * deadline passed in the queue, and ERR_NOT_LEADER if leadership was lost and the request is not forwarded. The
+ * in-memory tables are lost at a restart. */
 #pragma once
 
 #include "proto/rpc/server.h"

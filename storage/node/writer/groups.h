@@ -24,7 +24,7 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms);
  * stops. Returns true if no shard is left that another node could take over. Otherwise the caller should call it
  * again. */
 bool groups_hand_over(struct groups *g, uint64_t now_ms);
-/* Returns the shard's Raft status as of the last run, and sets *out_settled to whether the group matched its
+/* Stores in *out the shard's Raft status as of the last run, and sets *out_settled to whether the group matched its
  * placement and had caught up. Returns false if this node did not lead the shard then. Any thread may call it. */
 bool groups_seen(struct groups *g, struct shard_id shard, struct volume_status *out, bool *out_settled);
 /* Records that the planner has no moves to make for the node table with this generation. Any thread may call it. */

@@ -65,7 +65,7 @@ struct placement_table {
     const struct node_table_pin *pins;
     /* The planner's placement of each shard, indexed by shard. NULL if the cluster is below LEVEL_PLANS. */
     const struct node_table_plan *plans;
-    /* The nodes planned to hold non-voting replicas of the directory. Used only if `plans` is not NULL. */
+    /* The nodes planned to hold non-voting replicas of the directory shard. Used only if `plans` is not NULL. */
     const struct node_table_standbys *standbys;
 };
 
@@ -98,7 +98,7 @@ void placement_wanted(const struct placement_table *t, struct shard_id shard, st
 /* Returns whether the shard belongs on the node `id`, or is certain to be planned there because there are no other
  * nodes. Sets *out_voters to the number of voters that the shard will have then. */
 bool placement_expects(const struct placement_table *t, struct shard_id shard, struct node_id id, size_t *out_voters);
-/* Returns whether the node `id` should hold a replica of the directory, voting or not. */
+/* Returns whether the node `id` should hold a replica of the directory shard, voting or not. */
 bool placement_has_directory(const struct placement_table *t, struct node_id id);
 
 /* Computes the group's next step in *out. `st` is the Raft status of the shard's leader, which is the node `self`. */
@@ -107,5 +107,6 @@ void placement_decide(const struct volume_status *st, struct node_id self, struc
 /* Returns the voter that should take over when the leader `self` stops, or 0 if no other voter is up. */
 struct node_id placement_successor(const struct volume_status *st, struct node_id self, struct shard_id shard,
                                    const struct placement_table *t);
-/* Returns whether two of the group's replicas are on the same host. The directory's non-voting replicas are ignored. */
+/* Returns whether two of the group's replicas are on the same host. The directory shard's non-voting replicas are
+ * ignored. */
 bool placement_shares_host(const struct volume_status *st, struct shard_id shard, const struct placement_table *t);

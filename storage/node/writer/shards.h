@@ -31,13 +31,13 @@ void shards_close(struct shards *s);
 
 /* Returns whether any shard has committed entries whose events shards_take_events has not returned yet. */
 bool shards_have_events(const struct shards *s);
-/* Returns the next shard that has committed entries, and the account changes that they made. The events are valid
- * until the next volume_turn. Returns false if no such shard is left. */
+/* Stores in *out the next shard that has newly committed entries, and in *out_events the account changes that they
+ * made. The events are valid until the next volume_turn. Returns false if no such shard is left. */
 bool shards_take_events(struct shards *s, struct shard_id *out, const struct storage_event **out_events, size_t *out_n);
-/* Returns the next shard whose outgoing mail queue was changed by committed entries, and those changes. The events
- * are valid until the next volume_turn. Returns false if no such shard is left. */
+/* Stores in *out the next shard whose outgoing mail queue was changed by committed entries, and in *out_events those
+ * changes. The events are valid until the next volume_turn. Returns false if no such shard is left. */
 bool shards_take_queue_events(struct shards *s, struct shard_id *out, const struct queue_event **out_events,
                               size_t *out_n);
-/* Returns whether the directory has committed entries, or its replica was replaced, since the last call. Sets
+/* Returns whether the directory shard has committed entries, or its replica was replaced, since the last call. Sets
  * *out_tables to true if the node or shard tables may be among the changes. */
 bool shards_take_directory_change(struct shards *s, bool *out_tables);

@@ -15,7 +15,7 @@
 #define WRITE_QUEUE_BUCKETS 256
 
 struct account_write {
-    struct proposal proposal; /* Must be the first member. */
+    struct proposal proposal; /* The proposal must be the first member of the structure. */
     struct account_id account;
     unsigned method;
     struct list in_bucket; /* This list node and in_ready are private to the queue. */

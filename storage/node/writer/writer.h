@@ -61,13 +61,13 @@ void writer_receive(struct writer *w, struct repl_received *r);
 /* Queues a backup's request for the next batch of a shard's rows. Returns ERR_SHUTDOWN if the writer has stopped, in
  * which case p->done is not called. */
 MUST_CHECK enum err writer_pull(struct writer *w, struct volume_pull *p);
-/* Returns the shard's Raft status as of at most a second ago. Sets *out_settled to whether the group matches the
- * node table and has caught up. Returns false if this node does not lead the shard. */
+/* Stores in *out the shard's Raft status as of at most a second ago. Sets *out_settled to whether the group matches
+ * the node table and has caught up. Returns false if this node does not lead the shard. */
 bool writer_group(struct writer *w, struct shard_id shard, struct volume_status *out, bool *out_settled);
 /* Passed to writer_planner_rests instead of a generation while the planner still has moves to make. */
 #define WRITER_PLANNER_BUSY UINT64_MAX
 /* Records that this node's planner has no moves to make for the node table with this generation. */
 void writer_planner_rests(struct writer *w, uint64_t generation);
-/* Returns true until the planner reports that the current node table needs no moves. Until then, the directory's
- * group does not count as settled. Always returns false on a single node and below LEVEL_PLANS. */
+/* Returns true until the planner reports that the current node table needs no moves. Until then, the directory
+ * shard's group does not count as settled. Always returns false on a single node and below LEVEL_PLANS. */
 bool writer_planning(struct writer *w);

@@ -1,15 +1,15 @@
-/* This module runs the balancer thread, which sends this node's load statistics to the directory's leader. While
- * this node leads the directory, the thread also runs the planner (storage/node/balance) and proposes the shard
- * plans that it produces. It does nothing below LEVEL_PLANS.
+/* This module runs the balancer thread, which sends this node's load statistics to the leader of the directory
+ * shard. While this node leads the directory shard, the thread also runs the planner (storage/node/balance) and
+ * proposes the shard plans that it produces. It does nothing below LEVEL_PLANS.
  *
  * Guarantees: Each term of leadership has its own planner, and plans are proposed only if this node still leads the
- * directory in that term. The reply to a BALANCE request reflects this node's current tables.
+ * directory shard in that term. The reply to a BALANCE request reflects this node's current tables.
  *
  * Threads: The pb-balancer thread blocks on RPC calls and on its proposals. Any thread may queue requests. A mutex
  * protects the planner, which balancer_place_new shares with that thread.
  *
- * Failures: If a round or its proposal fails, a later round decides again. If this node does not lead the directory,
- * requests are forwarded or refused with ERR_NOT_LEADER. */
+ * Failures: If a round or its proposal fails, a later round decides again. If this node does not lead the directory
+ * shard, requests are forwarded or refused with ERR_NOT_LEADER. */
 #pragma once
 
 #include "storage/node/cluster/node_table.h"

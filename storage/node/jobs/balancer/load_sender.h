@@ -1,10 +1,11 @@
-/* This module sends this node's load statistics to the directory's leader: the store's size and free space, and the
- * size, members and request rate of each shard that the node leads. balance/load_stats.h decides when they are due.
+/* This module sends this node's load statistics to the leader of the directory shard: the store's size and free
+ * space, and the size, members and request rate of each shard that the node leads. balance/load_stats.h decides when
+ * they are due.
  *
- * Guarantees: A new leader of the directory gets a full report at the next tick. Large reports are split so that
- * each part fits into an RPC frame.
+ * Guarantees: A new leader of the directory shard gets a full report at the next tick. Large reports are split so
+ * that each part fits into an RPC frame.
  *
- * Threads: Only the balancer thread calls it. Each RPC call blocks for up to 1.5 s.
+ * Threads: Only the balancer thread calls this module. Each RPC call blocks for up to 1.5 s.
  *
  * Failures: If sending fails, the statistics are sent again at the next tick. */
 #pragma once
@@ -20,5 +21,5 @@ MUST_CHECK enum err load_sender_new(const struct worker *by, struct writer *writ
                                     struct load_sender **out);
 void load_sender_free(struct load_sender *l);
 /* Sends the statistics if they are due, and waits for the reply. If they are due and this node leads the directory
- * itself, returns them instead, valid until the next call. Returns NULL in all other cases. */
+ * shard itself, returns them instead, valid until the next call. Returns NULL in all other cases. */
 const Pb__ReadLoadReport *load_sender_tick(struct load_sender *l);

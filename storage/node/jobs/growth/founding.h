@@ -1,11 +1,11 @@
-/* This module bootstraps the Raft groups of shards that are added to the cluster (deploy/docs/adr/0016). The
- * directory's leader chooses each group's initial voters, and writer/shards.c creates the replicas on those nodes.
- * The node that is elected leader then reports that to the directory.
+/* This module bootstraps the Raft groups of shards that are added to the cluster (deploy/docs/adr/0016). The leader
+ * of the directory shard chooses each group's initial voters, and writer/shards.c creates the replicas on those
+ * nodes. The node that is elected leader then reports that to the directory.
  *
  * Guarantees: A new group gets an odd number of voters, of which a majority are nodes that the planner found up and
  * with free space.
  *
- * Threads: Only the growth thread (growth.h) calls it, and it blocks on its proposals.
+ * Threads: Only the growth thread (growth.h) calls this module, which blocks until its proposals have completed.
  *
  * Failures: A failed proposal is retried at the next tick. The progress is stored in the directory, so a new leader
  * continues the work. If all initial voters of a group are removed from the cluster, new ones are chosen. */
@@ -16,5 +16,6 @@
 
 struct balancer;
 
-/* Chooses voters for added shards if this node leads the directory, and reports the new groups that this node leads. */
+/* Chooses voters for added shards if this node leads the directory shard, and reports the new groups that this node
+ * leads. */
 void founding_tick(const struct worker *by, struct balancer *balancer, const struct dir_cluster *c);

@@ -5,8 +5,8 @@
  * Guarantees: A shard is marked as large above 6/8 of the split size, and unmarked at 5/8. The node starts no split
  * while two of its shards are being split, or while its disk is nearly full.
  *
- * Threads: Only the growth thread (growth.h) calls it. It blocks while it reads a shard's accounts, and on its
- * proposals.
+ * Threads: Only the growth thread (growth.h) calls this module. A call blocks while it reads a shard's accounts, and
+ * on its proposals.
  *
  * Failures: A failed step is retried at a later tick. An oversized shard that cannot be split, for example because
  * it has only one account, is logged and left unchanged. */

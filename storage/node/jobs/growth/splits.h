@@ -4,7 +4,7 @@
  * Guarantees: If the source shard's outgoing queue is stopped, the target shard's queue is stopped before any
  * account moves, so that a split does not release stopped mail.
  *
- * Threads: Only the growth thread (growth.h) calls it, and it blocks on its proposals.
+ * Threads: Only the growth thread (growth.h) calls this module, which blocks until its proposals have completed.
  *
  * Failures: A failed step is retried at the next tick, and a new leader continues a split from the stored state. An
  * account whose moves blocked its writes for too long is logged and stays in the source shard. */
@@ -21,7 +21,8 @@ struct splits {
         struct splitter splitter;
         bool queue_checked;
         bool told; /* True once the accounts that stay in the source shard have been logged. */
-        /* True once the split's end is committed in the directory, even if this node's tables do not show that yet. */
+        /* True once the split's end is committed in the directory shard, even if this node's tables do not show that
+         * yet. */
         bool over;
     } at[DIR_SPLITS_MAX];
 };

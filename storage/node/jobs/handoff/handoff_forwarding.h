@@ -6,7 +6,8 @@
  * Guarantees: A restored row always points to a shard that has the account, so two shards cannot forward its mail
  * back and forth.
  *
- * Threads: Only the maintenance thread may call it. It blocks on reads from other nodes and on its proposals.
+ * Threads: Only the maintenance thread may call this module. A call blocks on reads from other nodes and on its
+ * proposals.
  *
  * Failures: After any error, the caller must keep the handoff and retry it later. */
 #pragma once

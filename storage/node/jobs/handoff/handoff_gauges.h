@@ -1,11 +1,11 @@
 /* This module exports metrics for the handoffs (mail in transit between shards) that are waiting in the shards that
  * this node leads: their number and their age.
  *
- * Guarantees: It only reads, and uses each snapshot for at most 500 handoffs. Consecutive counts start 50 times the
- * last count's duration apart, or a minute apart if that is less.
+ * Guarantees: The module only reads, and uses each snapshot for at most 500 handoffs. Consecutive counts start 50
+ * times the last count's duration apart, or a minute apart if that is less.
  *
- * Threads: It runs on the housekeeper thread, because the thread that delivers handoffs blocks while a target is
- * down.
+ * Threads: The count runs on the housekeeper thread, because the thread that delivers handoffs blocks while a target
+ * is down.
  *
  * Failures: A row that cannot be read silently ends the count of its shard. The delivery of handoffs logs the same
  * error. */

@@ -5,7 +5,8 @@
  * Guarantees: A receipt is deleted only after every replica of the source shard has the entry that ended the
  * handoff. So whichever node survives, `ctl cluster recover` finds either the handoff's end or its receipt.
  *
- * Threads: Only the housekeeper thread calls it. It blocks on reads from other nodes and on its proposals.
+ * Threads: Only the housekeeper thread calls this module. A call blocks on reads from other nodes and on its
+ * proposals.
  *
  * Failures: If a source shard does not answer or one of its replicas is behind, its receipts are kept until the next
  * scan. */

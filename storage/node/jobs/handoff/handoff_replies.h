@@ -1,5 +1,5 @@
-/* This module delays the reply to a delivery that created handoffs (copies of the mail for other shards) until those
- * have been delivered. The mail is then normally visible to all recipients when the SMTP server answers. The
+/* This module delays the reply to a delivery that created handoffs (copies of the mail for other shards) until their
+ * delivery has been attempted. The mail is then normally visible to all recipients when the SMTP server answers. The
  * acknowledgement itself depends only on the first commit.
  *
  * Guarantees: Each reply is sent exactly once, with the status OK, and waits at most HANDOFF_REPLY_MS. The limit

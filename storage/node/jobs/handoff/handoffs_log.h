@@ -4,7 +4,7 @@
  * Guarantees: A line about a refusal, a delayed delivery or a possible duplicate names the recipient, the sender and
  * the Message-ID. An ordinary delivery is not logged.
  *
- * Threads: The maintenance thread calls it. It keeps no state.
+ * Threads: The maintenance thread calls this module. It keeps no state.
  *
  * Failures: If the request or the result cannot be decoded, nothing is logged. */
 #pragma once

@@ -5,7 +5,7 @@
  *
  * Guarantees: Nodes of every level apply that final step in the same way.
  *
- * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ * Threads: Only the housekeeper thread calls this module, which blocks until its proposals have completed.
  *
  * Failures: After an error, the caller must postpone the purge. A lasting refusal, such as a full disk or a frozen
  * account, is not reported as an error, so the purge proceeds and may undo that copy. */

@@ -5,7 +5,7 @@
  * Guarantees: A row stays in its outbox for at least ten minutes. It is then sent a second time, and is deleted only
  * after the directory has committed it.
  *
- * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ * Threads: Only the housekeeper thread calls this module, which blocks until its proposals have completed.
  *
  * Failures: After an error, the rows stay in the outbox and are sent at a later tick. A new leader sends the whole
  * outbox again. A damaged outbox is skipped until it is repaired. */
@@ -20,6 +20,6 @@ struct outbox_sent {
     uint64_t positions[OUTBOX_KINDS]; /* The position of the next row to send, for each kind of outbox. */
 };
 
-/* Sends new outbox rows to the directory, and deletes old ones. `sent` is an array indexed by shard. Returns early
- * if the atomic flag *stop is set. */
+/* Sends new outbox rows to the directory shard, and deletes old ones. `sent` is an array indexed by shard. Returns
+ * early if the atomic flag *stop is set. */
 void outbox_collect_tick(const struct worker *by, struct outbox_sent *sent, const bool *stop);

@@ -4,7 +4,7 @@
  * Guarantees: One call proposes at most 100 steps. A scan reads pages of every account, so each complete scan is
  * followed by a pause of 2 s per account, and at most ten minutes.
  *
- * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ * Threads: Only the housekeeper thread calls this module, which blocks until its proposals have completed.
  *
  * Failures: An error ends the call, and the remaining work is found again later. The scan's position is kept only in
  * memory, so it starts from the beginning after a restart. */

@@ -2,10 +2,10 @@
  * name (storage/directory/referrers.h). That is needed after an upgrade, and after the restore of a backup that
  * lacks the index.
  *
- * Guarantees: It starts new steps for at most 100 ms per tick, and proposes nothing once the index is complete or
- * below LEVEL_REFERRERS.
+ * Guarantees: The module starts new steps for at most 100 ms per tick, and proposes nothing once the index is
+ * complete or below LEVEL_REFERRERS.
  *
- * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ * Threads: Only the housekeeper thread calls this module, which blocks until its proposals have completed.
  *
  * Failures: A failed step is retried at the next tick. The progress is stored in the directory, so a new leader
  * continues the work. */
@@ -13,6 +13,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-/* Proposes indexing steps for about 100 ms, if this node leads the directory and the index is incomplete. It blocks
- * until they are committed. */
+/* Proposes indexing steps for about 100 ms, if this node leads the directory shard and the index is incomplete. It
+ * blocks until they are committed. */
 void referrers_fill_tick(const struct worker *by);

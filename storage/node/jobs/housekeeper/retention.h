@@ -5,7 +5,7 @@
  * Guarantees: Only messages that were already expunged are deleted, and none during a restore. While the disk is
  * nearly full, the oldest ones are deleted even before their retention time has passed.
  *
- * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ * Threads: Only the housekeeper thread calls this module, which blocks until its proposals have completed.
  *
  * Failures: A failed step is retried at the next tick, and unexpected errors are logged. */
 #pragma once

@@ -3,7 +3,8 @@
  *
  * Guarantees: When the pass is complete, every shard has either been advanced or been named in an error in the log.
  *
- * Threads: The directory's leader runs the pass on the housekeeper thread, and each step blocks on its proposals.
+ * Threads: The leader of the directory shard runs the pass on the housekeeper thread, and each step blocks on its
+ * proposals.
  *
  * Failures: A shard whose step fails is retried in the next step, unless skip_pass_step abandons it. Progress is
  * kept in memory, so a new leader starts again, which only skips more numbers. */
@@ -13,12 +14,13 @@
 
 #define SKIP_PASS_SHARDS 64 /* The number of shards that are processed in parallel. */
 
-/* The progress of a pass. The caller initializes it to zero. */
+/* The progress of the UID advance across all shards. Initialize it to all zeros. */
 struct skip_pass {
     uint32_t last_shard; /* The highest shard number that has been assigned to a cursor. */
     struct skip_cursor {
         struct shard_id shard;
-        uint64_t next_account; /* 0 if the cursor is unused. */
+        /* The account at which the shard's next step begins, or 0 if the cursor is unused. */
+        uint64_t next_account;
     } cursors[SKIP_PASS_SHARDS];
 };
 

@@ -5,7 +5,7 @@
  * Guarantees: A shard is scanned when this node becomes its leader, and again every 15 minutes, because an account
  * without summaries may move in. New steps are started for at most 100 ms per tick.
  *
- * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ * Threads: Only the housekeeper thread calls this module, which blocks until its proposals have completed.
  *
  * Failures: A failed step is retried at the next tick. After a change of leader, the scan starts from the beginning. */
 #pragma once

@@ -3,7 +3,7 @@
  *
  * Guarantees: One tick proposes at most 25 deletion steps per shard, and none for a shard that is within its limits.
  *
- * Threads: Only the housekeeper thread calls it, and it blocks on its proposals.
+ * Threads: Only the housekeeper thread calls this module, which blocks until its proposals have completed.
  *
  * Failures: A failed step is retried at the next tick, and unexpected errors are logged. */
 #pragma once

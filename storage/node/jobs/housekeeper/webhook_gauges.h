@@ -2,9 +2,9 @@
  * were dropped undelivered. It runs on the storage node, so the metrics exist even while no process is sending
  * webhooks.
  *
- * Guarantees: Only the directory's leader counts, and all other nodes export 0.
+ * Guarantees: Only the leader of the directory shard counts, and all other nodes export 0.
  *
- * Threads: The housekeeper thread calls it once per second. It only reads the local store.
+ * Threads: The housekeeper thread calls this module once per second. It only reads the local store.
  *
  * Failures: If the directory cannot be read, the gauges keep their previous values. */
 #pragma once

@@ -4,7 +4,7 @@
  * Guarantees: Every node exports the value from its own copy of the cluster's tables. The value is 0 if there has
  * been no scheduled backup.
  *
- * Threads: The maintenance thread calls it once per second, and it does no I/O.
+ * Threads: The maintenance thread calls this module once per second. It does no I/O.
  *
  * Failures: No function can fail. */
 #pragma once

@@ -1,13 +1,13 @@
-/* This module runs at the directory's leader, and marks a node as away in the node table once it has been
+/* This module runs at the leader of the directory shard, and marks a node as away in the node table once it has been
  * unreachable for cluster.replace_after. Placement then moves that node's replicas to other nodes.
  *
  * Guarantees: A node is marked only after this leader has found it unreachable for the whole time. The mark is
  * removed after the node has been reachable for 10 s.
  *
- * Threads: Only the maintenance thread calls it, and it blocks on its proposals.
+ * Threads: Only the maintenance thread calls this module, which blocks until its proposals have completed.
  *
  * Failures: A failed proposal is retried at the next tick. The timers are kept in memory, so a new leader of the
- * directory starts them again from zero. */
+ * directory shard starts them again from zero. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
@@ -17,6 +17,6 @@ struct dead_nodes;
 /* Creates the state. If replace_after_ms is 0, no node is ever marked as away. */
 MUST_CHECK enum err dead_nodes_new(uint64_t replace_after_ms, struct dead_nodes **out);
 void dead_nodes_free(struct dead_nodes *d);
-/* Sets or clears the away mark of each node whose time has come, if this node leads the directory. The maintenance
- * thread calls it once per second. */
+/* Sets or clears the away mark of each node whose time has come, if this node leads the directory shard. The
+ * maintenance thread calls it once per second. */
 void dead_nodes_tick(struct dead_nodes *d, const struct worker *by);

@@ -1,17 +1,17 @@
-/* This module raises the cluster's feature level (proto/cluster/level.h). The directory's leader does so when the
- * programs of all members support a higher level.
+/* This module raises the cluster's feature level (proto/cluster/level.h). The leader of the directory shard does so
+ * when the programs of all members support a higher level.
  *
  * Guarantees: The level rises only to the lowest level that any member supports, and never falls. A member that has
  * not been heard from recently prevents any rise.
  *
- * Threads: Only the maintenance thread calls it, and it blocks on its proposal.
+ * Threads: Only the maintenance thread calls this module, which blocks until its proposals have completed.
  *
  * Failures: A failed proposal is retried at the next tick. */
 #pragma once
 
 #include "storage/node/jobs/worker.h"
 
-/* Raises the cluster's feature level if this node leads the directory and all members support a higher one. Only a
- * new cluster is at the first level, so the first rise also sets the number of replicas per shard to first_replicas.
- * The maintenance thread calls it once per second. */
+/* Raises the cluster's feature level if this node leads the directory shard and all members support a higher one.
+ * Only a new cluster is at the first level, so the first rise also sets the number of replicas per shard to
+ * first_replicas. The maintenance thread calls it once per second. */
 void level_tick(const struct worker *by, uint32_t first_replicas);

@@ -25,8 +25,9 @@ struct own_location;
 struct maintenance_config {
     struct worker worker;
     struct node_identity identity; /* The node's identity, as stored in node.id. */
-    uint64_t replace_after_ms;     /* See node_config.replace_after_ms. */
-    uint32_t first_replicas;       /* See node_config.first_replicas. */
+    /* How long a node may be unreachable before its replicas are replaced. 0 disables replacement. */
+    uint64_t replace_after_ms;
+    uint32_t first_replicas; /* Number of replicas per shard in a new cluster. 0 selects the default. */
     /* The node's three configured addresses. The strings must outlive the thread. */
     char *peer_address;
     char *rpc_address;

@@ -3,7 +3,7 @@
  *
  * Guarantees: The warning is logged once, and again only after all shards' queues have been running in between.
  *
- * Threads: Only the scheduler thread calls it.
+ * Threads: Only the scheduler thread calls this module.
  *
  * Failures: No function can fail. */
 #pragma once
