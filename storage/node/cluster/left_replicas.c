@@ -45,7 +45,7 @@ struct left_replicas {
     struct node_rpc *rpc;
     struct leaders *leaders;
     uint64_t next_ms;     /* the volume's thread: of its next look */
-    uint32_t last_shard;  /* the maintenance thread: the shard that was looked at last */
+    uint32_t last_shard;  /* The shard that was checked last. Only the cluster thread uses it. */
     pthread_mutex_t lock; /* asks[].busy, rows */
     struct query queries[QUERIES_MAX];
     struct left_replica rows[];

@@ -584,7 +584,8 @@ static bool is_of_node(const char *name)
     return slice_istarts_with(s, "volume.mdb") || slice_istarts_with(s, "text.mdb") || slice_eq_str(s, "node.id") ||
            slice_eq_str(s, "node.claim") || slice_eq_str(s, "node.started") || slice_eq_str(s, "node.leaving") ||
            slice_eq_str(s, "node.returned") || slice_eq_str(s, LOG_PIN) || slice_istarts_with(s, TABLES) ||
-           slice_istarts_with(s, SCRUB) || slice_istarts_with(s, STAMPS);
+           slice_istarts_with(s, SCRUB) || slice_istarts_with(s, STAMPS) || slice_istarts_with(s, RELAYS) ||
+           slice_eq_str(s, SNAPSHOT_MARK);
 }
 
 static enum err files_move(DIR *d, const char *to)

@@ -9,6 +9,7 @@ extern "C" {
 #include <unistd.h>
 
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <set>
 #include <string>
@@ -256,6 +257,20 @@ TEST_F(NodeDir, ThatWasMadeIsRefusedWithoutItsStore)
     EXPECT_EQ(node_dir_open(dir.c_str(), 3, &id, &why), ERR_CORRUPT);
     EXPECT_NE(reason().find("--replace"), std::string::npos) << reason();
     EXPECT_EQ(node_dir_read(dir.c_str(), &id, &why), OK) << "only starting is refused";
+}
+
+TEST_F(NodeDir, ADirectoryWhoseFilesAreSetAsideIsNotTakenForACopy)
+{
+    struct node_identity id;
+    char aside[NODE_DIR_ASIDE_BYTES_MAX];
+    ASSERT_EQ(node_dir_found(dir.c_str(), 3, &id, &why), OK);
+    std::ofstream(dir + "/node.snapshot") << "";
+    std::ofstream(dir + "/node.relays") << "x";
+    ASSERT_TRUE(node_dir_was_copied(dir.c_str()));
+    ASSERT_EQ(node_dir_set_aside(dir.c_str(), 1000, aside, &why), OK) << reason();
+    EXPECT_FALSE(node_dir_was_copied(dir.c_str()));
+    EXPECT_EQ(read_all(dir + "/" + aside + "/node.relays"), "x");
+    std::filesystem::remove_all(dir + "/" + aside);
 }
 
 TEST_F(NodeDir, LeavesNoOtherFilesBehind)
