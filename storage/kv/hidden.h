@@ -1,7 +1,17 @@
-/* Hidden commits: those that LMDB has only in the writer's open transaction (lmdb_txn.c). Their changes are kept here
- * too, as the log's records have them. A reader that needs them lays them over its snapshot of LMDB (overlay.h).
+/* Makes hidden commits visible to readers. A commit is hidden while LMDB has it only in the writer's open
+ * transaction (lmdb_txn.c), and is published when that transaction commits. This module keeps a copy of the hidden
+ * changes in the payload format of the write-ahead log (wal.h). A reader that needs them overlays them on its LMDB
+ * snapshot (overlay.h). The writer only appends. Readers sort the new changes, so commits that nobody reads are
+ * never indexed.
  *
- * The writer only appends. Readers sort what is new, so that commits which nobody reads cost no index. */
+ * Guarantees: A transaction from hidden_begin sees every commit that was completed before the call, and its view
+ * never changes. At most 8 MiB and 32,768 changes are hidden at a time.
+ *
+ * Threads: Any thread may call hidden_begin. All other functions are for the writer's thread. The writer never waits
+ * while a reader sorts.
+ *
+ * Failures: If hidden_prepare fails, the writer must publish the commit instead of hiding it. A crash loses
+ * everything here; durability comes from the write-ahead log. */
 #pragma once
 
 #include <pthread.h>
@@ -11,38 +21,43 @@
 struct hidden_log;
 
 struct hidden {
-    /* the writer's */
+    /* Only the writer's thread uses `commits`, `changes_n`, `log` and `spare`. The first two count the hidden
+     * commits and their changes. */
     uint64_t commits;
     size_t changes_n;
-    struct hidden_log *log;   /* of these commits */
-    struct hidden_log *spare; /* of those before the last publish, which readers may still have */
+    struct hidden_log *log; /* Buffer with the changes of the hidden commits. */
+    /* Buffer of commits that are already published, which readers may still be using. */
+    struct hidden_log *spare;
 
     pthread_mutex_t mutex;
-    struct hidden_log *shown; /* under it: `log`, once that has a commit */
+    /* The buffer that readers use: `log` if it contains a commit, otherwise NULL. Protected by `mutex`. */
+    struct hidden_log *shown;
 };
 
 void hidden_init(struct hidden *h);
-/* No reader is left. */
+/* Frees the buffers. All read transactions must have ended. */
 void hidden_fini(struct hidden *h);
 
 /* --- the writer --- */
 
-/* Copies the changes of the next commit, and shows them to nobody. `state` is the number of LMDB's last transaction.
- * False: there is no room or memory, and the commit has to be published. */
+/* Copies the next commit's `payload`, which has `changes_n` changes, without making it visible to readers. `state`
+ * is the id of the last transaction that LMDB committed. Returns false if a size limit is reached or there is not
+ * enough memory; the caller must then publish the commit. */
 MUST_CHECK bool hidden_prepare(struct hidden *h, uint64_t state, struct slice payload, size_t changes_n);
-/* The commit that was prepared last is made. */
+/* Makes the commit that was last passed to hidden_prepare visible to readers. */
 void hidden_commit(struct hidden *h);
-/* The payloads of all hidden commits, one behind the other. */
+/* Returns the concatenated payloads of all hidden commits, in commit order. */
 struct slice hidden_payloads(const struct hidden *h);
-/* LMDB has committed them. */
+/* Discards the hidden commits. Call it after LMDB has committed them. */
 void hidden_clear(struct hidden *h);
 
 /* --- any thread --- */
 
 struct hidden_snapshots {
     struct kv *kv;
-    /* A read transaction of LMDB, and its number. */
+    /* Begins an LMDB read transaction, and stores its transaction id in *out_state. */
     enum err (*begin)(struct kv *kv, struct kv_txn **out, uint64_t *out_state);
 };
-/* A read transaction with all commits that were made before the call. Errors of `begin`, ERR_NOMEM. */
+/* Begins a read transaction that sees all commits completed before the call, hidden or not. Returns any error of
+ * `of->begin`, or ERR_NOMEM if there is not enough memory. */
 MUST_CHECK enum err hidden_begin(struct hidden *h, const struct hidden_snapshots *of, struct kv_txn **out);

@@ -1,12 +1,18 @@
-/* Shared by the files of the store on LMDB: keys and cursors (kv_lmdb.c), transactions (lmdb_txn.c), opening and
- * closing (lmdb_open.c), free space (lmdb_space.c, lmdb_free_list.c), durability (lmdb_checkpoint.c), damage
- * (lmdb_verify.c, lmdb_error.c).
+/* Declares the state and functions that the files of the LMDB store (kv_lmdb.h) share: keys and cursors (kv_lmdb.c),
+ * transactions (lmdb_txn.c), opening and closing (lmdb_open.c), free space (lmdb_space.c, lmdb_free_list.c),
+ * durability (lmdb_checkpoint.c) and damage (lmdb_verify.c, lmdb_error.c).
  *
- * A commit is durable when its record is in the write-ahead log (wal.h). For the readers LMDB commits the same
- * transaction without a flush, alone or together with later ones. From time to time the state after a commit becomes a
- * checkpoint (checkpoint.h): the writer's thread begins a read transaction of that state and switches the log to its
- * other file. The checkpoint's thread then flushes the volume's file, writes the checkpoint, and ends the read
- * transaction of the checkpoint before. */
+ * Guarantees: A commit is durable once its record is in the write-ahead log (WAL, wal.h). LMDB commits the same
+ * changes without a flush, alone or together with later commits. Until then a commit is called hidden (hidden.h),
+ * and afterwards published. From time to time a published snapshot becomes a checkpoint (checkpoint.h).
+ *
+ * Threads: Any thread may read, and one thread at a time writes. To begin a checkpoint, the writer's thread opens a
+ * read transaction on the snapshot and switches the WAL to its other file. The checkpoint thread then flushes the
+ * volume's file, writes the checkpoint, and ends the read transaction of the previous checkpoint.
+ *
+ * Failures: A commit that fails for lack of space or memory changes nothing. The process aborts if a flush fails, if
+ * a checkpoint cannot be written, or if hidden commits cannot be published. The next start recovers from the
+ * checkpoint and the WAL. */
 #pragma once
 
 #include <lmdb.h>
@@ -25,38 +31,42 @@ struct lmdb_txn {
     struct kv_txn base;
     MDB_txn *txn;
     bool write;
-    bool busy;       /* the writer: between begin and end */
-    enum err failed; /* first failure of a write transaction: LMDB refuses everything after it */
+    bool busy;       /* True while the write transaction is between begin and commit or abort. */
+    enum err failed; /* First error of a write transaction. LMDB refuses all operations after it. */
     uint32_t cursors_open;
-    struct lmdb_txn *next; /* pool */
+    struct lmdb_txn *next; /* Next transaction in the pool of idle read transactions. */
 };
 
 enum checkpoint_phase {
-    CHECKPOINT_NONE,    /* the writer may begin one */
-    CHECKPOINT_WAITING, /* the thread has `next` to make */
-    CHECKPOINT_CLOSING, /* the thread ends */
+    CHECKPOINT_NONE,    /* No checkpoint is in progress, so the writer may begin one. */
+    CHECKPOINT_WAITING, /* The checkpoint thread must write the checkpoint `next`, or is writing it. */
+    CHECKPOINT_CLOSING, /* The checkpoint thread must exit. */
 };
 
 struct lmdb_checkpointer {
     struct checkpoint_file file;
     struct checkpoint last;
     struct checkpoint next;
-    MDB_txn *pin;                 /* keeps the pages of `last` */
-    MDB_txn *pin_next;            /* of `next` */
-    uint64_t began_ms;            /* when the log's current file was begun */
-    uint64_t changed_pages;       /* Commits have written or freed this many pages since then. */
-    struct written_pages written; /* Those that were written. */
+    MDB_txn *pin;                 /* Read transaction that keeps LMDB from reusing the pages of checkpoint `last`. */
+    MDB_txn *pin_next;            /* Read transaction that keeps LMDB from reusing the pages of checkpoint `next`. */
+    uint64_t began_ms;            /* Monotonic time at which the WAL switched to its current file. */
+    uint64_t changed_pages;       /* Number of pages written or freed since the latest checkpoint began. */
+    struct written_pages written; /* The pages written since the latest checkpoint began. */
+    /* The pages that must be written to disk for checkpoint `next`. */
     struct written_pages written_before_next;
+    /* Size of the WAL's current file at which a checkpoint is due. */
     uint64_t bytes_max;
     uint64_t interval_ms;
-    bool inline_only; /* no thread: the writer makes them */
+    bool inline_only; /* If true, there is no checkpoint thread, and the writer takes the checkpoints. */
     pthread_t thread;
-    pthread_mutex_t mutex; /* phase; while it is WAITING, the thread owns the members with `next` in their names */
+    /* Protects `phase`. During CHECKPOINT_WAITING, the checkpoint thread owns the members with `next` in their
+     * names. */
+    pthread_mutex_t mutex;
     pthread_cond_t changed;
     enum checkpoint_phase phase;
 };
 
-/* A page that a write transaction of LMDB has on the heap. */
+/* Identifies a page that an LMDB write transaction has copied to the heap. */
 struct lmdb_copy {
     uint64_t txn;
     uint64_t page;
@@ -68,20 +78,24 @@ struct lmdb_kv {
     MDB_dbi dbi;
     struct lmdb_map map;
     struct page_tables page_tables;
-    int lock_fd;       /* of the volume's file */
-    bool follows_disk; /* its bound is the size of the file system */
+    int lock_fd;       /* Descriptor of the volume's file, on which the flock is held. */
+    bool follows_disk; /* True if the store's size limit is the size of the file system. */
     uint32_t flush_delay_ms;
-    uint64_t room_end; /* atomic: the volume's file has blocks up to here */
+    uint64_t room_end; /* Atomic. Disk blocks are allocated for the volume's file up to this offset. */
     pthread_mutex_t pool_mutex;
-    struct lmdb_txn *pool; /* reset read transactions */
+    struct lmdb_txn *pool; /* Idle read transactions, reset for reuse. Protected by `pool_mutex`. */
     struct lmdb_txn writer;
-    pthread_t writer_thread;         /* atomic: the last one that wrote, which must publish */
-    uint64_t last_commit;            /* atomic: its number, hidden or not */
-    uint64_t published;              /* atomic: the number of the last commit that LMDB has made */
-    uint64_t newest_txn;             /* Atomic. The last transaction of LMDB whose commit has begun. */
-    uint64_t hidden_used_pages;      /* Atomic. The pages in use with the hidden commits, or 0 if there are none. */
-    bool is_short_of_space;          /* The last commit that could have been hidden found too little space for that. */
-    struct lmdb_copy copied_sibling; /* a run of deletes takes nodes from the same leaf, and need not seek it again */
+    pthread_t writer_thread; /* Atomic. The thread that wrote last. Only it may publish hidden commits. */
+    uint64_t last_commit;    /* Atomic. Number of the last commit, whether or not LMDB has committed it. */
+    uint64_t published;      /* Atomic. Number of the last commit that LMDB has committed too. */
+    uint64_t newest_txn;     /* Atomic. Id of the last LMDB transaction whose commit has begun. */
+    /* Atomic. Number of pages in use including the hidden commits (hidden.h), or 0 if no commit is hidden. */
+    uint64_t hidden_used_pages;
+    /* True if the last attempt to hide a commit (hidden.h) failed because disk space could not be reserved for it. */
+    bool is_short_of_space;
+    /* The sibling leaf that LMDB has already copied in this transaction. Consecutive deletes rebalance with the same
+     * sibling, and need not seek and verify it again. */
+    struct lmdb_copy copied_sibling;
     struct hidden hidden;
     struct wal *wal;
     struct lmdb_checkpointer checkpointer;
@@ -102,20 +116,25 @@ static inline struct lmdb_txn *lmdb_txn_of(struct kv_txn *t)
     "in a cluster, empty the data directory and let the node join anew with `pillarbox ctl node add --replace`; "      \
     "restore a single server from a backup (docs/operating/damage.md)"
 
-/* Logs and aborts: a commit that cannot be made durable must not be answered. The restart recovers from the disk. */
+/* Logs the event kv.fatal and aborts the process, because a commit that cannot be made durable must not be
+ * acknowledged. `what` names the failed operation. The next start recovers from the disk. */
 __attribute__((noreturn, cold)) void lmdb_fatal(const char *what, const char *reason, int code);
-/* Stops the process like lmdb_fatal, and logs the error with its origin. */
+/* Aborts the process like lmdb_fatal, and logs error `e` with the place where it originated. */
 __attribute__((noreturn, cold)) void lmdb_fatal_error(const char *what, enum err e, int code);
-/* As lmdb_fatal, or for ERR_CORRUPT as kv_lmdb_stop_damaged. */
+/* Aborts the process because operation `what` failed with `e`. Logs kv.damaged for ERR_CORRUPT, and kv.fatal for any
+ * other error. */
 __attribute__((noreturn, cold)) void lmdb_stop(const char *what, enum err e);
-/* LMDB's code as an error. A code after which the store cannot go on is fatal. */
+/* Converts LMDB's return code `rc` from operation `what` to an enum err. Aborts the process if the store cannot
+ * continue after that code. */
 MUST_CHECK enum err lmdb_error(const char *what, int rc);
 
-/* From watch to unwatch a fault in the map, or a failed assertion of the environment, counts as damage. */
+/* Starts to treat a memory fault in the store's map, or a failed LMDB assertion, as damage: the process logs
+ * kv.damaged and aborts. lmdb_unwatch stops watching the map. */
 void lmdb_watch(struct lmdb_kv *kv);
 void lmdb_unwatch(const struct lmdb_kv *kv);
 
-/* So does any fault inside LMDB_CALL, which is for the calls that follow pages. */
+/* True while this thread is inside LMDB_CALL, which wraps the LMDB calls that follow references in pages. Any memory
+ * fault during such a call is treated as damage to the store. */
 extern __thread volatile bool lmdb_in_call;
 #define LMDB_CALL(call) (lmdb_in_call = true, lmdb_call_end(call))
 static inline int lmdb_call_end(int rc)
@@ -124,19 +143,21 @@ static inline int lmdb_call_end(int rc)
     return rc;
 }
 
-/* --- lmdb_verify.c: these return LMDB's codes, MDB_CORRUPTED for damage --- */
+/* --- lmdb_verify.c: an int result is an LMDB return code, and MDB_CORRUPTED means damage --- */
 
-/* That a value ends within its pages. */
+/* Verifies that `value` ends within its leaf or its overflow pages. Returns MDB_CORRUPTED if it does not. */
 MUST_CHECK int lmdb_value_verify(const struct lmdb_map *map, const MDB_val *value);
-/* mdb_cursor_get, for rows of possible sizes. */
+/* Calls mdb_cursor_get, and returns MDB_CORRUPTED if the row's key or value has an impossible size. */
 MUST_CHECK int lmdb_cursor_get(const struct lmdb_map *map, MDB_cursor *cursor, MDB_val *key, MDB_val *value,
                                MDB_cursor_op op);
-/* The pages that LMDB will copy or free when a key is written. The cursor stands at the key or beside its place, and
- * may be moved by one row. */
+/* Verifies the pages that LMDB will copy or free when `key` is written. `cursor` must be at the key or next to its
+ * position, and may be moved by one row. Returns MDB_CORRUPTED if a page is damaged. */
 MUST_CHECK int lmdb_put_verify(const struct lmdb_map *map, MDB_cursor *cursor, struct slice key);
-/* The same before the cursor's row, which has this value, is deleted. */
+/* Verifies the pages that LMDB will copy or free when the row at `cursor` is deleted. `value` is that row's value.
+ * Returns MDB_CORRUPTED if a page is damaged. */
 MUST_CHECK int lmdb_del_verify(struct lmdb_kv *kv, MDB_cursor *cursor, const MDB_val *value);
-/* Before a write transaction is committed: the pages at both ends of the free list. */
+/* Returns true if the pages at both ends of the free list are intact. Call it before committing `txn`, because the
+ * commit changes those pages. */
 MUST_CHECK bool lmdb_free_list_is_sound(const struct lmdb_map *map, MDB_txn *txn);
 
 /* --- lmdb_txn.c --- */
@@ -150,69 +171,86 @@ enum err lmdb_commit_checkpoint(struct kv_txn *base);
 void lmdb_abort(struct kv_txn *base);
 void lmdb_publish(struct kv *base);
 uint64_t lmdb_last_commit(struct kv *base);
-/* The pages in use after the last commit, hidden or not. UINT64_MAX: all reader slots are taken. */
+/* Returns the number of pages in use after the last commit, including hidden commits. Returns UINT64_MAX if no read
+ * transaction can be begun, for example because all reader slots are taken. */
 uint64_t lmdb_used_pages(struct lmdb_kv *kv);
-/* Makes deferred commits durable, if there is room. Between transactions. */
+/* Writes the deferred commits to the WAL and flushes them. If the disk is full, they stay unflushed. Call it between
+ * write transactions. */
 void lmdb_flush_deferred(struct lmdb_kv *kv);
+/* Sleeps for `ms` milliseconds, to simulate a slow flush. */
 void lmdb_delay(uint32_t ms);
-/* LMDB's commit, without a flush. */
+/* Commits `txn` in LMDB, without a flush. Returns ERR_FULL or ERR_NOMEM if space or memory is short; the transaction
+ * is then aborted. Aborts the process if the free list is damaged. */
 MUST_CHECK enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn);
-/* Makes the changes of one or more records in a transaction of LMDB. payload: their payloads, one behind the other. */
+/* Applies the changes in `payload` to the LMDB transaction `txn`. `payload` is the concatenated payloads of one or
+ * more WAL records. */
 MUST_CHECK enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slice payload);
 
 /* --- lmdb_free_list.c: the writer's thread --- */
 
-/* Pages that a commit has freed, and that are not in the free list yet. */
+/* Pages that a commit has freed, but that have not been added to LMDB's free list yet. The first `passed` of the `n`
+ * pages have been handed to later transactions. */
 struct lmdb_freed {
     uint64_t *pages;
     size_t n;
     size_t passed;
 };
 
-/* Takes the freed pages from a transaction that is about to be committed, if listing them could take long. */
+/* Moves the list of freed pages from `txn`, which is about to be committed, to `out`, if adding them all to the free
+ * list at once could take long. Otherwise leaves `out` empty. */
 void lmdb_freed_withhold(MDB_txn *txn, struct lmdb_freed *out);
-/* Passes the next of them to a new transaction, whose commit lists them. */
+/* Hands the next batch of pages in `freed` to the new transaction `txn`, whose commit adds them to the free list as
+ * one row. */
 void lmdb_freed_pass_row(struct lmdb_freed *freed, MDB_txn *txn);
 void lmdb_freed_fini(struct lmdb_freed *freed);
-/* mdb_cursor_put, with a bounded search for adjacent pages. */
+/* Calls mdb_cursor_put, but limits how much of the free list LMDB searches for adjacent pages. */
 MUST_CHECK int lmdb_cursor_put(const struct lmdb_map *map, MDB_cursor *cursor, MDB_val *key, MDB_val *value,
                                unsigned flags);
 
 /* --- lmdb_space.c: any thread --- */
 
-/* The size of the file's map: `wanted`, or for 0 enough for a file system that is enlarged. It is less where the file
- * cannot be that large. */
+/* Returns the size of the memory map for file `fd`. This is `wanted`, or, if `wanted` is 0, a size that allows for
+ * the file system to be enlarged. The result is smaller if the file cannot be that large. */
 uint64_t lmdb_map_bytes(int fd, uint64_t wanted);
-/* Whether the transaction's pages will find space, also if its changes have to be made again. */
+/* Reserves disk blocks for the pages of `txn`, enough even if its changes have to be redone. Returns false if the
+ * map or the disk has too little space. */
 MUST_CHECK bool lmdb_space_for(struct lmdb_kv *kv, const struct lmdb_write_txn *txn);
-/* The file's size and bound. When the disk or a quota does not let the file grow, the bound is its size. */
+/* Sets out->file_bytes to the file's size and out->map_bytes to its size limit. If the disk or a quota does not let
+ * the file grow, the limit is the current size. */
 void lmdb_space_stat(struct lmdb_kv *kv, struct kv_stat *out);
 
 /* --- lmdb_open.c --- */
 
-extern const struct kv_ops lmdb_ops; /* kv_lmdb.c */
+extern const struct kv_ops lmdb_ops; /* Defined in kv_lmdb.c. */
 void lmdb_close(struct kv *base);
 
-/* --- lmdb_checkpoint.c: called on the writer's thread, or before there is one --- */
+/* --- lmdb_checkpoint.c: called on the writer's thread, or while the store is opened --- */
 
-/* The names of files made in the volume's folder survive a power cut. ERR_IO, ERR_NOMEM. */
+/* Syncs the directory that contains `path`, so that newly created files survive a power failure. Returns ERR_IO if
+ * the sync fails, and ERR_NOMEM if there is not enough memory. */
 MUST_CHECK enum err lmdb_sync_parent(const char *path);
-/* Before LMDB opens the file: puts it back to the last checkpoint. *out_known: there is one. Errors explain why. */
+/* Resets the volume's file to its last checkpoint. Call it before LMDB opens the file. Sets *out_known to false if
+ * the store has no checkpoint to return to, for example because it is new. On failure, the reason is written to
+ * `why`. */
 MUST_CHECK enum err lmdb_checkpoint_restore(struct lmdb_kv *kv, const char *path, bool *out_known, struct buf *why);
-/* After LMDB has opened the file: carries out the log's records behind the checkpoint, makes a checkpoint of the
- * result, and starts the thread. */
+/* Replays the WAL records that follow the last checkpoint, takes a checkpoint of the result, and starts the
+ * checkpoint thread. Call it after LMDB has opened the file. `known` is the result of lmdb_checkpoint_restore. */
 MUST_CHECK enum err lmdb_checkpoint_start(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg, bool known,
                                           struct buf *why);
-/* Records the pages of a transaction that is about to be committed. */
+/* Records the pages that `txn` changed, so that the next checkpoint writes them. Call it just before LMDB commits
+ * `txn`. */
 void lmdb_checkpoint_add_pages(struct lmdb_kv *kv, const struct lmdb_write_txn *txn);
-/* Whether it is time for a checkpoint. */
+/* Returns true if the WAL's size or the time since the last checkpoint calls for a new checkpoint. */
 bool lmdb_checkpoint_due(struct lmdb_kv *kv);
-/* After each publish: begins a checkpoint that is due. Waits only when the log has grown to several times its bound. */
+/* Begins a checkpoint if one is due. Call it after each LMDB commit. It waits for the previous checkpoint only if
+ * the WAL has grown to four times its size limit. */
 void lmdb_checkpoint_tick(struct lmdb_kv *kv);
-/* After a transaction that found no room, a checkpoint makes some: the log continues at the start of its other file,
- * which has blocks, and LMDB can reuse the pages that were freed since the last checkpoint. */
+/* Begins a checkpoint early, after a transaction has failed for lack of space. That frees space in two ways: the WAL
+ * restarts in its other file, whose blocks are already allocated, and LMDB can reuse the pages freed since the last
+ * checkpoint. */
 void lmdb_checkpoint_soon(struct lmdb_kv *kv);
-/* Makes the published state a checkpoint, on this thread; blocks on the disk. */
+/* Takes a checkpoint of the last LMDB commit on the calling thread, and blocks until it is on disk. */
 void lmdb_checkpoint_now(struct lmdb_kv *kv);
-/* Makes the last checkpoint, so that the next start has nothing to carry out, and ends the thread. */
+/* Takes a final checkpoint, so that the next start has nothing to replay. Then joins the checkpoint thread, and
+ * closes the WAL and the checkpoint file. */
 void lmdb_checkpoint_stop(struct lmdb_kv *kv);

@@ -1,6 +1,6 @@
-/* All that we know of LMDB's private layout, on 64 bits: its pages (struct MDB_page, MDB_node, MDB_meta and MDB_db in
- * mdb.c), MDB_env, MDB_txn, and the end of MDB_cursor. Pages have no checksums, and LMDB trusts them: to
- * change a page it copies it to the heap and follows its offsets and sizes there.
+/* Describes LMDB's private layout on 64-bit systems: its pages (struct MDB_page, MDB_node, MDB_meta and MDB_db in
+ * mdb.c), MDB_env, MDB_txn, and the end of MDB_cursor. Pages have no checksums, and LMDB trusts them: to change a
+ * page, it copies the page to the heap and follows the offsets and sizes in the copy. Sizes below are in bytes.
  *
  *   page      number(8) pad(2) flags(2) lower(2) upper(2), node offsets (2 each) up to lower, nodes from upper on
  *   overflow  number(8) pad(2) flags(2) pages(4), a large value
@@ -9,9 +9,17 @@
  *   meta      magic(4) version(4) address(8) map size(8), dbs of free list and rows, last page(8) transaction(8)
  *   db        pad(4) flags(2) depth(2) branches(8) leaves(8) overflow pages(8) rows(8) root(8)
  *
- * Nodes are padded to an even size. LMDB does not use the first key of a branch. The pad of the first db is the size of
- * a page. A row of the free list has a transaction's number as its key; its value is a count and so many page numbers,
- * descending (8 each). */
+ * Nodes are padded to an even size. LMDB does not use the first key of a branch. The pad field of the first db holds
+ * the page size. In the free list, a row's key is a transaction id, and its value is a count followed by that many
+ * page numbers in descending order (8 bytes each).
+ *
+ * Guarantees: The build fails unless LMDB's version is between 0.9.24 and 0.9.32. lmdb_txn_is_known also checks the
+ * layout of the structs at run time.
+ *
+ * Threads: The module has no state. Only the writer's thread may access the private structs of a write transaction.
+ *
+ * Failures: The inline accessors check no bounds, so the caller must first validate a page that may be damaged, for
+ * example with lmdb_page_is_sound. Reading the map beyond the end of the file faults. */
 #pragma once
 
 #include <lmdb.h>
@@ -35,8 +43,8 @@
 #define META_DB_BYTES 48
 #define META_LAST_PAGE_AT (META_DBS_AT + 2 * META_DB_BYTES)
 #define META_TXN_AT (META_LAST_PAGE_AT + 8)
-#define META_BYTES (META_TXN_AT + 8) /* LMDB never writes the rest of a meta page again */
-/* LMDB gives a store the page size of the system that makes it, within these bounds. */
+#define META_BYTES (META_TXN_AT + 8) /* LMDB never rewrites the bytes of a meta page after these. */
+/* Bounds of a store's page size. Within them, LMDB uses the page size of the system that creates the store. */
 #define STORE_PAGE_BYTES_MIN 4096
 #define STORE_PAGE_BYTES_MAX 32768
 #define P_BRANCH 0x01
@@ -47,7 +55,7 @@
 #define NO_PAGE UINT64_MAX
 #define DEPTH_MAX 32
 #define FREE_LIST_DBI 0
-#define ENV_WORDS 12 /* of MDB_env, among which its path is */
+#define ENV_WORDS 12 /* Number of pointer-sized words at the start of MDB_env that include its path member. */
 
 struct lmdb_tree {
     bool free_list;
@@ -68,7 +76,7 @@ struct lmdb_meta {
     struct lmdb_tree rows;
 };
 
-/* The file of an open environment. Reading the map faults behind the file's end. */
+/* The memory map of an open environment's file. Reading the map beyond the end of the file faults. */
 struct lmdb_map {
     const uint8_t *base;
     uint64_t bytes;
@@ -76,8 +84,8 @@ struct lmdb_map {
     int fd;
 };
 
-/* The end of struct MDB_cursor: the pages from the root to its leaf, in the map or on the heap, and its node in each.
- */
+/* The last members of struct MDB_cursor: the pages from the root to the cursor's leaf, and the index of the cursor's
+ * node in each page. A page may be in the map or on the heap. */
 struct __attribute__((may_alias)) lmdb_path {
     uint16_t depth;
     uint16_t top;
@@ -86,7 +94,8 @@ struct __attribute__((may_alias)) lmdb_path {
     uint16_t nodes[DEPTH_MAX];
 };
 
-/* Of a cursor that stands at a row. No call of LMDB gives it; eight pointers come before it. */
+/* Returns the root-to-leaf path of `cursor`, which must be positioned at a row. LMDB has no call for this. The path
+ * follows eight pointers in struct MDB_cursor. */
 static inline const struct lmdb_path *lmdb_cursor_path(const MDB_cursor *cursor)
 {
     return (const struct lmdb_path *)(const void *)((const char *)cursor + 8 * sizeof(void *));
@@ -97,41 +106,44 @@ struct lmdb_dirty_page {
     const uint8_t *copy;
 };
 
-/* struct MDB_txn of a write transaction. The first element of each list is the number of the elements that follow. */
+/* The layout of struct MDB_txn for a write transaction. The first element of each list holds the number of elements
+ * that follow it. */
 struct __attribute__((may_alias)) lmdb_write_txn {
     const void *relatives[2];
     uint64_t next_page; /* The file ends before this page once the transaction is committed. */
     uint64_t id;
     MDB_env *env;
-    uint64_t *freed; /* The pages that the transaction has freed. The list's capacity precedes it. */
+    uint64_t *freed; /* List of the pages that the transaction has freed. freed[-1] is the list's capacity. */
     const void *loose;
     int loose_n;
-    const uint64_t *spilled;             /* Changed pages that were written early for lack of memory, or NULL. */
-    const struct lmdb_dirty_page *dirty; /* The other changed pages. */
+    const uint64_t *spilled;             /* List of changed pages that LMDB wrote early for lack of memory, or NULL. */
+    const struct lmdb_dirty_page *dirty; /* List of the changed pages that are still on the heap. */
     const void *trees[5];
     unsigned trees_n;
     unsigned flags;
 };
-#define TXN_MUST_WRITE 0x04 /* The commit is not skipped although no page has changed. */
+#define TXN_MUST_WRITE 0x04 /* Flag that makes LMDB commit even if no page has changed. */
 
 static inline struct lmdb_write_txn *lmdb_write_txn_of(MDB_txn *txn)
 {
     return (struct lmdb_write_txn *)(void *)txn;
 }
 
-/* struct MDB_env from its path on. */
+/* The layout of struct MDB_env, starting at its path member. */
 struct __attribute__((may_alias)) lmdb_env_tail {
     const char *path;
     const uint8_t *map;
     const void *unused[14];
-    const uint64_t *merged;   /* The write transaction's unused pages from rows of the free list, or NULL. */
-    uint64_t last_merged_row; /* The key of the last of those rows. */
+    /* Pages that the write transaction has read from the free list and not used yet, or NULL. */
+    const uint64_t *merged;
+    uint64_t last_merged_row; /* Key of the last free-list row that was read into `merged`. */
     const void *spare_pages;
-    const uint64_t *freed; /* These two are the write transaction's lists. */
+    const uint64_t *freed; /* `freed` and `dirty` point to the same lists as in struct lmdb_write_txn. */
     const struct lmdb_dirty_page *dirty;
 };
 
-/* The path is found by its value, which a call of LMDB returns. */
+/* Returns the part of `env` that begins at its path member, or NULL if that is not found. The member is located by
+ * searching for the pointer that mdb_env_get_path returns. */
 static inline struct lmdb_env_tail *lmdb_env_tail_of(MDB_env *env)
 {
     const void *words[ENV_WORDS];
@@ -146,7 +158,7 @@ static inline struct lmdb_env_tail *lmdb_env_tail_of(MDB_env *env)
     return NULL;
 }
 
-/* No call of LMDB gives the map's address. */
+/* Returns the address of the memory map of `env`, or NULL if it is not found. LMDB has no call for this. */
 static inline const uint8_t *lmdb_env_map(MDB_env *env)
 {
     const struct lmdb_env_tail *tail = lmdb_env_tail_of(env);
@@ -202,7 +214,8 @@ static inline uint32_t node_value_bytes(const uint8_t *node)
 {
     return get_le32(node);
 }
-/* With F_BIGDATA: the number of the overflow page. */
+/* Returns a pointer to the value of a leaf node. If the node has F_BIGDATA, the bytes there are the number of the
+ * value's first overflow page. */
 static inline const uint8_t *node_value(const uint8_t *node)
 {
     return node + NODE_HEAD + node_key(node).n;
@@ -221,7 +234,7 @@ static inline uint64_t overflow_pages_needed(uint32_t page_bytes, uint64_t value
     return (PAGE_HEAD - 1 + value_n) / page_bytes + 1;
 }
 
-/* Of the value of a row of the free list. */
+/* Returns the number of pages that are listed in `value`, the value of a free-list row. */
 static inline uint64_t free_row_pages(const uint8_t *value)
 {
     return get_le64(value);
@@ -270,31 +283,36 @@ static inline void meta_txn_put(uint8_t *page, uint64_t txn)
     put_le64(page + META_TXN_AT, txn);
 }
 
-/* The order of a tree's keys. Those of the free list must have 8 bytes. */
+/* Compares two keys in the order of `tree`, and returns a negative, zero or positive number. Keys of the free list
+ * must be 8 bytes long. */
 int lmdb_key_compare(const struct lmdb_tree *tree, struct slice a, struct slice b);
-/* Reads META_BYTES. False: it is no meta page of a store of ours. */
+/* Decodes the first META_BYTES of `page` into `out`. Returns false if they are not a valid meta page of a Pillarbox
+ * store. */
 bool lmdb_meta_decode(const uint8_t *page, struct lmdb_meta *out);
-/* Of a branch or a leaf: whether lower and upper are possible. */
+/* Returns true if the `lower` and `upper` offsets in the header of a branch or leaf page are plausible. */
 bool lmdb_page_has_bounds(const uint8_t *page, uint32_t page_bytes);
-/* Of a branch or a leaf: its bounds, the flags and key sizes of its nodes, and that the nodes fill the space from upper
- * on without a gap or an overlap. LMDB can change such a page safely. */
+/* Returns true if LMDB can safely change this branch or leaf page. That requires valid bounds, valid flags and key
+ * sizes in all nodes, and nodes that fill the space from `upper` on without gaps or overlaps. */
 bool lmdb_page_is_sound(const uint8_t *page, uint32_t page_bytes);
 
-/* For qsort() of page numbers. */
+/* Compares two uint64_t page numbers, for qsort(). */
 int page_number_order(const void *a, const void *b);
-/* Whether a write transaction that has just begun, and its environment, look like the structs above. */
+/* Returns true if `txn` and its environment have the layout of struct lmdb_write_txn and struct lmdb_env_tail. `txn`
+ * must be a write transaction that has just begun. */
 bool lmdb_txn_is_known(MDB_txn *txn);
-/* The pages that the transaction has taken from the free list or from the end of the file. */
+/* Returns the number of pages that `txn` has allocated from the free list or at the end of the file. */
 uint64_t lmdb_txn_pages_taken(const struct lmdb_write_txn *txn);
 
-/* Halves `wanted` until a map of that size fits into the address space, or down to 1 GiB. `ulimit -v` limits that
- * space, and some Arm kernels have only 512 GiB. */
+/* Returns `wanted`, halved until a map of that size fits into the address space or the size is at most 1 GiB.
+ * `ulimit -v` limits the address space, and some Arm kernels provide only 512 GiB. */
 uint64_t lmdb_mappable_bytes(uint64_t wanted);
-/* False: the library is not LMDB 0.9. */
+/* Fills `out` with the memory map of the open environment `env`. Returns false if the map cannot be found, which
+ * means that the library is not LMDB 0.9. */
 bool lmdb_map_find(MDB_env *env, struct lmdb_map *out);
 static inline const uint8_t *lmdb_map_page(const struct lmdb_map *map, uint64_t number)
 {
     return map->base + number * map->page_bytes;
 }
-/* Whether the overflow pages of a value of this size begin at `first`, which lies in the map. */
+/* Returns true if page `first` begins a valid run of overflow pages for a value of `value_n` bytes. `first` must be
+ * within the map. */
 bool lmdb_overflow_is_sound(const struct lmdb_map *map, uint64_t first, uint64_t value_n);

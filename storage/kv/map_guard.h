@@ -1,15 +1,24 @@
-/* Survives a fault of code that reads a mapped file which may be damaged or cut short. The process's handlers of
- * SIGSEGV and SIGBUS stay in charge of every fault outside of a guarded call. Any thread; a call costs no system call.
- */
+/* Lets the process survive a memory fault in code that reads a mapped file, which may be damaged or truncated. On
+ * first use, the module installs handlers for SIGSEGV and SIGBUS.
+ *
+ * Guarantees: A fault outside a guarded call still reaches the handler that the process had before. After the first
+ * use, a guarded call that does not fault makes no system call.
+ *
+ * Threads: Any thread may make guarded calls, but they must not be nested.
+ *
+ * Failures: A fault leaves the guarded function by siglongjmp, without any cleanup. Memory and locks that the
+ * function held are never released. */
 #pragma once
 
 #include <stdbool.h>
 
-/* Runs the function. False: it faulted or gave up, and was left at that point. What it held then is lost, so it should
- * hold no lock that others need. Calls do not nest. */
+/* Calls function(arg). Returns false if the function was abandoned because it faulted or called map_guard_give_up.
+ * Its resources are then leaked, so it should hold no lock that other code needs. Calls must not be nested. */
 bool map_guard_run(void (*function)(void *arg), void *arg);
-/* From now on a fault outside of a guarded call goes to this function first, in the signal's handler. If it returns,
- * the process's handler is next. There is one such function. */
+/* Registers `function` to be called from the signal handler, with the faulting address, for each fault outside a
+ * guarded call. If it returns, the process's previous handler runs next. A later registration replaces an earlier
+ * one. */
 void map_guard_watch(void (*function)(const void *address));
-/* Leaves the guarded function as a fault would. It returns if none runs on this thread. */
+/* Abandons the function that map_guard_run is running on this thread, as a fault would. Returns only if this thread
+ * is not in a guarded call. */
 void map_guard_give_up(void);

@@ -1,20 +1,27 @@
-/* The write-ahead log of a volume, which makes commits durable. A transaction is one record: one sequential write and
- * one flush. LMDB's pages, scattered over its file, reach the disk later (lmdb_checkpoint.c). After a crash the records
- * behind the last checkpoint are carried out again.
+/* Implements the write-ahead log (WAL) of a volume, which makes commits durable. A transaction is one record, and
+ * costs one sequential write and one flush. LMDB's pages, which are scattered over its file, reach the disk later
+ * (lmdb_checkpoint.c). After a crash, the records that follow the last checkpoint are replayed.
  *
- * Two files beside the volume, PATH-wal0 and PATH-wal1, are written in turn. At a checkpoint the log continues at the
- * start of the other file (wal_switch), whose records the checkpoint before has made superfluous. So no file is
- * created, renamed or deleted while the volume is open, and after the first round a flush need not record new blocks in
- * the file system. A record starts at a multiple of WAL_BLOCK_BYTES, so that a torn write never touches the one before:
+ * The two files PATH-wal0 and PATH-wal1 are used alternately. At a checkpoint, the WAL continues at the start of the
+ * other file (wal_switch), whose records the previous checkpoint has made obsolete. So no file is created, renamed
+ * or deleted while the volume is open, and once the files have grown, a flush need not allocate blocks. A record has
+ * this layout, with sizes in bytes and little-endian numbers:
  *
  *   magic(4) crc32c(4, of what follows) store(8) seq(8) kind(4) payload bytes(4), payload
  *   payload: changes, each kind(1) 0(1) key bytes(2) value bytes(4), key, value
  *
- * all little-endian. seq ascends by one from record to record over both files. `store` is a random number of the
- * volume. It tells records from mail that looks like one, and from another volume's records. A record of the kind VOID
- * takes back the one before it, which LMDB could not commit because the disk was full.
+ * `seq` increases by one from record to record, across both files. `store` is the volume's random id, which
+ * distinguishes its records from mail that looks like a record, and from another volume's records. A record of kind
+ * VOID cancels the previous record, which LMDB could not commit, usually because the disk was full.
  *
- * One thread. Nothing here is shared with readers. */
+ * Guarantees: A record is durable when wal_commit returns OK. Each record starts at a multiple of WAL_BLOCK_BYTES,
+ * so a torn write never damages the previous record. Space for a VOID record is always reserved.
+ *
+ * Threads: Only the writer's thread may call these functions, and nothing is shared with readers. wal_commit,
+ * wal_void and wal_replay block on the disk.
+ *
+ * Failures: After ERR_IO from a write, the outcome is unknown and the process must stop. A replay ignores a torn
+ * last record, which was never acknowledged, and returns ERR_CORRUPT if an earlier record is damaged or missing. */
 #pragma once
 
 #include <stdbool.h>
@@ -25,72 +32,86 @@
 #include "proto/base/slice.h"
 
 #define WAL_BLOCK_BYTES 4096
-/* A transaction's changes; a turn's are a few MiB. */
+/* Maximum size of a WAL record, and so of one transaction's changes. A volume's transactions have a few MiB. */
 #define WAL_RECORD_BYTES_MAX ((size_t)1 << 30)
 
 struct wal;
 
 struct wal_config {
-    const char *path; /* of the volume */
+    const char *path; /* Path of the volume's LMDB file, to which "-wal0" and "-wal1" are appended. */
     uint64_t store;
 };
 
-/* Makes the files when missing. ERR_IO, ERR_NOMEM with the reason in why. The caller syncs the folder. */
+/* Opens the two WAL files, and creates them if they are missing. The caller must sync the directory. Returns ERR_IO,
+ * with the reason in `why`, if a file cannot be opened, and ERR_NOMEM if there is not enough memory. */
 MUST_CHECK enum err wal_open(const struct wal_config *cfg, struct wal **out, struct buf *why);
 void wal_close(struct wal *w);
 
 /* --- the current transaction --- */
 
-/* Forgets what was gathered, but for deferred changes that no record has. */
+/* Begins a transaction. Discards the changes collected so far, except deferred changes that have not been written in
+ * a record yet. */
 void wal_begin(struct wal *w);
-/* ERR_NOMEM, ERR_LIMIT: the transaction must be aborted. */
+/* Adds a put of `key` and `value` to the current transaction. Returns ERR_NOMEM if there is not enough memory, and
+ * ERR_LIMIT if the record would be too large. The caller must then abort the transaction. */
 MUST_CHECK enum err wal_put(struct wal *w, struct slice key, struct slice value);
+/* Adds a delete of `key` to the current transaction. Fails like wal_put. */
 MUST_CHECK enum err wal_del(struct wal *w, struct slice key);
-/* For a value that the caller writes into the store later. wal_put_later makes room for it, wal_later_at says where the
- * store has it, and wal_fetch copies it from there. That must happen before LMDB can move the value. */
+/* Adds a put whose value the caller writes into the store later, and reserves `value_n` bytes for it in the record.
+ * The caller then passes the value's address in the store to wal_later_at, and calls wal_fetch to copy the value
+ * into the record before LMDB can move it. Fails like wal_put. */
 MUST_CHECK enum err wal_put_later(struct wal *w, struct slice key, size_t value_n);
+/* Records where the store keeps the value that wal_put_later announced. */
 void wal_later_at(struct wal *w, const uint8_t *value);
+/* Copies the value that wal_put_later announced from the store into the record. Does nothing if no value is pending. */
 void wal_fetch(struct wal *w);
+/* Returns true if the current transaction has no changes. Deferred changes do not count. */
 bool wal_is_empty(const struct wal *w);
-/* The payload that a replay would give, and its number of changes. Only when there are changes; valid until the next
- * call that changes them. */
+/* Returns the current transaction's changes as a payload, in the form that wal_replay passes on. The transaction
+ * must have changes. The slice is valid until the next call that modifies them. */
 struct slice wal_payload(struct wal *w);
+/* Returns the number of changes in the current transaction. */
 size_t wal_changes(const struct wal *w);
 
-/* Ends the transaction without a record: its changes will be at the start of the next one. */
+/* Ends the transaction without writing a record. Its changes are written at the start of the next record, and are
+ * not durable until then. */
 void wal_defer(struct wal *w);
-/* Of the changes that wait so. After wal_begin. */
+/* Returns the size of the deferred changes that wait for the next record. The result is valid only after wal_begin. */
 size_t wal_deferred_bytes(const struct wal *w);
 
-/* Writes the changes as a record and flushes it; blocks. ERR_FULL, ERR_NOMEM: no valid record was written. ERR_IO: the
- * outcome is unknown, and the process must stop. */
+/* Writes the deferred and the current changes as one record, and blocks until it is flushed. Returns ERR_FULL or
+ * ERR_NOMEM if space or memory is short; no valid record was written then. Returns ERR_IO if the write or flush
+ * failed; the outcome is then unknown, and the process must stop. */
 MUST_CHECK enum err wal_commit(struct wal *w);
-/* Takes back the record that was committed last; its deferred changes wait again. Needs no new blocks. After an
- * error the process must stop. */
+/* Cancels the last committed record by writing and flushing a VOID record, which needs no new disk blocks. Deferred
+ * changes in the cancelled record wait for the next record again. If this fails, the process must stop. */
 MUST_CHECK enum err wal_void(struct wal *w);
 
-/* The number of the last record; 0: there is none. */
+/* Returns the sequence number of the last record, or 0 if there has been none. */
 uint64_t wal_seq(const struct wal *w);
-/* Bytes written to the current file. */
+/* Returns the number of bytes written to the current file since the WAL switched to it. */
 uint64_t wal_bytes(const struct wal *w);
 bool wal_other_file_is_larger(const struct wal *w);
-/* The next record goes to the start of the other file. Only when everything in that file is in a checkpoint. */
+/* Makes the next record go to the start of the other file. Call it only when a checkpoint contains all records of
+ * that file. */
 void wal_switch(struct wal *w);
 
-/* --- after a start --- */
+/* --- recovery --- */
 
-/* Calls apply with the payload of each record behind `after`, in order, without those that were taken back. New records
- * continue the numbers. ERR_CORRUPT: a record is damaged or missing although a later one exists. ERR_IO, ERR_NOMEM;
- * errors of apply. Before the next wal_commit the caller must make a checkpoint that has these changes. */
+/* Calls `apply` with the payload of each record whose sequence number is above `after`, in order, skipping cancelled
+ * records. New records continue the numbering. Before the next wal_commit, the caller must take a checkpoint that
+ * contains the replayed changes. Returns ERR_CORRUPT if a record is damaged or missing although a later record
+ * exists, ERR_IO if a read fails, ERR_NOMEM if there is not enough memory, or the error of `apply`. */
 MUST_CHECK enum err wal_replay(struct wal *w, uint64_t after, enum err (*apply)(void *ctx, struct slice payload),
                                void *ctx);
 
-/* One change of a payload. */
+/* One put or delete, decoded from the payload of a WAL record. */
 struct wal_change {
     bool del;
     struct slice key;
     struct slice value;
 };
 
-/* Takes the next one from the front of io_payload. ERR_NOTFOUND: no more. ERR_CORRUPT. */
+/* Decodes the first change in *io_payload into `out`, and advances *io_payload past it. Returns ERR_NOTFOUND if the
+ * payload is empty, and ERR_CORRUPT if the change is malformed. */
 MUST_CHECK enum err wal_change_next(struct slice *io_payload, struct wal_change *out);

@@ -1,15 +1,24 @@
-/* The write-ahead log's layout and state, shared by wal.c (writing) and wal_replay.c (reading after a start). */
+/* Defines the record layout and the in-memory state of the write-ahead log (wal.h). They are shared by wal.c, which
+ * writes records, and wal_replay.c, which reads them at startup.
+ *
+ * Guarantees: A record on disk is padded with zeros to a multiple of WAL_BLOCK_BYTES. Its checksum covers the header
+ * from WAL_CRC_FROM on, and the payload.
+ *
+ * Threads: struct wal has no lock, and belongs to the writer's thread.
+ *
+ * Failures: wal_record_bytes cannot fail. wal.h describes how writing and replaying fail. */
 #pragma once
 
 #include "storage/kv/wal.h"
 
 #define WAL_FILES 2
-#define WAL_MAGIC UINT32_C(0x6c617750) /* "Pwal" */
+#define WAL_MAGIC UINT32_C(0x6c617750) /* The bytes "Pwal" in little-endian order. */
 #define WAL_HEAD_BYTES 32
 #define WAL_CRC_AT 4
-#define WAL_CRC_FROM 8 /* what the checksum covers starts here */
+#define WAL_CRC_FROM 8 /* Offset of the first byte of a record that the checksum covers. */
 #define WAL_CHANGE_BYTES 8
-/* Records up to this size bypass the page cache, which takes a third of the processor time of their flush. */
+/* Records up to this size are written with O_DIRECT, because the page cache accounts for a third of the CPU time of
+ * flushing them. */
 #define WAL_DIRECT_BYTES_MAX ((size_t)256 << 10)
 
 enum wal_kind { WAL_COMMIT = 1, WAL_VOID = 2 };
@@ -17,20 +26,22 @@ enum wal_change_kind { WAL_PUT = 1, WAL_DEL = 2 };
 
 struct wal {
     int fds[WAL_FILES];
-    int direct_fds[WAL_FILES];  /* the same files with O_DIRECT; -1 where the file system refuses that */
-    uint64_t filled[WAL_FILES]; /* size of the file: writes below need no new blocks */
-    int now;                    /* the current file */
-    uint64_t at;                /* where its next record goes */
-    uint64_t seq;               /* of the last record */
+    int direct_fds[WAL_FILES];  /* The WAL files opened with O_DIRECT, or -1 if the file system refuses that. */
+    uint64_t filled[WAL_FILES]; /* Size of each file. Writes below this offset need no new blocks. */
+    int now;                    /* Index of the file that is being written. */
+    uint64_t at;                /* Offset of the next record in the current file. */
+    uint64_t seq;               /* Sequence number of the last record. */
     uint64_t store;
-    struct buf record;    /* of the current transaction, with room for its head */
-    size_t deferred_n;    /* bytes at the record's start, with the head, that are of earlier transactions */
-    bool deferred_done;   /* the last record had them */
-    size_t changes_n;     /* of the current transaction */
-    const uint8_t *later; /* where a value is written, ... */
-    size_t later_to;      /* ... where it goes in the record, ... */
-    size_t later_n;       /* ... and its size; 0: none */
-    uint8_t direct_room[WAL_DIRECT_BYTES_MAX + WAL_BLOCK_BYTES]; /* O_DIRECT needs a copy that begins at a block */
+    struct buf record; /* The record that is being built, including space for its header. */
+    /* Number of bytes at the start of `record`, including the header, that belong to deferred transactions. */
+    size_t deferred_n;
+    bool deferred_done;   /* True if the last record that was written contained the deferred changes. */
+    size_t changes_n;     /* Number of changes in the current transaction. */
+    const uint8_t *later; /* Address in the store of the value that wal_fetch must copy. */
+    size_t later_to;      /* Offset in `record` to which wal_fetch copies the value. */
+    size_t later_n;       /* Size of the value that wal_fetch must copy, or 0 if there is none. */
+    /* Space for a block-aligned copy of a record, which O_DIRECT requires. */
+    uint8_t direct_room[WAL_DIRECT_BYTES_MAX + WAL_BLOCK_BYTES];
 };
 
 struct wal_head {
@@ -39,5 +50,5 @@ struct wal_head {
     uint32_t payload_n;
 };
 
-/* Bytes of a record on disk. */
+/* Returns the size on disk of a record with `payload_n` bytes of payload, including header and padding. */
 uint64_t wal_record_bytes(size_t payload_n);
