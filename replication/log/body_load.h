@@ -1,4 +1,11 @@
-/* Brings many bodies into memory together (proto/base/kv_load.h). Like any load, this is only advice. */
+/* Reads the pages of many bodies (body.h) into memory together, using kv_load (proto/base/kv_load.h), so that a scan
+ * does not wait for each body in turn.
+ *
+ * Guarantees: Loading changes nothing in the store, and affects no result. It is only an optimization.
+ *
+ * Threads: The thread that uses the transaction calls body_parts_load, and blocks until the pages have been read.
+ *
+ * Failures: body_parts_load reports no errors. If memory is short or a read fails, it loads fewer pages. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -7,16 +14,19 @@
 struct body_part {
     uint64_t index;
     uint16_t ordinal;
-    /* Of a body that may be staged, the pieces that begin from this offset up to that one. Both are 0 otherwise. */
+    /* For a body that may be staged, the pieces whose offsets are in [pieces_from, pieces_to) are loaded. For any
+     * other body, both members are 0. */
     uint32_t pieces_from;
     uint32_t pieces_to;
 };
 
-/* Appends to a list of parts. ERR_LIMIT, ERR_NOMEM. */
+/* Appends `part` to the list `parts`. Returns ERR_LIMIT if the buffer is full, and ERR_NOMEM if there is not enough
+ * memory. */
 static inline MUST_CHECK enum err body_parts_add(struct buf *parts, struct body_part part)
 {
     return buf_append(parts, &part, sizeof(part));
 }
 
-/* `what` applies to each body and to each piece. */
+/* Reads the pages of the bodies listed in `parts` into memory. `what` selects how much of each body and of each
+ * piece is read. */
 void body_parts_load(struct kv_txn *t, uint32_t replica, const struct buf *parts, enum kv_load_what what);

@@ -1,26 +1,41 @@
-/* What the files of bodies share, from the bottom: chunks, pieces, then whole bodies (body.c, body_purge.c). */
+/* Declares what the files that implement body.h share. body_chunk.c handles chunk rows, body_piece.c builds staged
+ * bodies on them, and body.c and body_purge.c use both for whole bodies.
+ *
+ * Guarantees: A body's chunks are always deleted together, in one transaction.
+ *
+ * Threads: The functions have no state. They move the caller's cursor, on the thread of its transaction.
+ *
+ * Failures: A read returns ERR_NOTFOUND if bytes are missing, and ERR_CORRUPT if a row is damaged. It may have
+ * appended part of the data by then, which the caller must discard. */
 #pragma once
 
 #include "replication/log/body.h"
 
-#define BODY_DEAD_ROW_BYTES 8 /* the time of death */
+#define BODY_DEAD_ROW_BYTES 8 /* Size of a dead body's 'Q' row, which holds the time when it died. */
 
 /* --- body_chunk.c --- */
 
-/* Bytes [from, to) of a body's own chunks. ERR_NOTFOUND when they are not all there; what was appended stays. */
+/* Appends bytes [from, to) of the chunks stored under (index, ordinal) to `out`, without following piece rows.
+ * Returns ERR_NOTFOUND if some of the bytes are missing; what was already appended stays in `out`. */
 MUST_CHECK enum err body_range_read(struct kv_cursor *c, uint32_t replica, uint64_t index, uint16_t ordinal,
                                     uint64_t from, uint64_t to, struct buf *out);
-/* Bytes of a body's own chunks, 0 = none. */
+/* Sets *out_bytes to the size of the data in the chunks stored under (index, ordinal), or to 0 if there are no such
+ * chunks. */
 MUST_CHECK enum err body_chunk_bytes(struct kv_cursor *c, uint32_t replica, uint64_t index, uint16_t ordinal,
                                      uint64_t *out_bytes);
-/* Deletes all chunks of one body, also when *rows_left ends before: they are an entry's at most, and no body may be
- * half there. */
+/* Deletes all chunks of body (index, ordinal), subtracting their number from *rows_left and adding it to *deleted.
+ * It continues even after *rows_left reaches 0, because no body may be left half deleted. The excess is bounded by
+ * the size of one entry. */
 MUST_CHECK enum err body_chunks_delete(struct kv_cursor *c, uint32_t replica, uint64_t index, uint16_t ordinal,
                                        size_t *rows_left, size_t *deleted);
 
 /* --- body_piece.c --- */
 
+/* Returns true if `key` is the key of a piece row of the staged body with index `staged`. */
 bool body_piece_is_of(struct slice key, uint32_t replica, uint64_t staged);
+/* Appends bytes [from, to) of a staged body to `out`. Returns ERR_NOTFOUND if some of them are missing, and
+ * ERR_UNSUPPORTED if some are in a compressed piece. */
 MUST_CHECK enum err body_pieces_read(struct kv_cursor *c, uint32_t replica, uint64_t staged, uint64_t from, uint64_t to,
                                      struct buf *out);
+/* Sets *out_bytes to the size of a staged body. Leaves *out_bytes unchanged if the body has no pieces. */
 MUST_CHECK enum err body_pieces_bytes(struct kv_cursor *c, uint32_t replica, uint64_t staged, uint64_t *out_bytes);

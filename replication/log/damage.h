@@ -1,5 +1,15 @@
-/* The damage that reads of a store have met and that is not repaired yet. Any thread notes it. Only the volume's thread
- * changes or removes what was noted, so it reads an entry without the lock. */
+/* Keeps the damage list: the damaged rows and bodies that reads of a store have found and that are not repaired yet.
+ * The checked store (kv_checked.h) adds entries, and the volume repairs and removes them
+ * (replication/volume_repair.c).
+ *
+ * Guarantees: Entries stay in the order in which they were found, and a repeated report adds no entry. The list
+ * holds at most DAMAGE_MAX entries, and exists only in memory.
+ *
+ * Threads: Any thread may add entries and query the list, which has a mutex. Only the volume's thread changes or
+ * removes an entry, so that thread reads entries without the lock.
+ *
+ * Failures: If the list is full or memory is short, the report is dropped, and a later read has to find the damage
+ * again. */
 #pragma once
 
 #include <pthread.h>
@@ -11,12 +21,12 @@
 #define DAMAGE_ANSWERS_MAX 16
 
 enum damage_kind {
-    DAMAGE_ROW,       /* the row under the key is damaged or out of order, or one beside it is */
-    DAMAGE_MISSING,   /* the body of the chunk's key lacks bytes */
-    DAMAGE_STRUCTURE, /* the wrapped store has failed there */
+    DAMAGE_ROW,       /* The row with this key, or a row next to it, is damaged or out of order. */
+    DAMAGE_MISSING,   /* Bytes are missing from the body to which this chunk key belongs. */
+    DAMAGE_STRUCTURE, /* The underlying store itself returned ERR_CORRUPT at this key. */
 };
 
-/* As enum volume_damage_state. */
+/* The progress of a repair. The values match enum volume_damage_state (replication/volume_health.h). */
 enum damage_state { DAMAGE_REPAIRING, DAMAGE_WAITING, DAMAGE_LOST };
 
 struct damage_key {
@@ -27,28 +37,32 @@ struct damage_key {
 struct damage {
     enum damage_kind kind;
     struct damage_key key;
-    struct damage_key near; /* a row beside it: a search for a damaged key may lead elsewhere */
-    uint32_t sound_chunks;  /* DAMAGE_MISSING: of body_examine, as the reader saw it */
-    /* Set under the lock. */
+    /* Key of a neighbouring row, from which the repair searches, because a search for a damaged key may end
+     * elsewhere. */
+    struct damage_key near;
+    /* For DAMAGE_MISSING, the number of intact chunks that the reader saw (body_examine). */
+    uint32_t sound_chunks;
+    /* The next three members are written under the list's lock. */
     enum damage_state state;
     bool has_shard;
     struct shard_id shard;
-    /* The volume's own. */
+    /* Once the entry is in the list, only the volume's thread uses the remaining members. */
     uint64_t id;
-    uint64_t found_ms; /* 0: it has not been confirmed */
+    uint64_t found_ms; /* Time at which the volume confirmed the damage, or 0 if it has not yet. */
     uint64_t due_ms;
-    uint32_t failures; /* of its repair's steps, before it was confirmed */
+    uint32_t failures; /* Number of repair steps that failed before the damage was confirmed. */
     uint32_t replica;
-    bool needs_peer; /* what repairs a row without one has been tried in vain */
-    bool supplied;   /* a peer or a backup has given rows for it */
+    bool needs_peer; /* True if all repairs that need no peer have been tried and have failed. */
+    bool supplied;   /* True if a peer or a backup has supplied rows for the repair. */
     size_t n_answers;
-    uint64_t answers[DAMAGE_ANSWERS_MAX]; /* nodes that have given all that they have */
+    /* Ids of the nodes that have sent all the rows that they have for this repair. */
+    uint64_t answers[DAMAGE_ANSWERS_MAX];
 };
 
 struct damage_list {
     pthread_mutex_t lock;
-    size_t n;    /* atomic */
-    bool is_new; /* atomic: something was noted since the volume last looked */
+    size_t n;    /* Atomic. Number of entries in `at`. */
+    bool is_new; /* Atomic. True if an entry was added since the volume last examined the list. */
     uint64_t ids;
     void (*wake)(void *ctx);
     void *wake_ctx;
@@ -60,7 +74,7 @@ static inline struct slice damage_key_slice(const struct damage_key *k)
     return slice_make(k->b, k->n);
 }
 
-/* A damaged key may be longer than any key: it is cut. */
+/* Copies `key` into `k`. A damaged key may be too long, so it is truncated to KV_KEY_BYTES_MAX. */
 static inline void damage_key_set(struct damage_key *k, struct slice key)
 {
     k->n = (uint16_t)slice_sub(key, 0, KV_KEY_BYTES_MAX).n;
@@ -69,28 +83,38 @@ static inline void damage_key_set(struct damage_key *k, struct slice key)
 
 void damage_list_init(struct damage_list *l);
 void damage_list_fini(struct damage_list *l);
-/* `wake` is called, on the finder's thread, when something new was noted. NULL: nobody is. */
+/* Registers `wake`, which is called whenever an entry is added, on the thread that adds it and with the list's lock
+ * held. NULL removes the callback. */
 void damage_on_new(struct damage_list *l, void (*wake)(void *ctx), void *ctx);
 
-/* The chunks of one body count as one. False: it was known, or there is no room or memory. */
+/* Adds damage at `key` to the list. `near` is the key of a neighbouring row, or `key` again if none is known. All
+ * chunks of one body share one entry. Returns false if the damage is already listed, the list is full, or there is
+ * not enough memory. */
 bool damage_note(struct damage_list *l, enum damage_kind kind, struct slice key, struct slice near);
+/* Adds an incomplete body to the list, like damage_note. `key` is a chunk key of the body, and `sound_chunks` is the
+ * number of intact chunks that the reader saw. */
 bool damage_note_missing(struct damage_list *l, struct slice key, uint32_t sound_chunks);
-/* Whether it is known, and its repair has come to that state at least. What a full list has no room for is waiting. */
+/* Returns true if `key` is in the list and its state is `state` or worse. While the list is full, a key that is not
+ * listed counts as DAMAGE_WAITING. */
 bool damage_is_at(struct damage_list *l, struct slice key, enum damage_state state);
 bool damage_any_repairing(struct damage_list *l);
-/* False: the shard has none. */
+/* Sets *out to the worst state among the entries for `shard`. Returns false if the list has no entry for that shard. */
 bool damage_worst_of(struct damage_list *l, struct shard_id shard, enum damage_state *out);
-/* A copy of the nth. False: there are fewer. */
+/* Copies the kind, key, state and shard of entry number `nth`, counted from 0, to `out`. Returns false if there is
+ * no such entry. */
 bool damage_copy(struct damage_list *l, size_t nth, struct damage *out);
 
 /* --- the volume's thread --- */
 
-/* NULL: there are fewer. */
+/* Returns entry number `nth`, counted from 0, or NULL if there is no such entry. */
 struct damage *damage_nth(struct damage_list *l, size_t nth);
-/* As damage_note for a row. A finder that knew no row beside it may have come first: this one is added then. */
+/* Adds a damaged row to the list like damage_note. If the row is already listed, unconfirmed and without a
+ * neighbouring key, sets that entry's neighbour to `near` instead. Returns true if the list changed. */
 bool damage_note_place(struct damage_list *l, struct slice key, struct slice near);
+/* Sets the state of entry `d`. */
 void damage_enter(struct damage_list *l, struct damage *d, enum damage_state state);
 void damage_set_shard(struct damage_list *l, struct damage *d, struct shard_id shard);
+/* Removes entry `d` from the list, and frees it. */
 void damage_remove(struct damage_list *l, struct damage *d);
-/* The body that this key of a 'Q' row names is deleted. */
+/* Removes any entry for a body that is being purged. `dead` is the key of the 'Q' row that marks the body as dead. */
 void damage_forget_body(struct damage_list *l, struct slice dead);

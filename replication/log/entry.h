@@ -1,20 +1,28 @@
-/* The entries of a Raft log: what every folder of replication/ means by them. It includes nothing else of replication/.
- */
+/* Defines the entries of a Raft log, as every folder of replication/ uses them. This header includes nothing else
+ * from replication/.
+ *
+ * Guarantees: The numbers of the entry types are part of the disk and message formats, and must not change. The
+ * structs do not own the bytes that their slices point to.
+ *
+ * Threads: The header has only types and constants, so any thread may use it.
+ *
+ * Failures: There are no functions. The code that decodes messages and backups checks the limits defined here. */
 #pragma once
 
 #include "proto/base/slice.h"
 
-#define REPL_ENTRY_BYTES_MAX (256 * 1024) /* entry bytes + body */
-/* No term or index that comes from outside (a peer, a backup) is higher. It is half of what a meta row holds (log.c):
- * such a number, and all the elections and entries after it, never make a row that cannot be read again. */
+#define REPL_ENTRY_BYTES_MAX (256 * 1024) /* Maximum size of an entry's data and body together. */
+/* The highest term or index that is accepted from a peer or a backup. It is half of the highest value that a meta
+ * row may hold (log.c), so later elections and entries can never produce a row that is rejected when it is read. */
 #define REPL_NUMBER_MAX (UINT64_MAX / 4)
 
-/* Types of entries, as stored: part of the disk format. The first three numbers are the library's. CHUNK is a command
- * to the library, and a piece of a staged body to us (replication/log/body.h). */
+/* The types of log entries. The numbers are stored on disk, and the first three are those of the Raft library. A
+ * CHUNK entry carries one piece of a staged body (replication/log/body.h), and is passed to the library as a
+ * command. */
 enum repl_entry_type { REPL_ENTRY_COMMAND = 1, REPL_ENTRY_BARRIER = 2, REPL_ENTRY_CHANGE = 3, REPL_ENTRY_CHUNK = 4 };
 #define REPL_ENTRY_TYPE_MAX REPL_ENTRY_CHUNK
 
-/* An entry as its log row has it. The body lies in rows of its own. */
+/* A log entry as it is stored in its log row. Its body is stored in separate rows. */
 struct log_entry {
     uint64_t index;
     uint64_t term;
@@ -23,19 +31,19 @@ struct log_entry {
     struct slice data;
 };
 
-/* An entry with its body, as it travels and as it waits for the disk. */
+/* A log entry together with its body, as it is sent to peers and kept in memory until it is written. */
 struct repl_entry {
     struct log_entry head;
     struct slice body;
 };
 
-/* A run of entries of one term; it ends where the next one starts. */
+/* A range of consecutive log entries with the same term. It ends where the next range begins. */
 struct log_range {
     uint64_t first;
     uint64_t term;
 };
 
-/* A configuration entry. */
+/* A log entry that holds a Raft configuration. */
 struct log_change {
     uint64_t index;
     struct slice configuration;

@@ -1,25 +1,35 @@
-/* Keys of replication in a volume's key space. A key starts with the replica number (4 bytes big-endian) and a letter;
- * numbers are big-endian, so memory order is numeric order. Number 0 is the volume's own:
+/* Builds and parses the keys under which replication stores its rows in a volume. A key starts with a replica number
+ * (4 bytes) and a letter. Replica number 0 is for the volume's own rows, and `n` below is any other number. Sizes
+ * are in bytes.
  *
  *   0 'G' replica(4)                          a replica whose rows are to be deleted
- *   0 'H' shard(4)                            term and vote of its replica, a second time (replicas.h)
- *   0 'I'                                     whose the volume is: cluster, node (replication/volume_owner.h)
- *   0 'K'                                     how far rows have checksums (kv_checked.c)
+ *   0 'H' shard(4)                            a second copy of the term and vote of the shard's replica (replicas.h)
+ *   0 'I'                                     the cluster and node that own the volume (replication/volume_owner.h)
+ *   0 'K'                                     the first key whose row has no checksum yet (kv_checked.c)
  *   0 'V'                                     volume row: format version, next replica number
  *   0 'R' shard(4)                            replica number of the shard
  *   n 'B' index(8) ordinal(2) chunk(4)        body chunk
  *   n 'C' index(8)                            configuration
- *   n 'L' index(8) [chunk(2)]                 log entry, continuation
+ *   n 'L' index(8) [chunk(2)]                 log entry, or the continuation of a large entry
  *   n 'M'                                     meta row
- *   n 'M' 'b'                                 what the replica takes in the store (usage.h)
- *   n 'M' 'k'                                 a backup has copied the replica
- *   n 'M' 't' index(8)                        when the entries from here on were appended (time_index.h)
+ *   n 'M' 'b'                                 the space that the replica uses (usage.h)
+ *   n 'M' 'k'                                 present if a backup has copied the replica
+ *   n 'M' 't' index(8)                        when the entries from this index on were appended (time_index.h)
  *   n 'P' index(8) offset(8)                  piece of a staged body
- *   n 'Q' index(8) ordinal(2)                 dead body
- *   n 'S' ...                                 the state machine's
+ *   n 'Q' index(8) ordinal(2)                 marks a body as dead
+ *   n 'S' ...                                 the state machine's rows
  *   n 'T' index(8)                            term range
  *
- * The rows behind the meta row share its leaf. Older programs neither mind nor maintain them. */
+ * The other 'M' rows sort directly after the meta row, so that they share its leaf page. Older versions of the
+ * program ignore them and do not update them.
+ *
+ * Guarantees: Numbers in keys are big-endian, so keys sort in numeric order, and all rows of one replica are
+ * contiguous.
+ *
+ * Threads: The functions have no state, so any thread may call them.
+ *
+ * Failures: No function can fail. key_rest_set and key_with_replica do not check sizes, so the caller must pass at
+ * most KEY_REST_BYTES_MAX bytes. */
 #pragma once
 
 #include "proto/base/bytes.h"
@@ -27,9 +37,9 @@
 #include "proto/base/slice.h"
 
 #define KEY_BYTES_MAX 21
-#define KEY_HEAD_BYTES 5 /* replica number and letter */
+#define KEY_HEAD_BYTES 5 /* Size of a key's replica number and letter. */
 #define KEY_INDEX_BYTES 13
-#define KEY_BODY_BYTES 15 /* without the chunk */
+#define KEY_BODY_BYTES 15 /* Size of a body's key without the chunk number. */
 #define KEY_PIECE_BYTES 21
 
 struct repl_key {
@@ -37,7 +47,8 @@ struct repl_key {
     uint8_t n;
 };
 
-/* Any key of a replica, without the replica's number. */
+/* Size of the replica number at the start of a key. The remainder of a key is called its "rest", and struct key_rest
+ * holds one. */
 #define KEY_REPLICA_BYTES 4
 #define KEY_REST_BYTES_MAX (KV_KEY_BYTES_MAX - KEY_REPLICA_BYTES)
 struct key_rest {
@@ -56,6 +67,7 @@ static inline void key_rest_set(struct key_rest *k, struct slice rest)
     memcpy(k->b, rest.p, rest.n);
 }
 
+/* Returns the smallest possible key, a single zero byte. */
 static inline struct slice key_before_all(void)
 {
     return slice_make("", 1);
@@ -110,7 +122,8 @@ static inline struct repl_key key_log_chunk(uint32_t replica, uint64_t index, ui
     return k;
 }
 
-/* 'B' and 'Q' rows name a body. */
+/* Returns the key that identifies a body. `letter` is 'B' for the prefix of its chunks, or 'Q' for the row that
+ * marks it as dead. */
 static inline struct repl_key key_body(uint32_t replica, char letter, uint64_t index, uint16_t ordinal)
 {
     struct repl_key k = key_index(replica, letter, index);
@@ -151,14 +164,15 @@ static inline struct repl_key key_garbage(uint32_t replica)
     return k;
 }
 
-/* The prefix that a replica's state has, and by which its bodies are found (volume_state_prefix). */
+/* Writes the key prefix of a replica's state rows to `out`. The functions of body.h accept the same prefix
+ * (volume_state_prefix). */
 static inline void key_state_prefix(uint32_t replica, uint8_t out[5])
 {
     put_be32(out, replica);
     out[4] = 'S';
 }
 
-/* True when the key belongs to (replica, letter). */
+/* Returns true if `key` begins with this replica number and letter. */
 static inline bool key_under(struct slice key, uint32_t replica, char letter)
 {
     return key.n >= KEY_HEAD_BYTES && get_be32(key.p) == replica && key.p[4] == (uint8_t)letter;

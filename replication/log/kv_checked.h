@@ -1,39 +1,48 @@
-/* A volume's store with a checksum on every row. It wraps another store, and callers see values without checksums.
+/* Wraps a volume's store, and adds a checksum to every row. Callers see the values without the checksums. Body
+ * chunks are the exception: they have their own checksum, which their readers verify (body.h).
  *
- * Every row that is read is checked, key and value. So is the answer that a row does not exist: the rows on both sides
- * of its place must have sound keys. The chunks of a body have a checksum of their own, which their readers check.
- * Damage gives ERR_CORRUPT and is noted for the volume, which repairs it (replication/volume_health.h). A write
- * transaction that has met damage cannot be committed. A cursor that has met a damaged row goes on behind it.
+ * A store begins without checksums, in the format that older versions of the program read and write. The volume then
+ * adds them in key order (volume_checksums_enable).
  *
- * A store begins without checksums, as older programs leave and read it. The volume adds them in key order
- * (volume_checksums_enable). Threads are as for the wrapped store. */
+ * Guarantees: Once a row has a checksum, its key and value are verified on every read. A key is reported as absent
+ * only if the rows on both sides of its position have intact keys.
+ *
+ * Threads: The rules of the wrapped store apply.
+ *
+ * Failures: A read or write that meets damage returns ERR_CORRUPT, and reports the damage to the volume, which
+ * repairs it (replication/volume_health.h). A write transaction that has met damage cannot be committed. A cursor
+ * that has met a damaged row continues after that row. */
 #pragma once
 
 #include "proto/base/kv.h"
 
-/* kv_close of *out closes `inner` too; after an error `inner` is still the caller's. ERR_CORRUPT: one of the volume's
- * own rows is damaged in more than one bit. */
+/* Wraps the store `inner`, and corrects single-bit errors in the volume's own rows (replica number 0). Closing *out
+ * with kv_close also closes `inner`. On failure, the caller still owns `inner`. Returns ERR_CORRUPT if one of the
+ * volume's own rows is damaged in more than one bit. */
 MUST_CHECK enum err kv_checked_open(struct kv *inner, struct kv **out);
-/* Frees the wrapper alone. */
+/* Frees the wrapper `kv` without closing the wrapped store. */
 void kv_checked_free(struct kv *kv);
-/* For a store without rows that no older program will open: all rows have checksums from the start. Does nothing to
- * any other store. */
+/* Turns on checksums for all future rows of an empty store. Use it only if no older version of the program will open
+ * the store. Does nothing if the store has rows. */
 MUST_CHECK enum err kv_checked_start(struct kv *kv);
-/* Whether all rows have checksums. Any thread. */
+/* Returns true if `kv` is a checked store in which all rows have checksums. Any thread may call it. */
 bool kv_checked_is_complete(struct kv *kv);
-/* The thread that finds new damage calls `wake`, which must not call the store. NULL: nobody is called. */
+/* Registers `wake`, which is called on the thread that finds new damage, and must not call the store. NULL removes
+ * the callback. */
 void kv_checked_on_damage(struct kv *kv, void (*wake)(void *ctx), void *ctx);
 
-/* For a store that no volume has open: reads all rows, and calls `found` with the key of each one whose checksum is
- * wrong or that is out of order. Chunks are left to replication/offline/check.h. */
+/* Reads all rows, and calls `found` with the key of each row that has a wrong checksum or is out of order. No volume
+ * may have the store open. The checksums of body chunks are verified by replication/offline/check.h instead. */
 MUST_CHECK enum err kv_checked_verify(struct kv *kv, void (*found)(void *ctx, struct slice key), void *ctx);
 
 struct kv_checked_scan {
-    struct slice prefix; /* Only the keys that begin with it are read. */
-    bool skips_chunks;   /* The order of chunks is not checked either, so that their pages stay unread. */
+    struct slice prefix; /* Only rows whose keys begin with this prefix are read. */
+    /* If true, body chunks are skipped without checking their order, so their pages are not read. */
+    bool skips_chunks;
     void (*found)(void *ctx, struct slice key);
-    void (*progress)(void *ctx, uint64_t bytes); /* Gets the size of each row. May be NULL. */
+    /* Called with the size of each row that was read. May be NULL. */
+    void (*progress)(void *ctx, uint64_t bytes);
     void *ctx;
 };
-/* As kv_checked_verify, for a part of the rows. */
+/* Verifies rows like kv_checked_verify, but only the rows that `scan` selects. */
 MUST_CHECK enum err kv_checked_verify_part(struct kv *kv, const struct kv_checked_scan *scan);

@@ -1,10 +1,21 @@
-/* The checked store (kv_checked.h) as the rest of replication/ uses it, and what its files share:
+/* Declares the internals of the checked store (kv_checked.h), for its own files and for the rest of replication/. A
+ * "trailer" is the checksum at the end of a row (row_checksum.h), and a "digest" is a sum over the rows of a
+ * replica's state.
  *
- *   kv_checked_read.c    cursors; what proves that a row is absent
+ *   kv_checked_read.c    cursors, and verifying that a row is absent
  *   kv_checked_watch.c   reporting the old values of one replica's rows
- *   kv_checked_write.c   writes, and what they change of the state's digest
- *   kv_checked_repair.c  finding a damaged row again, and replacing it
- *   kv_checked.c         transactions; opening; adding checksums to an older store */
+ *   kv_checked_write.c   writes, and their effect on the state's digest
+ *   kv_checked_repair.c  locating and replacing a damaged row
+ *   kv_checked.c         transactions, opening, and adding checksums to an older store
+ *
+ * Guarantees: Before a write, its position is verified as for a read, so that no row is stored where a search would
+ * miss it. A reserved value gets its trailer before the next write or the commit.
+ *
+ * Threads: Any thread may read and report damage. Writes, repairs and kv_checked_convert are for the writer's
+ * thread. A repair blocks until the store has taken a checkpoint.
+ *
+ * Failures: Damage is added to the store's damage list (damage.h), and returned as ERR_CORRUPT. A write transaction
+ * that has met damage can only be aborted. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -13,9 +24,10 @@
 #include "replication/log/kv_checked_watch.h"
 #include "replication/log/row_checksum.h"
 
-/* A value that its writer may still be filling: the trailer is made when the next write comes. */
+/* A reserved value that the caller may still be filling in. Its checksum trailer is computed at the next write or at
+ * the commit. */
 struct checked_pending {
-    uint8_t *value; /* NULL: none */
+    uint8_t *value; /* The reserved bytes, or NULL if no value is pending. */
     size_t value_n;
     uint32_t replica;
     uint32_t key_crc;
@@ -25,8 +37,8 @@ struct checked_pending {
 
 struct checked_watch {
     pthread_mutex_t lock;
-    struct kv_watch wanted; /* Its replica is 0 if there is no watch. */
-    bool is_writing;        /* A write transaction is open. */
+    struct kv_watch wanted; /* The requested watch. wanted.replica is 0 if there is no watch. */
+    bool is_writing;        /* True while a write transaction is open. */
     uint32_t replica;       /* Atomic: the replica whose writes are reported, or 0. */
     uint32_t held_replica;  /* Atomic: the replica whose dead bodies are not deleted, or 0. */
 };
@@ -34,31 +46,33 @@ struct checked_watch {
 struct kv_checked {
     struct kv base;
     struct kv *inner;
-    bool begun;    /* the volume's own rows have checksums. Written between transactions */
-    bool complete; /* atomic: all rows have */
+    bool begun;    /* True once the volume's own rows have checksums. It changes only between transactions. */
+    bool complete; /* Atomic. True once all rows have checksums. */
     struct damage_list damage;
     struct checked_watch watch;
-    /* The writer's. */
+    /* Only the writer's thread uses the remaining members. */
     struct checked_pending pending;
-    uint32_t change;  /* of the states' digests, since kv_checked_take_change */
-    uint64_t refused; /* write transactions that have met damage */
+    uint32_t change;  /* Change in the state digests since the last kv_checked_take_change. */
+    uint64_t refused; /* Counter that increases whenever a write transaction meets damage. */
 };
 
 struct checked_txn {
     struct kv_txn base;
     struct kv_txn *inner;
     struct kv_checked *store;
-    struct kv_cursor *own; /* of get, put and del; NULL: none was needed yet */
+    struct kv_cursor *own; /* Cursor that get, put and delete use, or NULL until it is first needed. */
     bool write;
-    bool failed;     /* a write transaction has met damage */
-    uint64_t writes; /* slices of the store last while it stays the same */
-    bool skips;      /* cursors pass over damaged rows whose repair is at skip_state */
+    bool failed;     /* True if this write transaction has met damage. */
+    uint64_t writes; /* Number of writes so far. Slices into the store stay valid while this is unchanged. */
+    bool skips;      /* If true, cursors skip damaged rows whose repair state is `skip_state` or worse. */
     enum damage_state skip_state;
     uint32_t skipped;
-    uint32_t noted;         /* damage that was new */
-    bool is_noted;          /* the wrapped transaction's next ERR_CORRUPT is that of checked_key_check */
-    bool all;               /* rows have trailers: all, */
-    struct damage_key upto; /* or those before this key */
+    uint32_t noted; /* Number of entries that this transaction has added to the damage list. */
+    /* True if the wrapped transaction's next ERR_CORRUPT comes from checked_key_check, which has already reported
+     * the damage. */
+    bool is_noted;
+    bool all;               /* True if all rows have checksum trailers. */
+    struct damage_key upto; /* Unless `all` is true, only the rows before this key have checksum trailers. */
 };
 
 static inline struct checked_txn *checked_txn_of(struct kv_txn *t)
@@ -76,24 +90,31 @@ static inline bool checked_has_trailer(const struct checked_txn *t, struct slice
 struct checked_cursor {
     struct kv_cursor base;
     struct kv_cursor *inner;
-    struct stored_row at; /* the row that it gave last; empty: none */
-    bool at_is_plain;     /* it has a sound trailer, and the transaction only reads. Then only at.key is kept up */
-    uint64_t writes;      /* of the transaction, then */
-    struct slice within;  /* kv_cursor_within */
+    struct stored_row at; /* The row that the cursor returned last. Its key is empty if there is none. */
+    /* True if the transaction is read-only and the row `at` had a valid trailer. The next step may then take a fast
+     * path, which updates only at.key. */
+    bool at_is_plain;
+    uint64_t writes;     /* The transaction's `writes` at the time when `at` was read. */
+    struct slice within; /* The key prefix that was set by kv_cursor_within. */
     uint8_t head[KEY_HEAD_BYTES];
 };
 
-/* Notes damage. Returns ERR_CORRUPT. */
+/* Adds damage at `key` to the damage list, marks a write transaction as failed, and returns ERR_CORRUPT. */
 enum err checked_fail(struct checked_txn *t, enum damage_kind kind, struct slice key, struct slice near);
-/* The result of a call of the wrapped store, whose ERR_CORRUPT is noted. */
+/* Returns `e`, the result of a call to the wrapped store. If `e` is ERR_CORRUPT, first reports structural damage at
+ * `key`, unless the damage was already reported. */
 MUST_CHECK enum err checked_result(struct checked_txn *t, struct slice key, enum err e);
-/* Puts t->own at the key or beside its place. ERR_NOTFOUND: it is proven to be absent. The row is not checked. */
+/* Looks up `key`, and leaves the cursor t->own at the key or next to its position. The checksum of the row in *out
+ * is not verified. Returns ERR_NOTFOUND if the neighbouring rows prove that the key is absent. */
 MUST_CHECK enum err checked_find(struct checked_txn *t, struct slice key, struct stored_row *out);
-/* Notes the row at which a cursor of the wrapped store stands. Returns ERR_CORRUPT. */
+/* Reports row `r` as damaged, and returns ERR_CORRUPT. `c` is a cursor of the wrapped store that is positioned at
+ * `r`. */
 enum err checked_fail_at(struct checked_txn *t, struct kv_cursor *c, const struct stored_row *r);
-/* The kv_key_check of a transaction, which is ctx. */
+/* Checks whether the key of the row `at` is intact. This is the kv_key_check callback (proto/base/kv.h), and `ctx`
+ * is the struct checked_txn. */
 MUST_CHECK enum err checked_key_check(void *ctx, const struct kv_reached *at, bool *out_sound);
-/* Gives the pending value its trailer, as it is now. Returns its crc. */
+/* Computes the trailer for the current content of the pending value `p`, and stores it if the row needs one. Returns
+ * the CRC of the key and value. */
 uint32_t checked_seal(const struct checked_pending *p);
 
 enum err checked_get(struct kv_txn *base, struct slice key, struct slice *out_value);
@@ -105,24 +126,29 @@ enum err checked_prev(struct kv_cursor *base, struct slice *out_key, struct slic
 void checked_prefetch(struct kv_cursor *base, size_t pairs);
 void checked_within(struct kv_cursor *base, struct slice prefix);
 
-/* The store, if it is a checked one; else NULL. */
+/* Returns `kv` as a checked store, or NULL if it is another kind of store. */
 struct kv_checked *kv_checked_of(struct kv *kv);
-/* Notes damage that the reader of a row has found. For any transaction. */
+/* Adds damage that the caller has found at `key` to the damage list. `t` may be any transaction. Does nothing if its
+ * store is not a checked store. */
 void kv_checked_report(struct kv_txn *t, enum damage_kind kind, struct slice key);
 void kv_checked_report_missing(struct kv_txn *t, struct slice key, uint32_t sound_chunks);
-/* From now on cursors of t pass over damaged rows whose repair has come to `state`; with DAMAGE_REPAIRING over none.
- * Returns how many were passed since the last call. For a transaction that kv_begin gave, of any store. */
+/* Makes the cursors of `t` skip damaged rows whose repair state is `state` or worse. DAMAGE_REPAIRING turns skipping
+ * off. Returns the number of rows skipped since the previous call. `t` must come directly from kv_begin; if its
+ * store is not a checked store, the call does nothing. */
 uint32_t kv_checked_skip(struct kv_txn *t, enum damage_state state);
-/* Whether such a transaction is to pass over this chunk, whose checksum is wrong. It counts as passed then. */
+/* Returns true if kv_checked_skip has told `t` to skip the damaged chunk `key`, and then counts the chunk as
+ * skipped. */
 bool kv_checked_skips(struct kv_txn *t, struct slice key);
 
 /* --- kv_checked_watch.c --- */
 
-/* The writer calls this before the first write of a transaction, and after the transaction has ended. */
+/* Tells the watch whether a write transaction is open. The writer calls it before a transaction's first write, and
+ * again after the transaction has ended. */
 void checked_watch_set_writing(struct kv_checked *s, bool is_writing);
-/* Reports a row that is about to be written or deleted. `old` is NULL if the row does not exist. */
+/* Passes a row that is about to be written or deleted to the watch (kv_checked_watch.h). `old` is NULL if the row
+ * does not exist. */
 void checked_watch_report(const struct checked_txn *t, struct slice key, const struct stored_row *old);
-/* `s` may be NULL. */
+/* Returns true if a watch has postponed the purge of the dead bodies of `replica`. `s` may be NULL. */
 static inline bool checked_watch_holds_purge(const struct kv_checked *s, uint32_t replica)
 {
     return s != NULL && __atomic_load_n(&s->watch.held_replica, __ATOMIC_RELAXED) == replica;
@@ -134,22 +160,24 @@ enum err checked_put(struct kv_txn *base, struct slice key, struct slice value);
 enum err checked_reserve(struct kv_txn *base, struct slice key, size_t value_n, uint8_t **out_p);
 enum err checked_del(struct kv_txn *base, struct slice key);
 enum err checked_cursor_del(struct kv_cursor *base);
-/* Writes a row that every read finds damaged. ERR_UNSUPPORTED: it would have no trailer in this store. */
+/* Writes a row under `key` with a deliberately wrong checksum, so that every read reports it as damaged. Returns
+ * ERR_UNSUPPORTED if this store keeps no checksum for that key. */
 MUST_CHECK enum err kv_checked_put_damaged(struct kv_txn *t, struct slice key);
-/* By how much the writes since the last call have changed the sum of row_digest over rows of states. It counts as a
- * write: a reserved value has to be filled. */
+/* Returns how much the writes since the previous call have changed the sum of row_digest over all state rows. Like a
+ * write, the call finalizes a reserved value, so the caller must have filled that value in. */
 uint32_t kv_checked_take_change(struct kv_checked *s);
 
-/* --- kv_checked_repair.c: the writer's thread, between its transactions --- */
+/* --- kv_checked_repair.c: called on the writer's thread, between write transactions --- */
 
-/* What is around noted damage. */
+/* The result of examining the rows around an entry of the damage list. */
 struct checked_finding {
-    bool disorder;           /* rows are out of order there, or a search goes astray */
-    struct damage_key key;   /* of a row whose checksum is wrong; empty: there is none */
-    struct damage_key near;  /* of the row before it; its own if there is none */
-    struct damage_key after; /* of the row behind it; empty: there is none */
-    struct buf bytes;        /* that row's */
-    uint32_t replica;        /* whose it is, by the rows around it */
+    bool disorder;         /* True if rows are out of order there, or a search ends in the wrong place. */
+    struct damage_key key; /* Key of the damaged row that was found, or empty if none was found. */
+    /* Key of the row before the damaged row, or the smallest possible key if there is none. */
+    struct damage_key near;
+    struct damage_key after; /* Key of the row after the damaged row, or empty if there is none. */
+    struct buf bytes;        /* The stored value of the damaged row, including its checksum. */
+    uint32_t replica;        /* The replica that the damaged row belongs to, as inferred from its neighbours. */
 };
 static inline struct stored_row checked_finding_row(const struct checked_finding *f)
 {
@@ -160,19 +188,24 @@ static inline void checked_finding_fini(struct checked_finding *f)
 {
     buf_fini(&f->bytes);
 }
-/* The row of the damage's key comes first; else one that is not noted yet. Finish *out also after an error.
- * ERR_CORRUPT: the wrapped store's. */
+/* Searches the rows around the reported damage `d` for a damaged row. It prefers the row with the key of `d`, and
+ * otherwise picks a row whose repair has not stalled. The caller must call checked_finding_fini on `out`, even after
+ * an error. Returns ERR_CORRUPT if the wrapped store itself is damaged there. */
 MUST_CHECK enum err kv_checked_examine(struct kv_txn *t, const struct damage *d, struct checked_finding *out);
-/* These commit. ERR_STALE: the row is not there any more. */
-/* ERR_NOTFOUND: more than one bit is wrong, or one of a chunk's data. */
+/* The next three functions each commit their own transaction. They return ERR_STALE if the row that `f` describes is
+ * no longer there. */
+/* Repairs the row `f` by finding and flipping a single wrong bit. Returns ERR_NOTFOUND if more than one bit is
+ * wrong, or if the wrong bit is in a chunk's data. */
 MUST_CHECK enum err kv_checked_correct(struct kv_checked *s, const struct checked_finding *f);
-/* Of a row with a trailer. The state's digest is meant to have this value already. */
+/* Replaces the value of the damaged row `f`, which must not be a chunk, and gives the row a new checksum. The
+ * state's digest is not updated, so `value` must be the value that the digest already includes. */
 MUST_CHECK enum err kv_checked_replace(struct kv_checked *s, const struct checked_finding *f, struct slice value);
+/* Deletes the damaged row `f`. */
 MUST_CHECK enum err kv_checked_remove(struct kv_checked *s, const struct checked_finding *f);
 
 /* --- kv_checked.c --- */
 
-/* Gives checksums to about rows_max more rows, all of one replica, and commits. ERR_LOCKED: `may` says that this
- * replica has to wait. The volume's own rows come first, and at once. */
+/* Adds checksums to about `rows_max` more rows, all of one replica, and commits. The first call converts all of the
+ * volume's own rows instead. Returns ERR_LOCKED if `may` returns false for the replica that is next. */
 MUST_CHECK enum err kv_checked_convert(struct kv_checked *s, size_t rows_max, bool (*may)(void *ctx, uint32_t replica),
                                        void *ctx);

@@ -1,10 +1,18 @@
-/* Brings a replica's next rows into memory (proto/base/kv_load.h). `from` is a key without the replica's number. The
- * limits are those of struct kv_load. */
+/* Reads the pages of a replica's next rows into memory before a scan needs them, using kv_load
+ * (proto/base/kv_load.h). In both functions, `from` is a key without the replica number, and `rows_max` and
+ * `bytes_max` are the limits of struct kv_load, where 0 means unlimited.
+ *
+ * Guarantees: Loading changes nothing in the store, and affects no result.
+ *
+ * Threads: The thread that uses the transaction calls these functions, and blocks until the pages have been read.
+ *
+ * Failures: No error is reported. Pages that could not be loaded are read when they are needed. */
 #pragma once
 
 #include "proto/base/kv_load.h"
 
-/* Rows of any letter, with their values. */
+/* Reads the replica's rows from key `from` on into memory, with their values, whatever their key letter is. */
 void replica_load(struct kv_txn *t, uint32_t replica, struct slice from, size_t rows_max, size_t bytes_max);
-/* Rows with the letter of `from`, which is not empty. Of bodies only the keys are loaded. */
+/* Reads the replica's rows from key `from` on into memory, but only rows with the same key letter as `from`, which
+ * must not be empty. For body chunks, only the keys are read. */
 void replica_load_letter(struct kv_txn *t, uint32_t replica, struct slice from, size_t rows_max, size_t bytes_max);

@@ -1,30 +1,46 @@
-/* The volume's own rows that number its replicas (key.h, replica number 0): the next number, which replica is a
- * shard's, and which replicas are garbage, whose rows are to be deleted. */
+/* Reads and writes the volume's own rows that keep track of its replicas (key.h, replica number 0): the next free
+ * replica number, the replica number of each shard, a second copy of each replica's term and vote, and the garbage
+ * marks. The rows of a replica that is marked as garbage are to be deleted.
+ *
+ * Guarantees: The rows are written in the caller's transaction, so a shard's replica can be replaced and the old
+ * replica marked as garbage in one atomic commit.
+ *
+ * Threads: The functions have no state, and run on the thread of the transaction.
+ *
+ * Failures: A malformed row yields ERR_CORRUPT. Errors of the store are passed on. */
 #pragma once
 
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
 
-/* The volume row: format version and next replica number. */
+/* Writes the volume row, which holds the format version and the next free replica number, `next`. */
 MUST_CHECK enum err replicas_next_put(struct kv_txn *t, uint32_t next);
-/* ERR_CORRUPT, ERR_UNSUPPORTED: of another version. */
+/* Decodes the next free replica number from the volume row. Returns ERR_CORRUPT if the row's size or checksum is
+ * wrong, and ERR_UNSUPPORTED if it has another format version. */
 MUST_CHECK enum err replicas_next_decode(struct slice row, uint32_t *out_next);
 
 MUST_CHECK enum err replicas_shard_put(struct kv_txn *t, struct shard_id shard, uint32_t replica);
-/* ERR_NOTFOUND: the shard has none here. ERR_CORRUPT. */
+/* Looks up the replica number of `shard`. Returns ERR_NOTFOUND if the volume has no replica of the shard, and
+ * ERR_CORRUPT if the row is damaged. */
 MUST_CHECK enum err replicas_shard_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica);
 
-/* Term and vote of the shard's replica, far from its meta row: a replica that has lost that row must not vote twice. */
+/* Writes a second copy of the term and vote of the shard's replica, far from its meta row. This keeps a replica that
+ * has lost its meta row from voting twice in one term. */
 MUST_CHECK enum err replicas_vote_put(struct kv_txn *t, struct shard_id shard, uint64_t term, uint64_t vote);
-/* Both 0: there is none. ERR_CORRUPT. */
+/* Reads the second copy of the term and vote of the shard's replica. Sets both to 0 if there is no such copy.
+ * Returns ERR_CORRUPT if the row is damaged. */
 MUST_CHECK enum err replicas_vote_get(struct kv_txn *t, struct shard_id shard, uint64_t *out_term, uint64_t *out_vote);
 
+/* Marks `replica` as garbage, so that the volume deletes its rows in the background. */
 MUST_CHECK enum err replicas_garbage_put(struct kv_txn *t, uint32_t replica);
-/* The same for one that a copy of the shard is written to. resumable: another copy may go on from its rows. */
+/* Marks `replica`, which is receiving a copy of `shard`, as garbage, so that its rows are deleted if the copy never
+ * completes. `resumable` says whether a later copy may continue from those rows. */
 MUST_CHECK enum err replicas_copy_put(struct kv_txn *t, uint32_t replica, struct shard_id shard, bool resumable);
-/* The shard that the value of a garbage row names. False: none. */
+/* Decodes the shard from `row`, the value of a garbage mark. Returns false if the mark was not written for a replica
+ * copy, and so names no shard. */
 bool replicas_copy_shard(struct slice row, struct shard_id *out);
-/* The newest resumable one of the shard; 0: none. */
+/* Sets *out_replica to the newest replica that holds a resumable, unfinished copy of `shard`, or to 0 if there is
+ * none. */
 MUST_CHECK enum err replicas_resumable_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica);
-/* ERR_NOTFOUND. */
+/* Removes the garbage mark of `replica`. Returns ERR_NOTFOUND if it has none. */
 MUST_CHECK enum err replicas_garbage_del(struct kv_txn *t, uint32_t replica);

@@ -1,10 +1,20 @@
-/* Reading the rows of a replica (key.h) in key order. */
+/* Provides inline helpers for iterating over the rows of one replica (key.h) in key order, and for handling rows
+ * that are optional or required.
+ *
+ * Guarantees: A walk never continues into the rows of another replica. The caller owns the cursor, and the slices
+ * point into the store.
+ *
+ * Threads: A walk belongs to the thread of its cursor's transaction, and takes no locks.
+ *
+ * Failures: Reaching the end of a walk is not an error. Other errors of the cursor are returned, and also set `more`
+ * to false. */
 #pragma once
 
 #include "proto/base/kv_scope.h"
 #include "replication/log/key.h"
 
-/* A walk over a replica's rows of one letter. The end is no error: `more` is false then.
+/* An iterator over those rows of a replica whose keys have one letter. At the end, the functions return OK and set
+ * `more` to false.
  *
  *     struct row_walk w = {.c = c, .replica = replica, .letter = 'T'};
  *     TRY(row_walk_seek(&w, &from));
@@ -13,10 +23,10 @@
  *         TRY(row_walk_next(&w));
  *     } */
 struct row_walk {
-    struct kv_cursor *c; /* the caller's */
+    struct kv_cursor *c; /* An open cursor, which the caller owns. */
     uint32_t replica;
     char letter;
-    bool more; /* key and row are there */
+    bool more; /* True if `key` and `row` hold the current row. */
     struct slice key;
     struct slice row;
 };
@@ -27,7 +37,7 @@ static inline MUST_CHECK enum err row_walk_arrive(struct row_walk *w, enum err e
     return e == ERR_NOTFOUND ? OK : e;
 }
 
-/* To the first row at or after `from`. */
+/* Positions the walk at the first row whose key is at or after `from`. */
 static inline MUST_CHECK enum err row_walk_seek(struct row_walk *w, const struct repl_key *from)
 {
     return row_walk_arrive(w, kv_cursor_seek(w->c, repl_key_slice(from), &w->key, &w->row));
@@ -38,9 +48,10 @@ static inline MUST_CHECK enum err row_walk_next(struct row_walk *w)
     return row_walk_arrive(w, kv_cursor_next(w->c, &w->key, &w->row));
 }
 
-/* The same over all rows of a replica. Keys are without its number. */
+/* An iterator over all rows of a replica, used like struct row_walk. `rest` is the current key without the replica
+ * number. */
 struct replica_rows {
-    struct kv_cursor *c; /* the caller's */
+    struct kv_cursor *c; /* An open cursor, which the caller owns. */
     uint32_t replica;
     bool more;
     struct slice rest;
@@ -67,7 +78,8 @@ static inline MUST_CHECK enum err replica_rows_next(struct replica_rows *w)
     return replica_rows_arrive(w, kv_cursor_next(w->c, &w->rest, &w->row));
 }
 
-/* The last row before `key`, whosever it is. ERR_NOTFOUND. */
+/* Positions `c` at the last row before `key`, which may belong to any replica. Returns ERR_NOTFOUND if there is no
+ * earlier row. */
 static inline MUST_CHECK enum err row_before(struct kv_cursor *c, const struct repl_key *key, struct slice *out_key,
                                              struct slice *out_row)
 {
@@ -78,14 +90,14 @@ static inline MUST_CHECK enum err row_before(struct kv_cursor *c, const struct r
     return kv_cursor_prev(c, out_key, out_row);
 }
 
-/* The result of reading a row that may be missing. */
+/* Converts the result `e` of reading an optional row: sets *out_found, and turns ERR_NOTFOUND into OK. */
 static inline MUST_CHECK enum err row_optional(enum err e, bool *out_found)
 {
     *out_found = e == OK;
     return e == ERR_NOTFOUND ? OK : e;
 }
 
-/* The result of reading a row that must exist: without it the replica is corrupt. */
+/* Converts the result `e` of reading a row that must exist: turns ERR_NOTFOUND into ERR_CORRUPT. */
 static inline MUST_CHECK enum err row_required(enum err e)
 {
     return e == ERR_NOTFOUND ? ERR_HERE(ERR_CORRUPT) : e;

@@ -1,8 +1,15 @@
-/* Log entries outside of a log: read from a replica's committed log, and as bytes, for incremental backups
- * (storage/backup) and their restore (replication/offline/restore.h). Pure functions of a transaction.
+/* Reads applied entries from a replica's log, and encodes and decodes them as bytes. Incremental backups
+ * (storage/backup) save entries in this form, and a restore reads them (replication/offline/restore.h). An entry is
+ * encoded as follows, with sizes in bytes and little-endian numbers:
  *
- * An entry's bytes, little-endian: index(8) term(8) type(1) 0(3) data bytes(4) body bytes(4), data, body. No checksum:
- * whoever keeps them adds one. */
+ *   index(8) term(8) type(1) 0(3) data bytes(4) body bytes(4), data, body
+ *
+ * Guarantees: Decoding checks the type, sizes, index and term. The encoding has no checksum, so whoever stores it
+ * must add one.
+ *
+ * Threads: The functions have no state. Those with a transaction run on that transaction's thread.
+ *
+ * Failures: Malformed bytes and damaged rows yield ERR_CORRUPT. Errors of the store are passed on. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -12,21 +19,26 @@
 #define SAVED_ENTRY_HEAD_BYTES 28
 #define SAVED_ENTRY_BYTES_MAX (SAVED_ENTRY_HEAD_BYTES + REPL_ENTRY_BYTES_MAX)
 
-/* ERR_NOMEM, ERR_LIMIT of the buffer. */
+/* Appends the encoding of entry `e` to `out`. Returns ERR_LIMIT if the buffer is full, and ERR_NOMEM if there is not
+ * enough memory. */
 MUST_CHECK enum err saved_entry_put(struct buf *out, const struct repl_entry *e);
-/* The next entry of *rest, which moves past it; views its bytes. ERR_NOTFOUND: its end is not there yet. ERR_CORRUPT:
- * no entry begins like that. Both leave *rest as it is. */
+/* Decodes the first entry in *rest, and advances *rest past it. The slices in `out` point into the input. Returns
+ * ERR_NOTFOUND if *rest does not contain a complete entry yet, and ERR_CORRUPT if the entry's header is invalid. On
+ * failure, *rest is unchanged. */
 MUST_CHECK enum err saved_entry_get(struct slice *rest, struct repl_entry *out);
 
-/* What a replica's log has that is committed and applied. */
+/* The range of entries in a replica's log that are committed and applied. */
 struct saved_span {
-    uint64_t first; /* oldest entry; last + 1: none */
-    uint64_t last;  /* applied */
+    uint64_t first; /* Index of the oldest entry, or last + 1 if the range is empty. */
+    uint64_t last;  /* Index of the last applied entry. */
     uint64_t last_term;
 };
-/* prefix as from volume_state_prefix. ERR_CORRUPT, and the store's own errors. */
+/* Reads the range of applied entries in a replica's log. `prefix` comes from volume_state_prefix. Returns
+ * ERR_CORRUPT if the meta row or the last applied entry is missing or damaged. */
 MUST_CHECK enum err saved_span_get(struct kv_txn *t, const uint8_t prefix[5], struct saved_span *out);
-/* Term of entry `index`. ERR_NOTFOUND: the log does not know it (any more). */
+/* Sets *out_term to the term of entry `index`. Returns ERR_NOTFOUND if the entry is not applied yet, or if its term
+ * is no longer known because the log was trimmed. */
 MUST_CHECK enum err saved_term_get(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint64_t *out_term);
-/* Appends the bytes of entry `index`, which the span has. ERR_NOTFOUND: it does not. */
+/* Appends the encoding of entry `index`, with its body, to `out`. The caller must choose `index` within the range
+ * from saved_span_get. Returns ERR_NOTFOUND if the log does not have the entry. */
 MUST_CHECK enum err saved_entry_read(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, struct buf *out);

@@ -1,6 +1,12 @@
-/* The log's time index, which says how old its entries are. Log rows have no times. A timestamp has the wall clock's
- * time at which an entry was appended here, and stands for all entries up to the next timestamp. Pure functions of a
- * transaction. */
+/* Maintains the time index of a replica's log, which tells how old the entries are, since log rows contain no times.
+ * A timestamp records the wall-clock time at which an entry was appended on this node, and applies to all entries up
+ * to the next timestamp.
+ *
+ * Guarantees: Trimming always keeps the timestamp that covers the first entry of the log.
+ *
+ * Threads: The functions have no state, and run on the thread of the caller's transaction.
+ *
+ * Failures: A timestamp row of the wrong size is read as time 0. Errors of the store are passed on. */
 #pragma once
 
 #include "proto/base/kv.h"
@@ -11,7 +17,8 @@ struct log_time {
 };
 
 MUST_CHECK enum err log_time_put(struct kv_txn *t, uint32_t replica, struct log_time timestamp);
-/* The first timestamp at or after `index`. ERR_NOTFOUND. A damaged one has the time 0. */
+/* Reads the first timestamp whose index is at least `index`. A malformed timestamp is returned with the time 0.
+ * Returns ERR_NOTFOUND if there is none. */
 MUST_CHECK enum err log_time_from(struct kv_txn *t, uint32_t replica, uint64_t index, struct log_time *out);
-/* Deletes the timestamps whose entries all lie before log_first. */
+/* Deletes the timestamps that cover only entries before `log_first`. */
 MUST_CHECK enum err log_times_trim(struct kv_txn *t, uint32_t replica, uint64_t log_first);

@@ -1,46 +1,61 @@
-/* What a replica takes in the store, by kind of row. It is kept up with each write, and stored with the log's position.
- * When somebody has moved the log without keeping it up (an older program, a restore), the rows are counted again.
- * Pure functions of a transaction. */
+/* Tracks how much space a replica uses in the store, by kind of row. The totals are updated with each write, and are
+ * saved in the usage row together with the log position at which they apply.
+ *
+ * Guarantees: The sizes are estimates. The state's size is sampled from one key in eight, chosen by hash, so
+ * replicas at the same index get the same number.
+ *
+ * Threads: The functions keep no state besides the caller's struct usage, and run on the thread of the transaction.
+ *
+ * Failures: If the log has moved without the usage row, as after a restore or under an older version of the program,
+ * usage_get returns ERR_NOTFOUND. The caller must then recount the rows with usage_count. Errors of the store are
+ * passed on. */
 #pragma once
 
 #include "replication/log/key.h"
 #include "replication/log/kv_tracker.h"
 #include "replication/log/log.h"
 
-/* Estimated bytes of pages. */
+/* The estimated space, in bytes of pages, that a replica's rows use. */
 struct usage {
     int64_t state;
     int64_t bodies;
-    int64_t dead; /* of the bodies */
-    int64_t log;  /* without bodies */
-    /* The sum of row_digest over the state's rows. usage_wrote does not keep it up. */
+    int64_t dead; /* The part of `bodies` that belongs to dead bodies. */
+    int64_t log;  /* Space of the log entries, without their bodies. */
+    /* The sum of row_digest over the state's rows. usage_wrote does not update it. */
     uint32_t digest;
     bool has_digest;
 };
 
-/* What stays when the log goes, and what goes with it. */
+/* Returns the space that trimming the log cannot free: that of the state and the live bodies. */
 uint64_t usage_live_bytes(const struct usage *u);
+/* Returns the space that trimming the log can free: that of the entries and the dead bodies. */
 uint64_t usage_log_bytes(const struct usage *u);
 
-/* Takes a write of one of the replica's rows into account. Bodies above `applied` come and go with their entries. */
+/* Updates `u` for the write `w` to one of the replica's rows. Call it before the write is made. `applied` is the
+ * last applied index: a body above it is written and deleted together with its entry, and is not counted as dead. */
 MUST_CHECK enum err usage_wrote(struct usage *u, const struct kv_write *w, uint64_t applied);
-/* The same for a row of a copy, but `dead` stays as it is: a body's rows may arrive before or after its 'Q' row. */
+/* Updates `u` for the write `w` of a row received in a replica copy. Unlike usage_wrote, it leaves u->dead
+ * unchanged, because a body's chunks may arrive before or after the row that marks the body as dead. */
 MUST_CHECK enum err usage_copied(struct usage *u, const struct kv_write *w);
 
-/* Adds up to *io_rows_left rows from *io_from on, which moves past them. *out_done: there are no more before `end`,
- * which is empty for no bound. After an error nothing has changed. */
+/* Adds the replica's rows to `u`, starting at key *io_from and stopping before key `end`, or at the replica's end if
+ * `end` is empty. Counts at most *io_rows_left rows, and updates *io_from and *io_rows_left. Sets *out_done if no
+ * rows remain. On failure, nothing is changed. */
 MUST_CHECK enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t replica, struct key_rest *io_from,
                                 struct slice end, size_t *io_rows_left, bool *out_done);
-/* Brings the pages into memory that usage_count needs for so many rows (proto/base/kv_load.h). */
+/* Reads the pages into memory that usage_count will need for `rows` rows between `from` and `end`
+ * (proto/base/kv_load.h). */
 MUST_CHECK enum err usage_count_load(struct kv_txn *t, uint32_t replica, struct key_rest from, struct slice end,
                                      size_t rows);
 
 #define USAGE_ROW_BYTES_MAX 56
-/* Encodes the usage at the log position `m` into `row`, and returns the part of `row` that it fills. */
+/* Encodes the usage row for `u` at the log position in `m` into `row`, and returns the bytes used. */
 struct slice usage_encode(const struct repl_meta *m, const struct usage *u, uint8_t row[USAGE_ROW_BYTES_MAX]);
 MUST_CHECK enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, const struct usage *u);
-/* Deletes that row. A running replica that sees this write counts its rows again. */
+/* Deletes the replica's usage row, if it exists. A running replica that sees this write recounts its rows. */
 MUST_CHECK enum err usage_drop(struct kv_txn *t, uint32_t replica);
+/* Returns true if the write `w` deletes a replica's usage row. */
 bool usage_is_dropped_by(const struct kv_write *w);
-/* ERR_NOTFOUND: there is none of this position of the log. */
+/* Reads the replica's saved usage. Returns ERR_NOTFOUND if the usage row is missing or malformed, or was saved at
+ * another log position than that in `m`. */
 MUST_CHECK enum err usage_get(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, struct usage *out);
