@@ -1,26 +1,27 @@
-/* The state of a replica copied into an empty one, while the source goes on (ARCHITECTURE, section 8, copy-then-patch):
- * catch-up past the log, and backups, which pull by volume_pull instead of messages and are otherwise served alike.
+/* Copies the state of a replica into a new replica on another server, while the source keeps serving (ARCHITECTURE,
+ * section 8, copy-then-patch). This is how a follower catches up when the entries that it needs have been trimmed.
+ * Backups are served in the same way, but pull with volume_pull instead of messages.
  *
- * The receiver pulls: COPY_PULL says up to which batch it has everything durable, and how many more it takes. The
- * source answers with rows of bodies, pieces and state in key order (short reads between the volume's turns), and then
- * with the bodies of the entries that it has applied since. It tracks which other keys are written behind its cursor
- * (kv_tracker), and sends those again. The batch that takes all that remains is the last, and has the index at which
- * all of it is the state. What is lost is pulled again. When the source dies, or has to track too many keys, the copy
- * ends. The next one, from whichever server, goes on from the receiver's rows (copy_ranges.h).
+ * The receiver drives the copy. Each COPY_PULL says up to which batch everything is durable, and how many more
+ * batches the receiver accepts. The source walks through the rows of bodies, pieces and state in key order, in short
+ * read transactions, and then sends the bodies of the entries that it has applied since. It tracks the keys that are
+ * written behind its cursor (kv_tracker), and sends those rows again. The last batch names the log index to which
+ * the copied state corresponds. It also carries the digest of the source's state (group_health.h). The receiver sums
+ * the digest and the sizes (log/usage.h) of the rows as it writes them, so that it need not read the new replica
+ * again.
  *
- * A node sends few copies at a time, round robin by batch, and of all together no more than copy_bytes_per_s
- * (copy_rate.h). A receiver whose copy has to wait, and that pulls again, gets COPY_ROWS without rows that repeats its
- * sequence.
+ * Guarantees: The receiver writes under a new replica number, which is marked as garbage (log/replicas.h). The
+ * commit of the last batch atomically makes it the shard's replica and marks the old replica as garbage, and Raft
+ * then restarts from the disk. Garbage is deleted in bounded steps (volume_garbage.c), except for rows from which
+ * another copy may resume (group.partial). A node sends only a few copies at a time, alternating batch by batch, and
+ * at most copy_bytes_per_s in total (copy_rate.h). A receiver whose copy is queued, and that pulls again, gets an
+ * empty COPY_ROWS that repeats its sequence number.
  *
- * The receiver writes under a new replica number, which is garbage (log/replicas.h) until the last batch: the commit
- * that holds it makes it the shard's replica and the old one garbage. raft then starts again from the disk. Garbage is
- * deleted in bounded steps (volume_garbage.c), but not the rows that another copy may go on from (group.partial).
+ * Threads: All functions run on the volume's thread.
  *
- * The last batch has the digest of the source's state (group_health.h), and the receiver adds up the rows that it
- * writes. If they differ, the source's disk has lost a write, and the copy is refused. The receiver also counts the
- * rows' bytes (log/usage.h), so that it need not read the new replica again.
- *
- * Everything here runs on the volume's thread. */
+ * Failures: A lost batch is pulled again. If the source dies or has to track too many keys, the copy ends, and the
+ * next copy, from any server, resumes from the receiver's rows (copy_ranges.h). If the two digests differ, the
+ * source's disk has lost a write, and the receiver refuses the copy. */
 #pragma once
 
 #include "proto/base/clock.h"
@@ -30,12 +31,12 @@
 #include "replication/group/group_run.h"
 #include "replication/raft/message.h"
 
-/* What copies use of the volume that they run in. */
+/* The services that replica copies need from the volume in which they run. */
 struct copy_host {
     void *ctx;
-    /* Sends a message over the connection for bulk. ERR_NOMEM. */
+    /* Sends `m` over the connection for bulk data. Returns ERR_NOMEM if there is not enough memory. */
     enum err (*send)(void *ctx, const struct repl_message *m);
-    /* The read transaction of this turn, begun if there is none. */
+    /* Returns the volume's shared read transaction for the current turn, and begins it if necessary. */
     enum err (*reader)(void *ctx, struct kv_txn **out);
     const struct repl_prefetcher *prefetcher;
     struct clock *clock;
@@ -44,72 +45,91 @@ struct copy_host {
 
 /* --- the receiver (copy_in.c) --- */
 
-/* raft wants a snapshot; from: who offered it. An earlier copy ends. ERR_NOMEM: raft waits for a snapshot that will not
- * come, so the group has to start again. */
+/* Starts to receive a replica copy from node `from`, which has offered Raft a snapshot. Any earlier copy into `g`
+ * ends. Returns ERR_NOMEM if there is not enough memory; the caller must then restart the group, because Raft would
+ * wait for a snapshot that never comes. */
 MUST_CHECK enum err copy_in_begin(const struct copy_host *h, struct group *g, struct node_id from, uint64_t now_ms);
 enum copy_in_outcome {
     COPY_IN_GOES_ON,
-    COPY_IN_LOST,   /* its source has lost it, or is gone: begin another one, at copy_in_source */
-    COPY_IN_FAILED, /* the group has to start again, which ends it */
+    /* The source has forgotten the copy or is gone. The caller must begin a new copy from copy_in_source. */
+    COPY_IN_LOST,
+    COPY_IN_FAILED, /* The copy has failed. The caller must restart the group, which ends the copy. */
 };
-/* A COPY_ROWS. */
+/* Handles the COPY_ROWS message `m`. If its batch is the next one expected, queues the batch for a transaction and
+ * takes a reference to `received`. */
 MUST_CHECK enum copy_in_outcome copy_in_received(struct group *g, const struct repl_message *m,
                                                  struct repl_received *received, uint64_t now_ms);
-/* Pulls again what is late. */
+/* Runs the receiver's timers: repeats a pull whose batch is overdue, and gives up on a source that makes no
+ * progress. */
 MUST_CHECK enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, uint64_t now_ms);
-/* After a dry run: the batches that have waited for it go into the next transaction. */
+/* Queues for the next transaction the received batches whose pages have now been prefetched. Call it after a dry run
+ * has ended. */
 void copy_in_admit(struct group *g);
-/* Whether a pull has waited for its dry run, and the next tick will send it. */
+/* Returns true if a pull was waiting for its pages to be prefetched, and the next copy_in_tick will send it. */
 bool copy_in_may_pull(const struct group *g);
-/* The leader, or this copy's source if none is known. */
+/* Returns the node from which a new copy should be pulled: the leader if one is known, otherwise the current copy's
+ * source. */
 struct node_id copy_in_source(const struct group *g);
-/* Whether the last batch is among those that wait. */
+/* Returns true if the copy's last batch is among the batches queued for the next transaction. */
 bool copy_in_has_last(const struct group *g);
-/* Bytes that this copy has brought. */
+/* Returns the number of bytes of rows that the current copy has received. */
 uint64_t copy_in_bytes(const struct group *g);
-/* Writes the batches that wait (group.copied). The first time it takes the number *next_replica for the new replica. */
+/* Writes the queued batches (group.copied) in `t`. If the copy has no replica number yet, takes *next_replica and
+ * increments it. With the last batch, also makes the new replica the shard's replica. */
 MUST_CHECK enum err copy_in_write(struct group *g, struct kv_txn *t, uint32_t *next_replica);
-/* Wraps t for further writes to the new replica in the same transaction, so that their bytes are counted too. */
+/* Returns a wrapper of `t` for further writes to the new replica in the same transaction, so that their sizes are
+ * counted too. */
 struct kv_txn *copy_in_counted(struct group *g, struct kv_tracker *tracker, struct kv_txn *t);
-/* The transaction is durable. True: the group has another replica now and must start again. */
+/* Tells the receiver that the transaction of copy_in_write is durable, and pulls more batches. Returns true if the
+ * copy is complete; the group then has a new replica, and the caller must restart it. */
 MUST_CHECK bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms);
-/* After copy_in_written: whether the copy has ended with other rows than its source should have. */
+/* Returns true if the copy was refused because its rows do not match the source's digest, and then sets *out_source
+ * to the source. Call it after copy_in_written. */
 bool copy_in_is_refused(const struct group *g, struct node_id *out_source);
+/* Tells the receiver that the transaction of copy_in_write was aborted. The batches stay queued. */
 void copy_in_aborted(struct group *g);
+/* Ends the group's incoming copy, if it has one, and releases the queued batches. */
 void copy_in_drop(struct group *g);
-/* Number of the replica that is being written; 0: none. */
+/* Returns the number of the replica that the incoming copy is writing, or 0 if there is none. */
 uint32_t copy_in_replica(const struct group *g);
 
 /* --- the source (copy_out.c) --- */
 
-/* The copies that a node is the source of, of all groups. */
+/* Schedules the replica copies that this node sends, for all of its groups. */
 struct copy_scheduler {
     struct copy_host host;
     struct copy_rate rate;
-    struct list ready;   /* begun, and the receiver has pulled; the first is served next */
-    struct list waiting; /* not begun: enough others are sending */
-    struct list stalled; /* wait for their pages, or have met damage and try again a moment later */
-    struct list backups; /* the copies for backups, in whatever state */
+    struct list ready;   /* Started copies whose receiver has asked for more. The first is served next. */
+    struct list waiting; /* Copies that have not started because too many others are being sent. */
+    /* Copies that wait for their pages to be prefetched, or that have met damage and will retry shortly. */
+    struct list stalled;
+    struct list backups; /* All copies that backups are pulling, in any state. */
     unsigned sending;
-    bool sends_digests;  /* no receiver is an older program */
-    uint64_t sent_bytes; /* atomic */
+    /* True if the last batch may include the state's digest, because no receiver runs an older version. */
+    bool sends_digests;
+    uint64_t sent_bytes; /* Atomic. Total bytes of rows sent. */
 };
 void copy_scheduler_init(struct copy_scheduler *t, const struct copy_host *h, uint64_t bytes_per_s);
 
-/* A COPY_PULL. */
+/* Handles the COPY_PULL message `m`: starts a copy, or records the receiver's progress and schedules its next
+ * batches. */
 void copy_out_pulled(struct copy_scheduler *t, struct group *g, const struct repl_message *m, uint64_t now_ms);
-/* Ends copies that have arrived, or whose receiver is silent. */
+/* Ends those outgoing copies of `g` whose receiver has caught up or has gone silent, or that have too many changed
+ * keys to track. */
 void copy_out_tick(struct group *g, uint64_t now_ms);
-/* Sends what receivers have pulled and the rate allows. */
+/* Sends the batches that receivers have asked for, as far as the rate limit allows. */
 void copy_out_serve(struct copy_scheduler *t, uint64_t now_ms);
-/* Until it has something to send by itself; UINT64_MAX: not before a receiver pulls. */
+/* Returns the milliseconds until the scheduler next has work, or UINT64_MAX if it has none until a receiver pulls. */
 uint64_t copy_out_wait_ms(const struct copy_scheduler *t, uint64_t now_ms);
+/* Ends all outgoing copies of `g`. */
 void copy_out_drop(struct group *g);
-/* The group's transaction writes one of its keys. */
+/* Records that the group's transaction writes `key`, so that outgoing copies which have already passed that key send
+ * its row again. */
 void copy_out_wrote(struct group *g, struct slice key);
 
-/* A backup pulls (volume_pull). */
+/* Handles a backup's request `p` for its next batch (volume_pull). p->done is called now or by a later turn. */
 void copy_out_asked(struct copy_scheduler *t, struct group *g, struct volume_pull *p, uint64_t now_ms);
-/* Ends the copies of backups that do not pull any more. */
+/* Ends the copies of backups that have stopped pulling. */
 void copy_out_backups_tick(struct copy_scheduler *t, uint64_t now_ms);
+/* Ends the copies of all backups, and completes their waiting pulls with ERR_SHUTDOWN. */
 void copy_out_backups_end(struct copy_scheduler *t);

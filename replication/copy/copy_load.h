@@ -1,4 +1,13 @@
-/* The dry runs of a copy (replication/group/group_prefetch.h). Each loads the pages of one or more batches together. */
+/* Provides the dry runs (replication/group/group_prefetch.h) for replica copies. Each dry run reads the pages for
+ * one or more batches into memory together, so that the volume's thread does not wait for the disk.
+ *
+ * Guarantees: A dry run changes nothing in the store. It works on its own copy of struct copy_load and of the list
+ * that follows it.
+ *
+ * Threads: The volume's thread builds the lists and calls copy_load_start. The copy_load_fn functions run on a
+ * prefetch thread, and block on the disk.
+ *
+ * Failures: If a dry run fails or cannot start, the copy continues, and reads the pages when it needs them. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -11,32 +20,36 @@ struct copy_load {
     size_t rows_max;
     size_t bytes_max;
     uint64_t copy;
-    size_t list_bytes; /* of a list that follows this struct */
+    size_t list_bytes; /* Size of the list of keys or ranges that follows this struct in memory. */
 };
 
 typedef enum err copy_load_fn(struct repl_prefetch *job, struct kv_txn *t, const struct repl_fsm *fsm);
 
-/* Starts a dry run at a gate that has none. False: it cannot run, and the work is to go on without it. */
+/* Starts the dry run `load`, with a copy of `list`, at `gate`, which must have no job in progress. Returns false if
+ * the dry run cannot start; the caller should then continue without it. */
 MUST_CHECK bool copy_load_start(struct prefetch_gate *gate, const struct repl_prefetcher *by, struct copy_load load,
                                 struct slice list);
 
 /* --- the source --- */
 
-/* The rows that the walk sends next. */
+/* Prefetches the rows that the source will send next, in key order from the key `from`. */
 copy_load_fn copy_load_walk;
-/* The list has the receiver's ranges (copy_ranges.h). Loads the keys in them, and the rows of those that differ. */
+/* Prefetches for a resumed copy, where the list holds the receiver's key ranges (copy_ranges.h). Reads the keys in
+ * all of those ranges, and the whole rows in the ranges that differ. */
 copy_load_fn copy_load_compared;
-/* The bodies from `from` on, unless that is empty. If they leave room in the batch, also the rows of the listed keys.
- */
+/* Prefetches the bodies from the key `from` on, unless `from` is empty. If those do not fill the batch, also
+ * prefetches the rows of the keys in the list. */
 copy_load_fn copy_load_changes;
-/* Appends a key to that list. ERR_LIMIT, ERR_NOMEM. */
+/* Appends the key `rest` of `replica` to a list for copy_load_changes. Returns ERR_LIMIT if the buffer is full, and
+ * ERR_NOMEM if there is not enough memory. */
 MUST_CHECK enum err copy_load_key_put(struct buf *list, uint32_t replica, struct slice rest);
 
 /* --- the receiver --- */
 
-/* What copy_ranges_list reads. */
+/* Prefetches the rows that copy_ranges_list will read. */
 copy_load_fn copy_load_ranges;
-/* Lists for copy_load_changes where a batch writes among earlier rows. *io_highest is the greatest key that the copy
- * has brought. ERR_CORRUPT, ERR_LIMIT, ERR_NOMEM. */
+/* Appends to `list`, for copy_load_changes, the keys and ranges at which the received batch `rows` changes earlier
+ * rows instead of appending. *io_highest is the greatest key received so far, and is updated. Returns ERR_CORRUPT if
+ * the batch is malformed, ERR_LIMIT if the buffer is full, and ERR_NOMEM if there is not enough memory. */
 MUST_CHECK enum err copy_load_batch_put(struct buf *list, uint32_t replica, struct slice rows,
                                         struct key_rest *io_highest);

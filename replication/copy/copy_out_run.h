@@ -1,83 +1,101 @@
-/* Inside the source of a copy (copy.h). Shared by copy_out.c, which schedules the copies, and copy_rows.c, which makes
- * their batches. */
+/* Declares the state of one outgoing replica copy (copy.h). It is shared by copy_out.c, which schedules the copies,
+ * and copy_rows.c, which builds their batches.
+ *
+ * Guarantees: Each unconfirmed batch remembers where it began and which changed keys it contained, so that it can be
+ * rebuilt if it is lost.
+ *
+ * Threads: Only the volume's thread uses these structs and functions.
+ *
+ * Failures: If more than 65,536 changed keys are waiting, or memory for them runs out, `overflow` is set and the
+ * copy ends. After copy_rows_build fails, the caller must call copy_rows_undo. */
 #pragma once
 
 #include "proto/base/hmap.h"
 #include "replication/copy/copy.h"
 #include "replication/copy/copy_load.h"
 
-#define COPY_BATCHES_OPEN 8 /* sent and not known to be durable */
+#define COPY_BATCHES_OPEN 8 /* Maximum number of batches that are sent but not yet confirmed as durable. */
 
-/* A key that was written behind the cursor. */
+/* A key that was written after the copy's cursor had passed it, so that its row must be sent again. */
 struct dirty {
     struct hmap_node node;
-    struct list list; /* in copy.dirty_list, or in a batch's */
+    struct list list; /* Link in copy_out.dirty_list, or in the `keys` of the batch that sent the row. */
     uint16_t n;
     uint8_t key[];
 };
 
-/* How far a copy has come: first the walk, then the bodies of entries that were applied since it began. */
+/* The progress of an outgoing copy. A copy first walks through all rows in key order, and then sends the bodies of
+ * the entries that were applied since it began. */
 struct copy_place {
-    struct key_rest cursor; /* everything before it was sent */
-    bool compares;          /* the receiver may have rows from the cursor on (copy_ranges.h) */
+    struct key_rest cursor; /* All rows before this key have been sent. */
+    /* True if the receiver may already have rows from `cursor` on, which must be compared (copy_ranges.h). */
+    bool compares;
     bool walked;
-    struct key_rest later; /* the later bodies before it were sent */
-    bool ended;            /* the last batch was sent */
+    /* Of the bodies applied since the copy began, those before this key have been sent. */
+    struct key_rest later;
+    bool ended; /* True once the last batch has been sent. */
 };
 
-/* A batch that may have to be sent again. */
+/* What is needed to rebuild a batch that may be lost: its starting position, and the changed keys that it contained. */
 struct batch {
     struct copy_place from;
     struct list keys;
 };
 
 struct copy_out {
-    struct group_copy copy;   /* first: what the group sees of it */
-    struct list in_scheduler; /* in copy_scheduler.ready or .waiting; else alone */
+    struct group_copy copy;   /* The part of the copy that the group uses. It must be the first member. */
+    struct list in_scheduler; /* Link in copy_scheduler.ready, .waiting or .stalled, or unlinked. */
     struct copy_scheduler *scheduler;
     struct group *group;
-    struct node_id to;        /* a server's node; 0: a backup's, which pulls by struct volume_pull */
-    struct list backup;       /* in copy_scheduler.backups; else alone */
-    struct volume_pull *pull; /* a backup's that waits for its batch; NULL = none */
+    struct node_id to;        /* The receiving node, or 0 if the receiver is a backup (struct volume_pull). */
+    struct list backup;       /* Link in copy_scheduler.backups, or unlinked if the receiver is a server. */
+    struct volume_pull *pull; /* The backup's request that is waiting for its batch, or NULL. */
     uint64_t id;
-    bool resumable; /* not during a restore, which may begin afresh with other bodies under the same keys */
+    /* True if a later copy may resume from this copy's rows. It is false during a restore, which may restart with
+     * different bodies under the same keys. */
+    bool resumable;
     uint16_t attempt;
     uint64_t done;
-    uint64_t next; /* sequence of the next batch */
-    uint64_t upto; /* batches that the receiver takes */
+    uint64_t next; /* Sequence number of the next batch to send. */
+    uint64_t upto; /* Highest sequence number that the receiver has asked for. */
     bool begun;
-    bool sending;         /* counted in copy_scheduler */
-    uint64_t bodies_upto; /* of the walk: what was applied when it began */
+    bool sending; /* True if this copy is counted in copy_scheduler.sending. */
+    /* The applied index when the copy began. The walk omits the bodies of later entries. */
+    uint64_t bodies_upto;
     struct copy_place at;
-    struct buf ranges;   /* that the receiver has listed */
-    uint64_t ranges_for; /* the batch that answers them */
+    struct buf ranges;   /* The key ranges and digests from the receiver's last pull (copy_ranges.h). */
+    uint64_t ranges_for; /* Sequence number of the batch that answers `ranges`. */
     struct batch batches[COPY_BATCHES_OPEN];
     struct hmap dirty;
     struct list dirty_list;
     size_t n_dirty;
     bool overflow;
     uint64_t heard_ms;
-    struct buf rows;   /* being built, */
-    size_t n_rows;     /* and the rows that were looked at for it */
-    uint32_t left_out; /* of them, because they are damaged */
-    uint64_t retry_ms; /* it has met damage, which is being repaired; 0: it has not */
+    struct buf rows;   /* The encoded rows of the batch that is being built. */
+    size_t n_rows;     /* Number of rows examined for the current batch. */
+    uint32_t left_out; /* Number of rows omitted from the current batch because they are damaged. */
+    /* Time at which to retry after meeting damage that is being repaired, or 0 if none was met. */
+    uint64_t retry_ms;
     struct prefetch_gate gate;
-    copy_load_fn *load; /* the last dry run */
-    uint64_t loaded;    /* The batches before this one have their pages in memory, */
-    uint64_t loading;   /* and so will those before this one, when the gate's job has ended. */
+    copy_load_fn *load; /* The function of the most recent dry run. */
+    uint64_t loaded;    /* The batches before this sequence number have their pages in memory. */
+    uint64_t loading;   /* The value that `loaded` gets when the dry run at `gate` has ended. */
 };
 
-/* Whether there is no batch c->next: the last one is sent, or it needs ranges that the receiver has not listed yet. */
+/* Returns true if batch c->next cannot be built yet, because the last batch was already sent, or because the
+ * receiver has not sent the key ranges for it. */
 bool copy_rows_wait(const struct copy_out *c);
-/* False: the pages of batch c->next are being read. */
+/* Returns true if batch c->next may be built now, and false while its pages are being prefetched. Starts a dry run
+ * when one is needed. */
 bool copy_rows_in_memory(struct copy_out *c);
-/* Builds batch c->next and moves on to the one after it, also when it fails. *m gets sequence and rows, which last
- * until the next call; m->last with what belongs to it. */
+/* Builds batch c->next, and increments c->next even on failure. Sets m->sequence and m->rows, which is valid until
+ * the next call. For the last batch, also sets m->last and the index, term and configuration. */
 MUST_CHECK enum err copy_rows_build(const struct group *g, struct copy_out *c, struct kv_txn *t,
                                     struct repl_message *m);
-/* Forgets batch c->next - 1: it will be built again, maybe with other rows. */
+/* Takes back batch c->next - 1, so that it is built again, possibly with different rows. */
 void copy_rows_undo(struct copy_out *c);
-/* Batch `sequence` has arrived. */
+/* Records that the receiver has confirmed batch `sequence`, and frees the changed keys that were kept for resending
+ * it. */
 void copy_rows_arrived(struct copy_out *c, uint64_t sequence);
 void copy_rows_init(struct copy_out *c);
 void copy_rows_fini(struct copy_out *c);

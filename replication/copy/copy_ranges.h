@@ -1,22 +1,27 @@
-/* How a copy goes on from the rows of an earlier one, whichever server sent those.
+/* Lets a replica copy (copy.h) resume from the rows that an interrupted copy left at the receiver, whichever server
+ * sent them.
  *
- * Nobody knows what was written since, so the rows are compared. The receiver cuts its rows from the source's cursor on
- * into short ranges, and sends a digest of each with its pull. The source moves its cursor over the ranges that are
- * equal, and replaces the others. Behind the cursor the receiver then has what a walk would have sent. The batch ends
- * with the cursor, and the next pull has the ranges from there. A pull without ranges ends the comparison.
+ * Nobody knows what was written since, so the rows are compared. The receiver divides its rows, from the source's
+ * cursor on, into short key ranges, and sends a digest of each range with its pull. The source skips the ranges that
+ * are equal, and replaces the others. Its batch ends with its new cursor, from which the next pull lists ranges. A
+ * pull without ranges ends the comparison. A range begins where the previous range ends, and ends before its own
+ * key. It is encoded as digest(8) key bytes(2) key, little-endian.
  *
- * A body is sent only when its entry is applied, and such a body is the same on all servers for ever. So a digest has
- * only the keys and sizes of chunks, and neither side reads them.
+ * Guarantees: Before the cursor, the receiver has the same rows that a fresh copy would have sent. A digest is a
+ * SipHash keyed with the copy's random id, so nobody can craft mail that collides. For body chunks, it covers only
+ * keys and sizes, so neither side reads their data. That is safe because a body is sent only after its entry is
+ * applied, and is then the same on all servers forever.
  *
- * A range, little-endian: digest(8) key bytes(2) key. It begins where the one before it ends, and ends before the key.
- * A digest is SipHash under the copy's random id, so that nobody can make mail that collides. */
+ * Threads: The functions have no state, and run on the thread of the caller's transaction.
+ *
+ * Failures: Malformed ranges or rows yield ERR_CORRUPT. Errors of the store and of the buffers are passed on. */
 #pragma once
 
 #include "proto/base/buf.h"
 #include "replication/copy/copy_walk.h"
 
 #define COPY_RANGES_BYTES_MAX ((size_t)160 * 1024)
-#define COPY_RANGES_ROWS_MAX 4096 /* in the ranges of one pull */
+#define COPY_RANGES_ROWS_MAX 4096 /* Maximum number of rows that the ranges of one pull cover. */
 
 struct copy_range {
     uint64_t digest;
@@ -25,25 +30,31 @@ struct copy_range {
 
 /* --- the receiver --- */
 
-/* Appends the next ranges of a replica's rows. */
+/* Appends to `out` the key ranges and digests of the rows of `replica`, starting at key `from`, as many as one pull
+ * may carry. `copy` is the copy's id. */
 MUST_CHECK enum err copy_ranges_list(struct kv_txn *t, uint32_t replica, uint64_t copy, struct slice from,
                                      struct buf *out);
-/* What a batch says beside its rows. */
+/* The control information that a batch carries in addition to its rows. */
 struct copy_marks {
-    struct key_rest cursor; /* the source's, while rows of an earlier copy are compared; empty: they are not */
+    /* The source's cursor while the rows of an earlier copy are being compared, otherwise empty. */
+    struct key_rest cursor;
     bool has_digest;
     uint32_t digest;
 };
-/* As copy_rows_write, for a batch that may answer ranges. */
+/* Writes a received batch to `replica` like copy_rows_write, but also handles the control rows: deletes the ranges
+ * that the source replaces, and stores the cursor and the digest in `out`. */
 MUST_CHECK enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct slice rows, struct copy_marks *out);
 
 /* --- the source --- */
 
-/* ERR_CORRUPT: it is cut short, or does not end behind `from`. */
+/* Decodes the next key range from `r`. `from` is the key at which the range begins. Returns ERR_CORRUPT if the range
+ * is truncated or does not end after `from`. */
 MUST_CHECK enum err copy_range_get(struct reader *r, struct slice from, struct copy_range *out);
-/* Whether the walk's next rows are the range's. It moves on, by a bounded number of rows. */
+/* Sets *out_equal to whether the rows of `w`, up to the end of `range`, match the receiver's digest. Advances `w` by
+ * at most 64 rows; a range with more rows counts as different. */
 MUST_CHECK enum err copy_range_compare(struct copy_walk *w, uint64_t copy, const struct copy_range *range,
                                        bool *out_equal);
-/* Rows of a batch: the receiver deletes what it has of a range; its next ranges begin at the cursor. */
+/* Appends a control row to the batch `rows` that makes the receiver delete its rows in [from, end). */
 MUST_CHECK enum err copy_range_put_clear(struct buf *rows, struct slice from, struct slice end);
+/* Appends a control row to the batch `rows` that tells the receiver to list its next ranges from `cursor` on. */
 MUST_CHECK enum err copy_ranges_put_cursor(struct buf *rows, struct slice cursor);

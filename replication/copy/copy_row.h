@@ -1,5 +1,15 @@
-/* The rows of a copy, as bytes: key bytes(2) flags(1) value bytes(4) key value. Keys are without the replica's number.
- * Little-endian. Flags 2 and 4 are for a receiver that resumes (copy_ranges.h). */
+/* Encodes and decodes the rows in the batches of a replica copy (copy.h) and of a full backup. A row is encoded as
+ * key bytes(2) flags(1) value bytes(4) key value, with little-endian numbers. Keys omit the replica number. A row
+ * with COPY_ROW_GONE deletes its key. COPY_ROW_CLEAR and COPY_ROW_CURSOR are only for a receiver that resumes a copy
+ * (copy_ranges.h).
+ *
+ * Guarantees: Decoding checks all lengths, and the decoded slices point into the input. Only rows of bodies, pieces
+ * and state are written, so a copy cannot overwrite the receiver's log or meta row.
+ *
+ * Threads: The functions have no state. Those with a transaction run on that transaction's thread.
+ *
+ * Failures: Malformed input yields ERR_CORRUPT. Earlier rows of the batch may have been written by then, so the
+ * caller must abort the transaction. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -8,30 +18,35 @@
 
 #define COPY_ROW_HEAD_BYTES 7
 #define COPY_ROW_GONE 1
-#define COPY_ROW_CLEAR 2    /* no row: the rows from the key up to the value are deleted */
-#define COPY_ROW_CURSOR 4   /* no row: the key is the source's cursor */
-#define COPY_ROW_DIGEST 8   /* no row: the value is the digest(4) of the state. It ends a copy for a server */
-#define COPY_ROW_DAMAGED 16 /* with GONE, in a backup: the state has this row, but it could not be read */
+#define COPY_ROW_CLEAR 2  /* Control row: delete the rows from this row's key up to the key in its value. */
+#define COPY_ROW_CURSOR 4 /* Control row: its key is the source's cursor. */
+/* Control row: its value is the 4-byte digest of the source's state. It is the last row of a copy to a server. */
+#define COPY_ROW_DIGEST 8
+/* Set together with COPY_ROW_GONE in a backup: the state has this row, but it could not be read. */
+#define COPY_ROW_DAMAGED 16
 
 static inline bool copy_row_is_damaged(struct slice row)
 {
     return (row.p[2] & COPY_ROW_DAMAGED) != 0;
 }
 
-/* Whether a copy has rows of this letter: bodies, pieces and state. Log, terms, configurations and the meta row are the
- * receiver's own. */
+/* Returns true if a copy includes rows with this key letter: bodies, pieces, dead-body marks and state. The receiver
+ * writes its own log, terms, configurations and meta row. */
 static inline bool copy_has_letter(uint8_t letter)
 {
     return letter == 'B' || letter == 'P' || letter == 'Q' || letter == 'S';
 }
 
 MUST_CHECK enum err copy_row_put(struct buf *out, struct slice key, struct slice value, uint8_t flags);
-/* The next row. ERR_CORRUPT: it is cut short, or no row of a copy. */
+/* Decodes the next row from `r`. Sets *out_gone if the row deletes its key. Returns ERR_CORRUPT if the row is
+ * truncated, or if its key is not of a kind that a copy includes. */
 MUST_CHECK enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone);
-/* The same for a row of any letter. */
+/* Decodes the next row from `r` like copy_row_get, but accepts a key with any letter. */
 MUST_CHECK enum err copy_row_get_any(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone);
-/* Writes rows under a replica's number. ERR_CORRUPT: they are cut short, or no rows of a copy. *out_n: how many. t
- * NULL: only looks. */
+/* Writes the encoded `rows` under the replica number `replica`, and sets *out_n to their number. If `t` is NULL,
+ * only validates and counts them. Returns ERR_CORRUPT if a row is truncated or is not of a kind that a copy
+ * includes. */
 MUST_CHECK enum err copy_rows_write(struct kv_txn *t, uint32_t replica, struct slice rows, uint64_t *out_n);
-/* Deletes the bodies of entries that the source had in its log but not in its state, which is at `index`. */
+/* Deletes the replica's bodies of entries after `index`, the index of the copied state. The source had those entries
+ * in its log, but had not applied them. */
 MUST_CHECK enum err copy_drop_later_bodies(struct kv_txn *t, uint32_t replica, uint64_t index);

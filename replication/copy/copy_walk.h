@@ -1,18 +1,28 @@
-/* The rows that a copy has, in key order: bodies, pieces and state. Log, terms, configurations and the meta row are the
- * receiver's own. Dead bodies, which the source keeps for its log, are left out. */
+/* Iterates in key order over the rows that a replica copy (copy.h) includes: bodies, pieces, dead-body marks and
+ * state. The receiver writes its own log, terms, configurations and meta row.
+ *
+ * Guarantees: Bodies of entries after `bodies_upto` are skipped. A dead body, which the source keeps only for its
+ * log, appears as a single row with `dead` set, and the caller must not send that row.
+ *
+ * Threads: A walk belongs to the thread of its transaction, and takes no locks.
+ *
+ * Failures: Errors of the store, including ERR_CORRUPT, are passed on. At the end of the rows, the functions return
+ * OK and set at.more to false. */
 #pragma once
 
 #include "replication/log/rows.h"
 
 struct copy_walk {
-    struct replica_rows at; /* its cursor and replica are the caller's to set, */
-    struct kv_txn *t;       /* and so are these two */
-    uint64_t bodies_upto;   /* bodies of later entries are left out */
-    bool dead;              /* the row is a dead body's, and not the copy's; the next one is behind that body */
-    uint64_t index;         /* of the last body that was looked at */
+    struct replica_rows at; /* The current row. The caller sets at.c and at.replica before the first seek. */
+    struct kv_txn *t;       /* The transaction of the cursor. The caller sets it. */
+    uint64_t bodies_upto;   /* The caller sets this index. Bodies of later entries are skipped. */
+    /* True if the current row belongs to a dead body, and must not be sent. The next step skips the rest of that
+     * body. */
+    bool dead;
+    uint64_t index; /* Entry index of the body that was examined last. */
 };
 
 MUST_CHECK enum err copy_walk_seek(struct copy_walk *w, struct slice from);
 MUST_CHECK enum err copy_walk_next(struct copy_walk *w);
-/* The first key of the bodies from `index` on. */
+/* Sets `out` to the smallest key, without a replica number, of the bodies with entry index `index` or higher. */
 void copy_walk_bodies_from(uint64_t index, struct key_rest *out);

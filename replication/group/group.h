@@ -1,5 +1,16 @@
-/* What a replicated group and its user have in common: the state machine that it drives, and what enters it. The group
- * knows nothing of mail: an entry is a type and bytes. */
+/* Defines the interface between a Raft group and its user: the state machine that the group drives, the proposals
+ * that are submitted to it, and the messages that it receives. The group knows nothing about mail; to it, an entry
+ * is a type and bytes.
+ *
+ * Guarantees: Committed entries are applied in log order, in the same transaction that records the applied index. A
+ * proposal completes with OK only after its entry is committed and applied. Proposals and received messages belong
+ * to the caller, and must stay valid until their callback runs.
+ *
+ * Threads: The volume makes all callbacks on its own thread. A dry run (group_prefetch.h) also calls `apply` and
+ * `staged`, on another thread and with a separate instance of the state machine.
+ *
+ * Failures: If a transaction is aborted or lost in a crash, its committed entries are applied again, so `apply` must
+ * be deterministic. If a proposal completes with ERR_UNAVAILABLE, its entry may or may not be committed. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -8,76 +19,90 @@
 #include "proto/base/queue.h"
 #include "replication/log/entry.h"
 
-#define REPL_RESULT_BYTES_MAX (1024 * 1024) /* limit of the buf that apply writes its result to */
+#define REPL_RESULT_BYTES_MAX (1024 * 1024) /* Maximum size of the result that repl_fsm.apply may write. */
 
-/* Where an entry stands when it is applied. */
+/* The index and term of a log entry. */
 struct repl_position {
     uint64_t index;
     uint64_t term;
 };
 
-/* The replicated state machine. All calls come from the volume's thread inside its write transaction. */
+/* The callbacks of a replicated state machine. The volume calls them on its own thread. */
 struct repl_fsm {
     void *ctx;
-    /* Pure function of (state, entry). The body of an entry is body (pos.index, ordinal 0), already stored; body_bytes
-     * is its size. `result` is empty and gets the bytes to answer the proposer with, at most REPL_RESULT_BYTES_MAX.
+    /* Applies one command entry to the state in `txn`. The effect must depend only on the state and the entry. The
+     * entry's body has `body_bytes` bytes, and is already stored as body (pos.index, ordinal 0). `result` is empty,
+     * and receives the answer for the proposer, at most REPL_RESULT_BYTES_MAX bytes.
      *
-     * The entry's outcome, refusals included, is in the result. An error means that the transaction cannot go on.
-     * ERR_FULL, ERR_NOMEM: it is aborted and tried again, at last with this entry alone. If that fails too, the
-     * proposer is answered ERR_FULL or ERR_OVERLOAD and the entry never existed. ERR_CORRUPT: this shard stops until
-     * the node is repaired, and the others go on. */
+     * The entry's outcome, including a refusal, belongs in `result`. An error means that the transaction cannot
+     * continue. After ERR_FULL or ERR_NOMEM, the transaction is aborted and retried. In a group of one server, the
+     * entry is finally tried alone; if that fails too, the proposer gets ERR_FULL or ERR_OVERLOAD, and the entry is
+     * not logged. After ERR_CORRUPT, the volume repairs the damaged row and retries, or stops this shard's replica
+     * until it is repaired. Other shards keep running. */
     enum err (*apply)(void *ctx, struct kv_txn *txn, struct repl_position pos, struct slice data, uint32_t body_bytes,
                       struct buf *result);
-    /* The transaction of the preceding applies is durable, or was thrown away: then the same entries are applied again
-     * later. May be NULL. */
+    /* `committed` is called after the transaction of the preceding applies has committed. `aborted` is called if it
+     * was aborted instead; those entries are then applied again later. Either may be NULL. */
     void (*committed)(void *ctx);
     void (*aborted)(void *ctx);
-    /* May a chunk of the staged body `index` be stored? Asked in the transaction that stores it, so that none comes
-     * after the upload has ended. `bytes` is what the chunk adds to the body; 0: nothing, because it repeats what is
-     * there or is refused anyway. OK with bytes: it is stored, so count it. ERR_FULL, ERR_NOMEM, ERR_CORRUPT, ERR_IO:
-     * as from apply. Any other error is the answer to the proposer. A pure function of (state, entry) too. NULL: always
-     * OK. */
+    /* Decides whether a piece of the staged body `index` may be stored. It is called in the transaction that stores
+     * the piece, so that no piece is accepted after the upload has ended. `bytes` is what the piece adds to the
+     * body, or 0 if the piece is a repetition or is refused anyway. If the callback returns OK, the piece is stored,
+     * so the callback should account for `bytes`. ERR_FULL, ERR_NOMEM, ERR_CORRUPT and ERR_IO abort the transaction,
+     * as they do from `apply`. Any other error refuses the piece, and is returned to the proposer. The decision must
+     * depend only on the state and the entry. If this member is NULL, every piece is allowed. */
     enum err (*staged)(void *ctx, struct kv_txn *txn, uint64_t index, uint32_t bytes);
-    /* The state lies under another prefix from now on (a copy replaced it). NULL: it never does (one server only). */
+    /* Called when the replica has been replaced, for example by a replica copy, with the new key prefix of the
+     * state. May be NULL if that cannot happen, as in a group that only ever has one server. */
     void (*moved)(void *ctx, const uint8_t prefix[5]);
-    /* Whether every program that may get the rows of this command's body reads short chunks (replication/log/body.h).
-     * A pure function of the entry's data. NULL: never. */
+    /* Returns true if the body of the command `data` may be stored in short chunks (replication/log/body.h), because
+     * every version of the program that may receive those rows can read them. The result must depend only on `data`.
+     * If this member is NULL, short chunks are never used. */
     bool (*reads_short_chunks)(struct slice data);
 };
 
-/* A write waiting in the inbox. Owned by the submitter until done is called (on the volume's thread, after the commit).
- */
+/* A request to append an entry to a shard's log and apply it. The submitter owns the struct, and must keep it valid
+ * until the volume calls `done` on the volume's thread. */
 struct proposal {
     struct queue_node node;
-    uint64_t index;    /* the volume's own: of its entry, */
-    uint8_t piece[20]; /* and that entry's data when it is a chunk */
+    uint64_t index; /* Private to the volume: the index of the proposal's entry. */
+    /* Private to the volume: the entry's data, if the proposal is a piece of a staged body. */
+    uint8_t piece[20];
     uint32_t shard;
-    bool grows;          /* refused with ERR_FULL above the watermark */
-    bool is_provisional; /* its answer acknowledges no mail, so it does not wait for the digests of a majority */
-    struct slice data;   /* must stay valid until done */
+    /* True if the entry needs more space. It is then refused with ERR_FULL while the disk is nearly full. */
+    bool grows;
+    /* True if the answer acknowledges no mail, and so need not wait until a majority has confirmed the same state
+     * digest. */
+    bool is_provisional;
+    struct slice data; /* The entry's command. Its bytes, and those of `body`, must stay valid until `done`. */
     struct slice body;
-    /* != 0: one chunk of a staged body: `body` is stored at staged_offset of body (staged_index, ordinal 0), by an
-     * entry of its own (deploy/docs/adr/0004); data is empty. Chunks of one body come in order. ERR_INVAL: a gap, an
-     * overlap, an index that no entry has yet. Writing the same again is fine (a retry). ERR_STALE: the body is dead.
-     * Whatever else the state machine says (repl_fsm.staged). */
+    /* If not 0, the proposal is one piece of the staged body with this index. `body` is then stored at
+     * `staged_offset` of body (staged_index, ordinal 0) by an entry of its own (deploy/docs/adr/0004), and `data` is
+     * empty. The pieces of a body must be proposed in order, but a piece may be repeated. The proposal fails with
+     * ERR_INVAL if the piece leaves a gap or overlaps, or if no entry has this index yet. It fails with ERR_STALE if
+     * the body is dead, or with the error of repl_fsm.staged. */
     uint64_t staged_index;
     uint64_t staged_offset;
-    /* != 0: the chunk is packed, and stands for so many bytes of the body (replication/log/body.h). Programs that do
-     * not know such chunks stop the shard at one: the proposer sees to it that there are none. */
+    /* If not 0, the piece in `body` is compressed, and this is its uncompressed size (replication/log/body.h). A
+     * version of the program that does not know compressed pieces stops the shard at one, so the proposer must
+     * ensure that no server runs such a version. */
     uint32_t staged_raw_bytes;
-    /* status OK: the entry is durable and applied, result is what apply produced (valid during the call). Otherwise it
-     * was not logged (ERR_FULL, ERR_NOT_LEADER, ERR_OVERLOAD, ERR_LIMIT) or its result is unknown (ERR_UNAVAILABLE:
-     * retry with the same request id; leadership was lost). Must not call into the volume but for volume_leads,
-     * volume_state_prefix and volume_stats; new proposals go through the next turn. */
+    /* Called once, with the outcome. OK means that the entry is durable and applied; `result` is then the output of
+     * repl_fsm.apply, and is valid only during the call. ERR_FULL, ERR_NOT_LEADER, ERR_OVERLOAD and ERR_LIMIT mean
+     * that the entry was not logged. ERR_UNAVAILABLE means that the outcome is unknown, for example because
+     * leadership was lost; retry with the same request id. The callback must not call the volume, except for
+     * volume_leads, volume_state_prefix and volume_stats. New proposals must wait for the next volume_turn. */
     void (*done)(struct proposal *p, enum err status, struct slice result);
 };
 
-/* What a node sent: messages, each behind its length(4). The volume keeps it until release is called (on its thread).
- */
+/* A bundle of messages received from one node, each preceded by its 4-byte length. It must stay valid until the
+ * volume calls `release` on the volume's thread. */
 struct repl_received {
     struct queue_node node;
-    struct node_id from; /* whose link it came over: a message that names another sender is dropped */
+    /* The node whose connection delivered the bundle. A message that names another sender is dropped. */
+    struct node_id from;
     struct slice bytes;
     void (*release)(struct repl_received *r);
-    uint32_t refs; /* the volume's: entries that wait for the disk refer to the bytes */
+    /* Private to the volume: a reference count, because entries that are not written yet point into `bytes`. */
+    uint32_t refs;
 };

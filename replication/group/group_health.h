@@ -1,7 +1,16 @@
-/* What a group keeps in order to compare its state with that of the other replicas, and to be rebuilt.
+/* Defines the state that a group keeps in order to compare its replica with those on other servers, and to rebuild
+ * the replica if it is damaged. volume_digest.c, volume_rebuild.c and volume_abstain.c do that work.
  *
- * The *digest* of a state is the sum of row_digest over its rows (log/row_checksum.h). Each write keeps it up, so it
- * says what the rows should be. It is stored, and counted when it is not, with the replica's bytes (log/usage.h). */
+ * The digest of a state is the sum of row_digest over its rows (log/row_checksum.h). It is saved in the replica's
+ * usage row (log/usage.h), and is recomputed from the rows if that row is missing or out of date.
+ *
+ * Guarantees: Every write updates the digest, so the digest describes what the rows should be, even if the disk has
+ * lost a write.
+ *
+ * Threads: The volume's thread owns these structs. Other threads read only the members that are marked as atomic.
+ *
+ * Failures: A replica whose digest differs from that of a majority of the voters stops, and is rebuilt. If no
+ * majority agrees, the group is marked as disputed, and no replica is overwritten. */
 #pragma once
 
 #include "proto/base/list.h"
@@ -9,81 +18,99 @@
 #include "replication/log/kv_checked_run.h"
 #include "replication/raft/raft_configuration.h"
 
-#define GROUP_CHANGES 2048 /* the digest is known of so many of the last entries: twice what can be uncommitted */
+/* Number of recent entries for which the state's digest is remembered. It is about twice the number of entries that
+ * can be uncommitted. */
+#define GROUP_CHANGES 2048
 
-/* A proposal that is applied here, and whose answer waits until a majority has applied it alike. Its result follows. */
+/* A proposal that is applied on this node, but whose answer is withheld until a majority has reached the same state.
+ * The `result_n` bytes of its result follow the struct in memory. */
 struct group_held {
     struct list list;
     struct proposal *proposal;
     uint64_t until_ms;
     size_t result_n;
-    size_t needed; /* other voters that have to confirm it, */
+    size_t needed; /* Number of other voters that must confirm the same state. */
     size_t n_confirmed;
-    uint64_t confirmed[RAFT_SERVERS_MAX / 2]; /* and those that have */
+    uint64_t confirmed[RAFT_SERVERS_MAX / 2]; /* Ids of the `n_confirmed` voters that have confirmed it. */
 };
 
-/* A question about the entries behind `first`, up to `last`. It is answered as they are applied. */
+/* A leader's request for this replica's digest after the entries in (first, last]. The replica answers as it applies
+ * those entries. */
 struct group_question {
-    struct node_id from; /* 0: there is none */
+    struct node_id from; /* The node that asked, or 0 if no request is pending. */
     uint64_t first;
     uint64_t last;
 };
 
-/* The leader compares all replicas at one index. */
+/* One round in which the leader compares the state digests of all replicas at the log index `index`. */
 struct group_round {
     uint64_t index;
-    uint64_t began_ms; /* 0: there was none */
-    bool complete;     /* all servers have the same digest */
+    uint64_t began_ms; /* Time at which the round began, or 0 if no round has begun. */
+    bool complete;     /* True if all servers have answered with the same digest. */
     size_t n;
     struct group_answer {
         struct node_id node;
         uint32_t digest;
-        bool is_told; /* what the majority has, or it needs not be */
+        bool is_told; /* True if this node has been sent the majority's digest, or does not need it. */
     } answers[RAFT_SERVERS_MAX];
 };
 
 struct group_rebuild {
-    struct list list;      /* in the volume's, while a rebuild is wanted or under way */
-    struct node_id source; /* 0: any sound replica */
-    bool differs;          /* its state is not the majority's: it must not run again */
-    bool is_ordered;       /* an operator has chosen the source, whose rows are taken as they are */
-    uint64_t id;           /* of the question for a source */
-    uint64_t since_ms;     /* since when it has been without a copy */
+    struct list list;      /* Link in volume_health_state.rebuilding, while a rebuild is wanted or in progress. */
+    struct node_id source; /* The node to copy from, or 0 for any node with an undamaged replica. */
+    /* True if the replica's state differs from the majority's, so that it must not run until it is rebuilt. */
+    bool differs;
+    /* True if an operator chose the source. The copy is then accepted even if its digest does not match. */
+    bool is_ordered;
+    uint64_t id;       /* Identifies the current request for a source, so that older answers are ignored. */
+    uint64_t since_ms; /* Time since which the replica has been waiting for a source. */
     uint64_t due_ms;
-    uint64_t needed; /* the last entry that this replica may have acknowledged, and that can be committed */
+    /* Index of the last entry that this replica may have acknowledged and that can still be committed. The rebuilt
+     * log must reach it. */
+    uint64_t needed;
     uint64_t not_before_ms;
-    size_t n_peers; /* of a stopped replica: who has sent something */
+    /* Number of `peers`: the other servers that a stopped replica knows of or has heard from. */
+    size_t n_peers;
     struct node_id peers[RAFT_SERVERS_MAX];
 };
 
-/* After volume_abstain. */
+/* The state of a replica that stays out of elections because its store was rolled back (volume_abstain). */
 struct group_abstention {
-    uint64_t rollbacks; /* the volume's count, to which the rest belongs */
+    uint64_t rollbacks; /* The value of volume_health_state.rollbacks to which the other members apply. */
     uint64_t heard_ms;
-    uint64_t term; /* of the last leader that was heard */
+    uint64_t term; /* Term of the leader that was heard last. */
     uint64_t ignores_until_ms;
     bool has_caught_up;
 };
 
 struct group_health {
-    struct kv_checked *store; /* NULL: the store is another kind, and nothing here is used */
-    unsigned published;       /* atomic: enum volume_replica_health, but for what the damage list says */
-    bool is_stopped;          /* atomic */
-    bool cleanup_stopped;     /* it meets damage that stays */
-    uint64_t trim_upto;       /* a damaged entry, which is to leave the log */
+    /* The volume's checked store. If it is NULL, the store has no checksums, and the other members are unused. */
+    struct kv_checked *store;
+    /* Atomic. The replica's enum volume_replica_health, not counting entries in the damage list. */
+    unsigned published;
+    bool is_stopped; /* Atomic. True while the group is in GROUP_FAILED. */
+    /* True if trimming and purging are suspended because they met damage that cannot be repaired. */
+    bool cleanup_stopped;
+    uint64_t trim_upto; /* The log must be trimmed up to this index, to remove a damaged entry. */
 
-    /* Where the last write's change of the digest belongs. */
+    /* These two say whether the previous write's change must be added to the state's digest, and to the scrub's sum. */
     bool write_is_counted;
     bool write_is_scrubbed;
-    struct key_rest *scrub_at; /* the scrub has added up the rows before this key; NULL: there is none */
+    /* The scrub has summed the state's rows before this key. NULL if no scrub is summing them. */
+    struct key_rest *scrub_at;
 
-    uint32_t *changes; /* group_stats.changes after each of the last entries, by index */
+    /* Ring of the values of group_stats.changes after each recent entry, indexed by entry index modulo
+     * GROUP_CHANGES. */
+    uint32_t *changes;
     uint64_t changes_from;
 
-    uint64_t told_commit;               /* what a question has shown to be committed */
-    struct group_question questions[2]; /* of a round, and for held answers */
-    bool compared;                      /* a majority had this replica's digest */
-    bool has_lost_write;                /* so it has a digest that no other replica has */
+    uint64_t told_commit; /* Highest index that a leader's digest request has shown to be committed. */
+    /* Pending digest requests: [0] for a comparison round, and [1] for answers that the leader is withholding. */
+    struct group_question questions[2];
+    bool compared; /* True if a comparison has shown that a majority has this replica's digest. */
+    /* True if the disk has lost a write. The replica then reports a digest that no other replica has, so that it is
+     * rebuilt. */
+    bool has_lost_write;
 
     struct list held;
     size_t n_held;

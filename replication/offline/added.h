@@ -1,9 +1,18 @@
-/* For the recovery of a cluster from one node's store: the replicas of shards that were added lately, which the node's
- * replica of the directory may not know. Nobody serves from the store. */
+/* Supports the recovery of a cluster from a single node's store. That store may hold replicas of recently added
+ * shards that its replica of the directory does not list yet. This module decides which of those replicas are kept.
+ *
+ * Guarantees: A replica that has any state is never removed. All removals are made in one commit.
+ *
+ * Threads: No volume may be running on the store. The call blocks until its commit is durable.
+ *
+ * Failures: A missing or damaged meta row yields ERR_CORRUPT. After any error, the store and *io_shards are
+ * unchanged. */
 #pragma once
 
 #include "proto/base/kv.h"
 
-/* Raises *io_shards, the highest shard that is known to serve, over the replicas that follow it, and to the highest one
- * that has any state. The replicas above that are deleted: their numbers will be founded anew. */
+/* Determines the highest shard to keep. On entry, *io_shards is the highest shard that is known to be in service. It
+ * is raised over the directly following shards whose replicas have applied an entry, and up to the highest shard
+ * whose replica has any state. The replicas of higher shards are marked for deletion, so that those shards can be
+ * created again later. */
 MUST_CHECK enum err added_replicas_settle(struct kv *kv, uint32_t *io_shards);

@@ -1,6 +1,14 @@
-/* Verification of replication's rows (`ctl check`, `ctl shard check`): checksums, contiguity, agreement of log, term
- * ranges, configurations, meta row and bodies. What state rows say is the state machine's to verify: it gets every body
- * from here. The check only reads, and needs a transaction whose rows do not change. */
+/* Verifies replication's rows for `ctl check` and `ctl shard check`: checksums, the absence of gaps, and the
+ * consistency of the log, term ranges, configurations, meta row and bodies. The state's rows are left to the state
+ * machine, which is told about every body through callbacks.
+ *
+ * Guarantees: The check only reads. It skips replicas that are marked for deletion.
+ *
+ * Threads: The check and its callbacks run on the calling thread, and block on the disk. The rows must not change
+ * within the transaction while the check runs.
+ *
+ * Failures: Problems are reported to the `problem` callback and counted, and do not end the check. An error means
+ * that the store could not be read, or that `pause` ended the check. */
 #pragma once
 
 #include "proto/base/id.h"
@@ -10,27 +18,32 @@ struct repl_piece;
 
 struct repl_check {
     void *ctx;
-    /* What is wrong, where (a key of the store). */
+    /* Called for each problem. `what` describes it, and `key` is the store's key at which it was found. */
     void (*problem)(void *ctx, const char *what, struct slice key);
-    /* Every shard's replica. prefix as from volume_state_prefix. */
+    /* Called for the replica of each shard. `prefix` is the key prefix of its state, as from volume_state_prefix. */
     void (*replica)(void *ctx, struct shard_id shard, const uint8_t prefix[5]);
-    /* Every body whose chunks are whole, in (prefix, index, ordinal) order; dead: waiting for the purge. */
+    /* Called for each body whose chunks are intact, in the order of (prefix, index, ordinal). `dead` is true if the
+     * body is waiting to be purged. */
     void (*body)(void *ctx, const uint8_t prefix[5], uint64_t index, uint16_t ordinal, uint64_t bytes, bool dead);
-    /* Whether a backup is being loaded into the replica. Its bodies come before the rows that name them. May be NULL.
-     */
+    /* Returns true if a backup is being loaded into the replica, in which case bodies may exist before the rows that
+     * refer to them. May be NULL. */
     bool (*is_loading)(struct kv_txn *t, const uint8_t prefix[5]);
 
     /* The remaining callbacks may be NULL. */
 
-    /* Gets each piece of a staged body whose chunks are whole and that a piece row should name. */
+    /* Called for each intact piece of a staged body that is applied and not dead, and that a piece row should
+     * therefore refer to. */
     void (*piece)(void *ctx, uint64_t index, uint64_t bytes);
-    /* Gets each piece row that should have such a piece, in the order of the staged bodies and their offsets. */
+    /* Called for each piece row whose piece should exist, in the order of the staged bodies and their offsets. */
     void (*piece_row)(void *ctx, uint64_t staged, const struct repl_piece *piece);
-    /* Gets the index of each chunk that `problem` has got. Such a body is not passed to `body` or `piece`. */
+    /* Called with the entry index of each chunk that was reported to `problem`. That chunk's body is not passed to
+     * `body` or `piece`. */
     void (*bad_chunk)(void *ctx, uint64_t index);
-    /* Runs after each row, whose size is `bytes`, while the check holds no slices. An error ends the check. */
+    /* Called after each row, with its size in `bytes`, at a point where the check holds no slices into the store.
+     * Returning an error ends the check. */
     enum err (*pause)(void *ctx, uint64_t bytes);
-    /* Whether repl_check_run may skip the rows of this replica. It asks after it has named all replicas. */
+    /* Returns true if repl_check_run should skip the rows of `replica`. It is called only after all replicas have
+     * been passed to the `replica` callback. */
     bool (*skips)(void *ctx, uint32_t replica);
 };
 
@@ -43,9 +56,9 @@ struct repl_check_totals {
     uint64_t problems;
 };
 
-/* Walks the whole store. OK also when problems were found (they are counted); an error means that it could not be read.
- */
+/* Verifies the rows of all replicas in the store. Returns OK even if it found problems, which out->problems counts.
+ * An error means that the store could not be read, or that c->pause ended the check. */
 MUST_CHECK enum err repl_check_run(struct kv_txn *t, const struct repl_check *c, struct repl_check_totals *out);
-/* Does the same for the rows of one replica. It does not call `replica`. */
+/* Verifies the rows of the single replica `replica`, like repl_check_run. It does not call c->replica. */
 MUST_CHECK enum err repl_check_replica(struct kv_txn *t, uint32_t replica, const struct repl_check *c,
                                        struct repl_check_totals *out);

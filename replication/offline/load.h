@@ -1,47 +1,56 @@
-/* Rows and entries of a saved group, written into the state of another replica, in the caller's transaction: by apply,
- * when a backup is restored into a running group, or in a store that nobody serves from. The saved bodies keep their
- * indexes, so the replica's own log has to lie above them all (volume_skip).
+/* Writes the rows and entries of a backed-up group into the state of another replica. The state machine uses this
+ * when a backup is restored into a running group, and it also works in a store on which no volume runs. In all
+ * functions, `prefix` comes from volume_state_prefix or load_prefix.
  *
- * Pure functions of the transaction; prefix as from volume_state_prefix. Errors are the store's, unless others are
- * named. */
+ * Guarantees: The restored bodies keep their original entry indexes. The caller must therefore ensure that the
+ * replica's own log is above all of those indexes (volume_skip).
+ *
+ * Threads: The functions have no state. They work in the caller's transaction, on that transaction's thread.
+ *
+ * Failures: Malformed rows yield ERR_CORRUPT. Errors of the store and of the state machine are passed on, and the
+ * caller must then abort the transaction. */
 #pragma once
 
 #include "replication/group/group.h"
 
-/* A row of a copy (replication/copy/copy_row.h). */
+/* One decoded row of a replica copy or full backup (replication/copy/copy_row.h). */
 struct load_row {
-    struct slice bytes; /* all of it, as it travels */
-    uint8_t letter;     /* 'B' a body's chunk, 'P' a piece, 'Q' a dead body, 'S' the state machine's */
-    struct slice key;   /* behind the letter */
+    struct slice bytes; /* The whole encoded row. */
+    /* Key letter: 'B' for a body chunk, 'P' for a piece row, 'Q' for a dead-body mark, 'S' for state. */
+    uint8_t letter;
+    struct slice key; /* The part of the key after the letter. */
     struct slice value;
     bool gone;
-    uint64_t index; /* of the body; 0 for 'S' */
+    uint64_t index; /* Entry index of the body that the row belongs to, or 0 for a state row. */
 };
 
-/* A prefix of its own for each number, in a store without a volume. */
+/* Writes a distinct state prefix for each `number` to `out`, for use in a store on which no volume runs. */
 void load_prefix(uint32_t number, uint8_t out[5]);
 
-/* Takes the first row off *io_rows. ERR_CORRUPT: it is cut short, or no replica has such a row. */
+/* Decodes the first row in *io_rows, and advances *io_rows past it. Returns ERR_CORRUPT if the row is truncated or
+ * has a key that no replica can have. */
 MUST_CHECK enum err load_row_take(struct slice *io_rows, struct load_row *out);
-/* False: it is a chunk or a piece, and its own checksum is wrong. */
+/* Returns false if `row` is a body chunk or a piece row with a wrong checksum, and true otherwise. */
 bool load_row_is_sound(const struct load_row *row);
 MUST_CHECK enum err load_row_write(struct kv_txn *t, const uint8_t prefix[5], const struct load_row *row);
 
-/* Applies a saved entry. Its body is stored unless `entry->body` is empty; the state machine hears of body_bytes either
- * way. Errors of apply, ERR_CORRUPT. */
+/* Applies a backed-up entry with the state machine `fsm`. The entry's body is stored unless entry->body is empty;
+ * the state machine is given entry->head.body_bytes in either case. Returns ERR_CORRUPT if a CHUNK entry is
+ * malformed, or the state machine's error. */
 MUST_CHECK enum err load_entry(struct kv_txn *t, const uint8_t prefix[5], const struct repl_fsm *fsm,
                                const struct repl_entry *entry);
 
-/* Appends the chunks of a saved entry's body as rows of a copy, cut as a replica cuts them. It writes to `scratch`, a
- * transaction on an empty store. */
+/* Appends the body of a backed-up entry to `out` as encoded chunk rows (copy_row.h), divided as a replica would
+ * store them. `scratch` must be a write transaction on an empty store, which the call uses as working space. */
 MUST_CHECK enum err load_entry_chunks(struct kv_txn *scratch, const struct repl_fsm *fsm,
                                       const struct repl_entry *entry, struct buf *out);
 
-/* Deletes the bodies, pieces and tombstones of the indexes from `first` to `last`. */
+/* Deletes the body chunks, piece rows and dead-body marks with entry indexes from `first` to `last`, inclusive. */
 MUST_CHECK enum err load_drop_bodies(struct kv_txn *t, const uint8_t prefix[5], uint64_t first, uint64_t last);
-/* After the last of these writes. The replica counts its bytes again, since it cannot keep up with bodies that come
- * and go without their entries (replication/log/usage.h). */
+/* Makes the replica recount its size. Call it after the last write of a load, because the running totals cannot
+ * track bodies that are written or deleted without their entries (replication/log/usage.h). */
 MUST_CHECK enum err load_end(struct kv_txn *t, const uint8_t prefix[5]);
-/* The index of the body in which so many chunks from the first one end; UINT64_MAX: there are fewer. Replicas delete
- * dead bodies when they like, so the answer must not decide about their state. */
+/* Sets *out_index to the entry index of the body that holds the chunk after the replica's first `chunks` chunks, or
+ * to UINT64_MAX if there is no such chunk. Replicas purge dead bodies at different times, so the result must not
+ * influence the replicated state. */
 MUST_CHECK enum err load_bodies_reach(struct kv_txn *t, const uint8_t prefix[5], size_t chunks, uint64_t *out_index);

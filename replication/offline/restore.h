@@ -1,16 +1,22 @@
-/* Makes the replicas of saved groups in a store that nobody serves from: rows of a copy (copy.h) up to the index that
- * its last batch named, then saved entries (saved.h) one after the other through the state machine's apply, the same as
- * the first time. Each becomes a group with this node as its sole voter.
+/* Restores backed-up groups into a store on which no volume runs. The caller first passes the rows of a full backup
+ * (copy.h), and then the later entries (saved.h), which the state machine applies just as it did originally.
+ * Configuration entries have no effect. Each restored group has this node as its sole voter. The module can also
+ * take over a replica that is already in the store, when the group's other servers are permanently lost
+ * (restore_adopt).
  *
- * A group that was restored has forgotten what came after its last entry, and others may remember: other shards have
- * records of its handoffs, clients of its answers. So it goes on from an index that the saved group never reached
- * (restore_end), with an empty log. Changes of the saved group's servers are applied as nothing.
+ * A restored group has lost whatever followed its last entry, but others may remember it: other shards have records
+ * of its handoffs, and clients have its answers. So the group continues with an empty log, from an index that the
+ * original group never reached (restore_end).
  *
- * Also takes over the replicas of a group whose other servers are lost for good, in the store that they lie in
- * (restore_adopt): that may be broken off at any moment and begun again.
+ * Guarantees: Changes are committed every few MiB. A replica from restore_begin is marked as garbage until
+ * restore_end, so an unfinished restore shows no replica. Taking over a replica may be interrupted at any moment and
+ * started again.
  *
- * One thread; blocks; commits every few MiB. After an error the store is good for nothing. Errors: ERR_CORRUPT (rows or
- * entries that cannot be; a gap), ERR_FULL, ERR_NOMEM, the store's own. */
+ * Threads: One thread uses a struct restore, and blocks on the disk.
+ *
+ * Failures: ERR_CORRUPT means that rows or entries are invalid, or that entries are missing. ERR_FULL, ERR_NOMEM and
+ * other errors of the store are passed on. After an error, the caller must call restore_free, and must not use a
+ * partly restored store. */
 #pragma once
 
 #include "proto/base/kv.h"
@@ -20,41 +26,52 @@
 struct restore;
 
 struct restore_config {
-    struct kv *kv; /* the caller's, outlives it */
+    struct kv *kv; /* The store. The caller owns it, and must keep it open until restore_free. */
     struct shard_id shard;
-    struct node_id node; /* whose replica it will be */
+    struct node_id node; /* The node that will own the restored replica. */
 };
 
-/* Begins the replica of a shard that the store does not have. fsm is copied; its prefix is restore_prefix's from now
- * on. ERR_EXISTS. */
+/* Begins to restore the replica of cfg->shard. `fsm` is copied, and the caller must make it use the key prefix from
+ * restore_prefix. Returns ERR_EXISTS if the store already has a replica of that shard. */
 MUST_CHECK enum err restore_begin(const struct restore_config *cfg, const struct repl_fsm *fsm, struct restore **out);
-/* Takes over the replica that the store has, instead: it is complete up to where its state stands. ERR_NOTFOUND: the
- * store has none, or an empty one. */
+/* Begins to take over the store's existing replica of cfg->shard, whose state is complete up to its applied index.
+ * Returns ERR_NOTFOUND if the store has no replica of that shard, or only an empty one. */
 MUST_CHECK enum err restore_adopt(const struct restore_config *cfg, const struct repl_fsm *fsm, struct restore **out);
-/* Applies what its log has beyond that, whether it was committed or not: nobody is left who could say, and what was
- * acknowledged is in it. The group is this node alone afterwards. Adds the number of entries to *io_entries. */
+/* Applies all remaining entries in the log of an adopted replica, committed or not: no server is left to say which
+ * were committed, and some may have been acknowledged. Afterwards the log is empty, and this node is the group's
+ * only server. Adds the number of applied entries to *io_entries. */
 MUST_CHECK enum err restore_own_log(struct restore *r, uint64_t *io_entries);
-/* Applies the same entries, but only in the open transaction, which restore_free discards. */
+/* Applies the remaining entries of an adopted replica like restore_own_log, but does not commit them. restore_free
+ * discards the changes. */
 MUST_CHECK enum err restore_own_log_peek(struct restore *r);
-/* The end of that log. Of a group's replicas, the one with the highest term, and then index, has the most. */
+/* Returns the last index and term of an adopted replica's log. Among a group's replicas, the one with the highest
+ * term, and then the highest index, has the most complete log. */
 struct repl_position restore_own_log_end(const struct restore *r);
 void restore_prefix(const struct restore *r, uint8_t out[5]);
-/* Rows of the copy, in the order in which they were sent; *out_n: how many. */
+/* Writes the next `rows` of the full backup, and sets *out_n to their number. Rows must be passed in the order in
+ * which they were sent. */
 MUST_CHECK enum err restore_rows(struct restore *r, struct slice rows, uint64_t *out_n);
-/* Whether they are rows of a copy at all: ERR_CORRUPT. *out_n: how many. */
+/* Validates encoded `rows` without writing them, and sets *out_n to their number. Returns ERR_CORRUPT if they are
+ * malformed. */
 MUST_CHECK enum err restore_rows_check(struct slice rows, uint64_t *out_n);
-/* They are complete: the state is at this entry. */
+/* Declares that all rows of the full backup have been written, and that they are the state at the entry with this
+ * `index` and `term`. */
 MUST_CHECK enum err restore_full(struct restore *r, uint64_t index, uint64_t term);
-/* The entry after that, and so on. */
+/* Applies the next backed-up entry, after restore_full. Returns ERR_CORRUPT if `entry` does not directly follow the
+ * previous entry, or has a lower term. */
 MUST_CHECK enum err restore_entry(struct restore *r, const struct repl_entry *entry);
-/* Where it stands. */
+/* Returns the index of the last entry that the restored state includes. */
 uint64_t restore_index(const struct restore *r);
-/* The transaction that is open, for changes of the state that no entry makes; begun if there is none. */
+/* Sets *out to the restore's write transaction, which is begun if necessary. The caller uses it for changes to the
+ * state that no entry makes. */
 MUST_CHECK enum err restore_txn(struct restore *r, struct kv_txn **out);
-/* Ends that transaction, so that another group of the same store may be restored before this one ends. */
+/* Commits the restore's open transaction, so that another group can be restored into the same store before this
+ * restore ends. */
 MUST_CHECK enum err restore_commit(struct restore *r);
-/* Term of the last entry. */
+/* Returns the term of the last entry that the restored state includes. */
 uint64_t restore_term(const struct restore *r);
-/* The group goes on above `index` (at least restore_index), durable. */
+/* Completes the restore and commits it. The group gets an empty log that continues after `index`, which must be at
+ * least restore_index. */
 MUST_CHECK enum err restore_end(struct restore *r, uint64_t index);
+/* Aborts any uncommitted changes, and frees `r`, which may be NULL. */
 void restore_free(struct restore *r);

@@ -1,20 +1,24 @@
-/* One Raft server of one group as a pure state machine: no I/O, no threads, time passed in. Only this folder knows C
- * raft (0.22, its raft_step() API).
+/* Wraps one Raft server of one group as a pure state machine: it does no I/O, and the caller passes in the time.
+ * Only this folder uses the C raft library (0.22, through its raft_step() API).
  *
- * A group of one server needs, in this order (its log is the only one there is):
+ * A group of one server calls these functions, in this order:
  *
- *   raft_driver_start     once the term (raised by one, without a vote) and the log are durable
- *   raft_driver_append    after its transaction is durable: hands the entries over and reports them persisted
- *   raft_driver_compact   after the transaction that deleted the log's head is durable
+ *   raft_driver_start     once the log and the term (raised by one, without a vote) are durable
+ *   raft_driver_append    after new entries are durable, to hand them over and report them as persisted
+ *   raft_driver_compact   after the transaction that trimmed the log is durable
  *
- * A group of several is stepped by receive, timeout and submit; each fills a struct raft_driver_update: what must
- * become durable, and the messages to send (ARCHITECTURE, section 6.3, says which of them may leave before that).
- * Afterwards raft_driver_persisted reports it.
+ * A group of several servers is driven by raft_driver_receive, raft_driver_timeout and raft_driver_submit. Each
+ * fills a struct raft_driver_update with what must become durable and the messages to send. ARCHITECTURE, section
+ * 6.3, says which messages may be sent before the commit. After the commit, the caller calls raft_driver_persisted.
  *
- * Memory is the driver's own; everything passed in is lent for the call. Errors: ERR_NOMEM, ERR_CORRUPT (a
- * configuration that does not decode; a peer whose log contradicts what is committed here), ERR_NOT_LEADER (of submit,
- * change and transfer, which change nothing then). After ERR_NOMEM or ERR_CORRUPT of a step the server is in no defined
- * state: free it and start another from the disk. */
+ * Guarantees: The driver keeps no pointer to its arguments after a call. It stores no commands or bodies, so the
+ * caller must keep the entries.
+ *
+ * Threads: There are no locks, and nothing blocks. Only the volume's thread may use a driver.
+ *
+ * Failures: After ERR_NOT_LEADER from a submit, change or transfer, nothing has changed. ERR_CORRUPT means that a
+ * configuration cannot be decoded, or that a peer's log contradicts what is committed here. After ERR_NOMEM or
+ * ERR_CORRUPT from a step, the server's state is undefined: free the driver, and start a new one from the disk. */
 #pragma once
 
 #include "replication/log/entry.h"
@@ -23,23 +27,26 @@
 struct raft_driver;
 struct repl_message;
 
-/* What is on disk when a server starts. */
+/* The durable state from which a Raft server starts. */
 struct raft_start {
     uint64_t now_ms;
     uint64_t term;
-    uint64_t vote;           /* 0 = none */
-    uint64_t snapshot_index; /* 0 = none: the log starts at 1 */
+    uint64_t vote; /* The server voted for in `term`, or 0 if there is none. */
+    /* Last index that the snapshot covers, or 0 if there is no snapshot and the log starts at 1. */
+    uint64_t snapshot_index;
     uint64_t snapshot_term;
-    uint64_t configuration_index; /* the one in force at the snapshot; 0 without a snapshot */
+    /* Log index of `configuration`, which is in force at the snapshot. It is 0 if there is no snapshot. */
+    uint64_t configuration_index;
     struct slice configuration;
-    uint64_t log_first; /* entries [log_first, log_last]; first = last + 1 when the log is empty */
+    /* The log has the entries [log_first, log_last]. If it is empty, log_first is log_last + 1. */
+    uint64_t log_first;
     uint64_t log_last;
-    const struct log_range *ranges; /* ascending, covering the log */
+    const struct log_range *ranges; /* Term ranges in ascending order, which cover the whole log. */
     size_t n_ranges;
-    const struct log_change *changes; /* ascending */
+    const struct log_change *changes; /* The log's configuration entries, in ascending order. */
     size_t n_changes;
     uint64_t applied;
-    uint64_t floor_index; /* of a log that was thrown away (struct repl_meta); 0 = none */
+    uint64_t floor_index; /* Last index of an earlier log that was deleted, or 0 (see struct repl_meta). */
     uint64_t floor_term;
 };
 
@@ -48,88 +55,106 @@ struct raft_driver_config {
     unsigned seed;
     unsigned election_ms;
     unsigned heartbeat_ms;
-    unsigned lease_drift_percent; /* 0: no leases (replication/raft/lease.h) */
+    /* Allowed clock drift for read leases (replication/raft/lease.h). 0 turns leases off. */
+    unsigned lease_drift_percent;
 };
 
 MUST_CHECK enum err raft_driver_new(const struct raft_driver_config *cfg, struct raft_driver **out);
 void raft_driver_free(struct raft_driver *d);
 
-/* What a step asks for. */
+/* What the caller must write and send as the result of one Raft step. */
 struct raft_driver_update {
-    bool hard_state;       /* term or vote changed: raft_driver_term, raft_driver_vote */
-    uint64_t append_first; /* != 0: entries from here on are new and replace whatever the log had from here on */
+    /* True if the term or vote changed, and must be written. Read them with raft_driver_term and raft_driver_vote. */
+    bool hard_state;
+    /* If not 0, the index of the first of `append_n` new entries. They replace any entries that the log had from
+     * this index on. */
+    uint64_t append_first;
     size_t append_n;
-    bool barrier;  /* the new entry is a barrier */
-    bool snapshot; /* the received SNAPSHOT is wanted */
-    /* Valid until the next call. shard and from are the caller's to fill; an APPEND names its entries by index + 1 and
-     * n_entries, their bytes are the caller's to find. */
+    bool barrier; /* True if the new entry is a barrier (an empty entry). */
+    /* True if Raft has accepted a SNAPSHOT offer, so that the caller must fetch a replica copy. */
+    bool snapshot;
+    /* The messages to send, valid until the next call to the driver. The caller fills in `shard` and `from`. For an
+     * APPEND, the caller also adds the `n_entries` entries that begin at index + 1. */
     const struct repl_message *messages;
     size_t n_messages;
 };
 
-/* A sole voter leads at once; with other servers there are messages to send (heartbeats). The configuration is taken as
- * committed when it is at or below `applied`. */
+/* Starts the server from the durable state `start`. A sole voter becomes leader at once. If the group has other
+ * servers, *out may contain heartbeats to send. A configuration at or below start->applied counts as committed. */
 MUST_CHECK enum err raft_driver_start(struct raft_driver *d, const struct raft_start *start,
                                       struct raft_driver_update *out);
 
 /* --- a group of several servers --- */
 
-/* entries: of an APPEND, m->n_entries of them. */
+/* Passes the received message `m` to Raft. For an APPEND, `entries` holds its m->n_entries decoded entries. */
 MUST_CHECK enum err raft_driver_receive(struct raft_driver *d, uint64_t now_ms, const struct repl_message *m,
                                         const struct repl_entry *entries, struct raft_driver_update *out);
-/* When raft_driver_timeout wants to be called, on the clock of now_ms. */
+/* Returns the time at which raft_driver_timeout should next be called, on the same clock as `now_ms`. */
 uint64_t raft_driver_deadline_ms(const struct raft_driver *d);
 MUST_CHECK enum err raft_driver_timeout(struct raft_driver *d, uint64_t now_ms, struct raft_driver_update *out);
-/* The peer's connection has closed. If the peer leads, an election begins soon, unless it is heard or its link is
- * resumed before. The voters stand in the order of their ids, rotated by `rotation`, which is the same on all. */
+/* Reports that the connection from `peer` has closed. If `peer` is the leader, an early election (a failover) begins
+ * soon, unless the leader is heard or reconnects first. The voters stand for election in the order of their ids,
+ * rotated by `rotation`, which must be the same on all servers. */
 void raft_driver_link_closed(struct raft_driver *d, uint64_t now_ms, struct node_id peer, uint32_t rotation);
+/* Reports that the same process of `peer` has reconnected, which cancels a failover that its closed connection
+ * began. */
 void raft_driver_link_resumed(struct raft_driver *d, struct node_id peer);
-/* The deadline of such an election's next step, which has to be kept exactly. UINT64_MAX: none is under way. */
+/* Returns the time of the next step of a failover election, or UINT64_MAX if none is in progress. The caller must
+ * call raft_driver_timeout at exactly that time. */
 uint64_t raft_driver_failover_ms(const struct raft_driver *d);
-/* n entries of the current term (commands and chunks) at last + 1. ERR_NOT_LEADER, also while leadership is being
- * transferred. */
+/* Appends `n` command or chunk entries of the current term to Raft's log. Returns ERR_NOT_LEADER if this server does
+ * not lead, or is transferring its leadership. */
 MUST_CHECK enum err raft_driver_submit(struct raft_driver *d, uint64_t now_ms, size_t n,
                                        struct raft_driver_update *out);
-/* One barrier. ERR_NOT_LEADER as above. */
+/* Appends a barrier, which is an empty entry of the current term. Returns ERR_NOT_LEADER if this server does not
+ * lead, or is transferring its leadership. */
 MUST_CHECK enum err raft_driver_barrier(struct raft_driver *d, uint64_t now_ms, struct raft_driver_update *out);
-/* Leads with no entry of its own term, which a change waits for. */
+/* Returns true if this server leads but has no entry of its own term yet. A configuration change must wait for such
+ * an entry. */
 bool raft_driver_wants_barrier(struct raft_driver *d);
-/* One configuration entry. ERR_LOCKED: another change is under way, or no entry of this leader's term is committed: an
- * earlier leader's change may be about to be, and of two changes that do not know of each other each may have a
- * majority of its own. */
+/* Appends an entry with the new `configuration`. Returns ERR_LOCKED if another change is in progress, or if no entry
+ * of this leader's term is committed yet. In the second case, an earlier leader's unknown change could still be
+ * committed, and the two changes could have disjoint majorities. */
 MUST_CHECK enum err raft_driver_change(struct raft_driver *d, uint64_t now_ms, struct slice configuration,
                                        struct raft_driver_update *out);
-/* Entries up to index (above earlier reports, at most the last) are durable. */
+/* Reports that the entries up to `index` are durable on this server. `index` must be above any index reported
+ * before, and at most the last index. */
 MUST_CHECK enum err raft_driver_persisted(struct raft_driver *d, uint64_t now_ms, uint64_t index,
                                           struct raft_driver_update *out);
-/* The configuration entry at index has been applied. */
+/* Reports that the configuration entry at `index` has been applied, so that Raft treats it as committed. */
 MUST_CHECK enum err raft_driver_configuration_applied(struct raft_driver *d, uint64_t now_ms, uint64_t index,
                                                       struct slice configuration);
-/* Until when, on the clock of now_ms, nobody else is elected, as far as this leader can tell
- * (replication/raft/lease.h). 0: it cannot. */
+/* Returns the time until which no other leader can be elected, on the same clock as `now_ms`
+ * (replication/raft/lease.h). Returns 0 if this server holds no such lease. */
 uint64_t raft_driver_lease_ms(const struct raft_driver *d);
-/* Hands leadership to a voter, 0: to the one that is furthest. ERR_NOT_LEADER, ERR_NOTFOUND. */
+/* Starts to transfer leadership to the voter `to`, or, if `to` is 0, to the most up-to-date voter. Returns
+ * ERR_NOT_LEADER if this server does not lead, and ERR_NOTFOUND if there is no such voter. */
 MUST_CHECK enum err raft_driver_transfer(struct raft_driver *d, uint64_t now_ms, struct node_id to,
                                          struct raft_driver_update *out);
-/* Entries that may be on their way to a follower: the caller bounds bytes by it. */
+/* Limits the number of unacknowledged entries in flight to each follower. The caller uses this to bound the bytes in
+ * flight. */
 void raft_driver_inflight_max(struct raft_driver *d, unsigned entries);
-/* How far a server is known to hold the leader's log. 0: unknown, or this one does not lead. */
+/* Returns the highest index that `server` is known to have replicated, or 0 if that is unknown or this server does
+ * not lead. */
 uint64_t raft_driver_match(const struct raft_driver *d, struct node_id server);
-/* When another server last answered this leader; if it has not in this term, when this one began to lead. */
+/* Returns the time at which `server` last answered this leader. If it has not answered during this leadership,
+ * returns the time at which the leadership began. */
 uint64_t raft_driver_answered_ms(const struct raft_driver *d, struct node_id server);
 
-/* The first entry that a server which has answered since since_ms is not known to hold, of those that need none
- * before `first`. UINT64_MAX: no such server, or this one does not lead. */
+/* Returns the lowest index that an active follower still needs. Only followers that have answered since `since_ms`,
+ * and that need no entry before `first`, count. Returns UINT64_MAX if there is no such follower, or if this server
+ * does not lead. */
 uint64_t raft_driver_wanted(const struct raft_driver *d, uint64_t since_ms, uint64_t first);
-/* Whether this leader needs a server whose last answer, since since_ms, says that it has little room: for a majority of
- * the voters that answer, or in any case if it needs `all`. */
+/* Returns true if this leader depends on a follower that has reported since `since_ms` that it is short of disk
+ * space. If `all` is true, any such follower counts. Otherwise it must be a voter, and the leader and the answering
+ * voters that have space must not form a majority. */
 bool raft_driver_needs_full(const struct raft_driver *d, uint64_t since_ms, bool all);
 
-/* Servers of the configuration in force (committed or not), at most RAFT_SERVERS_MAX. */
+/* Copies the servers of the configuration in force, committed or not, to `out`, and returns their number. */
 size_t raft_driver_servers(const struct raft_driver *d, struct raft_server_info out[RAFT_SERVERS_MAX]);
-/* Index of the configuration in force. */
+/* Returns the log index of the configuration in force, committed or not. */
 uint64_t raft_driver_configuration_index(const struct raft_driver *d);
-/* Index of the configuration that is not known to be committed, 0 = none. */
+/* Returns the log index of the configuration that is not yet known to be committed, or 0 if there is none. */
 uint64_t raft_driver_change_index(const struct raft_driver *d);
 static inline bool raft_driver_changing(const struct raft_driver *d)
 {
@@ -137,23 +162,26 @@ static inline bool raft_driver_changing(const struct raft_driver *d)
 }
 
 uint64_t raft_driver_vote(const struct raft_driver *d);
-/* Who leads as far as this server knows; 0 = nobody. */
+/* Returns the current leader as far as this server knows, or node 0 if it knows none. */
 struct node_id raft_driver_leader(struct raft_driver *d);
-/* For how long no leader was heard, since the start at most; 0: it leads. */
+/* Returns the milliseconds since this server last heard a leader, or `now_ms` if it has heard none since it started.
+ * Returns 0 if it leads. */
 uint64_t raft_driver_silent_ms(struct raft_driver *d, uint64_t now_ms);
-/* When a leader was last heard; UINT64_MAX: this server leads. */
+/* Returns the time at which this server last heard a leader, or UINT64_MAX if it leads. */
 uint64_t raft_driver_heard_ms(const struct raft_driver *d);
-/* Leads, and an entry of its own term is committed or nothing was uncommitted when it was elected: everything that was
- * ever committed is known to be (ARCHITECTURE, section 7). */
+/* Returns true if this server leads and its commit index covers everything that was ever committed, so that it may
+ * serve reads (ARCHITECTURE, section 7). That holds once an entry of its own term is committed, or if nothing was
+ * uncommitted at its election. */
 bool raft_driver_serves(struct raft_driver *d);
 
 /* --- a group of one server --- */
 
-/* n entries of the current term at log_last + 1, already durable here. Only a sole voter may: what it stored is
- * committed, which is asserted. ERR_NOT_LEADER. */
+/* Hands Raft `n` entries of the current term that are already durable, starting at index `first`, which must follow
+ * the last entry. Only a leader that is the group's only server may call this. The entries are committed at once,
+ * which is asserted. */
 MUST_CHECK enum err raft_driver_append(struct raft_driver *d, uint64_t now_ms, uint64_t first, size_t n);
-/* Entries up to snapshot_index are gone from the disk; snapshot_index is below the last entry and above earlier calls'.
- */
+/* Reports that the entries up to `snapshot_index` have been deleted from the disk. `snapshot_index` must be below
+ * the last index, and above the value in any earlier call. */
 MUST_CHECK enum err raft_driver_compact(struct raft_driver *d, uint64_t now_ms, uint64_t snapshot_index,
                                         uint64_t snapshot_term, uint64_t configuration_index);
 
@@ -161,6 +189,6 @@ bool raft_driver_leads(struct raft_driver *d);
 uint64_t raft_driver_term(const struct raft_driver *d);
 uint64_t raft_driver_last_index(struct raft_driver *d);
 uint64_t raft_driver_commit_index(const struct raft_driver *d);
-/* Leader, the only server, and no configuration change under way: append and apply may share a transaction
- * (ARCHITECTURE, 6.3). */
+/* Returns true if this server is the leader and the only server, and no configuration change is in progress. An
+ * entry may then be appended and applied in one transaction (ARCHITECTURE, section 6.3). */
 bool raft_driver_is_sole(struct raft_driver *d);

@@ -1,28 +1,34 @@
-/* Linearizable reads (ARCHITECTURE, section 7): a leader fixes the index, asks a majority whether it still leads, waits
- * until the index is applied. Reads that wait are asked for together, all shards in one frame a node: a round. A read
- * goes into the next round; that starts when the one before has all its answers, or after 20 ms.
+/* Implements linearizable reads (ARCHITECTURE, section 7). The leader notes its commit index, asks a majority
+ * whether it still leads, and waits until that index is applied. All waiting reads share one round of pings, with
+ * one frame per node for all shards. A new read joins the next round, which starts when the previous round is
+ * answered, or after 20 ms. A leader that holds a lease (lease.h) skips the round.
  *
- * Why it is enough that a majority of the voters of the leader's configuration answers, to a ping sent after the read
- * began, with a published term that is not above the leader's:
+ * Guarantees: After a read completes with OK, a new snapshot contains every write that was acknowledged before the
+ * read began. It is enough that a majority of the voters in the leader's configuration answers a ping sent after the
+ * read began, each with a published term that is not above the leader's:
  *
- *  - Were there a write that the read must see and this leader has not committed, a leader of a higher term had it
- *    acknowledged before the read began. Take the first such leader: it was elected by a majority, and each of that
- *    majority published the term as soon as it took it: before term and vote were durable, so before the vote left
- *    (group_publish comes before what raft wants sent; votes wait for the commit). After a crash nothing is published
- *    until what is durable is, and a term of 0 is no answer.
- *  - The two majorities share a node: both configurations are in force next to each other, since a leader begins a
- *    change only when the one before is committed, and publishes a new one before it sends it. That node would have
- *    answered with the higher term. The leader is an answer too, if it is a voter: that it still leads in the same
- *    term is looked at after the read began.
- *  - Answers count for the round that they name only, and rounds have numbers in the requester's life: late, repeated
- *    or reordered frames, also of an earlier life, say nothing about another round.
+ *  - If the read had to see a write that this leader has not committed, a leader of a higher term would have
+ *    acknowledged it before the read began. The first such leader was elected by a majority. Each member of that
+ *    majority published the new term as soon as it adopted it, and so before it sent its vote (group_publish runs
+ *    before Raft's messages are sent, and votes wait for the commit). After a crash, a node publishes nothing until
+ *    it has loaded its durable state, and a term of 0 does not count as an answer.
+ *  - The two majorities share a node, because their configurations are equal or consecutive: a leader begins a
+ *    change only when the previous change is committed, and publishes a new configuration before it sends it. The
+ *    shared node would have answered with the higher term. If the leader is a voter, it counts as an answer too,
+ *    because its own term is checked after the read began.
+ *  - An answer counts only for the round that it names, and round numbers are unique within one run of the process.
+ *    So late, repeated or reordered frames, including those from before a restart, cannot confirm another round.
  *
- * When the majority is there, term and configuration are looked at once more; if another one is in force by now the
- * read starts over. A leader with a lease (lease.h) is sure without asking.
+ * Once a majority has answered, the term and configuration are checked again. If either has changed, the read starts
+ * over.
  *
- * Threads: any; one mutex, never held during callbacks. send, and done, which may call repl_reads_begin, come from
- * within any call here. Nothing blocks. Memory: a round's, bounded by its 4,096 (shard, term); reads are the caller's,
- * who bounds their number. */
+ * Threads: Any thread may call these functions. There is one mutex, which is never held during a callback. The
+ * callbacks `send` and `done` may run within any call, and `done` may call repl_reads_begin. Only repl_reads_stop
+ * and repl_reads_free wait for other threads. A round holds at most 4,096 pairs of shard and term. The caller owns
+ * the reads, and must bound their number.
+ *
+ * Failures: A read fails with ERR_NOT_LEADER if this node does not lead the shard, and with ERR_UNAVAILABLE at its
+ * deadline or at shutdown. Unanswered pings are resent after 100 ms, and malformed frames are dropped. */
 #pragma once
 
 #include "proto/base/list.h"
@@ -30,42 +36,49 @@
 
 struct repl_reads;
 
-/* Owned by the caller until done is called, once. */
+/* A request for one linearizable read. The caller owns it, and must keep it valid until `done` is called, which
+ * happens exactly once. */
 struct repl_read {
-    struct list node; /* the module's */
+    struct list node; /* Private list link. */
     struct shard_id shard;
-    uint64_t deadline_ms;  /* on the clock of now_ms */
-    struct volume_read at; /* the module's: what was fixed */
-    enum err status;       /* the module's */
-    /* OK: this node led the shard after the read began, and at.index is applied: a snapshot opened from now on has all
-     * that was acknowledged before. ERR_NOT_LEADER. ERR_UNAVAILABLE: the deadline has passed, or the node stops. */
+    /* Time at which the read fails with ERR_UNAVAILABLE, on the same clock as `now_ms`. */
+    uint64_t deadline_ms;
+    struct volume_read at; /* Set by the module: the term, commit index and voters noted for this read. */
+    enum err status;       /* Private: the status that will be passed to `done`. */
+    /* Called with the outcome. OK means that this node led the shard after the read began and has applied at.index,
+     * so a snapshot opened from now on contains every write acknowledged before the read. ERR_NOT_LEADER means that
+     * this node does not lead the shard. ERR_UNAVAILABLE means that the deadline has passed or the node is stopping. */
     void (*done)(struct repl_read *r, enum err status);
     void *user;
 };
 
 struct repl_reads_config {
-    struct volume *volume; /* outlives it */
+    struct volume *volume; /* The volume, which must stay open until repl_reads_free. */
     struct node_id self;
-    uint64_t life; /* random: answers to an earlier life of this node are none to this one */
+    /* A random id for this run of the process, so that answers to pings from before a restart are ignored. */
+    uint64_t life;
     void *ctx;
-    void (*send)(void *ctx, struct node_id to, struct slice frame); /* copied or dropped, never waited for */
+    /* Sends `frame` to node `to`. It must copy or drop the frame, and must not block. */
+    void (*send)(void *ctx, struct node_id to, struct slice frame);
 };
 
-/* ERR_NOMEM. */
+/* Creates the read coordinator for one volume. Returns ERR_NOMEM if there is not enough memory. */
 MUST_CHECK enum err repl_reads_new(const struct repl_reads_config *cfg, struct repl_reads **out);
-/* Answers what waits, and what begins from now on, ERR_UNAVAILABLE; returns when no done or send of another thread is
- * under way any more. Not from within done. */
+/* Completes all waiting reads with ERR_UNAVAILABLE, and likewise any later read that would have to wait. Returns
+ * once no other thread is still running callbacks for queued reads or rounds. It must not be called from `done`. */
 void repl_reads_stop(struct repl_reads *reads);
-/* Stops it. No call is under way, none comes. NULL is fine. */
+/* Stops and frees `reads`, which may be NULL. No other call may be in progress or follow. */
 void repl_reads_free(struct repl_reads *reads);
 
-/* now_ms: read after the read came. done may be called before it returns; at once for a group of one server, which has
- * nobody to ask, and under a lease. */
+/* Begins the read `r`. `now_ms` must be taken after the client's request arrived. r->done may be called before this
+ * returns, as is usual for a group of one server or under a lease. */
 void repl_reads_begin(struct repl_reads *reads, struct repl_read *r, uint64_t now_ms);
-/* A ping came: it is answered from the published terms, however busy the volume is. */
+/* Answers the ping `frame` from node `from`. It uses the published terms, so it does not wait for the volume's
+ * thread. */
 void repl_reads_ping(struct repl_reads *reads, struct node_id from, struct slice frame);
-/* An answer came. What does not decode, or is not expected, is dropped. */
+/* Handles `frame`, the answer of node `from` to a ping. A malformed or unexpected frame is dropped. */
 void repl_reads_pong(struct repl_reads *reads, struct node_id from, struct slice frame, uint64_t now_ms);
-/* Deadlines, rounds to repeat (after 100 ms) or to start, reads that wait for applied: to be called after each turn of
- * the volume too. Returns ms until it wants to be called again, UINT64_MAX when nothing waits. */
+/* Expires deadlines, resends unanswered pings after 100 ms, starts rounds, and completes reads whose index has been
+ * applied. It must also be called after each turn of the volume. Returns the milliseconds until the next call is
+ * due, or UINT64_MAX if no read is waiting. */
 uint64_t repl_reads_tick(struct repl_reads *reads, uint64_t now_ms);

@@ -1,5 +1,14 @@
-/* Inside repl_reads (internal to replication/). reads.c has the calls, reads_round.c asks other nodes, and both tell
- * reads_outcome.c what became of a read. Everything here runs under the lock. */
+/* Declares the internals of linearizable reads (reads.h). reads.c has the public functions, reads_round.c runs the
+ * rounds of pings to other nodes, and both pass each read's outcome to reads_outcome.c.
+ *
+ * Guarantees: At most ROUNDS_MAX rounds are open at a time. The functions here never make a callback; they queue
+ * completed reads and outgoing frames in a struct reads_out, which the caller processes after unlocking.
+ *
+ * Threads: Any thread may call these functions, with repl_reads.lock held. The exception is reads_is_applied, which
+ * needs no lock.
+ *
+ * Failures: No function returns an error. If memory for a round or a frame is short, the reads keep waiting, and a
+ * later call retries until their deadline. */
 #pragma once
 
 #include <pthread.h>
@@ -8,33 +17,38 @@
 #include "replication/reads/reads_frame.h"
 
 #define ROUNDS_MAX 8
-#define ROUND_PEERS_MAX 64 /* nodes that one round asks */
-#define ROUND_NEXT_MS 20   /* the next one does not wait longer for the last one's answers */
+#define ROUND_PEERS_MAX 64 /* Maximum number of nodes that one round pings. */
+#define ROUND_NEXT_MS 20   /* Longest time that a new round waits for the previous round's answers. */
 #define ROUND_AGAIN_MS 100
-#define FASTEST_MS 10     /* so long the nodes that answered first are asked alone, and so long they are waited for */
-#define ROUND_FOLD_MS 250 /* when all are open, one of this age is given up: its reads go into another */
+/* For this long after a round that pinged all voters, rounds ping only the nodes that answered first. It is also how
+ * long such a round waits before it pings the others. */
+#define FASTEST_MS 10
+/* If all rounds are open, the oldest is abandoned at this age, and its reads join a new round. */
+#define ROUND_FOLD_MS 250
 
-/* What the reads of a round that have shard, term and configuration in common ask. */
+/* One leadership check within a round. It is shared by all reads with the same shard, term and configuration. */
 struct reads_vote {
     struct shard_id shard;
-    bool open;             /* the majority is not there yet */
-    uint16_t answered;     /* bit i: at.voters[i] */
-    struct volume_read at; /* of its first read: term, configuration and voters are those of all */
+    bool open;         /* True while the check is still waiting for a majority. */
+    uint16_t answered; /* Bit i is set if at.voters[i] has confirmed the leadership. */
+    /* The view of the first read. All reads in `reads` have the same term, configuration and voters. */
+    struct volume_read at;
     struct list reads;
 };
 
 struct reads_round {
-    uint64_t number; /* 0 = free */
+    uint64_t number; /* The round's number, or 0 if this slot is unused. */
     uint64_t sent_ms;
     uint64_t again_ms;
-    struct reads_vote *votes; /* as they were sent, until the round ends */
+    /* The round's leadership checks, in the order of the rows in its pings. The array is fixed until the round ends. */
+    struct reads_vote *votes;
     size_t n_votes;
     size_t n_open;
     struct node_id peers[ROUND_PEERS_MAX];
     size_t n_peers;
 };
 
-/* A frame to be sent once the lock is free. */
+/* A frame that will be sent after the lock has been released. */
 struct reads_outgoing {
     struct list node;
     struct node_id to;
@@ -42,7 +56,7 @@ struct reads_outgoing {
     uint8_t bytes[];
 };
 
-/* What is to be called once the lock is free. */
+/* The completed reads and outgoing frames whose callbacks run after the lock has been released. */
 struct reads_out {
     struct list done;
     struct list outgoing;
@@ -51,38 +65,42 @@ struct reads_out {
 struct repl_reads {
     struct repl_reads_config cfg;
     pthread_mutex_t lock;
-    pthread_cond_t quiet; /* nobody flushes */
+    /* Signalled when `n_flushing`, the number of threads that are running callbacks, drops to 0. */
+    pthread_cond_t quiet;
     size_t n_flushing;
     bool stopped;
-    struct list waiting; /* for the next round */
+    struct list waiting; /* Reads that wait for the next round. */
     size_t n_waiting;
-    struct list applying; /* confirmed; the index is not applied yet */
-    size_t n_reads;       /* in all */
-    uint64_t deadline_ms; /* none is earlier */
+    struct list applying; /* Reads whose leadership is confirmed, but whose index is not applied yet. */
+    size_t n_reads;       /* Total number of reads in progress. */
+    uint64_t deadline_ms; /* No read in progress has an earlier deadline than this. */
     uint64_t last_number;
-    struct reads_round *last; /* the latest round, while it is open */
+    struct reads_round *last; /* The most recent round while it is open, otherwise NULL. */
     struct reads_round rounds[ROUNDS_MAX];
-    struct node_id fastest[ROUND_PEERS_MAX]; /* their answers were needed for a majority */
+    /* The nodes that answered first, and whose answers completed a majority. */
+    struct node_id fastest[ROUND_PEERS_MAX];
     size_t n_fastest;
     uint64_t fastest_until_ms;
 };
 
 /* --- reads_outcome.c --- */
-/* Puts it among those that the next round asks for. */
+/* Queues `read` for the next round. */
 void reads_wait(struct repl_reads *r, struct repl_read *read);
 void reads_finish(struct repl_reads *r, struct repl_read *read, enum err status, struct reads_out *out);
 bool reads_is_applied(struct repl_reads *r, const struct repl_read *read);
-/* This node led after the read began: only the index has to be applied. */
+/* Completes `read` with OK if its index is applied, and otherwise queues it until then. This node's leadership must
+ * already be confirmed for the read. */
 void reads_await_applied(struct repl_reads *r, struct repl_read *read, struct reads_out *out);
-/* A majority has answered. */
+/* Continues `read` after a majority has answered. The read fails if this node no longer leads, starts over if the
+ * term or configuration has changed, and otherwise waits for its index to be applied. */
 void reads_confirmed(struct repl_reads *r, struct repl_read *read, struct reads_out *out);
 
 /* --- reads_round.c --- */
-/* Starts a round with what waits, if it is time for one. */
+/* Starts a round for the waiting reads, unless the previous round is still open and younger than ROUND_NEXT_MS. */
 void reads_round_start(struct repl_reads *r, uint64_t now_ms, struct reads_out *out);
 void reads_round_pong(struct repl_reads *r, struct node_id from, const struct reads_frame *f, struct reads_out *out);
-/* Asks the nodes again that have not answered. */
+/* Resends the pings of overdue rounds to the nodes that have not answered. */
 void reads_round_again(struct repl_reads *r, uint64_t now_ms, struct reads_out *out);
-/* Votes that nobody waits for any more, and rounds without open votes, end. */
+/* Closes the leadership checks that no read waits for any more, and frees the rounds that have no open check left. */
 void reads_round_sweep(struct repl_reads *r);
 void reads_round_free(struct repl_reads *r, struct reads_round *round);
