@@ -1,28 +1,31 @@
-/* A volume: one store, the replicas that live in it, and one thread that drives them. It is deterministic: clock,
- * randomness, store and everything that arrives are passed in. Threads and sockets are a shell around it
- * (storage/node).
+/* A volume is one store, the Raft replicas in it, and the one thread that drives them. It is deterministic: the
+ * clock, randomness, store and all input are passed in, and storage/node provides the threads and sockets. The
+ * thread works in turns (ARCHITECTURE, section 6.3). A turn puts everything that has arrived, for all shards, into
+ * one transaction: log rows and bodies, the effects of applied entries, trimming and purging. After that group
+ * commit, it notifies Raft, the state machines and the proposers. A turn without work commits nothing.
  *
- * A turn (ARCHITECTURE, section 6.3) takes what has arrived and makes one transaction of it: log rows and bodies, what
- * entries change when they are applied, trimming and purging. After the commit come raft, the state machines and the
- * answers. This is a group commit: one a turn, for all shards and requests together. A turn without work commits
- * nothing.
+ * A group of one server writes and applies an entry in the same transaction. That requires that it leads and has no
+ * configuration change in progress. Raft learns of the entries only after the commit, so a failed transaction leaves
+ * Raft unchanged. In a group of several servers, Raft first processes messages, timeouts and proposals
+ * (volume_step.c). Its changes wait in memory for the turn's transaction, which also applies the entries that are
+ * both committed and durable here.
  *
- * A group of one server writes and applies an entry in the same transaction. It may do so while it leads, is the only
- * server and has no configuration change under way (asserted). raft hears after the commit that the entries are there
- * and durable, and its commit index must equal what was applied (asserted). So a transaction that fails leaves raft as
- * it was. Before a sole voter starts, term + 1, no vote and a barrier entry of the new term are durable.
+ * Guarantees: A proposal completes with OK only when its entry is durable on a majority and applied here. Raft's
+ * messages are sent after the commit that they depend on. Only AppendEntries are sent earlier, unless a new term,
+ * vote or configuration is waiting to be written. Before a sole voter starts, a higher term and a barrier entry of
+ * that term are durable.
  *
- * In a group of several servers raft comes first: it is stepped with messages, timeouts and proposals (volume_step.c).
- * What it wants durable waits in memory for the turn's transaction, which also applies entries up to min(commit,
- * durable). Messages leave after the commit. Only AppendEntries leave before it, unless a new term, vote or
- * configuration waits. After a transaction that fails all of it still waits, and raft is told nothing.
+ * Threads: One thread calls volume_turn and the functions between turns, and blocks while a commit is flushed. Any
+ * thread may call the functions in the section for readers.
  *
- * Failure. ERR_FULL or ERR_NOMEM abort the transaction. The next one leaves cleanup out; then the batch is halved until
- * the proposal that does not fit is alone. It is answered ERR_FULL or ERR_OVERLOAD, and the others go on. The watermark
- * is reserve_bytes of free space in the map, the file and the file system. It is checked once a second, and every
- * reserve_bytes / 4 written. While there is less, proposals with `grows` are refused with ERR_FULL before they are
- * logged. A corrupt row (ERR_CORRUPT) stops its shard with a log line: ERR_UNAVAILABLE from then on. ERR_IO, which only
- * the simulated store returns, is the death of the machine: nobody is answered any more. */
+ * Failures: ERR_FULL or ERR_NOMEM aborts the transaction, and the next attempt omits trimming and purging. Entries
+ * that Raft already has keep waiting, and are retried. For groups of one server, the batch is halved until the
+ * proposal that does not fit is alone; it fails with ERR_FULL or ERR_OVERLOAD, and the others continue. While less
+ * than `reserve_bytes` is free in the map, the file and the file system (the watermark), proposals with `grows` fail
+ * with ERR_FULL before they are logged. Free space is checked once per second, and at least after every
+ * reserve_bytes / 4 written. A damaged row is repaired if possible (volume_health.h). Otherwise its replica stops
+ * with a log message, and refuses proposals. ERR_IO, which only the simulated store returns, stands for a crash of
+ * the machine: no request is answered after it. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -37,178 +40,231 @@
 struct volume;
 
 struct volume_config {
-    struct kv *kv; /* owned by the caller, outlives the volume. Damage is healed if it is a kv_checked */
+    /* The store. The caller owns it, and must keep it open until volume_close. Damage is repaired only if it is a
+     * checked store (log/kv_checked.h). */
+    struct kv *kv;
     struct clock *clock;
     struct rng *rng;
-    uint64_t log_entries_max;   /* retention a replica, default 1,000 with one voter: nobody needs more */
-    uint64_t log_bytes_max;     /* default 64 MiB; bodies of retained entries count */
-    uint64_t dead_retention_ms; /* undelete window; 0 = delete dead bodies as soon as the log allows */
-    uint64_t reserve_bytes;     /* disk watermark; 0 = none */
-    uint64_t log_age_ms;        /* older entries go though there is room; 0 = none */
-    /* The same for groups of one server, whose log serves only backups (0: as above). They know no age. */
+    uint64_t log_entries_max; /* Number of log entries to keep per replica. 0 selects 1,000. */
+    /* Bytes of log to keep per replica, including the entries' bodies. 0 selects 64 MiB. */
+    uint64_t log_bytes_max;
+    /* How long a dead body is kept, so that it can be undeleted. 0 deletes it as soon as its entry has left the log. */
+    uint64_t dead_retention_ms;
+    /* Free space below which proposals with `grows` are refused (the watermark). 0 means no reserve. */
+    uint64_t reserve_bytes;
+    /* Age at which log entries are trimmed, even if the other limits are not reached. 0 means unlimited. */
+    uint64_t log_age_ms;
+    /* These two replace log_entries_max and log_bytes_max for a group of one server, whose log only backups need. 0
+     * selects the general limit. Unless `sole_until_backup` is set, log_age_ms does not apply to such a group. */
     uint64_t sole_entries_max;
     uint64_t sole_bytes_max;
-    bool sole_until_backup;    /* these two count only until a backup has copied the replica, and age counts too */
-    bool keeps_shard_0;        /* the node needs its stale replica of shard 0, also when a copy lacks room beside it */
-    unsigned election_ms;      /* 0: 1,000; the timeouts lie between it and its double */
-    unsigned heartbeat_ms;     /* 0: 200 */
-    uint64_t copy_bytes_per_s; /* sent of all copies together (copy.h); 0 = no bound */
-    /* 0: no leases. Else by how much the clocks of two nodes may differ in rate (replication/raft/lease.h). */
+    /* If true, the two `sole_` limits apply only until a backup has copied the replica, and log_age_ms applies too. */
+    bool sole_until_backup;
+    /* If true, the outdated replica of shard 0 is kept during a replica copy even if the disk lacks space for both,
+     * because the node needs it. */
+    bool keeps_shard_0;
+    /* Election timeout. Each actual timeout is between this value and twice as much. 0 selects 1,000. */
+    unsigned election_ms;
+    unsigned heartbeat_ms; /* Interval between a leader's heartbeats. 0 selects 200. */
+    /* Rate limit for all outgoing replica copies together (copy.h). 0 means unlimited. */
+    uint64_t copy_bytes_per_s;
+    /* Percentage by which the clock rates of two nodes may differ, for read leases (replication/raft/lease.h). 0
+     * turns leases off. */
     unsigned lease_drift_percent;
-    /* Sends one message to a node: copied or dropped, never waited for; in order, bulk ones apart from the others. On
-     * the volume's thread. NULL: groups of one server only. */
+    /* Sends `message` to node `to`. It is called on the volume's thread, must copy or drop the message, and must not
+     * block. Messages must stay in order, but `bulk` messages are ordered separately from the others. May be NULL if
+     * all groups have only one server. */
     void (*send)(void *ctx, struct node_id to, bool bulk, struct slice message);
     void *send_ctx;
-    /* What was sent so far may leave in one piece: before a turn's transaction and at the turn's end. May be NULL. */
+    /* Tells the transport that the messages sent so far can now be transmitted together. It is called with
+     * `send_ctx` before a turn's transaction and at the end of the turn. May be NULL. */
     void (*flush)(void *ctx);
-    /* Free bytes of the file system under the store, NULL for memory. */
+    /* Returns the free bytes of the file system that holds the store. NULL for a store in memory. */
     uint64_t (*disk_free)(void *ctx);
     void *disk_ctx;
-    /* The store's own structure is damaged, which no repair of rows can fix. On the volume's thread, at most once a
-     * minute; the volume goes on if it returns. May be NULL. */
+    /* Called if the store's own structure is damaged, which no repair of rows can fix. It runs on the volume's
+     * thread, at most once per minute. If it returns, the volume keeps running. May be NULL. */
     void (*broken)(void *ctx);
     void *broken_ctx;
 };
 
-/* ERR_CORRUPT, ERR_UNSUPPORTED (another format version), both with a log line. */
+/* Opens a volume on the store cfg->kv, without opening its replicas. Returns ERR_CORRUPT if the volume's own rows
+ * are damaged, and ERR_UNSUPPORTED if they have another format version. The reason is logged. */
 MUST_CHECK enum err volume_open(const struct volume_config *cfg, struct volume **out);
-/* Proposals that still wait are not answered: run turns until none does. */
+/* Frees the volume, but does not close its store. Waiting proposals are not answered, so the caller must first run
+ * turns until none is left. */
 void volume_close(struct volume *v);
 
-/* The replicas that were in the store when the volume was opened, by shard; valid until the volume is closed. */
+/* A replica that was in the store when the volume was opened. */
 struct volume_found {
     struct shard_id shard;
     uint32_t replica;
-    bool empty; /* it has a term and a vote at most, so it can stay closed until a message comes for it */
+    /* True if the replica has at most a term and a vote, so that it need not be opened until a message arrives for
+     * it. */
+    bool empty;
 };
+/* Returns the replicas that were in the store when the volume was opened, sorted by shard, and sets *out_n to their
+ * number. The array is valid until volume_close. */
 const struct volume_found *volume_found(const struct volume *v, size_t *out_n);
 
-/* Makes (first start, sole voter, `node`) or loads the replica of a shard; it leads after the next turn. The fsm is
- * copied. Only before the first turn or from the volume's thread. ERR_CORRUPT, ERR_INVAL (the rows are another node's,
- * or a bad id), each with a log line that says what and where; ERR_EXISTS. */
+/* Loads the replica of `shard`, or creates it with `node` as the sole voter if the store has none. A sole voter
+ * leads after the next turn. `fsm` is copied. Call this before the first turn, or on the volume's thread. Returns
+ * ERR_EXISTS if the replica is already open, and ERR_INVAL if an id is invalid or the rows belong to another node.
+ * If the rows are damaged, a checked store opens the replica as stopped until it is repaired, and any other store
+ * returns ERR_CORRUPT. The reason why rows cannot be loaded is logged. */
 MUST_CHECK enum err volume_replica_open(struct volume *v, struct shard_id shard, struct node_id node,
                                         const struct repl_fsm *fsm);
 
-/* Makes the replica of a group that exists elsewhere: empty, until the group's leader knows of it. Otherwise as
- * volume_replica_open, which loads it from the second start on. */
+/* Creates an empty replica of a group that exists on other nodes. It stays empty until the group's leader adds this
+ * node. If the store already has the replica, loads it like volume_replica_open, with the same errors. */
 MUST_CHECK enum err volume_replica_join(struct volume *v, struct shard_id shard, struct node_id node,
                                         const struct repl_fsm *fsm);
 
-/* Makes the replica of a new group with these voters, which include `node`. Each of them makes the same first entry, so
- * the group needs no particular one. A replica that the store has is loaded, as by volume_replica_open. */
+/* Creates the replica of a new group with the given `voters`, which must include `node`. Each voter writes the same
+ * first entry, so the group can start without any particular one of them. If the store already has the replica,
+ * loads it like volume_replica_open. */
 MUST_CHECK enum err volume_replica_found(struct volume *v, struct shard_id shard, struct node_id node,
                                          const uint64_t *voters, size_t n_voters, const struct repl_fsm *fsm);
-/* A shard whose replica is not open, though another node's group has sent a message for it. That was dropped, and will
- * be repeated. False: there is none. On the volume's thread. */
+/* Sets *out to a shard for which a message has arrived although its replica is not open, and removes the shard from
+ * that list. The message was dropped, and its sender will repeat it. Returns false if there is no such shard. Call
+ * it on the volume's thread. */
 bool volume_take_missing(struct volume *v, struct shard_id *out);
 
-/* Runs one turn over what came (linked lists, oldest first; may be NULL: timers and maintenance only). Returns ms until
- * it wants to be called again with nothing new. Bounded work: what does not fit this turn's transaction (8 MiB) is kept
- * for the next, and 0 is returned. What it committed is durable, and may not be published yet (kv_publish). */
+/* Runs one turn: processes the proposals in `list` and the messages in `received`, runs timers and maintenance, and
+ * commits. Both are linked lists, oldest first, and may be NULL. Returns the milliseconds until the next turn is due
+ * if nothing new arrives. Work that does not fit into this turn's transaction (8 MiB) is kept for the next turn, and
+ * 0 is returned. The new log entries are durable on return, but the store may not have published the commit yet
+ * (kv_publish). */
 uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_received *received);
 
 /* --- on the volume's thread, between turns --- */
 
-/* Starts to hand the shard's leadership to a voter (0: the one that is furthest). ERR_NOT_LEADER, ERR_NOTFOUND. */
+/* Starts to transfer the shard's leadership to the voter `to`, or, if `to` is 0, to the most up-to-date voter.
+ * Returns ERR_NOT_LEADER if this node does not lead the shard, and ERR_NOTFOUND if there is no such voter. */
 MUST_CHECK enum err volume_transfer(struct volume *v, struct shard_id shard, struct node_id to);
-/* Proposes another configuration, which differs from the one in force by one server or one role. It is in force when
- * volume_status says so. ERR_NOT_LEADER, ERR_INVAL, ERR_LOCKED: another change is under way, or nothing of this
- * leader's term is committed yet, which this call sees to: try again. */
+/* Proposes a new configuration of `n` servers, which must differ from the current configuration by one server or one
+ * role. Use volume_status to see when it is committed. Returns ERR_NOT_LEADER if this node does not lead the shard,
+ * and ERR_INVAL if `n` is out of range. Returns ERR_LOCKED if another change is in progress, or if no entry of this
+ * leader's term is committed yet. The call then appends such an entry if necessary, and the caller should retry. */
 MUST_CHECK enum err volume_change(struct volume *v, struct shard_id shard, const struct raft_server_info *servers,
                                   size_t n);
-/* Throws away what this node has of a shard whose group it has left. An empty replica stays, in case a leader takes
- * this node in again. It keeps term and vote, and where the log ended: it votes for no candidate whose log ends
- * earlier. (A server that lags several configurations behind may be one, with a log that lacks what was committed with
- * this node's help.)
+/* Deletes this node's data of a shard whose group it has left. The rows are deleted in the background. An empty
+ * replica remains, in case a leader adds this node again. It keeps the term, the vote and the last position of the
+ * log, and denies its vote to any candidate whose log ends earlier. Such a candidate may be several configurations
+ * behind, and lack entries that were committed with this node's help.
  *
- * The caller knows two things, or a replica that was taken in again could vote with less than it had: the group's
- * configuration of `term` is committed without this node (the leader of that term said so), and no leader was heard
- * here since long before the caller asked.
+ * The caller must have established two facts, or a replica that was added again could vote with a shorter log than
+ * it had. First, the leader of `term` has said that a configuration without this node is committed. Second, this
+ * node has heard no leader since long before the caller asked that leader.
  *
- * OK also when the replica is empty already. ERR_NOTFOUND. ERR_LOCKED: a leader was heard lately, the log has an entry
- * of a later term, or something is under way. ERR_FULL, ERR_NOMEM: try later. The rows are deleted in steps. */
+ * Returns OK also if the replica is already empty. Returns ERR_NOTFOUND if no replica of the shard is running.
+ * Returns ERR_LOCKED if a leader was heard recently, the log has an entry of a later term than `term`, or the
+ * replica has work in progress. After ERR_FULL or ERR_NOMEM, the caller should retry later. */
 MUST_CHECK enum err volume_replica_empty(struct volume *v, struct shard_id shard, uint64_t term);
-/* One step towards a log that goes on above `index`, with the state as it is. The other voters become standbys, one
- * with each call. The sole voter then commits the skipped indexes alone, as entries that do nothing and that its log
- * has dropped. The standbys catch up by a copy, and the caller gives them their votes back.
- * OK: the log is above `index`. ERR_LOCKED: call again. ERR_NOT_LEADER, ERR_INVAL, ERR_FULL, ERR_NOMEM. */
+/* Takes one step towards moving the shard's log above `index`, without changing its state. Each call demotes one
+ * other voter to a standby. Once this node is the sole voter, it skips to `index`, as if it had committed and
+ * trimmed that many no-op entries. The standbys then catch up by a replica copy, and the caller must promote them
+ * again.
+ *
+ * Returns OK once the log is above `index`, and ERR_LOCKED if the caller must call again. Returns ERR_NOT_LEADER if
+ * this node does not lead the shard, ERR_INVAL if `index` is too large, and ERR_FULL or ERR_NOMEM if space or memory
+ * is short. */
 MUST_CHECK enum err volume_skip(struct volume *v, struct shard_id shard, uint64_t index);
-/* While bodies of a backup come, copies from the groups do not resume. */
+/* Says whether a backup is being loaded into the volume's groups. While one is, interrupted replica copies from
+ * those groups cannot be resumed. */
 enum volume_restore {
     VOLUME_RESTORE_NONE,
-    VOLUME_RESTORE_LOADS,   /* all groups keep as little of their logs as one that is alone */
-    VOLUME_RESTORE_FOLLOWS, /* it has no end, so they keep their logs for nodes that are down */
+    /* A restore is running. All groups keep logs as short as a group of one server does. */
+    VOLUME_RESTORE_LOADS,
+    /* Backups are loaded indefinitely, as at a standby site. Groups keep their normal logs for nodes that are down. */
+    VOLUME_RESTORE_FOLLOWS,
 };
 void volume_restoring(struct volume *v, enum volume_restore restore);
 struct volume_status {
     uint64_t term;
-    struct node_id leader; /* 0 = nobody known */
-    uint64_t silent_ms;    /* since a leader was heard; 0: this node leads */
-    bool serves;           /* this node leads and knows everything that was committed */
+    struct node_id leader; /* The current leader, or 0 if none is known. */
+    uint64_t silent_ms;    /* Time since a leader was last heard, or 0 if this node leads. */
+    bool serves; /* True if this node leads, and its commit index covers everything that was ever committed. */
     uint64_t log_first, log_last, commit, applied;
-    bool changing; /* the configuration is not committed yet */
+    bool changing; /* True if the configuration in `servers` is not committed yet. */
     size_t n_servers;
     struct raft_server_info servers[RAFT_SERVERS_MAX];
-    uint64_t match[RAFT_SERVERS_MAX]; /* the leader's: how far each one's log is known to reach */
+    /* On the leader, the highest index that each of `servers` is known to have replicated. */
+    uint64_t match[RAFT_SERVERS_MAX];
 };
-/* ERR_NOTFOUND. */
+/* Fills `out` with the Raft status of the shard's replica. Returns ERR_NOTFOUND if no replica of the shard is
+ * running here. */
 MUST_CHECK enum err volume_status(struct volume *v, struct shard_id shard, struct volume_status *out);
-/* When another server of the shard last answered this node as its leader, on the monotonic clock; if it has not, when
- * this node began to lead. 0: the shard is not led here. A link outlasts seconds of silence, so only this shows it. */
+/* Returns the monotonic time at which `server` last answered this node as the shard's leader, or the time at which
+ * this node became leader if it has not answered since. Returns 0 if this node does not lead the shard. Use this to
+ * detect a silent server, because its connection stays open through seconds of silence. */
 uint64_t volume_answered_ms(struct volume *v, struct shard_id shard, struct node_id server);
 
-/* From now on the volume has its pages read on other threads (group_prefetch.h), or with a NULL `submit` not. */
+/* Makes the volume prefetch its pages on other threads through `by` (group_prefetch.h). A NULL by.submit turns
+ * prefetching off. */
 void volume_prefetch_by(struct volume *v, struct repl_prefetcher by);
-/* Takes a job back, whether it has run or not, and frees it. The next turn does what has waited for it. */
+/* Returns a prefetch job to the volume, whether or not it has run, and frees it. The next turn does the work that
+ * was waiting for the job. */
 void volume_prefetched(struct volume *v, struct repl_prefetch *job);
 
-/* The caller's until done. */
+/* Requests the next batch of a backup's copy of a shard (copy/pull.h). The caller owns `p`, and must keep it valid
+ * until p->done is called. */
 void volume_pull(struct volume *v, struct volume_pull *p);
-/* Answers what still waits with ERR_SHUTDOWN and ends these copies. */
+/* Ends the copies of all backups, and completes their waiting pulls with ERR_SHUTDOWN. */
 void volume_pulls_end(struct volume *v);
 
 /* --- for readers, any thread --- */
-/* What a linearizable read needs (ARCHITECTURE, section 7): the index that it must find applied, once a majority has
- * confirmed `term` (replication/reads/reads.h). All of one moment. False: this node does not serve the shard. */
+/* The leader's view that a linearizable read needs (ARCHITECTURE, section 7). The read may proceed once a majority
+ * of `voters` has confirmed `term`, and `index` is applied (replication/reads/reads.h). */
 struct volume_read {
     uint64_t term;
     uint64_t index;
-    bool alone;             /* the only server: nobody to ask */
-    uint64_t configuration; /* index of the one in force in the leader's log, committed or not */
-    uint64_t lease_ms;      /* before then, on the volume's monotonic clock, nobody needs to be asked; 0: always */
+    bool alone;             /* True if this node is the group's only server, so that no confirmation is needed. */
+    uint64_t configuration; /* Log index of the configuration in force, committed or not. */
+    /* Time on the volume's monotonic clock before which no confirmation is needed, or 0 if there is no lease. */
+    uint64_t lease_ms;
     size_t n_voters;
     struct node_id voters[RAFT_SERVERS_MAX];
 };
+/* Fills `out` with a consistent snapshot of the leader's view of `shard`. Returns false if this node does not lead
+ * the shard, or may not serve reads yet. */
 bool volume_read_begin(struct volume *v, struct shard_id shard, struct volume_read *out);
-/* Entries up to here are applied and visible to transactions begun from now on. */
+/* Returns the shard's applied index. The entries up to it are visible to transactions begun from now on. Returns 0
+ * if this node has no open replica of the shard. */
 uint64_t volume_applied(struct volume *v, struct shard_id shard);
-/* The latest term that this node has seen of the shard, published before it is durable: what a leader's ping is
- * answered with. 0: no such replica. */
+/* Returns the latest term that this node has seen for the shard, even if that term is not durable yet. Leaders'
+ * pings are answered with it. Returns 0 if the replica does not exist or has not started yet. */
 uint64_t volume_term(struct volume *v, struct shard_id shard);
+/* Returns the shard's leader as far as this node knows, or node 0 if it knows none. */
 struct node_id volume_leader(struct volume *v, struct shard_id shard);
-/* True when this node leads the shard and has committed an entry of its term; term for (term, token) checks. */
+/* Returns true if this node leads the shard and its commit index covers everything that was ever committed. Then
+ * sets *out_term to the current term, which callers use to detect a change of leadership. */
 bool volume_leads(struct volume *v, struct shard_id shard, uint64_t *out_term);
-/* A read transaction for this shard's rows alone: it has all that was committed of them. Errors of kv_begin. */
+/* Begins a read transaction that contains all commits to the rows of `shard`. It may lack recent commits of other
+ * shards. Fails like kv_begin. */
 MUST_CHECK enum err volume_snapshot(struct volume *v, struct shard_id shard, struct kv_txn **out);
-/* Key prefix (5 bytes: replica number, 'S') of the shard's state, and of its bodies. ERR_NOTFOUND. */
+/* Writes the 5-byte key prefix of the shard's state (replica number and 'S') to `out_prefix`. The functions of
+ * log/body.h accept the same prefix. Returns ERR_NOTFOUND if this node has no open replica of the shard. */
 MUST_CHECK enum err volume_state_prefix(struct volume *v, struct shard_id shard, uint8_t out_prefix[5]);
-/* About what this node's replica takes in the store, without its log and the dead bodies that the log keeps. 0: there
- * is none. A replica that an older program, a restore or a copy has written is counted in the background, at some
- * gigabytes a second: until then the number is too small. */
+/* Returns the estimated space that this node's replica of `shard` uses, without its log and dead bodies. Returns 0
+ * if there is no such replica. After a restore, a replica copy or writes by an older version, the rows are recounted
+ * in the background at a few gigabytes per second, and the result is too small until then. */
 uint64_t volume_replica_bytes(struct volume *v, struct shard_id shard);
-/* Until this time of the monotonic clock, logs are trimmed only for lack of space. It counts from the next turn on, and
- * replaces the time given before. */
+/* Pins all logs until the monotonic time `until_ms`: they are then trimmed only if space is short. The pin takes
+ * effect at the next turn, and replaces any earlier pin. */
 void volume_logs_pin(struct volume *v, uint64_t until_ms);
 struct volume_stats {
     uint64_t turns, commits, entries, body_bytes, full_refusals;
     uint64_t commit_us_total;
     bool above_watermark;
-    uint64_t messages, messages_dropped; /* from peers */
-    uint64_t copy_bytes;                 /* sent of copies */
-    uint64_t elections;                  /* begun here because no leader was heard */
-    uint64_t catch_up_bytes;             /* sent from logs to followers that were behind */
-    uint64_t log_bytes;                  /* that logs and their dead bodies take; given back when room is short */
-    uint32_t used_percent;               /* of the space above the reserve, without log_bytes */
-    bool logs_cut;                       /* room is short: logs are shorter than their limits allow */
+    uint64_t messages, messages_dropped; /* Numbers of messages from peers that were accepted and dropped. */
+    uint64_t copy_bytes;                 /* Bytes sent in replica copies and backups. */
+    uint64_t elections;                  /* Number of elections that this node began because it heard no leader. */
+    uint64_t catch_up_bytes;             /* Bytes of log entries sent to followers that were behind. */
+    /* Space used by logs and their dead bodies, which is freed when the store runs short. */
+    uint64_t log_bytes;
+    /* Percentage in use of the store's capacity minus the reserve. `log_bytes` does not count as used. */
+    uint32_t used_percent;
+    bool logs_cut; /* True if logs are being trimmed below their limits because space is short. */
 };
 void volume_stats(const struct volume *v, struct volume_stats *out);

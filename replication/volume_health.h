@@ -1,82 +1,105 @@
-/* How a volume on a kv_checked finds damage and heals it, as seen from outside (replication/README.md, Damage). On any
- * other store these calls find nothing. Any thread, unless a function says otherwise. */
+/* Reports and controls how a volume finds and repairs damage (replication/README.md, Damage). This needs a checked
+ * store (log/kv_checked.h). On any other store, the functions find no damage.
+ *
+ * Guarantees: A row is replaced only by data that its checksum or the state's digest shows to be right, and a body
+ * only by intact chunks. A rebuilt replica keeps its term, its vote and the entries that it may have acknowledged.
+ *
+ * Threads: Any thread may call these functions, and the volume's thread does the repairs. Only one thread at a time
+ * may scrub, and volume_scrub_step blocks on the disk.
+ *
+ * Failures: Damage for which no intact copy is found stays in the damage list, and reads of it keep failing with
+ * ERR_CORRUPT. The list is kept only in memory, so after a restart it is empty until a read or a scrub finds the
+ * damage again. */
 #pragma once
 
 #include "replication/volume.h"
 
-/* From now on no older program opens the store or is a peer. Replicas then compare their states, a leader's answers to
- * proposals with `grows` wait until a majority has applied them alike, and rows get checksums. */
+/* Declares that no older version of the program will open the store or be a peer from now on. The volume then adds
+ * checksums to its rows, and replicas compare their states. A leader also withholds its answer to a proposal with
+ * `grows` until a majority has reached the same state. */
 void volume_checksums_enable(struct volume *v);
 
 /* --- what is damaged --- */
 
 enum volume_damage_state {
     VOLUME_DAMAGE_REPAIRING,
-    VOLUME_DAMAGE_WAITING, /* for some seconds no good copy has come, and not all servers have answered */
-    VOLUME_DAMAGE_LOST,    /* no server has a good copy */
+    /* No intact copy has arrived for several seconds, but not all servers have answered. */
+    VOLUME_DAMAGE_WAITING,
+    VOLUME_DAMAGE_LOST, /* No server has an intact copy. */
 };
 
 struct volume_damage {
-    bool has_shard; /* false: the row is the volume's own, or the store's structure is damaged */
+    bool has_shard; /* False if the damage is in one of the volume's own rows, or in the store's structure. */
     struct shard_id shard;
     enum volume_damage_state state;
-    bool is_body; /* body (index, ordinal) is damaged or missing; else the row under `key` is */
+    /* True if body (index, ordinal) is damaged or missing. Otherwise the row with `key` is damaged. */
+    bool is_body;
     uint64_t index;
     uint16_t ordinal;
     uint16_t key_n;
-    uint8_t key[KV_KEY_BYTES_MAX]; /* as in a copy: without the replica's number, so it begins with its letter */
+    /* The damaged row's key without the replica number, so that it begins with its letter. */
+    uint8_t key[KV_KEY_BYTES_MAX];
 };
 
-#define VOLUME_DAMAGE_MAX 1024 /* more is not noted until some of it is repaired */
-/* The nth damage that is not repaired, in the order in which it was found. False: there are fewer. The list is in
- * memory only. */
+/* Capacity of the damage list. Further damage is not recorded until some is repaired. */
+#define VOLUME_DAMAGE_MAX 1024
+/* Copies entry number `nth` of the list of unrepaired damage to `out`. Entries are counted from 0, in the order in
+ * which they were found. Returns false if there is no such entry. */
 bool volume_damage_get(struct volume *v, size_t nth, struct volume_damage *out);
-/* After a read has failed with ERR_CORRUPT: whether it may succeed in a moment, here or at another leader. */
+/* Returns true if a read of `shard` that failed with ERR_CORRUPT may succeed when it is retried shortly, here or at
+ * another leader. */
 bool volume_is_repairing(struct volume *v, struct shard_id shard);
-/* Whether damage was found that no turn has looked at. Its finder calls the `wake` of kv_checked_on_damage. */
+/* Returns true if damage was found that no turn has examined yet. The thread that finds damage also calls the `wake`
+ * function of kv_checked_on_damage. */
 bool volume_has_new_damage(struct volume *v);
 
-/* From the best to the worst. */
+/* The health of a replica, ordered from best to worst. */
 enum volume_replica_health {
     VOLUME_REPLICA_SOUND,
-    VOLUME_REPLICA_REPAIRING,  /* rows or bodies */
-    VOLUME_REPLICA_REBUILDING, /* it is copied anew, and neither serves nor votes meanwhile */
-    VOLUME_REPLICA_DAMAGED,    /* no good copy is at hand for a row or a body, or for a replica that has stopped */
-    VOLUME_REPLICA_DISPUTED,   /* it leads; the replicas' states differ, and no majority has the same */
+    VOLUME_REPLICA_REPAIRING, /* Damaged rows or bodies are being repaired. */
+    /* The replica is being replaced by a copy from a peer, and neither serves nor votes meanwhile. */
+    VOLUME_REPLICA_REBUILDING,
+    /* No intact copy is available for a damaged row or body, or for a replica that has stopped. */
+    VOLUME_REPLICA_DAMAGED,
+    VOLUME_REPLICA_DISPUTED, /* This node leads, the replicas' states differ, and no majority of them agrees. */
 };
 enum volume_replica_health volume_replica_health(struct volume *v, struct shard_id shard);
 
 struct volume_health {
-    /* Since the start: */
-    uint64_t found;    /* damaged rows and bodies; states that differ */
-    uint64_t repaired; /* rows and bodies, by themselves */
-    uint64_t rebuilt;  /* replicas */
-    /* Now: */
-    uint64_t unrepaired;                            /* rows and bodies that are WAITING or LOST */
-    uint64_t replicas[VOLUME_REPLICA_DISPUTED + 1]; /* by health; the sound ones are not counted */
+    /* The next three members are totals since the volume was opened. */
+    uint64_t found;    /* Number of damaged rows, damaged bodies and diverged states that were found. */
+    uint64_t repaired; /* Number of rows and bodies that were repaired in place. */
+    uint64_t rebuilt;  /* Number of replicas that were replaced by a copy from a peer. */
+    /* The remaining members describe the current state. */
+    uint64_t unrepaired; /* Number of rows and bodies in VOLUME_DAMAGE_WAITING or VOLUME_DAMAGE_LOST. */
+    /* Number of replicas in each enum volume_replica_health. The count for VOLUME_REPLICA_SOUND is always 0. */
+    uint64_t replicas[VOLUME_REPLICA_DISPUTED + 1];
 };
 void volume_health(struct volume *v, struct volume_health *out);
 
-/* --- a rollback --- */
+/* --- a store that was rolled back --- */
 
-/* The store is an older copy of itself. From the next message on, no replica votes or is elected until it has caught up
- * with a leader that does without it. A restart forgets this. */
+/* Reports that the store was replaced by an older copy of itself, and so may have forgotten votes and entries. From
+ * the next message on, a replica in a group of three or more voters takes no part in elections until it has caught
+ * up with a leader that has a majority without it. This state does not survive a restart. */
 void volume_abstain(struct volume *v);
-/* Whether a replica in use has yet to catch up. */
+/* Returns true if some replica that is in use has not yet caught up after volume_abstain. */
 bool volume_abstains(const struct volume *v);
 
-/* --- an operator's orders ---
+/* --- an operator's commands ---
  *
- * Each appends a message with its length to `out`. The caller hands it to volume_turn as a struct repl_received from
- * the node itself, and sees what came of it in the state above. */
+ * Each function appends a message, preceded by its length, to `out`. The caller passes those bytes to volume_turn as
+ * a struct repl_received from this node itself. The outcome shows in volume_damage_get and volume_replica_health. */
 
-/* Rows of a backup (replication/copy/copy_row.h), at most VOLUME_OFFER_BYTES_MAX. They are taken only in the place of
- * what is damaged: chunks of a damaged body, and a row whose checksum shows that it is the one that was there.
- * With `needs_proof`, a body is taken only if each of its chunks still has the offered checksum or data. */
+/* Maximum size of the rows that one call of volume_order_offer accepts. */
 #define VOLUME_OFFER_BYTES_MAX ((size_t)192 * 1024)
+/* Appends a command to `out` that offers `rows` from a backup (replication/copy/copy_row.h) for repairs. The volume
+ * uses only rows that replace damage: chunks of a damaged body, and a row that matches the damaged row's checksum.
+ * If `needs_proof` is true, a body is accepted only if each stored chunk still has the offered checksum or data.
+ * Returns ERR_LIMIT if `rows` exceeds VOLUME_OFFER_BYTES_MAX. */
 MUST_CHECK enum err volume_order_offer(struct node_id self, struct shard_id shard, struct slice rows, bool needs_proof,
                                        struct buf *out);
-/* This node's replica is to be replaced by a copy of that of node `from`. */
+/* Appends a command to `out` that replaces this node's replica of `shard` with a copy from node `from`. */
 MUST_CHECK enum err volume_order_rebuild(struct node_id self, struct shard_id shard, struct node_id from,
                                          struct buf *out);
 
@@ -84,43 +107,51 @@ MUST_CHECK enum err volume_order_rebuild(struct node_id self, struct shard_id sh
 
 struct body_part;
 
-/* One replica's. A volume has one scrub at a time. The caller sets the first five fields, and zeroes the others. */
+/* The state of a scrub, which reads and verifies all rows of one replica. A volume runs one scrub at a time. The
+ * caller sets the first five members, and zeroes the others. */
 struct volume_scrub {
     struct shard_id shard;
-    /* Gets each row of the state. It reports the bodies that the row names and that are not all there
-     * (repl_body_report). ERR_CORRUPT does not end the scrub. May be NULL. */
+    /* Called for each row of the state. It must report any missing or incomplete body that the row refers to
+     * (repl_body_report). Returning ERR_CORRUPT does not end the scrub. May be NULL. */
     enum err (*state_row)(void *ctx, struct kv_txn *t, const uint8_t prefix[5], struct slice key, struct slice row);
-    /* Returns whether state_row will look at a body for this row, which is not checked yet. May be NULL. */
+    /* Returns true if `state_row` will read a body for this row, and then sets *out to that body so that it can be
+     * prefetched. The row's checksum has not been verified yet. May be NULL. */
     bool (*state_body)(struct slice key, struct slice row, struct body_part *out);
     void *ctx;
-    uint64_t stall_ms_max; /* that it may go without progress; 0: any time */
+    uint64_t stall_ms_max; /* Longest time that the scrub may go without progress. 0 means unlimited. */
 
-    uint64_t bytes;   /* read so far */
-    uint64_t damaged; /* rows and bodies that it has found */
-    bool differs;     /* the state's rows are not those that were written: the replicas now compare what they have */
-    bool walked;      /* all rows are read, and the sum may still lack some */
+    uint64_t bytes;   /* Number of bytes read so far. */
+    uint64_t damaged; /* Number of damaged rows and bodies that the scrub has found. */
+    /* True if the state's rows do not match its digest, so a write was lost. The replicas then compare their states. */
+    bool differs;
+    bool walked; /* True once all rows have been read. The volume's thread may still be summing their digest. */
     bool done;
-    enum err obstacle; /* what the last read has ended with; once it has walked, the last step of the sum */
+    /* Result of the last read. Once `walked` is true, the result of the last step of summing the digest. */
+    enum err obstacle;
 
-    /* Its own. */
+    /* The remaining members are private to the scrub. */
     uint64_t id;
     uint64_t stepped_ms;
     uint64_t stalled_ms;
-    uint64_t loaded_bytes; /* The rows are in memory until `bytes` reaches this. */
+    uint64_t loaded_bytes; /* Rows have been prefetched up to the point where `bytes` reaches this value. */
     uint32_t replica;
     uint16_t at_n;
     uint8_t at[KV_KEY_BYTES_MAX];
 };
 
-/* Before the first step: continues an earlier scrub, which had read `bytes` up to the key `at`. The key begins with the
- * replica's number, so a replica that was replaced meanwhile is read from its beginning. */
+/* Makes `s` continue an earlier scrub, which had read `bytes` bytes up to the key `at`. Call it before the first
+ * step. The key begins with the replica number, so a replica that was replaced in the meantime is read from its
+ * beginning. */
 void volume_scrub_resume(struct volume_scrub *s, struct slice at, uint64_t bytes);
-/* Returns the key for volume_scrub_resume. It is empty once the scrub has reached the state's rows: their sum is kept
- * only in memory, so a later scrub has to read all of them again. */
+/* Returns the key to save for volume_scrub_resume. The key is empty once the scrub has reached the state's rows,
+ * because their digest is summed only in memory, and a later scrub must read all of them again. */
 struct slice volume_scrub_position(const struct volume_scrub *s);
-/* Reads and checks about bytes_max of the replica, in one short read transaction. The volume's thread then adds up the
- * same rows of the state, which are in memory by then; the scrub is done when it has. A replica that is replaced
- * meanwhile is begun anew. ERR_LOCKED: it waits for the volume's thread; call again a little later. ERR_NOTFOUND: no
- * such replica runs here. ERR_CORRUPT: the store's structure lets it go no further. ERR_TIMEOUT: it has made no
- * progress for stall_ms_max, whatever the reason. Errors of kv_begin. */
+/* Reads and verifies about `bytes_max` more bytes of the replica, in one short read transaction. The volume's thread
+ * then sums the digest of the same state rows, which are in memory by then, and s->done is set when it has finished.
+ * If the replica is replaced, the scrub starts over.
+ *
+ * Returns ERR_LOCKED if the scrub is waiting for the volume's thread; call again a little later. Returns
+ * ERR_NOTFOUND if no replica of the shard is running here, and ERR_CORRUPT if damage to the store's structure blocks
+ * the scrub. Returns ERR_TIMEOUT if there was no progress for s->stall_ms_max, for any reason. Errors of kv_begin
+ * are passed on. */
 MUST_CHECK enum err volume_scrub_step(struct volume *v, struct volume_scrub *s, size_t bytes_max);

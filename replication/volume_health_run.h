@@ -1,45 +1,56 @@
-/* What the files of a volume that deal with damage share (volume_run.h has their order). */
+/* Declares the state and functions that are shared by the files of a volume that find and repair damage.
+ * volume_run.h lists those files in their calling order, and volume_health.h is their public interface.
+ *
+ * Guarantees: Repairs and rebuilds commit transactions of their own, between the transactions of the turns.
+ *
+ * Threads: All functions run on the volume's thread. The scrub's thread shares struct volume_scrub_shared, under its
+ * mutex. Other threads use only `store` and the members that are marked as atomic.
+ *
+ * Failures: No function returns an error. Steps that fail and requests that go unanswered are retried by later
+ * turns. ERR_IO from the simulated store sets volume.dead. */
 #pragma once
 
 #include "replication/group/group_run.h"
 #include "replication/volume_health.h"
 #include "replication/volume_peers.h"
 
-/* Between the scrub's thread and the volume's. */
+/* The state that the scrub's thread and the volume's thread share, protected by `lock`. */
 struct volume_scrub_shared {
     pthread_mutex_t lock;
-    bool has_work; /* atomic */
+    bool has_work; /* Atomic. True if the volume's thread has rows to add to the scrub's sum. */
     uint64_t id;
     struct shard_id shard;
     uint32_t replica;
-    struct key_rest read; /* the rows up to this key have been read */
-    bool walked;          /* all have */
+    struct key_rest read; /* The scrub has read the rows up to this key. */
+    bool walked;          /* True once the scrub has read all rows. */
     bool done;
     bool differs;
-    bool has_summed;   /* the sum or a count has gone on since the scrub's thread last asked */
-    enum err obstacle; /* the last step's result. ERR_UNAVAILABLE: the replica does not run, or is being counted */
-    /* The volume's own. */
-    uint64_t summing; /* the id that group_health.scrub_at belongs to */
+    bool has_summed; /* True if summing or counting has made progress since the scrub's thread last checked. */
+    /* Result of the last summing step. ERR_UNAVAILABLE means that the replica is not running, or that its rows are
+     * being counted. */
+    enum err obstacle;
+    /* Only the volume's thread uses the remaining members. */
+    uint64_t summing; /* Id of the scrub to which group_health.scrub_at belongs. */
     struct shard_id summing_shard;
-    bool has_gaps; /* damaged rows were passed over */
+    bool has_gaps; /* True if the sum has skipped damaged rows, and so cannot be compared with the digest. */
     uint64_t due_ms;
 };
 
 struct volume_health_state {
-    struct kv_checked *store; /* NULL: the store is another kind */
-    bool enabled;             /* atomic: volume_checksums_enable */
-    struct list rebuilding;   /* groups */
-    uint64_t repair_at_ms;    /* when the damage list is looked at next */
+    struct kv_checked *store; /* The volume's checked store, or NULL if the store has no checksums. */
+    bool enabled;             /* Atomic. True once volume_checksums_enable has been called. */
+    struct list rebuilding;   /* The groups that need a rebuild or are being rebuilt. */
+    uint64_t repair_at_ms;    /* Time at which the damage list is next examined. */
     uint64_t convert_at_ms;
     bool votes_saved;
-    uint64_t broken_at_ms; /* no call of volume_config.broken before */
-    /* Atomic. */
+    uint64_t broken_at_ms; /* Earliest time at which volume_config.broken may be called again. */
+    /* The next six members are accessed atomically. */
     uint64_t found;
     uint64_t repaired;
     uint64_t rebuilt;
-    uint64_t repaired_ms;      /* the last time */
-    uint64_t rollbacks;        /* calls of volume_abstain, */
-    uint64_t rollbacks_healed; /* and after how many all replicas have caught up */
+    uint64_t repaired_ms;      /* Time at which an entry was last repaired or dismissed from the damage list. */
+    uint64_t rollbacks;        /* Number of calls of volume_abstain. */
+    uint64_t rollbacks_healed; /* The value that `rollbacks` had when all replicas last finished catching up. */
     struct volume_scrub_shared scrub;
 };
 
@@ -50,57 +61,68 @@ static inline bool volume_health_is_enabled(const struct volume_health_state *h)
 
 /* --- volume_peers.c --- */
 
-/* Sets from and term. A message that finds no memory is dropped. */
+/* Sends `m` to node `to`, after filling in its sender and term. The message is dropped if there is not enough
+ * memory. */
 void volume_health_send(struct volume *v, const struct group *g, struct node_id to, struct health_message m);
-/* The group's other servers, as far as they are known. */
+/* Copies the ids of the group's other known servers to `out`, and returns their number. */
 size_t volume_other_servers(const struct group *g, struct node_id out[RAFT_SERVERS_MAX]);
-/* If the copy that has just ended was refused (copy_in_is_refused), tells its source. */
+/* Returns true if the replica copy that has just ended was refused (copy_in_is_refused), and then tells its source
+ * that it has lost a write. */
 bool volume_copy_is_refused(struct volume *v, const struct group *g);
 
 /* --- volume_rebuild.c --- */
 
-/* The replica stops at once, and is copied from that node. */
+/* Stops the replica at once, and schedules its replacement by a copy from node `source`. */
 void volume_rebuild_from(struct volume *v, struct group *g, struct node_id source, uint64_t now_ms);
-/* A message of any other type for a stopped replica. */
+/* Handles any message for a stopped replica: remembers the sender as a peer, notes a leader, and accepts the batches
+ * of a rebuild's copy. */
 void volume_rebuild_received(struct volume *v, struct group *g, const struct repl_message *m,
                              struct repl_received *received, uint64_t now_ms);
-/* A HEALTH_ROWS that answers its question for a source. */
+/* Handles a HEALTH_ROWS message that answers a rebuild's request for a source. If the sender is suitable, stops a
+ * running replica, or begins the copy for a stopped replica. */
 void volume_rebuild_answered(struct volume *v, struct group *g, const struct health_message *m, uint64_t now_ms);
 void volume_rebuild_turn(struct volume *v, uint64_t now_ms);
 
 /* --- volume_digest.c --- */
 
-/* True: the answer to this applied proposal is given later. */
+/* Withholds the answer to the applied proposal `p` until a majority has confirmed the same state, if `p` needs that.
+ * Returns true if it has taken over the proposal, and false if the caller must answer it. */
 bool volume_digest_hold(struct volume *v, struct group *g, struct proposal *p, const struct group_slot *slot,
                         uint64_t now_ms);
-/* The state's rows are not those that were written. rows_digest: theirs, as far as it is known. */
+/* Handles the finding that the state's rows are not those that were written. The replica gives up its leadership,
+ * and adopts a unique digest so that the next comparison has it rebuilt. A sole server only adopts `rows_digest`,
+ * the digest of the actual rows as far as it is known. */
 void volume_digest_lost_write(struct volume *v, struct group *g, uint32_t rows_digest, uint64_t now_ms);
-/* After a transaction of a group of several servers. has_held: it has added held answers. */
+/* Answers pending digest requests after a transaction of a group of several servers. If `has_held` is true, the
+ * transaction's answers were withheld, and the voters are asked to confirm them. */
 void volume_digest_committed(struct volume *v, struct group *g, bool has_held);
 void volume_digest_tick(struct volume *v, struct group *g, uint64_t now_ms);
-/* HEALTH_DIGEST_ASK, HEALTH_DIGEST, HEALTH_MAJORITY or HEALTH_LOST_WRITE, for a running group. */
+/* Handles a HEALTH_DIGEST_ASK, HEALTH_DIGEST, HEALTH_MAJORITY or HEALTH_LOST_WRITE message for a running group. */
 void volume_digest_received(struct volume *v, struct group *g, const struct health_message *m, uint64_t now_ms);
 
 /* --- volume_supply.c, volume_repair.c --- */
 
-/* Answers a HEALTH_ROWS_ASK. */
+/* Answers the HEALTH_ROWS_ASK message `ask` with the requested intact rows and this replica's status. */
 void volume_supply(struct volume *v, struct group *g, const struct health_message *ask);
-/* A HEALTH_ROWS or HEALTH_OFFER. */
+/* Uses the rows in a HEALTH_ROWS or HEALTH_OFFER message to repair the group's damaged rows and bodies. */
 void volume_repair_received(struct volume *v, struct group *g, const struct health_message *m, uint64_t now_ms);
 void volume_repair_turn(struct volume *v, uint64_t now_ms);
 
 /* --- volume_abstain.c --- */
 
-/* For a running group. */
+/* Returns true if the running group `g` must drop the Raft message `m` because the store was rolled back
+ * (volume_abstain). Also tracks whether the group has caught up. */
 bool volume_abstain_drops(struct volume *v, struct group *g, const struct repl_message *m, uint64_t now_ms);
 void volume_abstain_turn(struct volume *v, uint64_t now_ms);
 
 /* --- volume_scrub.c, volume_health.c --- */
 
 void volume_scrub_turn(struct volume *v, uint64_t now_ms);
-/* False: the message is raft's or a copy's, for a replica that runs. */
+/* Handles message `m` if it is about damage, or if its replica is stopped or must ignore it after a rollback.
+ * Returns false if the caller must process `m` as an ordinary Raft or copy message. */
 bool volume_health_received(struct volume *v, struct group *g, const struct repl_message *m,
                             struct repl_received *received, uint64_t now_ms);
-/* Between transactions. */
+/* Runs the steps that are due for repairs, rebuilds, rollbacks, the scrub and adding checksums. Call it between
+ * transactions. */
 void volume_health_turn(struct volume *v, uint64_t now_ms);
 uint64_t volume_health_wait_ms(const struct volume *v, uint64_t now_ms);

@@ -1,11 +1,17 @@
-/* What a node's links tell its volume about a peer. An event is a struct repl_received of one byte, which no bundle of
- * messages can be. So it keeps its place among the peer's messages. Events make elections begin sooner
- * (raft/raft_failover.c); one that is lost or wrong costs time, and never safety. */
+/* Defines the events by which a node's transport tells the volume about the connection from a peer. They let
+ * elections begin sooner when a leader dies (raft/raft_failover.c).
+ *
+ * Guarantees: An event is a struct repl_received of one byte, which no bundle of messages can be. It therefore keeps
+ * its order among the peer's messages.
+ *
+ * Threads: Events are passed to volume_turn like messages, and are handled on the volume's thread.
+ *
+ * Failures: A lost or wrong event can cost time, but never affects safety. */
 #pragma once
 
 #define REPL_LINK_EVENT_BYTES 1
 
 enum repl_link_event {
-    REPL_LINK_CLOSED = 1, /* the connection that brought its messages has ended */
-    REPL_LINK_RESUMED,    /* the same process has connected again */
+    REPL_LINK_CLOSED = 1, /* The connection that delivered the peer's messages has closed. */
+    REPL_LINK_RESUMED,    /* The same process of the peer has connected again. */
 };

@@ -1,37 +1,56 @@
-/* What the replicas of a group tell each other about damage, and an operator's orders to one of them: the rest of a
- * REPL_MESSAGE_HEALTH. Bytes, little-endian: kind(1) flags(1) id(8) first(8) index(8) last index(8) node(8) change(4)
- * digest(4) rows. */
+/* Encodes and decodes the payload of a REPL_MESSAGE_HEALTH. These messages carry what the replicas of a group tell
+ * each other about damage, and an operator's commands to a replica. Sizes below are in bytes, and numbers are
+ * little-endian:
+ *
+ *   kind(1) flags(1) id(8) first(8) index(8) last index(8) node(8) change(4) digest(4) rows
+ *
+ * Guarantees: Decoding checks the size and the kind. It does not check `rows`, which points into the received bytes.
+ *
+ * Threads: The functions have no state, so any thread may call them.
+ *
+ * Failures: Decoding returns ERR_CORRUPT for a malformed message, which the caller drops. Encoding returns ERR_LIMIT
+ * or ERR_NOMEM if the buffer cannot grow. */
 #pragma once
 
 #include "replication/raft/message.h"
 
 enum health_kind {
-    HEALTH_DIGEST_ASK = 1, /* first, index: the sender has applied up to index */
-    HEALTH_DIGEST,         /* first, index; change of the entries between them, digest at index */
-    HEALTH_MAJORITY,       /* index, digest: a majority has this one, `node` among them */
-    HEALTH_ROWS_ASK,       /* id, applied index; rows: one key. Id 0 wants only the flags, and `first` comes back */
-    HEALTH_ROWS,           /* id; the sender's applied index, its digest and last index; rows as in a copy */
-    HEALTH_ACKNOWLEDGED,   /* index: the receiver has acknowledged it in this term, and now says that it lacks it */
-    HEALTH_LOST_WRITE,     /* node: its rows are not those of its digest. It is the sender or the receiver */
-    HEALTH_OFFER,          /* rows */
-    HEALTH_REBUILD,        /* node */
+    /* Asks for the state's digest after the entries in (first, index]. The sender has applied up to `index`. */
+    HEALTH_DIGEST_ASK = 1,
+    HEALTH_DIGEST, /* first, index; change of the entries between them, digest at index */
+    /* Announces that a majority of the voters has `digest` at `index`. `node` is a server with that digest. */
+    HEALTH_MAJORITY,
+    /* Asks for the row or body whose key is in `rows`, for the repair `id`. `index` is the sender's applied index.
+     * An `id` of 0 asks only for the receiver's status, and the answer repeats `first`. */
+    HEALTH_ROWS_ASK,
+    /* Answers HEALTH_ROWS_ASK with the same `id`. It has the sender's applied `index`, `digest` and `last_index`,
+     * and `rows` encoded as in a replica copy. */
+    HEALTH_ROWS,
+    /* Tells a follower that it has acknowledged entry `index` in this term, although it now says that it lacks that
+     * entry. */
+    HEALTH_ACKNOWLEDGED,
+    /* Reports that the rows of `node` do not match its digest. `node` is the sender or the receiver. */
+    HEALTH_LOST_WRITE,
+    HEALTH_OFFER,   /* An operator's command that offers `rows` from a backup for repairs. */
+    HEALTH_REBUILD, /* An operator's command to replace the replica with a copy from `node`. */
 };
 
 enum health_flag {
     HEALTH_HAS_CHANGE = 1,
     HEALTH_HAS_DIGEST = 2,
-    HEALTH_COMPARED = 4, /* group_health.compared */
-    HEALTH_SOUND = 8,    /* it can be the source of a copy */
+    HEALTH_COMPARED = 4, /* A comparison has shown that a majority has the sender's digest. */
+    HEALTH_SOUND = 8,    /* The sender's replica is undamaged, and can be the source of a copy. */
     HEALTH_LEADS = 16,
-    HEALTH_LAST = 32,        /* these rows end all that the sender has to give */
-    HEALTH_NEEDS_PROOF = 64, /* See volume_order_offer. */
+    HEALTH_LAST = 32, /* This is the last message of the answer; the sender has no more rows for it. */
+    /* An offered body is accepted only if each stored chunk confirms it (volume_order_offer). */
+    HEALTH_NEEDS_PROOF = 64,
 };
 
 struct health_message {
     enum health_kind kind;
     unsigned flags;
     struct node_id from;
-    uint64_t term; /* the sender's */
+    uint64_t term; /* The sender's current Raft term. */
     uint64_t id;
     uint64_t first;
     uint64_t index;
@@ -49,5 +68,5 @@ static inline bool health_has(const struct health_message *m, enum health_flag f
 
 MUST_CHECK enum err health_message_put(const struct health_message *m, struct shard_id shard, struct node_id to,
                                        struct buf *out);
-/* ERR_CORRUPT. */
+/* Decodes the payload of the HEALTH message `outer`. Returns ERR_CORRUPT if it is too short or has an unknown kind. */
 MUST_CHECK enum err health_message_get(const struct repl_message *outer, struct health_message *out);

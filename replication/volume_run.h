@@ -1,30 +1,41 @@
-/* Inside a volume (internal to replication/). The files call each other in one direction, from the last to the first of
- * this list:
+/* Declares struct volume and the functions that the volume's files share. The header is internal to replication/,
+ * and volume.h is the public interface. A "turn" is one iteration of the volume's thread. Each file calls only files
+ * that are above it in this list:
  *
- *   volume_unsound.c  a replica is marked as unsound
- *   volume.c          open; the table of groups, the lists that a turn serves, look-ups for readers
- *   volume_floor.c    the free space that other nodes cannot fill
- *   volume_defer.c    entries for voters that no commit waits for, in batches
- *   volume_send.c     messages that raft wants sent: now, or after the commit
- *   volume_catch_up.c entries for followers that are behind, as fast as they take them
- *   volume_fail.c     a group that fails starts again from the disk, or stops
- *   volume_peers.c    messages about damage, as bytes
- *   volume_step.c     raft goes on, for groups of several servers
- *   volume_rebuild.c  a damaged replica is copied anew
- *   volume_digest.c   replicas compare their states; answers wait for that
- *   volume_supply.c   rows for a peer that repairs its own
- *   volume_repair.c   damaged rows and bodies are repaired by themselves
- *   volume_scrub.c    the scrub
- *   volume_abstain.c  no votes from a volume that is an older copy of itself
- *   volume_health.c   their part of a turn; checksums for an older store; what others may ask
- *   volume_start.c    from loaded to running
- *   volume_garbage.c  the rows of old replicas are deleted
- *   volume_commit.c   the turn's transaction, and what follows it
- *   volume_leave.c    a replica is thrown away
- *   volume_space.c    the watermark, and what gives way before it
- *   volume_turn.c     the turn: what arrives, timers
- *   volume_control.c  calls between turns
- *   volume_skip.c     a log goes on from a far higher index, for a restore */
+ *   volume_unsound.c  marks a replica as damaged
+ *   volume.c          opening, the table of groups, the lists that a turn serves, look-ups for readers
+ *   volume_floor.c    protects the free space that other nodes must not fill
+ *   volume_defer.c    batches the entries for voters that no commit waits for
+ *   volume_send.c     sends Raft's messages, at once or after the commit
+ *   volume_catch_up.c sends entries to followers that are behind, as fast as they accept them
+ *   volume_fail.c     restarts a failed group from the disk, or stops it
+ *   volume_peers.c    encodes the messages about damage
+ *   volume_step.c     drives Raft for groups of several servers
+ *   volume_rebuild.c  replaces a damaged replica with a copy
+ *   volume_digest.c   compares the replicas' states, and withholds answers until they agree
+ *   volume_supply.c   sends rows to a peer that is repairing its own
+ *   volume_repair.c   repairs damaged rows and bodies in place
+ *   volume_scrub.c    reads and verifies a whole replica
+ *   volume_abstain.c  keeps a rolled-back volume out of elections
+ *   volume_health.c   runs the repairs in each turn, adds checksums to an older store, reports health
+ *   volume_start.c    starts loaded groups
+ *   volume_garbage.c  deletes the rows of old replicas
+ *   volume_commit.c   runs the turn's transaction, and what follows it
+ *   volume_leave.c    deletes a replica that is no longer needed
+ *   volume_space.c    checks free space, and shrinks the logs when it is short
+ *   volume_turn.c     runs the turn: input and timers
+ *   volume_control.c  handles the calls between turns
+ *   volume_skip.c     moves a log to a far higher index, for a restore
+ *
+ * Guarantees: Proposers are answered, and messages that depend on a transaction are sent, only after that
+ * transaction has committed. A group is not freed or moved before volume_close.
+ *
+ * Threads: The volume's thread owns struct volume. Other threads may call volume_group, and use the members that are
+ * marked as atomic.
+ *
+ * Failures: A message that cannot be built is dropped, and Raft repeats it. A group whose Raft server fails restarts
+ * from the disk (volume_reload), and a group with unrepairable rows stops (volume_quarantine). The other groups keep
+ * running. */
 #pragma once
 
 #include "replication/copy/copy.h"
@@ -33,88 +44,106 @@
 #include "replication/volume.h"
 #include "replication/volume_health_run.h"
 
-#define VOLUME_TURN_BYTES_MAX ((size_t)8 << 20) /* larger dirty lists spill in LMDB */
+/* Maximum estimated size of a turn's transaction. Beyond it, LMDB would spill dirty pages. */
+#define VOLUME_TURN_BYTES_MAX ((size_t)8 << 20)
 #define VOLUME_TURN_ENTRIES_MAX 4096
-#define VOLUME_GRID_MS 100   /* timers of all groups fire together, so that their messages travel together */
-#define VOLUME_RETRY_MS 1000 /* after ERR_FULL or ERR_NOMEM in what nobody waits for */
+/* The timers of all groups fire together at this interval, so that their messages are sent together. */
+#define VOLUME_GRID_MS 100
+/* Delay before background work is retried, for example after ERR_FULL or ERR_NOMEM. */
+#define VOLUME_RETRY_MS 1000
 #define VOLUME_MISSING_MAX 256
 #define VOLUME_TABLE_PAGES 1024
 #define VOLUME_TABLE_PAGE_GROUPS 256
-#define VOLUME_DEFER_MS 20 /* between two batches for a follower */
+#define VOLUME_DEFER_MS 20 /* Interval between two batches of entries for a voter that no commit waits for. */
 #define VOLUME_FOLLOWERS_MAX 1024
 
-/* A node that follows this one in any group. */
+/* The leader's state for a node that follows it in any group. It decides whether entries for that node are sent in
+ * batches (volume_defer.c). */
 struct volume_follower {
     struct node_id node;
-    uint64_t rank;        /* the higher, the more recently it has acknowledged an entry before its commit */
-    struct buf batch;     /* for each message: bytes(4) message */
-    uint64_t due_ms;      /* monotonic: when the next batch may leave */
-    struct list deferred; /* in volume.deferred, unless the batch is empty */
+    /* A higher rank means that the node more recently acknowledged an entry before it was committed. */
+    uint64_t rank;
+    struct buf batch;     /* Messages held back for this node, each preceded by its 4-byte length. */
+    uint64_t due_ms;      /* Monotonic time at which the next batch may be sent. */
+    struct list deferred; /* Link in volume.deferred, while `batch` is not empty. */
 };
 
 struct volume {
     struct volume_config cfg;
     struct group_limits limits;
     uint32_t next_replica;
-    bool row_dirty; /* next_replica is not on disk yet */
-    bool garbage;   /* there may be replicas to delete */
-    bool dead;      /* the store is gone (a simulated crash): nothing is answered any more */
+    bool row_dirty; /* True if `next_replica` has not been written to disk yet. */
+    bool garbage;   /* True if there may be replicas whose rows must be deleted. */
+    bool dead;      /* True after a simulated crash of the store. No request is answered any more. */
     struct copy_scheduler copies;
     struct volume_health_state health;
     struct repl_prefetcher prefetcher;
     struct prefetch_gate garbage_gate;
-    uint32_t garbage_replica; /* of that gate's last job, */
-    size_t garbage_bytes;     /* which has loaded so many bytes */
-    uint64_t garbage_at_ms;   /* monotonic: the rate allows no deletion before this time */
+    uint32_t garbage_replica; /* The replica for which the last dry run at `garbage_gate` was started. */
+    size_t garbage_bytes;     /* Number of bytes that the last dry run at `garbage_gate` prefetches. */
+    /* Monotonic time before which the rate limit allows no further deletion of old replicas. */
+    uint64_t garbage_at_ms;
     struct prefetch_gate count_gate;
-    uint32_t count_replica; /* of that gate's last job */
+    uint32_t count_replica; /* The replica for which the last dry run at `count_gate` was started. */
 
-    struct group **groups; /* all, owned */
+    struct group **groups; /* All open groups. The volume owns them. */
     size_t n_groups;
     size_t groups_capacity;
-    struct group **table[VOLUME_TABLE_PAGES]; /* by shard; pages and slots are atomic */
+    /* Two-level table of the groups by shard number. The pointers on both levels are accessed atomically. */
+    struct group **table[VOLUME_TABLE_PAGES];
     struct volume_found *found;
     size_t n_found;
     size_t found_capacity;
-    struct shard_id missing[VOLUME_MISSING_MAX]; /* volume_take_missing */
+    /* Shards that received a message while their replica was not open (volume_take_missing). */
+    struct shard_id missing[VOLUME_MISSING_MAX];
     size_t n_missing;
 
-    struct list submit;   /* groups of several servers that got proposals */
-    struct list active;   /* groups with proposals, next to be served first */
-    struct list batch;    /* groups of the open transaction */
-    struct list cleanup;  /* groups with rows to trim or purge */
-    struct list starting; /* groups that do not run yet */
-    struct list counting; /* groups whose rows have to be counted */
-    struct list windows;  /* of the nodes that have followers behind (volume_catch_up.c) */
-    struct list deferred; /* followers with a batch */
+    struct list submit;   /* Groups of several servers that have new proposals for Raft. */
+    struct list active;   /* Groups with work for a transaction, in the order in which they are served. */
+    struct list batch;    /* Groups that are part of the open transaction. */
+    struct list cleanup;  /* Groups with a log to trim or dead bodies to purge. */
+    struct list starting; /* Groups that are loaded but not running yet. */
+    struct list counting; /* Groups whose rows must be counted to determine their size. */
+    /* Send windows of the nodes that are catching up from this node's logs (volume_catch_up.c). */
+    struct list windows;
+    struct list deferred; /* The entries of `followers` that have a batch waiting. */
 
-    struct volume_follower followers[VOLUME_FOLLOWERS_MAX]; /* by the id's low bits; one node may evict another */
+    /* Indexed by the low bits of the node id. On a collision, one node evicts the other. */
+    struct volume_follower followers[VOLUME_FOLLOWERS_MAX];
     uint64_t last_rank;
 
-    size_t entries_max; /* of the next transaction: halved by ERR_FULL until the proposal that does not fit is alone */
-    struct group_slot *slots; /* results of the transaction's proposals */
+    /* Limit on the entries in the next transaction. After ERR_FULL it is halved, until the proposal that does not
+     * fit is alone. */
+    size_t entries_max;
+    struct group_slot *slots; /* Results of the proposals in the open transaction. */
     size_t n_slots;
-    struct group_slot spare; /* of entries that nobody here waits for */
+    struct group_slot spare; /* Receives the results of entries whose proposer is not waiting on this node. */
     struct buf scratch;
-    struct buf message;       /* that is being built */
-    uint64_t message_term;    /* of the message's last entry */
-    struct buf body;          /* of an entry read from the disk */
-    struct kv_txn *reader;    /* open while groups are stepped before the transaction; NULL = none was needed */
-    uint64_t grid_ms;         /* monotonic: when timers are looked at next */
-    uint64_t impostor_log_ms; /* monotonic: no log line about messages in another's name before */
-    uint64_t pause_until_ms;  /* monotonic: no cleanup and no start before */
-    uint64_t purge_at_ms;     /* wall clock: earliest walk over dead bodies of any group, UINT64_MAX = none */
-    bool above_watermark;     /* written by the turn, read by volume_stats */
-    uint64_t count_at_ms;     /* monotonic: next step of counting rows */
-    bool count_fails;         /* its last step did */
-    uint64_t space_at_ms;     /* monotonic: next look at the room */
-    uint64_t pinned_until_ms; /* monotonic, atomic: volume_logs_pin */
+    struct buf message;    /* The outgoing message that is being built. */
+    uint64_t message_term; /* Term of the last entry that was added to `message`. */
+    struct buf body;       /* Buffer for the body of an entry that was read from the disk. */
+    /* Read transaction that is shared outside the write transaction (volume_reader), or NULL if none is open. */
+    struct kv_txn *reader;
+    uint64_t grid_ms; /* Monotonic time at which the groups' timers are next checked. */
+    /* Monotonic time before which another message with a false sender is not logged. */
+    uint64_t impostor_log_ms;
+    /* Monotonic time before which cleanup and the starting of groups are suspended, after a failure. */
+    uint64_t pause_until_ms;
+    /* Wall-clock time of the earliest scheduled purge of dead bodies in any group, or UINT64_MAX. */
+    uint64_t purge_at_ms;
+    bool above_watermark;     /* Atomic. True while less than the configured reserve is free. */
+    uint64_t count_at_ms;     /* Monotonic time of the next step of counting rows. */
+    bool count_fails;         /* True if the last step of counting rows failed. */
+    uint64_t space_at_ms;     /* Monotonic time of the next check of free space. */
+    uint64_t pinned_until_ms; /* Atomic. Monotonic time until which the logs are pinned (volume_logs_pin). */
     uint64_t bytes_since_check;
-    uint64_t free_bytes;       /* at the last look, less what peers have sent and the store did not have then */
-    struct volume_stats stats; /* written with relaxed atomics */
+    /* Free space at the last check, minus the bytes from peers that were not in the store at that time. */
+    uint64_t free_bytes;
+    /* Counters, written with relaxed atomic stores so that any thread can read them. */
+    struct volume_stats stats;
 };
 
-/* A step of raft for one group. */
+/* The context of one Raft step for one group. */
 struct volume_step {
     struct volume *v;
     struct group *g;
@@ -123,23 +152,26 @@ struct volume_step {
 
 /* --- volume.c --- */
 
+/* Returns the open group of `shard`, or NULL if there is none. Any thread may call it. */
 struct group *volume_group(struct volume *v, struct shard_id shard);
-/* Puts a running group with something for a transaction among those that a turn serves. */
+/* Adds `g` to the groups that the next transaction serves, if it is running and has work to do. */
 void volume_activate(struct volume *v, struct group *g);
-/* Puts it among those whose log or dead bodies are to be cut, if they are. */
+/* Adds `g` to the volume's cleanup list, if it has a log to trim, dead bodies to purge or statistics to write. */
 void volume_cleanup(struct volume *v, struct group *g);
-/* No copy is to go on from the rows of the group's unfinished one: they are deleted. */
+/* Gives up resuming the group's unfinished replica copy, so that the copy's rows are deleted. */
 void volume_drop_partial(struct volume *v, struct group *g);
-/* t as the group's part of a transaction has to use it: its writes are counted, and tracked for its copies. */
+/* Returns the wrapper of `t` that the group must use for its writes. The wrapper updates the group's usage and
+ * digest, and tells its outgoing copies about changed keys. */
 struct kv_txn *volume_watch(struct group *g, struct kv_tracker *tracker, struct kv_txn *t);
-/* Of a volume on a checked store. */
+/* Returns the volume's damage list. The volume must be on a checked store. */
 static inline struct damage_list *volume_damage(struct volume *v)
 {
     return &v->health.store->damage;
 }
-/* The group's replica is to be copied anew as soon as a peer has a sound one. Nothing on another kind of store. */
+/* Schedules the group's replica to be replaced by a copy as soon as a peer has an undamaged replica. Does nothing
+ * unless the volume is on a checked store. */
 void volume_want_rebuild(struct volume *v, struct group *g, uint64_t now_ms);
-/* Tells other threads what has become of group.state and group.health. */
+/* Publishes the replica's health to other threads. Call it after g->state or g->health has changed. */
 void volume_publish_health(struct group *g);
 static inline void volume_answer(struct proposal *p, enum err status)
 {
@@ -159,70 +191,85 @@ static inline void volume_count(uint64_t *counter, uint64_t n)
 
 /* --- volume_floor.c --- */
 
-/* Whether leaders are to hear that this node has little room. */
+/* Returns true if this node should warn its leaders that it is short of disk space. */
 bool volume_floor_is_near(const struct volume *v);
-/* Whether the group's proposals with `grows` are refused: for this node's room, or for that of its followers. */
+/* Returns true if the group must refuse proposals with `grows`, because this node or a follower that it needs is
+ * short of disk space. */
 bool volume_refuses_growth(const struct volume *v, const struct group *g, uint64_t now_ms);
-/* False: a peer's message is to be dropped. Otherwise its bytes count as taken, or it has lost its entries. */
+/* Decides whether there is enough disk space for the peer's message `m`. Returns false if the message must be
+ * dropped. Otherwise either its size is deducted from the free space, or its entries are removed so that it serves
+ * only as a heartbeat. */
 MUST_CHECK bool volume_floor_admits(struct volume *v, const struct group *g, struct repl_message *m, uint64_t now_ms);
 
 /* --- volume_defer.c --- */
 
-/* Before raft gets a follower's APPEND_RESULT. */
+/* Raises the follower's rank if its APPEND_RESULT `m` acknowledges an uncommitted entry. Call it before Raft gets
+ * the message. */
 void volume_defer_acknowledged(struct volume *v, const struct group *g, const struct repl_message *m);
-/* For an APPEND with new entries. False: it is to be sent now. */
+/* Adds `message`, an APPEND with new entries, to the batch for node `to`, if commits do not wait for that node.
+ * Returns false if the caller must send the message now. */
 MUST_CHECK bool volume_defer(const struct volume_step *s, struct node_id to, struct slice message);
-/* Before a message that must not overtake the node's batch. */
+/* Sends the batch that is held back for node `to`. Call it before sending a message that must not overtake that
+ * batch. */
 void volume_defer_flush(struct volume *v, struct node_id to);
-/* Sends the batches that are due. */
+/* Sends the held-back batches of entries that are due. */
 void volume_defer_serve(struct volume *v, uint64_t now_ms);
 uint64_t volume_defer_wait_ms(const struct volume *v, uint64_t now_ms);
 
 /* --- volume_send.c --- */
 
-/* The read transaction of this turn, begun if there is none. */
+/* Sets *out to the volume's shared read transaction, which is begun if necessary and stays open until
+ * volume_end_reader. */
 MUST_CHECK enum err volume_reader(struct volume *v, struct kv_txn **out);
 void volume_end_reader(struct volume *v);
-/* Sends what raft wants sent, or keeps it until the commit. Raft repeats what could not be sent. */
+/* Sends Raft's message `wanted`, or holds it until the next commit if it depends on that commit. A message that
+ * cannot be built is dropped, and Raft repeats it. */
 void volume_send_wanted(const struct volume_step *s, const struct repl_message *wanted);
-/* Sends the entries of an APPEND until about bytes_max are sent; *io then names those that are left. Returns the bytes,
- * 0 when its first entry cannot be read. */
+/* Sends the entries that the APPEND *io names, until about `bytes_max` bytes are sent, and updates *io to name the
+ * remaining entries. Returns the number of bytes sent, which is 0 if the first entry cannot be read. */
 size_t volume_send_entries(const struct volume_step *s, struct repl_message *io, size_t bytes_max);
-/* Sends what was kept. */
+/* Sends the group's messages that were held until the commit. */
 void volume_send_late(struct volume *v, struct group *g);
-/* An entry of the group's log, from memory or from the disk; its bytes last until the next call. */
+/* Reads entry `index` of the group's log, with its body, from memory or from the disk. The bytes are valid until the
+ * next call. */
 MUST_CHECK enum err volume_entry_at(const struct volume_step *s, uint64_t index, struct repl_entry *out);
 
 /* --- volume_catch_up.c --- */
 
-/* As volume_send_wanted, but entries for a follower that is behind wait for their turn. */
+/* Sends Raft's message `wanted` like volume_send_wanted. If the message has entries for a follower that is behind,
+ * queues those entries for volume_catch_up_serve, and sends only a heartbeat. */
 void volume_catch_up_send(const struct volume_step *s, const struct repl_message *wanted);
-/* After raft has got a follower's answer. */
+/* Schedules the next burst of entries for the follower `from`, if it has confirmed the previous burst. Call it after
+ * Raft has processed that follower's answer. */
 void volume_catch_up_answered(struct group *g, struct node_id from);
-/* Pages of the group's log were read for its followers. */
+/* Resumes the group's lagging followers that were waiting for log pages to be prefetched. */
 void volume_catch_up_prefetched(struct group *g);
-/* Sends what has waited, and has room now. */
+/* Sends the queued bursts of entries to lagging followers, as far as their send windows and the rate limit allow. */
 void volume_catch_up_serve(struct volume *v, uint64_t now_ms);
-/* Until it has something to send; UINT64_MAX: not before a follower answers. */
+/* Returns the milliseconds until volume_catch_up_serve can send something, or UINT64_MAX if it cannot until a
+ * follower answers. */
 uint64_t volume_catch_up_wait_ms(const struct volume *v, uint64_t now_ms);
-/* Forgets the group's followers that raft has sent nothing since before_ms. */
+/* Discards the catch-up state of those followers of `g` to which Raft has sent nothing since `before_ms`. */
 void volume_catch_up_forget(struct group *g, uint64_t before_ms);
 
 /* --- volume_fail.c --- */
 
-/* The group falls back to what is on the disk, and starts from there in the next turn. */
+/* Discards the group's state that is not on disk, fails its proposals with ERR_UNAVAILABLE, and schedules its
+ * restart from the disk. */
 void volume_reload(struct volume *v, struct group *g);
-/* The group has another replica on disk. */
+/* Restarts the group after its replica on disk was replaced, and tells the state machine the new key prefix. */
 void volume_switched(struct volume *v, struct group *g);
-/* Answers everything that waits for the group: what raft has not seen with `status`, the rest with ERR_UNAVAILABLE. */
+/* Fails the group's unapplied proposals: those that Raft has not seen with `status`, and those in Raft's log with
+ * ERR_UNAVAILABLE. */
 void volume_fail_waiting(struct group *g, enum err status);
-/* The group forgets its raft, and is GROUP_FAILED. */
+/* Stops the group: frees its Raft server, fails its proposals with ERR_UNAVAILABLE, and leaves it in GROUP_FAILED. */
 void volume_stop(struct volume *v, struct group *g);
-/* A corrupt row stops its shard, not its neighbours. */
+/* Logs the error `e` from a corrupt row, stops the group, and schedules its rebuild. Other groups keep running. */
 void volume_quarantine(struct volume *v, struct group *g, enum err e);
-/* Answers a proposal whose answer has waited for a majority: with its result for OK. */
+/* Completes the proposal in `h`, whose answer was withheld for a majority's confirmation, and frees `h`. The saved
+ * result is passed only if `status` is OK. */
 void volume_answer_held(struct group *g, struct group_held *h, enum err status);
-/* The transaction is thrown away: every group of the batch is as before. */
+/* Rolls back the in-memory state of every group in the transaction that was just aborted. */
 void volume_abort_batch(struct volume *v);
 
 /* --- volume_step.c --- */
@@ -230,43 +277,51 @@ void volume_abort_batch(struct volume *v);
 void volume_step_started(struct volume *v, struct group *g, const struct raft_driver_update *u, uint64_t now_ms);
 void volume_step_received(struct volume *v, struct group *g, const struct repl_message *message,
                           struct repl_received *received, uint64_t now_ms);
-/* Does nothing before raft's deadline. */
+/* Runs the timers of the group's replica copies, and Raft's timeout if its deadline has passed. */
 void volume_step_timeout(struct volume *v, struct group *g, uint64_t now_ms);
-/* Hands waiting proposals to raft, or answers them. */
+/* Passes the group's waiting proposals to Raft, or fails them with ERR_NOT_LEADER if this node does not lead. */
 void volume_step_submit(struct volume *v, struct group *g, uint64_t now_ms);
-/* After group_committed. */
+/* Tells Raft what the transaction made durable, and sends the messages that waited for it. Call it after
+ * group_committed. */
 void volume_step_committed(struct volume *v, struct group *g, uint64_t now_ms);
 MUST_CHECK enum err volume_step_change(struct volume *v, struct group *g, struct slice configuration, uint64_t now_ms);
 MUST_CHECK enum err volume_step_transfer(struct volume *v, struct group *g, struct node_id to, uint64_t now_ms);
 
 /* --- volume_start.c, volume_garbage.c, volume_commit.c --- */
 
-/* Sets v->dead when the store is. */
+/* Starts the groups that are loaded but not running, after committing their startup transaction if they need one.
+ * Sets v->dead if the store has crashed. */
 void volume_start_groups(struct volume *v, uint64_t now_ms);
 
-/* One turn on its way. */
+/* The state of the turn in progress. */
 struct turn {
     uint64_t now_ms;
     uint64_t wall_ms;
-    size_t entries; /* proposals in the transaction */
+    size_t entries; /* Number of entries that the transaction may apply. */
     size_t bytes;
-    bool cleanup;      /* wanted */
-    bool changed;      /* there is something to commit */
-    bool cleaned;      /* no replica to delete is left */
-    struct group *bad; /* the group whose rows failed, */
-    bool in_cleanup;   /* and where */
-    uint64_t refused;  /* kv_checked.refused before the transaction */
+    bool cleanup;      /* True if the transaction should also trim logs, purge bodies and delete old replicas. */
+    bool changed;      /* True if the transaction has something to commit. */
+    bool cleaned;      /* True if no old replica is left to delete. */
+    struct group *bad; /* The group whose part of the transaction failed, or NULL. */
+    bool in_cleanup;   /* True once the transaction has reached its cleanup phase. */
+    /* The value of kv_checked.refused before the transaction, which shows whether the transaction met damage. */
+    uint64_t refused;
 };
-/* Deletes up to `rows` rows of replicas that nobody uses, as far as the rate of copies allows. */
+/* Deletes up to `rows` rows of replicas that are marked as garbage, within the rate limit that is shared with
+ * replica copies. */
 MUST_CHECK enum err volume_garbage_step(struct volume *v, struct kv_txn *t, struct turn *turn, size_t rows);
-/* The turn's transaction, if there is something for one, and what follows. */
+/* Writes and commits the turn's transaction, if there is work for one. Then notifies Raft and the proposers, or
+ * handles the failure. */
 void volume_turn_commit(struct volume *v, struct turn *turn);
 
 /* --- volume_leave.c, volume_space.c --- */
 
-/* Throws away the replica that a copy under way is to replace. Nothing happens when that cannot be done now. */
+/* Deletes the group's outdated replica, to free space for the incoming copy that will replace it. Does nothing if
+ * that is not possible now. */
 void volume_leave_stale(struct volume *v, struct group *g);
-/* Before a turn takes proposals; does little in most turns. */
+/* Checks free space, the logs' limits and the log pin, and counts rows, as far as these are due. Call it before a
+ * turn accepts proposals. */
 void volume_space_check(struct volume *v, const struct turn *turn);
-/* Until it wants to be called though nothing is written. */
+/* Returns the milliseconds until volume_space_check must run again even if nothing is written, or UINT64_MAX if it
+ * need not. */
 uint64_t volume_space_wait_ms(const struct volume *v, const struct turn *turn);
