@@ -12,8 +12,8 @@
  *
  * Guarantees: A proposal completes with OK only when its entry is durable on a majority and applied here. Raft's
  * messages are sent after the commit that they depend on. Only AppendEntries are sent earlier, unless a new term,
- * vote or configuration is waiting to be written. Before a sole voter starts, a higher term and a barrier entry of
- * that term are durable.
+ * vote or configuration is waiting to be written. Before a sole voter starts, a higher term without a vote, and a
+ * barrier entry of that term, are durable.
  *
  * Threads: One thread calls volume_turn and the functions between turns, and blocks while a commit is flushed. Any
  * thread may call the functions in the section for readers.
@@ -133,8 +133,8 @@ bool volume_take_missing(struct volume *v, struct shard_id *out);
 /* Runs one turn: processes the proposals in `list` and the messages in `received`, runs timers and maintenance, and
  * commits. Both are linked lists, oldest first, and may be NULL. Returns the milliseconds until the next turn is due
  * if nothing new arrives. Work that does not fit into this turn's transaction (8 MiB) is kept for the next turn, and
- * 0 is returned. The new log entries are durable on return, but the store may not have published the commit yet
- * (kv_publish). */
+ * 0 is returned. Log entries that the turn has written are durable on return, but the store may not have published
+ * the commit yet (kv_publish). */
 uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_received *received);
 
 /* --- on the volume's thread, between turns --- */

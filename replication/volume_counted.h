@@ -1,7 +1,7 @@
 /* Tells callers whether the result of volume_replica_bytes is complete. It is too small while a replica's rows are
  * being recounted, for example after a restore.
  *
- * Guarantees: The answer is that of the last commit or counting step, and can change at any time.
+ * Guarantees: The result is updated after each commit of the replica and after each step of a recount.
  *
  * Threads: Any thread may call the function. It takes no lock.
  *

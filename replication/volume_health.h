@@ -1,8 +1,9 @@
 /* Reports and controls how a volume finds and repairs damage (replication/README.md, Damage). This needs a checked
  * store (log/kv_checked.h). On any other store, the functions find no damage.
  *
- * Guarantees: A row is replaced only by data that its checksum or the state's digest shows to be right, and a body
- * only by intact chunks. A rebuilt replica keeps its term, its vote and the entries that it may have acknowledged.
+ * Guarantees: A row from a peer or a backup is accepted only if the damaged row's checksum or the state's digest
+ * proves that it is the same row. A body is repaired only with intact chunks. A rebuilt replica keeps its term, its
+ * vote and the entries that it may have acknowledged.
  *
  * Threads: Any thread may call these functions, and the volume's thread does the repairs. Only one thread at a time
  * may scrub, and volume_scrub_step blocks on the disk.

@@ -17,7 +17,9 @@
 enum health_kind {
     /* Asks for the state's digest after the entries in (first, index]. The sender has applied up to `index`. */
     HEALTH_DIGEST_ASK = 1,
-    HEALTH_DIGEST, /* first, index; change of the entries between them, digest at index */
+    /* Answers HEALTH_DIGEST_ASK. `digest` is the state's digest at `index`, and `change` is how the entries in
+     * (first, index] changed it. */
+    HEALTH_DIGEST,
     /* Announces that a majority of the voters has `digest` at `index`. `node` is a server with that digest. */
     HEALTH_MAJORITY,
     /* Asks for the row or body whose key is in `rows`, for the repair `id`. `index` is the sender's applied index.

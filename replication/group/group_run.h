@@ -1,15 +1,13 @@
-/* Declares struct group, which is this node's replica of one shard: its log, its Raft server and its state machine.
- * The header is internal to replication/. A group knows nothing about the volume that drives it. A "turn" is one
- * iteration of the volume's thread, and its transaction calls these functions in the order shown:
+/* Declares struct group, which is this node's replica of one shard: its log, its Raft server and its state machine. The
+ * header is internal to replication/. A group knows nothing about the volume that drives it. The volume calls these
+ * functions in the order shown, at the start and in each turn (one iteration of its thread):
  *
  * Start:  group_load          reads the rows into memory                               -> GROUP_LOADED
- *         group_start_write   recovers; raises a sole voter's term, with a barrier     -> GROUP_DURABLE once
- *         committed
+ *         group_start_write   recovers; raises a sole voter's term; must be committed  -> GROUP_DURABLE
  *         group_start_raft    starts the Raft server                                   -> GROUP_RUNNING
  *
  * Turn:   group_collect, group_write                one server: writes and applies proposals together
- *         group_peers_collect, group_peers_write    several servers: writes Raft's changes, applies committed
- *         entries
+ *         group_peers_collect, group_peers_write    several servers: writes Raft's changes, and applies entries
  *         group_cleanup                             trims the log and deletes dead bodies
  *         group_committed or group_aborted          reports the transaction's outcome
  *

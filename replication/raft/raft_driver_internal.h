@@ -42,6 +42,7 @@ struct raft_driver {
     uint64_t led_from_ms; /* Time at which this server last became leader. */
     uint64_t own_term;    /* The term whose first log entry has the index `own_first`, or 0 if none is known. */
     uint64_t own_first;
+    /* The last answer from each follower to this leader, in no particular order. */
     struct raft_answer {
         uint64_t from;
         uint64_t at_ms;
@@ -49,7 +50,6 @@ struct raft_driver {
          * in this leadership. */
         uint64_t sent_ms;
         bool full; /* True if the follower reported that it is short of disk space. */
-        /* The last answer from each follower to this leader, in no particular order. */
     } answers[RAFT_SERVERS_MAX];
     uint64_t heard_ms;   /* Time at which this server last heard from a leader. */
     uint64_t heard_from; /* Id of the leader that was heard last. */

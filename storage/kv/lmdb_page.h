@@ -110,7 +110,7 @@ struct lmdb_dirty_page {
  * that follow it. */
 struct __attribute__((may_alias)) lmdb_write_txn {
     const void *relatives[2];
-    uint64_t next_page; /* The file ends before this page once the transaction is committed. */
+    uint64_t next_page; /* Number of the first page after the file's end, once committed. */
     uint64_t id;
     MDB_env *env;
     uint64_t *freed; /* List of the pages that the transaction has freed. freed[-1] is the list's capacity. */
