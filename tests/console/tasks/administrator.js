@@ -117,7 +117,7 @@ export const long = {
     await tab.press('Use the new keys');
     await tab.sees('Retired');
     await tab.ask('Remove', 'Remove domain', { 'To confirm, type claimed.example': 'claimed' });
-    await tab.sees('This is not the same name.');
+    await tab.sees('The name does not match.');
     await tab.submit('Remove domain', { 'To confirm, type claimed.example': 'claimed.example' });
     await tab.sees('No domains yet');
   },
@@ -134,7 +134,7 @@ export const long = {
     });
     await tab.expecting(404, async () => {
       await tab.submit('Add user', { Address: 'office@care.exmaple' });
-      await tab.sees('no address in one of your domains');
+      await tab.sees('not an address in one of your domains');
     });
     await tab.check('add-user');
     await tab.press('Cancel');
@@ -301,7 +301,7 @@ export const long = {
     await tab.sees('The administrator is added.');
     await tab.expecting(412, async () => {
       await tab.ask('Add administrator', 'Add administrator', { Mailbox: 'office@access.example' });
-      await tab.sees('This mailbox has a role already.');
+      await tab.sees('This mailbox already has a role.');
     });
     await tab.press('Cancel');
     await tab.press('Audit log');

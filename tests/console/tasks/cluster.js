@@ -147,7 +147,7 @@ export const long = {
     await world.start_part('west', '--set', 'storage.map_size=0', '--set', 'storage.reserve=64 TiB', '--set', 'storage.backup_age_max=1 s');
     await sameFindings(tab, world, (f) => f.id === 'disk_full');
     await tab.sees('The last backup is');
-    await tab.page.locator('.zone', { hasText: 'west' }).getByText('It refuses mail').waitFor();
+    await tab.page.locator('.zone', { hasText: 'west' }).getByText('This node refuses mail').waitFor();
     await tab.check('cluster-real-full');
 
     await world.kill_part('frontend');
@@ -159,7 +159,7 @@ export const long = {
     await world.kill_part('east');
     await sameFindings(tab, world, (f) => /the directory among them/.test(f.summary));
     await verdict(tab, VERDICTS.critical);
-    await tab.sees('Without a majority this page shows');
+    await tab.sees('A majority of the nodes is not available. This page shows');
     assert.equal(await tab.page.locator('.node', { hasText: 'Down' }).count(), 2);
     await tab.check('cluster-real-no-majority');
     await customer.reload();

@@ -26,7 +26,7 @@ export const long = {
     await tab.sees('This is a workbook.');
     await tab.check('office-workbook');
     await tab.press('Cancel');
-    for (const [bad, words] of [[file(...people), 'The columns have no names.'], [file('E-mail;Quota', 'a@office.example;500'), 'Write one behind it'],
+    for (const [bad, words] of [[file(...people), 'The columns have no names.'], [file('E-mail;Quota', 'a@office.example;500'), 'has no unit. Add one'],
       [file('E-mail;Name', 'ann;Ann'), 'Write the whole address.'],
       [file('E-mail;Name', 'a@office.example;Ann', 'a@office.example;Axel'), 'needs their own address'],
       [file('E-mail;Private e-mail', 'a@office.example;a@elsewhere.example', 'a@office.example;b@elsewhere.example'), 'has another private address']]) {
@@ -91,7 +91,7 @@ export const long = {
 
     await tab.expecting(422, async () => {
       await tab.ask('Add user', 'Add user', { Address: 'bob', Name: 'Bob Brown', 'First sign-in': { choose: 'invitation' }, 'Private address': 'at home' });
-      await tab.sees('The mailbox exists now');
+      await tab.sees('The mailbox was created, but');
     });
     await tab.check('joining-invitation');
     await tab.submit('Add user', { 'Private address': 'joining@elsewhere.example' });
@@ -142,7 +142,7 @@ export const long = {
     await tab.top.locator('.notice', { hasText: '@leaving.example' }).waitFor();
     await tab.check('leave-summary');
     await tab.press('Shut out');
-    await tab.sees('are copied and compared');
+    await tab.sees('were copied and verified');
     await tab.check('leave-done');
     await tab.press('Done');
     await world.wait_login(ann, password, false);

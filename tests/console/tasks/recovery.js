@@ -79,7 +79,7 @@ export const long = {
     await tab.signIn(address, NEW);
     await tab.press('Security');
     await tab.press('Change password');
-    await tab.sees('The open invitations that you have made end too.');
+    await tab.sees('Unused invitations that you have created stop working too.');
   },
 
   async theInvitationOfAnAdministratorIsShownAndNotMailed(tab, world) {

@@ -1,7 +1,7 @@
 // Teams, shared folders, sending as another address, and sending limits.
 import assert from 'node:assert/strict';
 
-const NO_COLLEAGUE = 'Only other users of the same domain can be named here, and no aliases. Check the spelling.';
+const NO_COLLEAGUE = 'Enter the address of another user in the same domain, not an alias. Check the spelling.';
 
 export const long = {
   async administratorMakesATeam(tab, world) {
@@ -12,7 +12,7 @@ export const long = {
     await tab.press('Teams');
     await tab.expecting(409, async () => {
       await tab.ask('Add team', 'Add team', { Address: 'bob', Members: 'ann' });
-      await tab.sees('This address has a mailbox already, or is an alias that also delivers to others than these members.');
+      await tab.sees('This address already has a mailbox, or is an alias that also delivers to addresses other than these members.');
     });
     await tab.check('teams-dialog');
     await tab.submit('Add team', { Address: 'help' });

@@ -68,14 +68,14 @@ export const long = {
     const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.press('Profile for iPhone and Mac')]);
     assert.match((await (await download.createReadStream()).toArray()).join(''), /<plist[^]*office@devices\.example/);
     await tab.press('Away and forward');
-    for (const [name, answer] of [['Save away message', 'saved, and off'], ['Save forward', 'Mail is not forwarded.'], ['Save senders', 'senders are saved']]) {
+    for (const [name, answer] of [['Save away message', 'saved, but is turned off'], ['Save forward', 'Mail is not forwarded.'], ['Save senders', 'senders are saved']]) {
       await tab.press(name);
       await tab.sees(answer);
     }
     await tab.submit('Save away message', { 'Answer automatically': true, 'Last day': '2020-01-01' });
-    await tab.sees('This day is over');
+    await tab.sees('This date is in the past');
     await tab.submit('Save forward', { 'Forward to': 'desk@example' });
-    await tab.sees('has no complete domain');
+    await tab.sees('has an incomplete domain');
     await tab.submit('Save forward', { 'Forward to': '"Desk, front" <desk@example.com>; Sales <sales@example.com>, shop@example.com' });
     await tab.sees('Mail is forwarded.');
     assert.deepEqual((await world.get(`/users/${address}/forward`)).targets.sort(), ['desk@example.com', 'sales@example.com', 'shop@example.com']);
@@ -97,7 +97,7 @@ export const long = {
     const fresh = { 'New password': ' a new one 7', 'New password again': ' a new one 7' };
     await tab.press('Security');
     await tab.ask('Change password', 'Change password', { 'Current password': password, ...fresh, 'New password again': 'another one' });
-    await tab.sees('This is not the same password.');
+    await tab.sees('The passwords do not match.');
     await tab.expecting(403, async () => {
       await tab.submit('Change password', { 'Current password': 'not this one', ...fresh });
       await tab.page.locator('[name=old_password][aria-invalid]:focus').waitFor();
