@@ -10,15 +10,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus"
-          description: Look at `systemctl status pillarbox` on that machine.
+          description: Check `systemctl status pillarbox` on that machine.
 
       - alert: PillarboxPeerDown
         expr: max without (instance) (pillarbox_nodes_down) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "A storage node does not reach {{ $value }} of its peers"
-          description: "`pillarbox ctl node list` names them. Stop no other node meanwhile."
+          summary: "A storage node cannot reach {{ $value }} of its peers"
+          description: "`pillarbox ctl node list` shows which nodes are down. Start them or repair their network, and do not stop any other node in the meantime."
 
       - alert: PillarboxShardsWithoutLeader
         expr: max without (instance) (pillarbox_shards) - sum without (instance) (pillarbox_shards_led) > 0
@@ -26,7 +26,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} shards have no leader among the nodes that Prometheus reaches"
-          description: Their users can neither get nor read mail. Bring a majority of the storage nodes back.
+          description: The users of these shards cannot receive or read mail. Bring a majority of the storage nodes back.
 
       # Storage nodes supply the metrics of these two rules, because a pod that is gone is no target.
       - alert: PillarboxNoFrontend
@@ -37,7 +37,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No frontend reports to the storage nodes
-          description: Nobody can read or send mail. Start a frontend. If one runs, its log says why it does not reach storage.
+          description: Nobody can read or send mail. Start a frontend. If one is already running, it cannot reach the storage nodes; check its log.
 
       # Only the directory's leader exports what is expected. The range bridges a change of leader.
       - alert: PillarboxServiceDown
@@ -55,7 +55,7 @@ groups:
         expr: changes(pillarbox_leader_losses_total[30m]) >= 5 and changes(pillarbox_leader_losses_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has missed a leader {{ $value }} times in half an hour"
+          summary: "{{ $labels.instance }} has had to hold elections for missing leaders {{ $value }} times in half an hour"
           description: Look for a node that restarts, a slow disk, an overloaded machine or lost packets between the nodes.
 
       - alert: PillarboxNodeAiling
@@ -63,16 +63,16 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} leaves its shards to other nodes"
-          description: Its disk is full or its clock is off. Look for node.ailing in its log.
+          summary: "{{ $labels.instance }} hands the leadership of its shards to other nodes"
+          description: The node's disk is full, or its clock is wrong. Look for node.ailing in the node's log.
 
       - alert: PillarboxConfigRefused
         expr: pillarbox_config_fallback == 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} serves with its former configuration"
-          description: The given one does not work, and a rollout halts here. Look for config.fallback in its log.
+          summary: "{{ $labels.instance }} is running with its previous configuration"
+          description: The new configuration does not work, and a rollout halts at this node. The log event config.fallback shows which key is wrong.
 
       - alert: PillarboxReplicasOnOneHost
         expr: sum without (instance) (pillarbox_shards_sharing_host) > 0
@@ -80,7 +80,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} shards have two replicas on one host"
-          description: "The loss of that host takes both. `pillarbox ctl node list` shows the hosts; move a node to another one."
+          description: If that host fails, both replicas are lost at once. `pillarbox ctl node list` shows the hosts. Move a node to another host.
 
       # A cluster with one zone, one host or one voter for each shard was not set up to survive that loss.
       - alert: PillarboxShardsAtRisk
@@ -92,15 +92,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The loss of {{ with $labels.zone }}zone {{ . }}{{ else }}host {{ $labels.host }}{{ end }} would stop {{ $value }} shards"
-          description: "`pillarbox ctl cluster status` lists zones and hosts. Start nodes that are down, or add a node in a third zone or on a third host. `pillarbox ctl balance status` shows moves that wait."
+          description: "`pillarbox ctl cluster status` lists zones and hosts. Start the nodes that are down, or add a node in a third zone or on a third host. `pillarbox ctl balance status` shows pending moves."
 
       - alert: PillarboxClusterUneven
         expr: max without (instance) (pillarbox_balance_blocked) == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The cluster cannot be evened out
-          description: "`pillarbox ctl balance status` says why. Add a node or shards, or unpin shards."
+          summary: The cluster cannot be balanced
+          description: "`pillarbox ctl balance status` shows the cause. Add a node or more shards, or unpin shards."
 
       - alert: PillarboxClusterFilling
         expr: max without (instance) (pillarbox_cluster_used_bytes) / max without (instance) (pillarbox_cluster_capacity_bytes) > 0.8
@@ -108,7 +108,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The stores of all nodes together are {{ $value | humanizePercentage }} full"
-          description: Add nodes while there is room to take over the replicas of one that fails.
+          description: If a node fails, the other nodes may not have enough space to take over its replicas. Add nodes, or enlarge their disks.
 
       - alert: PillarboxStorageUnreachable
         expr: rate(pillarbox_backend_unavailable_total[2m]) > 0
@@ -116,7 +116,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} gets no answers from storage"
-          description: Its clients are told to try again later. Look at its log, and at its way to the storage nodes.
+          description: The clients of this process are told to try again later. Check the log of this process, and its connection to the storage nodes.
 
   # pillarbox_outage_seconds runs from the first failure to the latest, so these rules need no `for`.
   - name: pillarbox-refusals
@@ -126,49 +126,49 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not reach node {{ $labels.node }}, which leads {{ $value }} shards"
-          description: Their users are refused there. Repair the network between the two, or stop that process.
+          summary: "{{ $labels.instance }} cannot reach node {{ $labels.node }}, which leads {{ $value }} shards"
+          description: The users of these shards cannot receive, read or send mail through this process. Repair the network between the process and the node, or stop the process.
 
       - alert: PillarboxConnectionsRefused
         expr: pillarbox_outage_seconds{cause=~"connections|files"} > 180
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} turns new clients away, at its limit of {{ $labels.cause }}"
+          summary: "{{ $labels.instance }} refuses new clients, because it has reached its limit of {{ $labels.cause }}"
           description: Raise frontend.connections_max or the limit of open files, or add a frontend.
 
       - alert: PillarboxFilterDown
         expr: pillarbox_outage_seconds{cause="filter"} > 180
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} defers mail, since Rspamd or a milter gives no verdict"
-          description: Start the filter. The log event filter.failed names it, and the reason.
+          summary: "{{ $labels.instance }} defers mail, because Rspamd or a milter returns no verdict"
+          description: Start the filter. The log event filter.failed shows which filter failed, and why.
 
       - alert: PillarboxResolverDown
         expr: pillarbox_outage_seconds{cause="resolver"} > 180
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} defers mail, since its resolver does not answer"
-          description: Repair the resolver, or name another in dns.servers. Look for dns.validation in the log.
+          summary: "{{ $labels.instance }} defers mail, because its DNS resolver does not answer"
+          description: Repair the resolver, or configure another one in dns.servers. Look for dns.validation in the log.
 
       - alert: PillarboxSmarthostDown
         expr: pillarbox_outage_seconds{cause="smarthost"} > 180
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not reach a smarthost, or is refused by it"
-          description: "`pillarbox ctl queue list` names the host and its reply. For mail that has returned, see the log."
+          summary: "{{ $labels.instance }} cannot reach a smarthost, or is refused by it"
+          description: "`pillarbox ctl queue list` shows the host and its reply. For mail that has bounced, see the log event relay.failed."
 
       - alert: PillarboxSourceDown
         expr: pillarbox_outage_seconds{cause="source"} > 180
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not reach the source of remote accounts, or is refused by it"
-          description: Their users cannot log in, or their new mail waits. Look for remote.login_failed in its log.
+          summary: "{{ $labels.instance }} cannot reach the source server of remote accounts, or is refused by it"
+          description: Users of remote accounts cannot log in, or their new mail is delayed. Look for remote.login_failed in the log of this process.
 
       - alert: PillarboxNoServerReached
         expr: pillarbox_outage_seconds{cause="delivery"} > 180
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} reaches the mail server of no other domain"
+          summary: "{{ $labels.instance }} cannot reach the mail server of any other domain"
           description: Have outgoing port 25 opened, or set relay.smarthost.
 
       - alert: PillarboxSpoolFailing
@@ -176,21 +176,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write to smtp.spool_dir, and defers large messages"
-          description: Make room on that file system, and see that the folder exists and may be written.
+          description: Free some space on that file system, and make sure that the directory exists and is writable.
 
       - alert: PillarboxMailUnchecked
         expr: pillarbox_outage_seconds{cause=~"filter_skipped|dns"} > 180
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot check mail, since a filter or its resolver does not answer"
-          description: Users may get spam and forged mail. Look for filter.failed and dns.validation in its log.
+          summary: "{{ $labels.instance }} cannot check mail, because a filter or the DNS resolver does not answer"
+          description: Users may get spam and forged mail. Look for filter.failed and dns.validation in the log of this process.
 
       - alert: PillarboxOverloaded
         expr: pillarbox_outage_seconds{cause=~"spool_size|memory|threads|buffers|imap_memory|sieve"} > 180
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} defers some clients, at its limit of {{ $labels.cause }}"
-          description: Look for a flood in its log. Add a frontend, or raise the limit that `pillarbox ctl health` names.
+          summary: "{{ $labels.instance }} defers some clients, because it has reached its limit of {{ $labels.cause }}"
+          description: Check the log of this process for a flood of requests. Add a frontend, or raise the limit that `pillarbox ctl health` shows.
 
   - name: pillarbox-kubernetes
     rules:
@@ -201,8 +201,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} storage pods were scaled away and are not drained, or cannot stop"
-          description: Their nodes are still members, and nothing was deleted. Those that a majority needs serve on until their grace period ends. Scale up again, or bring back the pods that are down, and look for prestop in their logs.
+          summary: "{{ $value }} storage pods were removed by a scale-down without being drained, or cannot stop"
+          description: The nodes of these pods are still cluster members, and nothing was deleted. Pods that are needed for a majority keep serving until their grace period ends. Scale the StatefulSet up again, or bring back the pods that are down. The prestop lines in the pods' logs show the cause.
 
       - alert: PillarboxNoStoragePod
         expr: |
@@ -219,8 +219,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot ask for its StatefulSet's scale"
-          description: It would not drain if it were scaled away. Look for kubernetes.silent in its log.
+          summary: "{{ $labels.instance }} cannot read its StatefulSet's scale from the Kubernetes API"
+          description: If the StatefulSet were scaled down, this node would not be drained. Look for kubernetes.silent in the node's log.
 
   # A standby site, a site in a drill and a replaced site take no backups.
   - name: pillarbox-backup
@@ -242,7 +242,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A backup is in a storage class that a restore cannot read
-          description: "`pillarbox ctl health` names it. Remove the bucket's lifecycle rule, and move the objects back or take a new full backup."
+          description: "`pillarbox ctl health` shows which backup is affected. Remove the bucket's lifecycle rule. Then move the objects back to a readable class, or take a new full backup."
 
       - alert: PillarboxBackupMissing
         expr: |
@@ -267,14 +267,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The standby site {{ if lt $value 0.0 }}has not completed its first load{{ else }}is {{ $value | humanizeDuration }} behind{{ end }}"
-          description: Look at the output of `pillarbox ctl restore --follow` here, and of `pillarbox ctl backup rotate` on the first site.
+          description: Check the output of `pillarbox ctl restore --follow` at this site, and of `pillarbox ctl backup rotate` at the first site.
 
       - alert: PillarboxSiteReplaced
         expr: max without (instance) (pillarbox_cluster_replaced) == 1
         labels: {severity: critical}
         annotations:
-          summary: A standby site was promoted in place of this site, which serves nobody
-          description: Point DNS at the new site. Stop these nodes, and pass their late mail on with `pillarbox ctl cluster late-mail`.
+          summary: A standby site was promoted in place of this site, which no longer serves users
+          description: Point DNS at the new site. Then stop these nodes, and use `pillarbox ctl cluster late-mail` to transfer the mail that is stored only here.
 
   - name: pillarbox-disk
     rules:
@@ -286,31 +286,31 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has room for {{ $value | humanize1024 }}B of mail"
-          description: Enlarge the file system, or storage.map_size if that is the smaller one.
+          summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free space left for mail"
+          description: Enlarge the file system, or raise storage.map_size if that is the lower limit.
 
       - alert: PillarboxDiskFull
         expr: pillarbox_store_full == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has less than storage.reserve left, and refuses mail"
-          description: Enlarge the file system, or storage.map_size if that is the smaller one.
+          summary: "{{ $labels.instance }} has less free space than storage.reserve, and refuses mail"
+          description: Enlarge the file system, or raise storage.map_size if that is the lower limit.
 
       - alert: PillarboxDamageFound
         expr: increase(pillarbox_damage_found[1h]) > 0 or (pillarbox_damage_found > 0 unless pillarbox_damage_found offset 1h)
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found damage in its store"
-          description: It is repaired from other replicas, if there are any. See `pillarbox ctl scrub status`, and check the disk.
+          description: The damage is repaired from another replica, if one has a good copy. See `pillarbox ctl scrub status`, and check the disk.
 
       - alert: PillarboxDamageUnrepaired
         expr: pillarbox_damage_unrepaired > 0 or ignoring (health) pillarbox_replicas_unsound{health="damaged"} > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has damage of which no good copy is at hand"
-          description: "`pillarbox ctl scrub status` names it. Start the nodes that are down, or bring it back from a backup."
+          summary: "{{ $labels.instance }} has damaged data, and no good copy is available to repair it"
+          description: "`pillarbox ctl scrub status` shows what is damaged. Start the nodes that are down, or restore the mail from a backup."
 
       - alert: PillarboxReplicasDisputed
         expr: pillarbox_replicas_unsound{health="disputed"} > 0
@@ -326,7 +326,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not checked its whole store for {{ $value | humanizeDuration }}"
-          description: Look for scrub.stalled in its log, raise storage.scrub_rate, or run `pillarbox ctl scrub start`.
+          description: Look for scrub.stalled in the node's log, raise storage.scrub_rate, or run `pillarbox ctl scrub start`.
 
   - name: pillarbox-archive
     rules:
@@ -335,8 +335,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The archive has no sound copy of {{ $value }} packs"
-          description: "`pillarbox ctl archive verify` names them. Bring them back from the bucket's earlier versions."
+          summary: "The archive has no intact copy of {{ $value }} packs"
+          description: "`pillarbox ctl archive verify` lists the lost packs. Restore the objects from their earlier versions in the bucket."
 
       - alert: PillarboxArchiveNotConfigured
         expr: pillarbox_archive_buckets == 0 and ignoring (instance) sum without (instance) (pillarbox_archive_messages) > 0
@@ -344,7 +344,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no archive.url, but mail is archived"
-          description: "It cannot read old attachments. Give it the keys archive.*, and restart it."
+          description: This node cannot read old attachments. Set archive.url and archive.credentials_file on the node, and restart it.
 
       - alert: PillarboxArchiveReadsFailing
         expr: increase(pillarbox_archive_read_failures_total[5m]) > 0
@@ -352,7 +352,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot read archived attachments"
-          description: "Look for archive.read and archive.damaged in its log."
+          description: Look for archive.read and archive.damaged in the node's log.
 
       - alert: PillarboxArchiveUnreachable
         expr: pillarbox_archive_unreachable > 0
@@ -360,14 +360,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot reach a bucket of the archive, or is refused"
-          description: "Look for archive.problem in its log, and check the bucket and its credentials."
+          description: Look for archive.problem in the node's log, and check the bucket and its credentials.
 
       - alert: PillarboxArchiveOwnerInDoubt
         expr: max without (instance) (pillarbox_archive_owner_in_doubt) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "The owner of the archive is in doubt"
+          summary: It is unclear which cluster owns the archive
           description: "Run `pillarbox ctl archive claim --force` on the cluster that serves your users, and set cluster.copy on test copies."
 
       - alert: PillarboxArchiveWrongBuckets
@@ -375,7 +375,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has other archive buckets than the cluster, or they lack a pack"
+          summary: "The archive buckets of {{ $labels.instance }} differ from those of the cluster, or are missing a pack"
           description: "Give all nodes of all sites the same archive.url and archive.second_url. After a change, run `pillarbox ctl archive claim`."
 
       - alert: PillarboxBackupOwnerInDoubt
@@ -383,7 +383,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "Several clusters or copies have backed up to the same place"
+          summary: Several clusters or copies of a cluster have backed up to the same location
           description: "Run `pillarbox ctl backup claim FOLDER` on the cluster that serves your users, and set cluster.copy on test copies."
 
       - alert: PillarboxArchiveUnclaimed
@@ -399,8 +399,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} fails repeatedly at archiving"
-          description: "Look for archive.problem in its log."
+          summary: "{{ $labels.instance }} has repeatedly failed to archive mail"
+          description: Look for archive.problem in the node's log.
 
       - alert: PillarboxArchiveOneCopy
         expr: sum without (instance) (pillarbox_archive_single_packs) > 0
@@ -408,7 +408,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive has only one copy of {{ $value }} packs"
-          description: "Backups do not hold them. Set archive.second_url, and run `pillarbox ctl archive claim`."
+          description: Backups do not contain archived attachments. Set archive.second_url on all storage nodes, run `pillarbox ctl archive claim`, and copy the packs with `pillarbox ctl archive verify`.
 
   - name: pillarbox-logins
     rules:
@@ -418,16 +418,16 @@ groups:
         for: 12m
         labels: {severity: warning}
         annotations:
-          summary: "An LDAP server does not answer the pillarbox-ldap of {{ $labels.instance }}"
-          description: Logins go on while another one answers. The log event ldap.server_down of pillarbox-ldap names the server.
+          summary: "An LDAP server does not answer the pillarbox-ldap process of {{ $labels.instance }}"
+          description: Logins continue as long as another LDAP server answers. The log event ldap.server_down of pillarbox-ldap shows which server is down.
 
       - alert: PillarboxExternalLoginsFailing
         expr: increase(pillarbox_auth_external_failures_total[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A login URL or an OAuth issuer cannot check the logins of {{ $labels.instance }}"
-          description: Clients are told to try later. The log event auth.external_failed names the user and the reason.
+          summary: "{{ $labels.instance }} cannot check logins with a login URL or an OAuth issuer"
+          description: Clients are told to try again later. The log event auth.external_failed shows the user and the reason.
 
   # A short-lived certificate causes a warning only in the last quarter of its lifetime, and is critical in the last tenth.
   - name: pillarbox-certificates
@@ -442,7 +442,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate for {{ $labels.name }} expires in {{ $value | humanizeDuration }}"
-          description: Renew it, or the intermediate in its chain if that ends first. Frontends notice the new files by themselves. If the Helm chart created it, run `helm upgrade`.
+          description: Renew the certificate, or the intermediate certificate in its chain if that expires first. Frontends load the new files automatically. If the Helm chart created the certificate, run `helm upgrade`.
 
       - alert: PillarboxCertificateExpires
         expr: |
@@ -452,7 +452,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The certificate for {{ $labels.name }} expires within two days, or has expired"
-          description: Renew it, or the intermediate in its chain if that ends first. Frontends notice the new files by themselves. If the Helm chart created it, run `helm upgrade`.
+          description: Renew the certificate, or the intermediate certificate in its chain if that expires first. Frontends load the new files automatically. If the Helm chart created the certificate, run `helm upgrade`.
 
       - alert: PillarboxCertificateNotYetValid
         expr: pillarbox_tls_certificate_start_timestamp_seconds > time() or pillarbox_cluster_certificate_start_timestamp_seconds > time()
@@ -460,7 +460,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The certificate {{ $labels.name }}{{ $labels.key }} of {{ $labels.instance }} is not valid yet"
-          description: Check the machine's clock. If that is right, use a certificate and a chain that are valid today.
+          description: Check the machine's clock. If the clock is correct, use a certificate and a chain that are valid today.
 
       # A standby site cannot read the certificates of ACME until it is promoted.
       - alert: PillarboxCertificateMissing
@@ -471,7 +471,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} lacks the certificate that its clients need"
-          description: "Set tls.certificate and tls.key. With ACME, `pillarbox ctl certificate list` says why it has obtained none."
+          description: Set tls.certificate and tls.key. If you use ACME, `pillarbox ctl certificate list` shows why no certificate has been obtained.
 
       - alert: PillarboxClusterCertificateExpiresSoon
         expr: |
@@ -483,7 +483,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.key }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: Replace the file, or run `helm upgrade` if the Helm chart issued it. If you have, the log line tls.change_refused says why it is not in use.
+          description: Replace the certificate file, or run `helm upgrade` if the Helm chart issued the certificate. If you already have, the log event tls.change_refused shows why the new file is not in use.
 
       - alert: PillarboxClusterCertificateExpires
         expr: |
@@ -493,7 +493,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.key }} of {{ $labels.instance }} expires within two days, or has expired"
-          description: Replace the file, or run `helm upgrade` if the Helm chart issued it. Once it has expired, processes cannot connect to each other, and mail stops.
+          description: Replace the certificate file, or run `helm upgrade` if the Helm chart issued the certificate. Once the certificate has expired, processes cannot connect to each other, and mail stops.
 
   - name: pillarbox-mail
     rules:
@@ -502,16 +502,16 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} messages wait in the queue"
-          description: "`pillarbox ctl queue list` shows for whom, and why."
+          summary: "{{ $value }} messages are waiting in the queue"
+          description: "`pillarbox ctl queue list` shows which recipients the messages are waiting for, and why."
 
       - alert: PillarboxQueueWithoutRelay
         expr: pillarbox_queue_relays == 0 and pillarbox_queue_messages > 0 unless pillarbox_queue_unserved_parcels == 0
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "No relay takes the queued mail of {{ $labels.instance }}"
-          description: Start a relay, or look at relay.enabled.
+          summary: "No relay is sending the queued mail of {{ $labels.instance }}"
+          description: Start a relay, or check relay.enabled.
 
       - alert: PillarboxQueueStopped
         expr: sum without (instance) (pillarbox_queue_stopped_shards) > 0 unless on (job) pillarbox_cluster_drill == 1
@@ -519,14 +519,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The queue of {{ $value }} shards is stopped"
-          description: An operator, a restore or a recovery has stopped it. `pillarbox ctl queue start` lets mail leave again.
+          description: An operator, a restore or a recovery has stopped the queue. `pillarbox ctl queue start` resumes sending.
 
       - alert: PillarboxAccountHeld
         expr: increase(pillarbox_limit_holds_total[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: An account has exceeded a sending limit, and its mail is held
-          description: "Its password may be stolen. The log of {{ $labels.instance }} names it."
+          description: "The account's password may have been stolen. The log of {{ $labels.instance }} shows which account is held."
 
       - alert: PillarboxMailHeld
         expr: sum without (instance) (pillarbox_queue_held_parcels) > 0 unless on (job) pillarbox_cluster_drill == 1
@@ -534,21 +534,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} parcels of outgoing mail are held in the queue"
-          description: "`pillarbox ctl queue list --state held` shows the reasons. Clear relay.hold if it is set, and release or drop the mail."
+          description: "`pillarbox ctl queue list --state held` shows why the mail is held. If relay.hold is set, clear it and restart the process. Then release or drop the mail."
 
       - alert: PillarboxMailUndeliverable
         expr: sum without (instance) (pillarbox_queue_undeliverable) > 0
         labels: {severity: warning}
         annotations:
-          summary: Mail has failed with nobody to tell, and is held for 30 days
-          description: '`pillarbox ctl queue list --site "undeliverable mail"` shows it. Release or drop it.'
+          summary: Mail could not be delivered and nobody could be notified, so it is held for 30 days
+          description: '`pillarbox ctl queue list --site "undeliverable mail"` lists this mail. Inspect the mail, and release or drop it.'
 
       - alert: PillarboxWebhookFailing
         expr: max without (instance) (pillarbox_webhooks_failing) > 0
         labels: {severity: warning}
         annotations:
-          summary: A webhook's events have waited for an hour, or were given up within a day
-          description: '`pillarbox ctl webhook list` shows which one. Fix its receiver, and send the events again.'
+          summary: A webhook has events that have been waiting for an hour, or that failed permanently in the last day
+          description: "`pillarbox ctl webhook list` shows which webhook is failing. Fix its receiver, and resend the events."
 
       - alert: PillarboxHandoffsStuck
         expr: max without (instance, state) (pillarbox_handoffs_oldest_seconds{state="handoff"}) > 300
@@ -556,7 +556,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Accepted mail has waited for its recipient's shard for {{ $value | humanizeDuration }}"
-          description: "`pillarbox ctl queue list --state handoff` names the shard, and `pillarbox ctl cluster status` what it lacks."
+          description: "`pillarbox ctl queue list --state handoff` shows which shard the mail is waiting for, and `pillarbox ctl cluster status` shows what is wrong with that shard."
 
       # The series begins with the first such mail, which increase() does not see.
       - alert: PillarboxMailGivenUp
@@ -565,5 +565,5 @@ groups:
             or (pillarbox_handoffs_total{result="refused"} unless last_over_time(pillarbox_handoffs_total[1d] offset 1h))
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has given up mail that it had accepted"
-          description: The log event handoff.refused names the recipient and the reason. `pillarbox ctl trace` shows who is told.
+          summary: "{{ $labels.instance }} has permanently failed to deliver mail that it had accepted"
+          description: The log event handoff.refused shows the recipient and the reason. `pillarbox ctl trace` shows who was notified of the failure.
