@@ -43,19 +43,19 @@ const CANNOT_WORK = [
   [{ backup: { tools: { enabled: true } } }, /backup.tools.enabled needs/],
   [both({ config: { 'backup.key_file': '/key' } }), /backup.key_file/],
   [{ lateMail: { send: { addresses: ['192.0.2.1'] } } }, /needs lateMail.send.secretName/],
-  [{ archive: { bucket: { url: bucket.url } } }, /archive.bucket.secretName go together/],
+  [{ archive: { bucket: { url: bucket.url } } }, /archive.bucket.secretName must be set together/],
   [{ archive: { bucket: { ...bucket, url: 's3://mail' } } }, /archive.bucket.url must have the form/],
-  ...[{}, { bucket }].map((first) => [{ archive: { ...first, secondBucket: bucket } }, /needs another bucket/]),
+  ...[{}, { bucket }].map((first) => [{ archive: { ...first, secondBucket: bucket } }, /must be different buckets/]),
   [standbySite({}, { backup: KEY }), /standbySite.enabled needs backup.bucket.url/],
   [standbySite({}, { backup: { bucket } }), /needs backup.keySecretName/],
-  [standbySite({}, { restore: { enabled: true } }), /exclude each other/],
+  [standbySite({}, { restore: { enabled: true } }), /standbySite.enabled and restore.enabled cannot both be set/],
   ...['soon', '0s'].map((lagMax) => [standbySite({ lagMax }), /lagMax/]),
   [both({ bucket }), /backup.bucket.url needs backup.keySecretName/],
   [both({}, { bucket }), /restore.bucket.url needs backup.keySecretName/],
   [both({ ...KEY, bucket: { url: bucket.url } }), /needs backup.bucket.secretName/],
   [both({ bucket: { secretName: 'my-bucket' } }), /no effect without backup.bucket.url/],
-  [both({ ...BUCKET, existingClaim: 'mine' }), /backup.existingClaim name two places/],
-  [both(KEY, { bucket, existingClaim: 'mine' }), /restore.existingClaim name two places/],
+  [both({ ...BUCKET, existingClaim: 'mine' }), /backup.existingClaim cannot both be set/],
+  [both(KEY, { bucket, existingClaim: 'mine' }), /restore.existingClaim cannot both be set/],
   [both({ bucket: { endpoint: 'x' } }), /endpoint/],
   ...['s3://backups/mail', 'https://s3.example.test/', 'https://id:secret@s3.example.test/backups']
     .map((url) => [both({ ...KEY, bucket: { ...bucket, url } }), /must have the form/]),
@@ -163,7 +163,7 @@ await runTests({
     assert.deepEqual([sitePods(after), place(component(after, 'backup'))], [[undefined, undefined], IN_BUCKET]);
     assert.deepEqual(component(after, 'storage').spec, component(before, 'storage').spec);
     cluster.docs = after.entries.map((e) => e.doc);
-    await refused(upgraded(standbySite()), /would end this release's backups/);
+    await refused(upgraded(standbySite()), /standbySite.enabled would stop this release's backups/);
   },
 
   async 'a standby site that is turned off before its promotion can still be promoted, or turned on again'() {
@@ -211,7 +211,7 @@ await runTests({
     await upgraded({ ...rehearsal, api: {} });
     await refused(upgraded(production), /This release is a rehearsal/);
     cluster.docs = (await rendered(production)).entries.map((e) => e.doc);
-    await refused(upgraded(rehearsal), /would stop this release's backups/);
+    await refused(upgraded(rehearsal), /rehearsal.enabled would stop this release's backups/);
   },
 
   async 'late mail goes from each stopped volume to the names that the new site announces'() {

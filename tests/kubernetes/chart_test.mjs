@@ -175,7 +175,7 @@ const tests = {
     named(live, 'Secret/pillarbox-node').metadata.annotations['pillarbox/renew-after'] = '2020-01-01';
     assert.deepEqual(renewed(await upgraded({ hostname: 'other.example.test' })), ['node', 'self-signed']);
     cluster.docs = cluster.docs.filter((d) => name(d) !== 'Secret/pillarbox-cas');
-    await assert.rejects(upgraded({}), /new CAs would cut/);
+    await assert.rejects(upgraded({}), /new CAs would prevent/);
   },
 
   async 'the API has the operator\'s certificate only on request, and can be switched on later'() {

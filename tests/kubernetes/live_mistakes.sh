@@ -156,7 +156,7 @@ placement() {
   for name in $(machines); do [[ " ${used[*]} " == *" $name "* ]] || zone_set "$name" c; done
   release --wait --timeout 5m --set-string "storage.podAnnotations.run=$RANDOM"
   await_whole 3
-  refused 'would keep a storage pod from its volume' --set storage.spreadByZone=required
+  refused 'would prevent a storage pod from being scheduled where its volume is' --set storage.spreadByZone=required
   await 180 "the status says what the loss of zone b would stop" has_finding shards_at_risk
   zones_remove
 }

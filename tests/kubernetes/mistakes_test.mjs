@@ -160,8 +160,8 @@ await runTests({
       cluster.docs = [...docs(loose), ...machines('a', 'b', 'c'), ...claims(0, 1, 2, 3), ...pods];
       return upgraded({ storage: storageValues });
     };
-    await refused(over(podsOn(loose, 0, 1), { spreadByZone: 'required', spreadByHost: 'preferred' }), /spreadByZone.*pillarbox-storage-2 is on no machine/);
-    await refused(over([], { spreadByZone: 'preferred' }), /spreadByHost.*pillarbox-storage-0 is on no machine/);
+    await refused(over(podsOn(loose, 0, 1), { spreadByZone: 'required', spreadByHost: 'preferred' }), /spreadByZone.*pillarbox-storage-2 is not scheduled on any machine/);
+    await refused(over([], { spreadByZone: 'preferred' }), /spreadByHost.*pillarbox-storage-0 is not scheduled on any machine/);
     await over(podsOn(loose, 0, 1, 2), { spreadByZone: 'required' });
   },
 

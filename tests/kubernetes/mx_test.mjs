@@ -145,7 +145,7 @@ await runTests({
     for (const [values, why] of [[{ service: { single: true } }, /service.single=false/], [{ acme: ACME, service: {} }, /Set service.mx.hostname/],
       [{ service: { ...ON.service, type: 'LoadBalancer', loadBalancerIP: '203.0.113.25' } }, /Set service.mx.loadBalancerIP/],
       [{ tls: { secretName: 'users' } }, /needs mx.tlsSecretName/],
-      [{ tls: { secretName: 'users' }, mx: { enabled: true, tlsSecretName: 'users' } }, /must not have that key/]]) {
+      [{ tls: { secretName: 'users' }, mx: { enabled: true, tlsSecretName: 'users' } }, /must not have its private key/]]) {
       await refused(rendered({ ...ON, ...values }), why);
     }
   },

@@ -50,7 +50,7 @@ const CANNOT_WORK = [
   [{ service: { ...BALANCED, single: true, mx: { loadBalancerIP: '192.0.2.25' } } }, /service.mx.loadBalancerIP has no effect/],
   [{ service: { ipFamilies: ['IPv4', 'IPv6'] } }, /two ipFamilies/],
   [{ storage: { resources: { requests: { memory: '8Gi' } } } }, /requests 8Gi of memory/],
-  [{ api: { resources: { limits: { memory: '2GB' } } } }, /"2GB" among the resources/],
+  [{ api: { resources: { limits: { memory: '2GB' } } } }, /resource value "2GB" is not a valid quantity/],
   [{ relay: { extraContainers: [{ name: 'resolver', image: 'x:1' }] } }, /have the name resolver/],
   [{ extraVolumes: [{ name: 'data', emptyDir: {} }] }, /storage pods have the name data/],
   [{ frontend: { extraVolumeMounts: [{ name: 'more', mountPath: '/more' }] } }, /lacks the volume more/],

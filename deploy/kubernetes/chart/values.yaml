@@ -1,26 +1,28 @@
-# The values of the chart. deploy/docs/KUBERNETES.md and KUBERNETES-PLATFORM.md say how to use them.
+# Values for the Pillarbox chart. See deploy/docs/KUBERNETES.md and KUBERNETES-PLATFORM.md for how to use them.
 
-# The name in SMTP greetings and in the certificate for users. MX and SRV records point to it, unless `service` has other names.
+# Host name for SMTP greetings and for the certificate that users see.
+# MX and SRV records point to this name, unless service.mx.hostname or service.mail.hostname is set.
 hostname: mail.example.test
-# The SPF terms of the addresses from which the relays' mail leaves, such as "ip4:192.0.2.0/28". It sets the key public.spf.
+# SPF terms for the addresses from which the relays send mail, such as "ip4:192.0.2.0/28". Sets the configuration key public.spf.
 spf: ""
 
 image:
   repository: pillarbox
-  # Quote a version: YAML reads 1.0 as 1.
+  # Put a version number in quotes, because YAML reads 1.0 as 1.
   tag: dev
-  # Empty: Kubernetes chooses by the tag.
+  # If empty, Kubernetes chooses the pull policy based on the tag.
   pullPolicy: ""
-  # Names of Secrets for the registry.
+  # Names of the Secrets that hold credentials for the image registry.
   pullSecrets: []
 
-# All names begin with this. Empty: the release's name, with "-pillarbox" added unless it has that word. It cannot be changed later.
+# Prefix of all object names, written as NAME below. It cannot be changed after installation.
+# If empty, the release name is used, with "-pillarbox" appended unless the name already contains that word.
 fullnameOverride: ""
 
-# The Services for other servers (NAME-mx) and for users (NAME-mail).
+# The Services that other mail servers (NAME-mx) and users (NAME-mail) connect to.
 service:
   type: ClusterIP
-  # NAME-mail has all ports, and only it gets the settings below. So there is one address.
+  # If true, NAME-mail exposes all ports on a single address, and the settings below apply only to that Service.
   single: false
   annotations: {}
   labels: {}
@@ -28,24 +30,26 @@ service:
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
   externalIPs: []
-  # Empty: Local, which keeps the clients' addresses.
+  # If empty, Local is used, which preserves the clients' addresses.
   externalTrafficPolicy: ""
   ipFamilyPolicy: ""
   ipFamilies: []
-  # By the port's name, such as {smtp: 30025, imaps: 30993}.
+  # Node ports by port name, such as {smtp: 30025, imaps: 30993}.
   nodePorts: {}
-  # Each Service's name in DNS, in place of `hostname`. These two also take the settings above, from `annotations` on.
+  # Settings for each of the two Services. `hostname` is the Service's DNS name, and overrides the top-level `hostname`.
+  # Both also accept the settings above, from `annotations` to `nodePorts`.
   mx:
     hostname: ""
   mail:
     hostname: ""
 
-# Labels for all objects and pods. No selector has them.
+# Labels for all objects and pods. They are not used in selectors.
 commonLabels: {}
-# Further objects, each a map or a text. They are templates.
+# Additional objects to create, each given as a map or a string. They are rendered as templates.
 extraObjects: []
 
-# Settings for all pods. storage, frontend, mx, relay, api, rspamd, backup, restore, tools and tests take the same keys for their own.
+# Settings for all pods. To configure the pods of one component, set the same keys under
+# storage, frontend, mx, relay, api, rspamd, backup, restore, tools or tests.
 podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
@@ -57,43 +61,46 @@ affinity: {}
 topologySpreadConstraints: []
 dnsConfig: {}
 hostAliases: []
-# It changes a context that meets the level `restricted`. null leaves the ids to the platform, as OpenShift wants.
+# Overrides for the pods' default security context, which meets the Pod Security level `restricted`.
+# Set this to null to let the platform assign the user and group IDs, as OpenShift requires.
 podSecurityContext:
   runAsUser: 10001
   runAsGroup: 10001
   fsGroup: 10001
-# The same for the chart's containers.
+# Overrides for the default security context of the chart's containers.
 securityContext: {}
 extraContainers: []
 extraInitContainers: []
 extraVolumes: []
-# These three are for the pod's main container.
+# The next three settings apply to each pod's main container.
 extraVolumeMounts: []
 extraEnv: []
 extraEnvFrom: []
 
 networkPolicy:
   enabled: true
-  # Further TCP ports that relays may reach, such as 24 for an old server's LMTP.
+  # Additional TCP ports that relays may connect to, such as 24 for an old server's LMTP.
   egressPorts: []
   # Ports besides 53 on which the cluster's DNS pods listen. OpenShift uses 5353.
   dnsPorts: [5353]
-  # Further rules, for the relays' egress and for the ingress of all pods.
+  # Additional NetworkPolicy rules: egress rules for the relays, and ingress rules for all pods.
   extraEgress: []
   extraIngress: []
 
 storage:
-  # An upgrade keeps what `kubectl scale` has set, unless it changes this value. An install over more claims starts a pod for each.
+  # Number of storage pods. An upgrade keeps the number set with `kubectl scale`, unless the upgrade changes this value.
+  # If an installation finds more existing volume claims than this, it starts a pod for each claim.
   replicas: 3
-  # The size and class of each pod's volume. An upgrade that changes them is refused, and prints the steps.
+  # Size and storage class of each pod's volume. An upgrade that changes either one fails, and prints the steps to take instead.
   size: 100Gi
   storageClass: ""
-  # required: no two storage pods share a host. preferred: they do when there is no other.
+  # With `required`, no two storage pods share a host. With `preferred`, they share a host only if no other host is available.
   spreadByHost: required
-  # required, preferred, or auto: required if a machine has a zone at the first install, for as long as the pods' volumes allow it.
-  # auto needs the right to list machines.
+  # How storage pods are spread over zones: `required`, `preferred` or `auto`. `auto` chooses `required` if any Kubernetes node has a zone
+  # at the first installation, and keeps that choice for as long as the placement of the pods' volumes allows it.
+  # `auto` needs permission to list Kubernetes nodes.
   spreadByZone: auto
-  # How long a pod that is scaled away may take to drain.
+  # How long a pod may take to drain when the StatefulSet is scaled down.
   terminationGracePeriodSeconds: 21600
   # A pod needs 1.5 GB of memory, and 0.75 GB more for each TB of `size`. The limit below is enough for 3.7 TB.
   resources:
@@ -102,20 +109,20 @@ storage:
       memory: 1Gi
     limits:
       memory: 4Gi
-  # Keys of the configuration, with their dots, such as "cluster.level_max: 8".
+  # Configuration keys for the storage nodes, in dotted form, such as "cluster.level_max: 8".
   config: {}
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []
 
 frontend:
-  # With autoscaling this is the least number.
+  # Number of frontend pods. With autoscaling, this is the minimum.
   replicas: 2
-  # A HorizontalPodAutoscaler keeps the number between `replicas` and maxReplicas. It needs a metrics server.
+  # A HorizontalPodAutoscaler keeps the number of pods between `replicas` and maxReplicas. It needs a metrics server.
   autoscaling:
     enabled: true
     maxReplicas: 16
-    # Of the CPU request. A frontend can use two CPUs.
+    # Target CPU usage, as a percentage of the CPU request. A frontend can use two CPUs.
     cpuPercent: 200
   resources:
     requests:
@@ -123,48 +130,49 @@ frontend:
       memory: 512Mi
     limits:
       memory: 2Gi
-  # Keys of the configuration of frontends and relays, with their dots.
+  # Configuration keys for frontends and relays, in dotted form.
   config: {}
-  # Secrets for keys that name files. Frontends and relays find each in /etc/pillarbox/secrets/NAME.
+  # Secrets that hold files which configuration keys refer to. Frontends and relays mount each Secret at /etc/pillarbox/secrets/NAME.
   secrets: []
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []
 
-# MX frontends take the mail of other servers in place of the frontends, and cannot read stored mail.
-# They have an address of their own, so name it in service.mx.hostname.
+# MX frontends receive mail from other servers instead of the frontends, and cannot read stored mail.
+# They have their own address, so set service.mx.hostname to a name for that address.
 mx:
   enabled: false
-  # For a running release: the frontends keep port 25 at the present address, until the MX pods and the MX records are ready.
+  # Set this while you add MX frontends to a running release. The frontends then keep serving port 25 at the current address.
+  # Turn it off when the MX pods and the MX records are ready.
   migrating: false
   replicas: 2
-  # These work like frontend.autoscaling.
+  # These settings work like frontend.autoscaling.
   autoscaling:
     enabled: false
     maxReplicas: 16
     cpuPercent: 200
-  # A Secret of type kubernetes.io/tls for the MX name. Empty: it comes from the same issuer as the certificate for users.
+  # A Secret of type kubernetes.io/tls for the MX host name. If empty, the certificate comes from the same issuer as the certificate for users.
   tlsSecretName: ""
-  # These two are merged over those of `frontend`.
+  # `resources` and `config` are merged over frontend.resources and frontend.config.
   resources: {}
   config: {}
-  # Rules for their NetworkPolicy, besides storage, DNS, and the ports in rspamd.url and milter.servers.
+  # Additional egress rules for the MX frontends. Storage, DNS, and the ports in rspamd.url and milter.servers are already allowed.
   extraEgress: []
 
-# Each process restricts itself to the files and system calls that its role needs.
+# If enabled, each process restricts itself to the files and system calls that its role needs.
 confine:
   enabled: false
 
 relay:
   replicas: 2
-  # The relays get a certificate of their own kind, which cannot read stored mail, in place of the frontends'.
+  # If true, the relays use a relay certificate, which cannot read stored mail, instead of the frontends' certificate.
   ownCertificate: false
   resolver:
-    # Addresses of the name servers that the resolver asks. Empty: the root servers.
+    # Addresses of the name servers that the resolver forwards queries to. If empty, the resolver starts at the root servers.
     forwarders: []
-    # Turn it off if the forwarders do not pass DNSSEC's records on. There is no DANE then.
+    # Whether the resolver validates DNSSEC. Turn this off if the forwarders do not return DNSSEC records. DANE is then unavailable.
     validate: true
-    # The containers of configCheck's Job have these too.
+    # These resources also apply to the containers of the configCheck Job.
     resources:
       requests:
         cpu: 50m
@@ -185,20 +193,20 @@ relay:
 api:
   enabled: true
   replicas: 2
-  # With the operator's certificate the API can also change nodes and shards. Leave it off if customers reach it.
+  # If true, the API uses the operator's certificate, and can also change nodes and shards. Leave this off if customers can reach the API.
   operatorRights: false
-  # The console's public address, such as https://console.example.org. Mailed links need it. Empty: the address of the Ingress.
+  # The console's public URL, such as https://console.example.org. Links sent by mail need it. If empty, the address of the Ingress is used.
   url: ""
   ingress:
     enabled: false
-    # Such as console.example.org.
+    # Host name of the Ingress, such as console.example.org.
     host: ""
-    # Empty: the cluster's default IngressClass.
+    # If empty, the cluster's default IngressClass is used.
     className: ""
-    # The Secret with its certificate. Empty: the Ingress controller's own.
+    # The Secret that holds the certificate for the Ingress. If empty, the Ingress controller uses its own certificate.
     tlsSecretName: ""
     annotations: {}
-  # The networks from which the Ingress controller connects. Without them all clients count as one in the limits of logins.
+  # The networks from which the Ingress controller connects. If they are not listed, the login limits treat all clients as one client.
   trustedProxies: []
   resources:
     requests:
@@ -206,52 +214,55 @@ api:
       memory: 256Mi
     limits:
       memory: 2Gi
-  # Keys of the configuration, with their dots. The API also has those of frontend.config.
+  # Configuration keys for the API, in dotted form. The keys in frontend.config also apply to the API.
   config: {}
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []
 
-# What the storage pods' account may read besides the number of its pods. Whoever installs the chart needs these rights too.
+# Additional read permissions for the storage pods' service account, which can always read the number of storage pods.
+# The user who installs the chart needs these permissions too.
 rbac:
-  # Machines, by a ClusterRole. Nodes learn their zone from it; without it only from Kubernetes 1.35 on.
+  # Allows reading Kubernetes nodes, through a ClusterRole, so that storage nodes can learn their zone.
+  # Without this permission, they learn their zone only on Kubernetes 1.35 or later.
   readNodes: false
-  # Pods of the namespace. Mail that a dead relay pod had taken leaves within a minute; without it after five.
+  # Allows reading the pods in the namespace. Mail that a failed relay pod was sending is then retried within a minute, instead of after five.
   readPods: false
 
 # Before an upgrade changes anything, a Job checks the new configuration with the new image.
 configCheck:
   enabled: true
 
-# The frontends serve the settings for mail programs, and the MTA-STS policy, on port 443 of the Service for users.
+# If enabled, the frontends serve the settings for mail programs, and the MTA-STS policy, on port 443 of the Service for users.
 autoconfig:
   enabled: false
 
 lmtp:
-  # The networks that may deliver by LMTP, which asks for no password.
+  # The networks that may deliver mail over LMTP, which requires no password.
   networks: [127.0.0.1/32]
 
-# The certificate for users. Without any of tls.secretName, certManager.issuerRef and acme the chart makes a self-signed one.
+# The certificate for users. If none of tls.secretName, certManager.issuerRef and acme is set, the chart creates a self-signed certificate.
 tls:
   # A Secret of type kubernetes.io/tls.
   secretName: ""
 
-# The certificates between processes, unless certManager is enabled.
+# The certificates that Pillarbox processes use between each other. These settings apply unless certManager is enabled.
 certificates:
-  # false: you make the Secrets NAME-node, NAME-frontend, NAME-operator, NAME-login-key, and for the kinds in use NAME-api, NAME-mx and NAME-relay.
+  # If false, you must create the Secrets NAME-node, NAME-frontend, NAME-operator and NAME-login-key yourself,
+  # and also NAME-api, NAME-mx and NAME-relay if those kinds of certificate are in use.
   generate: true
-  # An upgrade that changes this number renews them. So does any upgrade in their last year.
+  # Change this number in an upgrade to renew the certificates. Any upgrade in their last year of validity also renews them.
   serial: 1
 
 certManager:
-  # cert-manager issues and renews the certificates between processes.
+  # If enabled, cert-manager issues and renews the certificates that Pillarbox processes use between each other.
   enabled: false
-  # With an issuer, such as {kind: ClusterIssuer, name: letsencrypt}, also the certificate for users.
+  # If an issuer is set, such as {kind: ClusterIssuer, name: letsencrypt}, cert-manager also issues the certificate for users.
   issuerRef: {}
-  # Its names besides hostname.
+  # DNS names for the certificate for users, in addition to `hostname`.
   dnsNames: []
 
-# The frontends order certificates for users. By enabling it you agree to the authority's terms of service.
+# The frontends obtain certificates for users through ACME. By enabling this, you agree to the certificate authority's terms of service.
 acme:
   enabled: false
   directory: https://acme-v02.api.letsencrypt.org/directory
@@ -260,17 +271,18 @@ acme:
 # A Service for a load balancer that sends PROXY headers.
 proxy:
   enabled: false
-  # The networks from which it connects. They must hold no pods and no nodes.
+  # The networks from which the load balancer connects. They must not contain any pods or Kubernetes nodes.
   networks: []
-  # It also takes the other settings of `service`, from `labels` to `nodePorts`.
+  # `proxy` also accepts the other settings of `service`, from `labels` to `nodePorts`.
   annotations: {}
-  # With mx.enabled, port 25 has the Service NAME-mx-balancer. It has the same settings but for addresses and node ports, and these.
+  # With mx.enabled, the Service NAME-mx-balancer exposes port 25. It inherits the settings of `proxy`, except for addresses and node ports.
+  # The settings given here override the inherited ones.
   mx: {}
 
-# pillarbox-ldap runs beside each frontend and each API process, at http://127.0.0.1:8389.
+# If enabled, pillarbox-ldap runs as a sidecar of each frontend and each API process, at http://127.0.0.1:8389.
 ldap:
   enabled: false
-  # A Secret with the key ldap.yaml. Its other keys, such as ca.crt, are files in /etc/pillarbox/ldap.
+  # A Secret with the key ldap.yaml. Any other keys of the Secret, such as ca.crt, appear as files in /etc/pillarbox/ldap.
   secretName: pillarbox-ldap
   resources:
     requests:
@@ -282,12 +294,12 @@ ldap:
 # Rspamd scans mail from other servers.
 rspamd:
   enabled: false
-  # An Rspamd of your own, such as http://rspamd.filters:11333. Empty: the chart runs one.
+  # URL of your own Rspamd, such as http://rspamd.filters:11333. If empty, the chart runs Rspamd.
   url: ""
-  # This and the keys below are for the one that the chart runs.
+  # `image` and the keys below apply only when the chart runs Rspamd.
   image: rspamd/rspamd:3.12
   replicas: 2
-  # Files for /etc/rspamd/local.d, by name.
+  # Files to place in /etc/rspamd/local.d, as a map from file name to content.
   files: {}
   resources:
     requests:
@@ -299,7 +311,7 @@ rspamd:
 # A ServiceMonitor and the alert rules, for the Prometheus Operator.
 serviceMonitor:
   enabled: false
-  # The labels by which your Prometheus selects them.
+  # The labels that your Prometheus uses to select the ServiceMonitor and the alert rules.
   labels: {}
   # How often Prometheus scrapes each pod.
   interval: 15s
@@ -307,56 +319,56 @@ serviceMonitor:
 # The dashboard, in a ConfigMap for Grafana's sidecar.
 grafanaDashboard:
   enabled: false
-  # Empty: {grafana_dashboard: "1"}.
+  # Labels of the ConfigMap. If empty, {grafana_dashboard: "1"} is used.
   labels: {}
   annotations: {}
-  # Empty: the release's.
+  # Namespace of the ConfigMap. If empty, the release's namespace is used.
   namespace: ""
 
 # Frontends, MX frontends, relays and the API run under a seccomp profile that allows io_uring.
 ioUring:
   enabled: false
-  # Where deploy/kubernetes/seccomp.json lies on every node, below the kubelet's seccomp folder.
+  # Path at which you have installed deploy/kubernetes/seccomp.json on every Kubernetes node, relative to the kubelet's seccomp directory.
   seccompProfile: profiles/pillarbox.json
 
-# Old attachments move to a bucket, once you have run `ctl archive claim`. The other archive.* keys go into storage.config.
-# With the default storage.resources, the request for memory becomes 1600Mi.
+# Old attachments are moved to a bucket, once you have run `ctl archive claim`. Set the other archive.* keys in storage.config.
+# If storage.resources is left at its default, the archive raises the memory request to 1600Mi.
 archive:
   bucket:
     # https://ENDPOINT/BUCKET/PREFIX
     url: ""
     # A Secret of yours with the entry `credentials`, in AWS's format. It is mounted at /etc/pillarbox/archive.
     secretName: ""
-  # For a second copy, since backups do not hold archived attachments. Its Secret is mounted at /etc/pillarbox/archive-second.
+  # A bucket for a second copy, because backups do not contain archived attachments. Its Secret is mounted at /etc/pillarbox/archive-second.
   secondBucket:
     url: ""
     secretName: ""
 
-# A CronJob backs up into a volume of its own, or into a bucket. deploy/docs/operating/backup.md has both this and the restore.
+# A CronJob writes backups to a dedicated volume or to a bucket. See deploy/docs/operating/backup.md.
 backup:
   enabled: false
-  # In cron's form.
+  # When backups run, in cron format.
   schedule: "17 * * * *"
-  # A run takes a full backup when the last one is this old, and otherwise an increment.
+  # A run takes a full backup when the last full backup is this old. Otherwise it takes an incremental backup.
   fullEvery: 7d
-  # How many full backups stay, each with its increments. The volume needs room for one more.
+  # Number of full backups to keep, each with its increments. The volume needs enough space for one more.
   keep: 2
-  # A run verifies only what it has written, and not the earlier files of its chain.
+  # If true, a run verifies only the files that it has written, and not the earlier files of its backup chain.
   quick: false
-  # At most so many bytes a second, such as 20MiB.
+  # Maximum number of bytes per second for a backup, such as 20MiB.
   rate: ""
-  # An alert fires when the last success is this old.
+  # An alert fires when the last successful backup is this old.
   alertAfter: 6h
-  # A run that takes longer is stopped, and has failed.
+  # A run that takes longer than this is stopped, and counts as failed.
   activeDeadlineSeconds: 86400
-  # The size and class of the claim NAME-backup.
+  # Size and storage class of the volume claim NAME-backup.
   size: 100Gi
   storageClass: ""
-  # A claim of your own, in place of NAME-backup.
+  # An existing volume claim to use instead of NAME-backup.
   existingClaim: ""
-  # A Secret of yours whose entry `key` encrypts the backups. A bucket needs it. Keep a copy outside the cluster.
+  # A Secret of yours whose entry `key` encrypts the backups. Required with a bucket. Keep a copy of the key outside the cluster.
   keySecretName: ""
-  # An S3 bucket in place of the claim. A claim that exists stays.
+  # An S3 bucket to use instead of the volume claim. An existing claim is not deleted.
   bucket:
     # https://ENDPOINT/BUCKET/PREFIX
     url: ""
@@ -364,15 +376,16 @@ backup:
     secretName: ""
   # Configuration keys, such as "backup.timeout: 10min", for all pods that read or write backups.
   config: {}
-  # The CronJob NAME-verify reads all chains, and checks the archive packs that they need. It has restore.resources.
+  # The CronJob NAME-verify reads all backup chains, and checks the archive packs that they need. It uses restore.resources.
   verify:
     enabled: false
     schedule: "47 2 * * 0"
     activeDeadlineSeconds: 518400
-  # The pod NAME-backup-tools waits for commands on backups. It has their key, the buckets' credentials, and restore.resources.
+  # The pod NAME-backup-tools is an idle pod in which you can run backup commands.
+  # It has the backup key and the buckets' credentials, and uses restore.resources.
   tools:
     enabled: false
-  # With keySecretName, the default limit of 1Gi becomes 3Gi. Any other limit stays, even 1024Mi.
+  # If keySecretName is set, the default memory limit of 1Gi is raised to 3Gi. Any other limit is used unchanged, even 1024Mi.
   resources:
     requests:
       cpu: 250m
@@ -382,18 +395,20 @@ backup:
   nodeSelector: {}
   tolerations: []
 
-# A Job restores a backup into the cluster, which must be empty unless `account` is set. It runs where `backup` says.
+# A Job restores a backup into the cluster, which must be empty unless `account` is set.
+# The Job inherits nodeSelector, tolerations, affinity and podSecurityContext from `backup`.
 restore:
   enabled: false
-  # Such as 20261130T091502Z. Empty: the newest chain. A chain is required if two running clusters have written to the same place.
+  # The backup chain to restore, such as 20261130T091502Z. If empty, the newest chain is used.
+  # You must name a chain if two running clusters have written to the same location.
   chain: ""
-  # Such as 2026-11-30T09:15:00Z. Empty: as far as the chain reaches.
+  # The point in time to restore to, such as 2026-11-30T09:15:00Z. If empty, the whole chain is restored.
   until: ""
-  # Restores only this user's mail, below the folder Restored, while the cluster serves.
+  # If set, only this user's mail is restored, under the folder Restored, while the cluster keeps running.
   account: ""
-  # Further options of `ctl restore`, such as [--mailbox, Sent].
+  # Additional options for `ctl restore`, such as [--mailbox, Sent].
   extraArgs: []
-  # The claim or the bucket to read. Empty values mean those of `backup`, whose key is used in any case.
+  # The volume claim or the bucket to restore from. Empty values default to those under `backup`. The key is always backup.keySecretName.
   existingClaim: ""
   bucket:
     url: ""
@@ -405,39 +420,42 @@ restore:
     limits:
       memory: 4Gi
 
-# This release is a test copy, for rehearsing a restore with production's values. It cannot be changed after the install.
-# The copy takes no backups, sends no mail, only reads the archive, and has no outside address.
+# If enabled, this release is a test copy, for rehearsing a restore with your production values. This cannot be changed after installation.
+# The copy takes no backups, sends no mail, only reads from the archive, and has no external address.
 rehearsal:
   enabled: false
 
-# This cluster, which must be empty, follows another site's backups in backup.bucket, and serves nobody until it is promoted.
-# There is no backup CronJob meanwhile. The two pods take the resources and the pod settings of `restore`.
+# If enabled, this cluster continuously loads another site's backups from backup.bucket, and serves no users until it is promoted.
+# The cluster must start empty. It has no backup CronJob while this is enabled.
+# The follower pod and the promotion pod use the resources and the pod settings of `restore`.
 standbySite:
   enabled: false
-  # An alert fires when this site is further behind.
+  # An alert fires when this site lags behind the first site by more than this.
   lagMax: 5min
-  # A Secret with read-only credentials for the follower. Empty: backup.bucket.secretName, which a promotion uses in any case.
+  # A Secret with read-only bucket credentials for the follower. If empty, backup.bucket.secretName is used.
+  # A promotion always uses backup.bucket.secretName.
   readSecretName: ""
 
 # After a promotion, these values connect the two sites for `ctl cluster late-mail`.
 lateMail:
-  # For the new site.
+  # Set these values at the new site.
   receive:
     # The networks from which the old site connects. If set, each storage pod gets a Service NAME-late-mail-N.
     networks: []
     # LoadBalancer, or ClusterIP if the old site can reach this cluster's Services.
     serviceType: LoadBalancer
     annotations: {}
-  # For the old site, whose storage pods must be stopped. It also accepts extraEnv, extraInitContainers, extraVolumes and extraVolumeMounts.
+  # Set these values at the old site, whose storage pods must be stopped.
+  # `send` also accepts extraEnv, extraInitContainers, extraVolumes and extraVolumeMounts.
   send:
-    # The IP addresses of those Services, in the order of N. If set, each storage volume gets a pod NAME-late-mail-N.
+    # The IP addresses of the new site's Services NAME-late-mail-N, in the order of N. If set, each storage volume gets a pod NAME-late-mail-N.
     addresses: []
     # A Secret with tls.crt, tls.key and node-ca.crt of the new site's operator.
     secretName: ""
-    # The new site's NAME. Empty: the same as this release's.
+    # The new site's NAME. If empty, this release's NAME is used.
     fullname: ""
 
-# A pod that only waits for `kubectl exec`, to run `ctl` with volumes of your own.
+# An idle pod in which you can run `ctl` through `kubectl exec`, with your own volumes mounted.
 tools:
   enabled: false
   resources:
@@ -456,11 +474,11 @@ tests:
     limits:
       memory: 256Mi
 
-# Leave it. It tells these values from those of an earlier chart, which `--reuse-values` brings in their place.
+# Do not change this. The chart uses it to detect that `--reuse-values` has replaced these defaults with those of an earlier chart version.
 valuesVersion: 2
 
-# For the `condition` of a chart that depends on this one.
+# A parent chart can use this value as the `condition` of its dependency on this chart.
 enabled: true
 
-# Only for deploy/kubernetes/render.py: leaves to kustomize what it does by itself.
+# Used only by deploy/kubernetes/render.py. If true, the chart omits what kustomize generates itself.
 kustomize: false

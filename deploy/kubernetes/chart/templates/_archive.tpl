@@ -53,12 +53,12 @@
 {{- define "pillarbox.checkArchive" -}}
 {{- range include "pillarbox.archiveBuckets" . | fromYamlArray -}}
   {{- if not (and .url .secretName) -}}
-    {{- fail (printf "%s.url and %[1]s.secretName go together. Set both, or neither." .value) -}}
+    {{- fail (printf "%s.url and %[1]s.secretName must be set together. Set both, or neither." .value) -}}
   {{- end -}}
   {{- include "pillarbox.checkBucketUrl" (list .value .url) -}}
   {{- include "pillarbox.checkSecret" (list $ (print .value ".secretName") .secretName "credentials") -}}
 {{- end -}}
 {{- with ((.Values.archive).secondBucket).url -}}
-  {{- if eq . (($.Values.archive.bucket).url | default .) }}{{ fail "archive.secondBucket needs another bucket in archive.bucket." }}{{ end -}}
+  {{- if eq . (($.Values.archive.bucket).url | default .) }}{{ fail "archive.secondBucket requires archive.bucket to be set, and the two must be different buckets." }}{{ end -}}
 {{- end -}}
 {{- end }}

@@ -15,7 +15,7 @@
 {{- $own := last . -}}
 {{- with $own.autoscaling -}}
 {{- if .enabled -}}
-{{- if lt (int .maxReplicas) (int $own.replicas) }}{{ fail (printf "%s.autoscaling.maxReplicas is less than %[1]s.replicas" $role) }}{{ end -}}
+{{- if lt (int .maxReplicas) (int $own.replicas) }}{{ fail (printf "%s.autoscaling.maxReplicas must not be less than %[1]s.replicas" $role) }}{{ end -}}
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:

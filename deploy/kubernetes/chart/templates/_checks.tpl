@@ -9,7 +9,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- $number := regexFind "^[0-9]*\\.?[0-9]+([eE][-+]?[0-9]+)?" $text -}}
 {{- $units := dict "" 1 "n" 1e-9 "u" 1e-6 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 0x400 "Mi" 0x100000 "Gi" 0x40000000 "Ti" 0x10000000000 "Pi" 0x4000000000000 -}}
 {{- $unit := get $units (trimPrefix $number $text) -}}
-{{- if not (and $number $unit) }}{{ fail (printf "%q among the resources is no quantity, such as 500m or 2Gi." $text) }}{{ end -}}
+{{- if not (and $number $unit) }}{{ fail (printf "The resource value %q is not a valid quantity. Use a value such as 500m or 2Gi." $text) }}{{ end -}}
 {{- mulf $number $unit -}}
 {{- end }}
 
@@ -38,7 +38,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- $seen := dict -}}
 {{- range $entry := index . 2 -}}
   {{- $value := get $entry (index $ 1) | toString -}}
-  {{- if hasKey $seen $value }}{{ fail (printf "%s have the %s %s. Choose another." (index $ 0) (index $ 1) $value) }}{{ end -}}
+  {{- if hasKey $seen $value }}{{ fail (printf "%s have the %s %s. Each must have a different one." (index $ 0) (index $ 1) $value) }}{{ end -}}
   {{- if $value }}{{ $_ := set $seen $value true }}{{ end -}}
 {{- end -}}
 {{- end }}
@@ -90,7 +90,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
   {{- range $key, $port := $keys -}}
     {{- $value := get (get $.Values $component).config $key -}}
     {{- if and $value (not (regexMatch (printf `:%v\b|^(127\.|\[::1\]|localhost)` $port) (toString $value))) -}}
-      {{- fail (printf "%s.config: with %s at %v no Service would reach the pods. It has to include *:%v." $component $key $value $port) -}}
+      {{- fail (printf "%s.config: with %s set to %v, no Service would reach the pods. The value must include *:%v." $component $key $value $port) -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}
@@ -102,7 +102,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- $sameName := eq (include "pillarbox.publicName" (list . "mx") | lower) (include "pillarbox.publicName" (list . "mail") | lower) -}}
 {{- $address := (include "pillarbox.service" (list . "mx") | fromYaml).loadBalancerIP -}}
 {{- if and $v.service.single (not $v.mx.migrating) -}}
-  {{- fail "mx.enabled needs an address of its own for port 25, so set service.single=false. If MX records lead to the present address, set mx.migrating=true until they have changed." -}}
+  {{- fail "mx.enabled needs an address of its own for port 25, so set service.single=false. If MX records point to the current address, set mx.migrating=true until you have changed them." -}}
 {{- else if and $sameName (or (eq $v.service.type "LoadBalancer") $v.proxy.enabled $v.acme.enabled $v.certManager.issuerRef) -}}
   {{- fail "mx.enabled needs a name of its own, for its address and its certificate. Set service.mx.hostname." -}}
 {{- else if and $address (eq $address (get (include "pillarbox.service" (list . "mail") | fromYaml) "loadBalancerIP")) (ne (get $v.service "externalTrafficPolicy") "Cluster") -}}
@@ -110,7 +110,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- else if and $v.tls.secretName (not (or $v.mx.tlsSecretName $v.certManager.issuerRef $v.acme.enabled)) -}}
   {{- fail "mx.enabled with tls.secretName needs mx.tlsSecretName, a Secret with a certificate for the MX name only." -}}
 {{- else if eq (include "pillarbox.mxTlsSecret" .) (include "pillarbox.tlsSecret" .) -}}
-  {{- fail "mx.tlsSecretName names the users' certificate. The MX frontends must not have that key." -}}
+  {{- fail "mx.tlsSecretName names the users' certificate, but the MX frontends must not have its private key. Use a separate Secret with a certificate for the MX name only." -}}
 {{- end -}}
 {{- end }}
 
@@ -144,7 +144,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- $held := dict -}}
 {{- range $key, $value := omit (.Values.service.mx | default dict) "hostname" -}}
   {{- if and $value $.Values.service.single (not ($.Values.mx).enabled) -}}
-    {{- fail (printf "service.mx.%s has no effect with service.single, where %s-mail has all ports. Set service.%s in its place." $key $name $key) -}}
+    {{- fail (printf "service.mx.%s has no effect with service.single, where %s-mail has all ports. Set service.%s instead." $key $name $key) -}}
   {{- end -}}
 {{- end -}}
 {{- range $which := list "mx" "mail" "balancer" "mx-balancer" -}}
@@ -174,7 +174,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- range $nodePorts -}}
   {{- $holder := get $held (toString .nodePort) -}}
   {{- if and $holder (ne $holder .service) -}}
-    {{- fail (printf "nodePorts: the Service %s-%s has the node port %v. Free it in one upgrade, and give it to %s-%s in the next." $name $holder .nodePort $name .service) -}}
+    {{- fail (printf "nodePorts: the Service %s-%s has the node port %v. Release the port in one upgrade, and assign it to %s-%s in the next." $name $holder .nodePort $name .service) -}}
   {{- end -}}
 {{- end -}}
 {{- end }}
@@ -191,10 +191,10 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- $kubectl := print "kubectl -n " $.Release.Namespace -}}
 {{- $again := printf "    %s delete statefulset %s --cascade=orphan\n    repeat this upgrade, with --set storage.replicas=%v" $kubectl $live.metadata.name $live.spec.replicas -}}
 {{- if or (ne $class $wanted.storageClass) (eq $change "less") -}}
-  {{- fail (printf "The volumes have storage.size=%s and storage.storageClass=%q, and can neither shrink nor change their class. Keep these values, or replace the volumes while mail goes on:\n%s\n    then delete one pod's claim and that pod, wait until it is Ready, and take the next (KUBERNETES-PLATFORM.md, \"Other volumes\")" $size $class $again) -}}
+  {{- fail (printf "The volumes have storage.size=%s and storage.storageClass=%q, and can neither shrink nor change their class. Keep these values, or replace the volumes as follows, which does not interrupt mail:\n%s\n    then delete one pod's claim and that pod, wait until the new pod is Ready, and repeat for each other pod (KUBERNETES-PLATFORM.md, \"Other volumes\")" $size $class $again) -}}
 {{- else if $change -}}
   {{- $patch := printf "%s get pvc -l app.kubernetes.io/instance=%s,app.kubernetes.io/component=storage -o name | xargs %s patch -p '{\"spec\":{\"resources\":{\"requests\":{\"storage\":%q}}}}'" $kubectl $.Release.Name $kubectl $wanted.size -}}
-  {{- fail (printf "storage.size is %s, and Helm cannot grow the volumes. These steps do, while mail goes on:\n    %s\n%s" $size $patch $again) -}}
+  {{- fail (printf "storage.size is %s, and Helm cannot grow the volumes. Grow them with these steps, which do not interrupt mail:\n    %s\n%s" $size $patch $again) -}}
 {{- end -}}
 {{- end }}
 
@@ -208,7 +208,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
   {{- end -}}
 {{- end -}}
 {{- if and $names (not (has (include "pillarbox.name" .) $names)) -}}
-  {{- fail (printf "This release's mail is in the claims data-%s-storage-N, and under another name it would start empty. Set fullnameOverride=%s. For another name, restore a backup into a second release." (first $names) (first $names)) -}}
+  {{- fail (printf "This release's mail is in the claims data-%s-storage-N, and under another name the release would start empty. Set fullnameOverride=%s. To use another name, restore a backup into a second release." (first $names) (first $names)) -}}
 {{- end -}}
 {{- end }}
 
@@ -237,11 +237,11 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
   {{- with ($own.bucket).url -}}
     {{- include "pillarbox.checkBucketUrl" (list (print $which ".bucket") .) -}}
     {{- if $own.existingClaim -}}
-      {{- fail (printf "%s.bucket.url and %[1]s.existingClaim name two places. Empty one of them; the claim stays. To back up to a bucket and restore from a claim, set backup.bucket.url and restore.existingClaim." $which) -}}
+      {{- fail (printf "%s.bucket.url and %[1]s.existingClaim cannot both be set. Clear one of them; the claim will not be deleted. To back up to a bucket and restore from a claim, set backup.bucket.url and restore.existingClaim." $which) -}}
     {{- else if not (or $own.bucket.secretName ($backup.bucket).secretName) -}}
       {{- fail (printf "%s.bucket.url needs %[1]s.bucket.secretName, a Secret with the bucket's credentials." $which) -}}
     {{- else if not $backup.keySecretName -}}
-      {{- fail (printf "%s.bucket.url needs backup.keySecretName, because a backup in a bucket is always encrypted. The chart makes no key: you need a copy outside the cluster." $which) -}}
+      {{- fail (printf "%s.bucket.url needs backup.keySecretName, because a backup in a bucket is always encrypted. The chart does not generate the key, because you must keep a copy outside the cluster." $which) -}}
     {{- end -}}
   {{- end -}}
   {{- with ($own.bucket).secretName -}}
@@ -255,11 +255,11 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- if not (.Values.backup.bucket).url -}}
   {{- fail "standbySite.enabled needs backup.bucket.url, the bucket into which the first site backs up." -}}
 {{- else if (.Values.rehearsal).enabled -}}
-  {{- fail "standbySite.enabled and rehearsal.enabled exclude each other. To test a standby site, use `ctl cluster promote --drill`." -}}
+  {{- fail "standbySite.enabled and rehearsal.enabled cannot both be set. To test a standby site, use `ctl cluster promote --drill`." -}}
 {{- else if .Values.restore.enabled -}}
-  {{- fail "standbySite.enabled and restore.enabled exclude each other. A standby site loads the backup by itself. After a promotion, set standbySite.enabled=false." -}}
+  {{- fail "standbySite.enabled and restore.enabled cannot both be set. A standby site loads the backup by itself. After a promotion, set standbySite.enabled=false." -}}
 {{- else if and (lookup "batch/v1" "CronJob" .Release.Namespace (print (include "pillarbox.name" .) "-backup")) (not (include "pillarbox.stillFollows" .)) -}}
-  {{- fail "standbySite.enabled would end this release's backups. If this is a standby site that was never promoted, use `helm rollback` to return to its last revision with that value. Otherwise install the standby site as a new release, with new volumes." -}}
+  {{- fail "standbySite.enabled would stop this release's backups. If this is a standby site that was never promoted, use `helm rollback` to return to its last revision with that value. Otherwise install the standby site as a new release, with new volumes." -}}
 {{- end -}}
 {{- include "pillarbox.checkSecret" (list . "standbySite.readSecretName" .Values.standbySite.readSecretName "credentials") -}}
 {{- end }}
@@ -272,11 +272,11 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
   {{- $size := .spec.resources.requests.storage -}}
   {{- $class := .spec.storageClassName | default "" -}}
   {{- $change := include "pillarbox.compare" (list $.Values.backup.size $size) -}}
-  {{- $other := printf "Keep backup.size=%s and backup.storageClass=%q, or make another claim and name it in backup.existingClaim. %s stays, with its backups." $size $class $name -}}
+  {{- $other := printf "Keep backup.size=%s and backup.storageClass=%q, or create another claim and name it in backup.existingClaim. The claim %s and its backups will be kept." $size $class $name -}}
   {{- if or (eq $change "less") (include "pillarbox.changes" (list . "storageClassName" $.Values.backup.storageClass)) -}}
     {{- fail (printf "The claim %s can neither shrink nor change its class. %s" $name $other) -}}
   {{- else if and $change (not (and $class (eq ((.status).phase | default "") "Bound") (or (not $readsClass) (lookup "storage.k8s.io/v1" "StorageClass" "" $class).allowVolumeExpansion))) -}}
-    {{- fail (printf "The claim %s can grow only when it is bound, and its class allows that. %s" $name $other) -}}
+    {{- fail (printf "The claim %s can grow only when it is bound and its storage class allows volume expansion. %s" $name $other) -}}
   {{- end -}}
 {{- end -}}
 {{- end }}
@@ -291,10 +291,10 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- if not (hasKey $annotations "pillarbox/issued-for") -}}
 {{- else if $.Values.certManager.enabled -}}
   {{- if $live.spec.replicas -}}
-    {{- fail (printf "certManager.enabled brings other CAs, so the processes cannot change over one by one. Mail waits during these steps:\n    %s scale statefulset %s --replicas=0\n    repeat this upgrade\n    %s scale statefulset %s --replicas=%v" $kubectl $live.metadata.name $kubectl $live.metadata.name $live.spec.replicas) -}}
+    {{- fail (printf "Turning on certManager.enabled replaces the CAs, so the processes cannot be switched one by one. Follow these steps, during which mail is delayed:\n    %s scale statefulset %s --replicas=0\n    repeat this upgrade\n    %s scale statefulset %s --replicas=%v" $kubectl $live.metadata.name $kubectl $live.metadata.name $live.spec.replicas) -}}
   {{- end -}}
 {{- else if and (not $.Values.certificates.generate) (not (hasKey $annotations "helm.sh/resource-policy")) -}}
-  {{- fail (printf "With certificates.generate=false Helm would delete the Secrets that the pods need. Make them yours first:\n    %s annotate secret -l app.kubernetes.io/instance=%s helm.sh/resource-policy=keep" $kubectl $.Release.Name) -}}
+  {{- fail (printf "With certificates.generate=false Helm would delete the Secrets that the pods need. First tell Helm to keep them:\n    %s annotate secret -l app.kubernetes.io/instance=%s helm.sh/resource-policy=keep" $kubectl $.Release.Name) -}}
 {{- end -}}
 {{- end }}
 

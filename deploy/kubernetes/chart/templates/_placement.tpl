@@ -60,7 +60,7 @@ lie in any of them.
   {{- $pod := printf "%s-storage-%d" (include "pillarbox.name" $) . -}}
   {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (print "data-" $pod) -}}
   {{- if and $claim (ne (dig "status" "phase" "" $claim) "Pending") (not (has $pod $placed)) -}}
-    {{- fail (printf "storage.%s=required might keep a storage pod from its volume: %s is on no machine. Leave it preferred until all pods run." $key $pod) -}}
+    {{- fail (printf "storage.%s=required might prevent a storage pod from being scheduled where its volume is: %s is not scheduled on any machine. Keep the value preferred until all pods are running." $key $pod) -}}
   {{- end -}}
 {{- end -}}
 {{- end }}
@@ -112,7 +112,7 @@ lie in any of them.
 {{- if and $live (eq $wanted "required") (ne $was "required") -}}
   {{- include "pillarbox.checkPlaced" (list . "spreadByZone") -}}
   {{- with include "pillarbox.zoneObstacle" . -}}
-    {{- fail (printf "storage.spreadByZone=required would keep a storage pod from its volume: %s. Leave it preferred, or first move that pod as one whose volume is lost." .) -}}
+    {{- fail (printf "storage.spreadByZone=required would prevent a storage pod from being scheduled where its volume is: %s. Keep the value preferred, or first move that pod by following the steps for a lost volume." .) -}}
   {{- end -}}
 {{- end -}}
 {{- if ne $wanted "auto" -}}
@@ -138,7 +138,7 @@ lie in any of them.
   {{- range $pod := (include "pillarbox.liveStoragePods" . | fromJson).pods -}}
     {{- with $pod.spec.nodeName -}}
       {{- if hasKey $podOn . -}}
-        {{- fail (printf "storage.spreadByHost=required would keep a storage pod from its volume: %s and %s are both on %s. Leave it preferred, or first move one as a pod whose volume is lost." (get $podOn .) $pod.metadata.name .) -}}
+        {{- fail (printf "storage.spreadByHost=required would prevent a storage pod from being scheduled where its volume is: %s and %s are both on %s. Keep the value preferred, or first move one of them by following the steps for a lost volume." (get $podOn .) $pod.metadata.name .) -}}
       {{- end -}}
       {{- $_ := set $podOn . $pod.metadata.name -}}
     {{- end -}}

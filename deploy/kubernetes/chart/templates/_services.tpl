@@ -129,12 +129,12 @@ Unless they share an address, either other servers or users cannot connect. Set 
 {{- end }}
 {{- if and (.Values.mx).enabled .Values.mx.migrating }}
 
-The frontends still take mail from other servers. When the MX pods are Ready and all MX records name {{ $names.mx }}, set mx.migrating=false.
+The frontends still accept mail from other servers. When the MX pods are Ready and all MX records name {{ $names.mx }}, set mx.migrating=false.
 {{- end }}
 {{- if $single }}
 {{- range dig "status" "loadBalancer" "ingress" list (lookup "v1" "Service" .Release.Namespace (print $name "-mx")) }}
 
-WARNING: {{ $name }}-mx gives up the address {{ .ip | default .hostname }}. Change the records that lead there. Other servers keep their mail until then.
+WARNING: {{ $name }}-mx gives up the address {{ .ip | default .hostname }}. Change the DNS records that point to that address. Until then, other servers keep their mail queued.
 {{- end }}
 {{- end }}
 {{- end }}

@@ -13,7 +13,7 @@
   {{- include "pillarbox.checkOwner" (list $ .) -}}
   {{- $claim := (include "pillarbox.backupPlace" (list $ "restore") | fromYaml).claim -}}
   {{- if and $.Values.restore.enabled $claim (not (or $.Values.backup.enabled $.Values.backup.existingClaim $.Values.restore.existingClaim)) (not (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim)) -}}
-    {{- fail (printf "restore.enabled reads the claim %s, which is not there. Name the claim with the backups in backup.existingClaim, or their bucket in backup.bucket.url." $claim) -}}
+    {{- fail (printf "restore.enabled reads the claim %s, which does not exist. Set backup.existingClaim to the claim that holds the backups, or backup.bucket.url to their bucket." $claim) -}}
   {{- end -}}
 {{- else -}}
   {{- include "pillarbox.checkName" . -}}

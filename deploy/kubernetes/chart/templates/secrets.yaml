@@ -5,7 +5,7 @@
 {{- $cas := (lookup "v1" "Secret" .Release.Namespace (print $name "-cas")).data }}
 {{- if not $cas }}
   {{- if lookup "v1" "Secret" .Release.Namespace (print $name "-node") }}
-    {{- fail (printf "The Secret %s-node is there, but %s-cas is not, and new CAs would cut the processes off from each other. Bring it back, or set certificates.generate=false." $name $name) }}
+    {{- fail (printf "The Secret %s-node exists, but %s-cas does not, and new CAs would prevent the processes from connecting to each other. Restore the missing Secret, or set certificates.generate=false." $name $name) }}
   {{- end }}
   {{- $cas = dict }}
 {{- end }}
