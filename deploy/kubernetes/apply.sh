@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# `kubectl apply -k` that lowers no workload's number of pods: what `kubectl scale` or the autoscaler has added stays.
+# Runs `kubectl apply -k` without reducing any workload's number of pods, so pods added by `kubectl scale` or the autoscaler are kept.
 #
-#   apply.sh OVERLAY [KUBECTL-OPTION...]        the options go to every call, such as --context; $KUBECTL replaces kubectl
+#   apply.sh OVERLAY [KUBECTL-OPTION...]        options such as --context are passed to every kubectl call; set $KUBECTL to use another command
 #
-# Manifests cannot do this by themselves: an apply sets `replicas` to their number, and to 1 when they drop the field.
+# Manifests alone cannot do this: an apply sets `replicas` to the number in the manifest, or to 1 if the field was removed from it.
 set -euo pipefail
 
 if [ ! -d "${1:-}" ]; then

@@ -7,17 +7,17 @@
 #   container.sh api   [--tag NAME] [--name CONTAINER] [PODMAN-OPTION...]
 #   container.sh base
 #
-#   --tag NAME       the image (pillarbox:dev)
-#   --base IMAGE     a Debian 12 or 13 with apt sources, for the build stage. Without it, debootstrap creates a Debian 13
-#                    from the archive that this machine's apt uses, once, as localhost/pillarbox-base:trixie (as root)
-#   --archive FILE   writes the image as an OCI archive as well
-#   --name, --data   names of the container (pillarbox) and of the volume with the data (pillarbox-data)
+#   --tag NAME       name of the image (default: pillarbox:dev)
+#   --base IMAGE     a Debian 12 or 13 image with apt sources, for the build stage. By default, debootstrap creates a Debian 13 image
+#                    named localhost/pillarbox-base:trixie from this machine's apt mirror. This happens once, and needs root
+#   --archive FILE   also writes the image to FILE as an OCI archive
+#   --name, --data   names of the container (default: pillarbox) and of its data volume (default: pillarbox-data)
 #
-# run stays in the foreground until SIGTERM or Ctrl-C: read-only root, no capabilities, the runtime's own seccomp profile,
-# all ports on 127.0.0.1. Other options go to podman, e.g. certificates: --volume ./tls:/tls:ro --env PILLARBOX_TLS_CERTIFICATE=/tls/tls.crt ...
-# resolver runs the validating resolver in the network of that container, at 127.0.0.1:5353.
-# api runs the HTTP API and the console beside that container, at http://127.0.0.1:2088.
-# base creates the default base image if it is missing, and prints its name.
+# `run` stays in the foreground until SIGTERM or Ctrl-C. It uses a read-only root, no capabilities and the runtime's default seccomp profile, and publishes
+# all ports on 127.0.0.1. Other options are passed to podman, e.g. --volume ./tls:/tls:ro --env PILLARBOX_TLS_CERTIFICATE=/tls/tls.crt ...
+# `resolver` runs the validating DNS resolver in the network of that container, at 127.0.0.1:5353.
+# `api` runs the HTTP API and the console beside that container, at http://127.0.0.1:2088.
+# `base` creates the default base image if it is missing, and prints its name.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -70,11 +70,11 @@ sources_copy() {
 
 base_make() { # base_make IMAGE SUITE
   local tree from container
-  [ "$(id -u)" = 0 ] || die "making a base needs root; or name one with --base"
+  [ "$(id -u)" = 0 ] || die "creating a base image needs root; run as root, or name an existing image with --base"
   need debootstrap debootstrap
   from=$(mirror "$(suite)")
-  [ -n "$from" ] || die "apt has no archive for $(suite): name a base with --base"
-  say "base $1, once (debootstrap $2)"
+  [ -n "$from" ] || die "apt has no archive for $(suite); name a base image with --base"
+  say "creating the base image $1, which is needed only once (debootstrap $2)"
   tree=$(mktemp -d)
   debootstrap --variant=minbase "$2" "$tree" "$from" >"$tree.log" || { tail -n 20 "$tree.log" >&2; die "debootstrap failed"; }
   rm -f "$tree/etc/apt/sources.list"

@@ -1,24 +1,24 @@
 #!/usr/bin/env bash
-# A whole cluster on this machine, for trying things out and for tests: storage nodes, each a process on its own loopback
-# address (127.0.0.11, .12, ...), and frontends on 127.0.0.1, with mutual TLS between them.
+# Runs a whole cluster on this machine, for experiments and tests. Each storage node is a process on its own loopback
+# address (127.0.0.11, .12, ...), the frontends listen on 127.0.0.1, and all processes use mutual TLS with each other.
 #
 #   dev_cluster.sh start [--nodes 3] [--frontends 2] [--mx] [--users N] [--insecure-auth] [--dir DIR] [--flush-delay-ms N]
 #                        [--net 127.0.0] [--port-base 2000] [--shards 64] [--replicas 5] [--set key=value]...
 #   dev_cluster.sh stop | status [--json]
-#   dev_cluster.sh add-node                     (one more storage node)
+#   dev_cluster.sh add-node                     (adds a storage node)
 #   dev_cluster.sh kill N | start-node N | pause N | resume N | cut N [in|out] | heal N     (storage node N)
 #   dev_cluster.sh kill-frontend N | start-frontend N | kill-mx N | start-mx N | ctl [--] ARGUMENT...
 #
-#   --dir DIR      where everything lies (PILLARBOX_DEV_DIR, else ./pillarbox-cluster); `start` goes on with what is there
-#   --mx           each frontend leaves SMTP to an MX frontend, which cannot read stored mail; its HTTP port is 2 higher
+#   --dir DIR      directory for all files (default: $PILLARBOX_DEV_DIR, or ./pillarbox-cluster); `start` reuses an existing cluster there
+#   --mx           runs an MX frontend for each frontend. It serves SMTP instead, and cannot read stored mail; its HTTP port is 2 higher
 #   --users N      adds u0001..uNNNN@example.test with password pw
-#   --net A.B.C    the nodes' addresses are A.B.C.11 and up, below 127
+#   --net A.B.C    the nodes' addresses are A.B.C.11 and up; A must be 127
 #   --port-base N  frontend 1 listens on N+525 (SMTP), N+587, N+465, N+424 (LMTP), N+110, N+995, N+143 (IMAP), N+993, N+80 (HTTP),
 #                  N+419 (ManageSieve), frontend 2 a thousand higher, and so on; the nodes' ports are N+100 to N+102, and N+81 (HTTP)
-#   --set k=v      any other key, for all processes that start from now on. No mail leaves without relay.enabled=true and dns.servers=...
+#   --set k=v      sets any other key for all processes started from now on. No mail is sent out without relay.enabled=true and dns.servers=...
 #
-# kill is SIGKILL, pause SIGSTOP. cut drops every packet from and to the node (in: only to it, out: only from it) with nft, as root.
-# start-node of a node whose data directory was emptied makes it join as a new one.
+# `kill` sends SIGKILL, and `pause` SIGSTOP. `cut` drops all packets from and to the node (in: only to it, out: only from it); it needs nft and root.
+# If a node's data directory was emptied, `start-node` makes it join the cluster as a new node.
 # PB_BIN names the program to run, in place of build/release/program/pillarbox.
 set -euo pipefail
 
@@ -65,9 +65,9 @@ while [ $# -gt 0 ]; do
     *) arguments+=("$1"); shift ;;
   esac
 done
-case "$nodes$frontends$users$flush_delay$base$shards" in *[!0-9]*) die "numbers are expected" ;; esac
-case $replicas in 1 | 3 | 5) ;; *) die "--replicas takes 1, 3 or 5" ;; esac
-case $net in 127.*.*) ;; *) die "--net must be three numbers below 127, e.g. 127.0.1" ;; esac
+case "$nodes$frontends$users$flush_delay$base$shards" in *[!0-9]*) die "--nodes, --frontends, --users, --flush-delay-ms, --port-base and --shards must be numbers" ;; esac
+case $replicas in 1 | 3 | 5) ;; *) die "--replicas must be 1, 3 or 5" ;; esac
+case $net in 127.*.*) ;; *) die "--net must be the first three numbers of a loopback address, e.g. 127.0.1" ;; esac
 
 # --- what lies in the folder ---
 
@@ -93,7 +93,7 @@ remember() {
   } >"$dir/cluster.env"
 }
 recall() { # what `start` was told
-  [ -f "$dir/cluster.env" ] || die "no cluster in $dir: dev_cluster.sh start makes one (--dir, PILLARBOX_DEV_DIR)"
+  [ -f "$dir/cluster.env" ] || die "no cluster in $dir; create one with dev_cluster.sh start, or choose another directory with --dir or PILLARBOX_DEV_DIR"
   dir=$(cd "$dir" && pwd)
   mx=false # an older file does not say
   . "$dir/cluster.env"
@@ -102,7 +102,7 @@ recall() { # what `start` was told
 node_of() { # the command's first argument
   local n=${arguments[0]:-}
   case $n in '' | *[!0-9]*) die "$command needs the number of a node" ;; esac
-  [ "$n" -ge 1 ] && [ "$n" -le "$nodes" ] || die "there are nodes 1 to $nodes"
+  [ "$n" -ge 1 ] && [ "$n" -le "$nodes" ] || die "there is no node $n; the nodes are numbered 1 to $nodes"
   echo "$n"
 }
 
@@ -192,7 +192,7 @@ front_launch() { # front_launch ROLE N CERTIFICATE OFFSETS ARGUMENT...: the firs
   mkdir -p "$folder"
   if pid_in "$folder" >/dev/null; then return 0; fi
   # The kernel frees the ports of a killed frontend's io_uring only after the process has ended.
-  until_true 3 front_ports_free "$n" "$offsets" || die "$role $n: another program listens on its ports, $(front_port "$n" 80) to $(front_port "$n" 995); --port-base says which"
+  until_true 3 front_ports_free "$n" "$offsets" || die "$role $n: another program listens on its ports, $(front_port "$n" 80) to $(front_port "$n" 995); choose other ports with --port-base"
   p() { echo "127.0.0.1:$(front_port "$n" "$1")"; }
   local more
   mapfile -t more < <(common_args)
@@ -212,7 +212,7 @@ front_start() {
   fi
 }
 mx_start() {
-  [ "$1" -le "$(mx_count)" ] || die "there is no MX frontend $1; start --mx makes one for each frontend"
+  [ "$1" -le "$(mx_count)" ] || die "there is no MX frontend $1; start --mx creates one for each frontend"
   front_launch mx "$1" mx "82 525"
 }
 
@@ -241,7 +241,7 @@ join() {
   if [ ! -f "$dir/founded" ]; then
     "$bin" ctl cluster init --data "$(node_dir "$n")/data" --shards "$shards" >/dev/null
     : >"$dir/founded"
-    until_true 30 founded "$n" || die "node $n does not serve; see $(node_dir "$n")/log"
+    until_true 30 founded "$n" || die "node $n did not start serving; see $(node_dir "$n")/log"
     [ "$replicas" = 5 ] || until_true 30 ctl cluster replicas "$replicas" 2>/dev/null || die "the number of replicas cannot be set"
   elif [ -f "$dir/node-$n/joined" ]; then
     ctl node add --replace "$(peer_address "$n")" >/dev/null # its data directory was emptied
@@ -342,11 +342,11 @@ status() {
 
 make_users() {
   if [ ! -f "$dir/domain" ]; then
-    until_true 30 ctl domain add "$domain" >/dev/null || die "the domain cannot be made"
+    until_true 30 ctl domain add "$domain" >/dev/null || die "cannot create the domain $domain"
     : >"$dir/domain"
   fi
   if [ "$users" -gt 0 ]; then
-    printf 'pw\n' | ctl user add-many "$domain" "$users" >/dev/null || die "the users cannot be made"
+    printf 'pw\n' | ctl user add-many "$domain" "$users" >/dev/null || die "cannot create the users"
   fi
 }
 
@@ -365,12 +365,12 @@ start() {
     settings+=("${given[@]}") # the last value of a key counts
   fi
   if [ -z "${PB_BIN:-}" ] && [ ! -x "$bin" ]; then
-    say "packages and build (release), some minutes the first time"
+    say "installing packages and building (release); the first run takes a few minutes"
     "$root/deploy/scripts/install_deps.sh" build
     (cd "$root" && cmake --preset release >/dev/null && ninja -C build/release --quiet pillarbox)
   fi
   mapfile -t more < <(common_args)
-  "$bin" config "${more[@]}" >/dev/null || die "nothing was started" # a mistake must not be remembered
+  "$bin" config "${more[@]}" >/dev/null || die "the configuration is invalid, so nothing was started" # a mistake must not be remembered
   if [ "$mx_given" = true ] && [ "$mx" = false ]; then
     stop # the nodes need the new CA, and the frontends give up their port
     mx=true
@@ -430,14 +430,14 @@ stop() {
 
 kill_hard() { # kill_hard FOLDER
   local pid
-  pid=$(pid_in "$1") || die "it does not run"
+  pid=$(pid_in "$1") || die "the process of $1 is not running"
   kill -KILL "$pid"
-  until_true 10 gone "$1" || die "process $pid does not end"
+  until_true 10 gone "$1" || die "process $pid did not exit"
   rm -f "$1/pid"
 }
 node_signal() {
   local pid
-  pid=$(pid_in "$(node_dir "$1")") || die "node $1 does not run"
+  pid=$(pid_in "$(node_dir "$1")") || die "node $1 is not running"
   kill "-$2" "$pid"
 }
 start_node() {
@@ -483,10 +483,10 @@ case $command in
   resume) n=$(node_of) && node_signal "$n" CONT ;;
   cut) n=$(node_of) && cut_node "$n" "${arguments[1]:-both}" ;;
   heal) n=$(node_of) && nft_drop "$n" ;;
-  kill-frontend) kill_hard "$(front_dir "${arguments[0]:?which frontend}")" ;;
-  start-frontend) front_start "${arguments[0]:?which frontend}" ;;
-  kill-mx) kill_hard "$(mx_dir "${arguments[0]:?which MX frontend}")" ;;
-  start-mx) mx_start "${arguments[0]:?which MX frontend}" ;;
+  kill-frontend) kill_hard "$(front_dir "${arguments[0]:?the number of a frontend is required}")" ;;
+  start-frontend) front_start "${arguments[0]:?the number of a frontend is required}" ;;
+  kill-mx) kill_hard "$(mx_dir "${arguments[0]:?the number of an MX frontend is required}")" ;;
+  start-mx) mx_start "${arguments[0]:?the number of an MX frontend is required}" ;;
   ctl)
     [ "$json" = false ] || arguments+=(--json)
     ctl "${arguments[@]}"

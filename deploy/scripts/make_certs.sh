@@ -1,12 +1,12 @@
 #!/bin/sh
-# CAs and certificates of a cluster's processes and operators (deploy/docs/operating/cluster.md).
+# Creates the CAs and certificates for a cluster's processes and operators (deploy/docs/operating/cluster.md).
 #
 #   make_certs.sh DIR [--nodes N] [--frontends N] [--operators N] [--apis N] [--mx N] [--relays N]
 #
-# Makes in DIR, all mode 0600: node-ca.pem and node-ca.key, the same for frontend-ca and operator-ca (10 years), and for
-# each process and operator node-1.pem and node-1.key ..., frontend-1.pem ..., operator-1.pem ... (2 years). What is there already stays as it is, so a later
-# run with larger numbers adds processes, and deleting a pair before a run renews it. The CAs' keys belong in a safe.
-# With --apis it also makes api-ca, and api-1 ... for `pillarbox api`; with --mx, mx-ca and mx-1 ... for `pillarbox mx`;
+# Creates these files in DIR, all with mode 0600: a .pem and a .key file for each of node-ca, frontend-ca and operator-ca (valid for 10 years),
+# and for each process and operator: node-1, frontend-1, operator-1 and so on (valid for 2 years). Existing files are not changed, so a later
+# run with larger numbers adds processes. To renew a certificate, delete its two files before a run. Keep the CAs' keys in a safe place.
+# With --apis it also creates api-ca, and api-1 ... for `pillarbox api`; with --mx, mx-ca and mx-1 ... for `pillarbox mx`;
 # with --relays, relay-ca and relay-1 ... for `pillarbox relay`.
 set -eu
 
@@ -63,7 +63,7 @@ wanted() {
         return 1
     fi
     if [ -e "$dir/$1.pem" ] || [ -e "$dir/$1.key" ]; then
-        echo "make_certs.sh: $dir has only one of $1.pem and $1.key" >&2
+        echo "make_certs.sh: $dir has only one of $1.pem and $1.key; restore the missing file, or delete the other to create a new pair" >&2
         exit 1
     fi
 }

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds, and makes the Debian package for the release that this machine runs, 12 or 13.
+# Installs missing dependencies, builds the program, and creates the Debian package for this machine's Debian release, 12 or 13.
 #
-#   package.sh [FOLDER]          puts it and its debug symbols into FOLDER (build/package), and removes the package of an earlier run
-#   package.sh --ldap [FOLDER]   the same for the package pillarbox-ldap
-#   --build FOLDER               takes the program from this build; installs and builds nothing
+#   package.sh [FOLDER]          writes the package and its debug symbols to FOLDER (default: build/package), and removes the package of an earlier run
+#   package.sh --ldap [FOLDER]   creates the package pillarbox-ldap instead
+#   --build FOLDER               uses the program from this build folder; installs and builds nothing
 set -euo pipefail
 
 name=pillarbox build=''
@@ -25,7 +25,7 @@ if [ -z "$build" ]; then
   say "packages (installs what is missing)"
   ./deploy/scripts/install_deps.sh package
 
-  say "build (release), some minutes the first time"
+  say "building (release); the first run takes a few minutes"
   [ -f build/release/build.ninja ] || cmake --preset release --log-level=WARNING >/dev/null
   progress=() # for people; a log needs no line a file
   [ -t 1 ] || progress=(--quiet)

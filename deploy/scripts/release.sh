@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds, and makes a release for this machine's Debian and processor (deploy/docs/RELEASES.md):
+# Installs missing dependencies, builds, and creates a release for this machine's Debian version and architecture (deploy/docs/RELEASES.md):
 # the packages, their debug symbols, the image's archive, the chart's archive, an SBOM and SHA256SUMS.
 # The image is built on Debian 13. On Debian 12 the script compiles the programs a second time, in a container.
 #
 #   release.sh [--build FOLDER] [--repository NAME] [FOLDER]
 #
-#   FOLDER              empty, or not yet there (build/releases/TAG)
-#   --build FOLDER      takes both programs from this build of the present sources; installs and builds nothing,
+#   FOLDER              output folder, which must be empty or not exist yet (default: build/releases/TAG)
+#   --build FOLDER      uses both programs from this build of the current sources; installs and builds nothing,
 #                       so the image gets this machine's libraries
-#   --repository NAME   where you will push the image: its name in the archive, and the chart's image.repository
+#   --repository NAME   the repository that you will push the image to; sets the image's name in the archive, and the chart's image.repository
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -34,7 +34,7 @@ while [ $# -gt 0 ]; do
 done
 
 programs_build() {
-  say "build (release), some minutes the first time"
+  say "building (release); the first run takes a few minutes"
   "$scripts/install_deps.sh" release
   build=$root/build/release
   [ -f "$build/build.ninja" ] || (cd "$root" && cmake --preset release --log-level=WARNING >/dev/null)
@@ -46,7 +46,7 @@ programs_check() {
   local name said
   for name in "${programs[@]}"; do
     said=$("$build/program/$name" --version 2>/dev/null) || said=missing
-    [ "$said" = "$name $version" ] || die "$name is ${said#"$name "}, and the sources are $version: ninja -C $build ${programs[*]}"
+    [ "$said" = "$name $version" ] || die "$name is ${said#"$name "}, and the sources are $version; rebuild with: ninja -C $build ${programs[*]}"
   done
 }
 
@@ -130,9 +130,9 @@ SOURCE_DATE_EPOCH=$("$scripts/version.sh" seconds "$version")
 export SOURCE_DATE_EPOCH LC_ALL=C
 umask 022
 out=${out:-$root/build/releases/$tag}
-[[ $repository =~ ^([a-z0-9][a-z0-9.-]*(:[0-9]+)?(/[a-z0-9][a-z0-9._-]*)+)?$ ]] || die "--repository '$repository' is not HOST/NAME without a tag"
+[[ $repository =~ ^([a-z0-9][a-z0-9.-]*(:[0-9]+)?(/[a-z0-9][a-z0-9._-]*)+)?$ ]] || die "--repository '$repository' must have the form HOST/NAME, without a tag"
 [ ! -e "$out" ] || { [ -d "$out" ] && [ -z "$(ls -A "$out")" ]; } || die "$out is not an empty folder"
-[ "$(id -u)" = 0 ] || die "the image's files have several owners: run this as root or with sudo"
+[ "$(id -u)" = 0 ] || die "run this as root or with sudo, because the image's files have several owners"
 
 needs_container=false
 if [ "$(. /etc/os-release && echo "${VERSION_CODENAME:-}")" = bookworm ]; then

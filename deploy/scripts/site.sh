@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds the program, and makes the manual as a static site (deploy/site/README.md).
+# Installs missing dependencies, builds the program, and generates the manual as a static site (deploy/site/README.md).
 #
-#   site.sh [FOLDER]   puts it into FOLDER (build/site), in place of the site of an earlier run
-#   --program FILE     takes keys, commands, routes and metrics from this program; installs and builds nothing
+#   site.sh [FOLDER]   writes the site to FOLDER (default: build/site), replacing the site of an earlier run
+#   --program FILE     reads keys, commands, routes and metrics from this program; installs and builds nothing
 set -euo pipefail
 
 program=''
@@ -19,7 +19,7 @@ cd "$root"
 
 # mkdocs empties the folder.
 if [ -e "$out" ] && [ -n "$(ls -A "$out")" ] && [ ! -e "$out/site.css" ]; then
-  echo "site: $out is neither empty nor an earlier site" >&2
+  echo "site: $out is neither empty nor an earlier site; choose another folder" >&2
   exit 2
 fi
 

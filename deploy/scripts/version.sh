@@ -2,12 +2,12 @@
 # Prints the version of these sources, or one of its other forms (deploy/docs/RELEASES.md).
 #
 #   version.sh                     RELEASE+DATE.TIME.COMMITS.gHASH, as `pillarbox version` prints it
-#   version.sh package [VERSION]   that of the Debian package
+#   version.sh package [VERSION]   the version of the Debian package
 #   version.sh tag [VERSION]       the image's tag
-#   version.sh chart [VERSION]     that of the packaged chart
-#   version.sh seconds [VERSION]   its time, in seconds since 1970
+#   version.sh chart [VERSION]     the version of the packaged chart
+#   version.sh seconds [VERSION]   the version's timestamp, in seconds since 1970
 #
-# PB_VERSION gives the version to a copy of the sources that cannot know it, such as the context of a container's build.
+# Set PB_VERSION to supply the version to a copy of the sources that cannot determine it, such as a container's build context.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -64,5 +64,5 @@ case ${1:-} in
   # Helm ignores what follows the + when it compares, and passes over pre-releases. So the time is the third number.
   chart) echo "$series.$day$time+$source" ;;
   seconds) date -u -d "$day ${time:0:2}:${time:2:2}:${time:4:2}" +%s ;;
-  *) die "unknown form '$1': package, tag, chart or seconds" ;;
+  *) die "unknown form '$1'; use package, tag, chart or seconds" ;;
 esac
