@@ -43,7 +43,7 @@ static const char *address_problem(const struct import_row *r, struct slice addr
 {
     struct mail_address parts = mail_address_split(address);
     if (!parts.has_at) {
-        return "it has no domain; use --domain to add one to such names";
+        return "it has no domain; use --domain to specify a domain for names that have none";
     }
     if (has_unseen(address)) {
         return "it has a space, or a character that cannot be seen";
@@ -52,7 +52,7 @@ static const char *address_problem(const struct import_row *r, struct slice addr
         return "it has a bracket, a quote or a separator";
     }
     if (mail_address_has_at(parts.local) || !domain_name_valid(parts.domain, syntax)) {
-        return "what follows the @ is no domain";
+        return "the part after the @ is not a valid domain name";
     }
     if (slice_eq_str(parts.local, "*")) {
         return "write @DOMAIN, without the *, for all addresses of a domain";
@@ -90,7 +90,8 @@ enum err import_address(struct import_set *s, const struct import_row *r, struct
         e = ERR_INVAL;
     }
     if (e == ERR_INVAL) {
-        return import_bad(s, r->line, "%s is not an address that the directory accepts", import_shown(s, text));
+        return import_bad(s, r->line, "%s is not a valid address once its case and its Unicode form are normalized",
+                          import_shown(s, text));
     }
     return e;
 }

@@ -85,7 +85,7 @@ enum err csv_take(struct import_lines *lines, uint8_t separator, struct arena *a
     enum err e = cells_take(&rest, separator, a, out);
     out->scanned_bytes = lines->rest.n - rest.n;
     if (e == ERR_LIMIT) {
-        out->problem = "there are too many cells";
+        out->problem = "the row has too many cells";
     } else if (e == ERR_INVAL) {
         out->problem =
             "a quote is not closed, or text follows the closing quote; inside quotes, write a quote character twice";

@@ -77,8 +77,9 @@ static enum err vacation_take(struct import_set *s, const json_t *value, struct 
     json_int_t until = 0;
     if (json_unpack((json_t *)(uintptr_t)value, "{s?bs?ss?ss?Is?I!}", "enabled", &enabled, "subject", &subject, "text",
                     &text, "from", &from, "until", &until) != 0) {
-        return import_bad(s, row->line,
-                          "a vacation must be an object with only the members enabled, subject, text, from and until");
+        return import_bad(
+            s, row->line,
+            "a vacation must be an object with only the members `enabled`, `subject`, `text`, `from` and `until`");
     }
     made.enabled = enabled;
     made.subject = arena_strdup(&s->arena, subject);
@@ -91,7 +92,7 @@ static enum err vacation_take(struct import_set *s, const json_t *value, struct 
     }
     const char *problem = import_vacation_problem(&made, &member);
     if (problem != NULL) {
-        return import_bad(s, row->line, "in the vacation, %s", problem);
+        return import_bad(s, row->line, "in the vacation reply, %s", problem);
     }
     return OK;
 }
@@ -141,7 +142,7 @@ static enum err syntax_refuse(struct import_set *s, uint32_t line, const json_er
         return ERR_NOMEM;
     }
     if (json_error_code(error) == json_error_duplicate_key) {
-        return import_bad(s, line, "a key appears twice, before column %d", error->column);
+        return import_bad(s, line, "a key appears twice in the JSON object, before column %d", error->column);
     }
     return import_bad(s, line, "the line is not a complete JSON object: the error is at column %d", error->column);
 }
@@ -151,7 +152,7 @@ static enum err object_add(struct import_set *s, uint32_t line, struct slice tex
     struct import_row row = {.line = line, .exact = true, .json = true};
     json_error_t error;
     if (json_outline_of(text).tree_bytes > LINE_TREE_BYTES_MAX) {
-        return import_bad(s, line, "the line has too many values");
+        return import_bad(s, line, "the line has too many values to be parsed as JSON");
     }
     SCOPED(json_release) json_t *object = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     if (object == NULL) {

@@ -156,7 +156,8 @@ enum err import_list_read(struct import_set *s, import_item_kind kind, struct bu
         arena_reset(&s->scratch);
         line = without_comment(line);
         if (first && line.n > 0 && import_find_any(line, "@.") == line.n && mail_address_has_at(r.lines.rest)) {
-            TRY(import_note(s, r.lines.number, "%s is treated as a heading", import_shown(s, line)));
+            TRY(import_note(s, r.lines.number, "%s is treated as a heading, and is not added to the list",
+                            import_shown(s, line)));
         } else {
             TRY(line_read(&r, line));
         }

@@ -21,8 +21,10 @@ static enum err quota_rule_take(struct import_set *s, struct slice rule, struct 
         } else if (slice_ieq_str(name, "messages")) {
             row->cells[FIELD_OF(PROPERTY_MESSAGES)] = value;
         } else {
-            return import_bad(s, row->line, "the quota rule has %s, but only storage, bytes and messages are supported",
-                              import_shown(s, name));
+            return import_bad(
+                s, row->line,
+                "the quota rule has %s, but only the limits `storage`, `bytes` and `messages` are supported",
+                import_shown(s, name));
         }
     }
     return OK;
@@ -43,8 +45,8 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
         row->cells[FIELD_OF(PROPERTY_DISABLED)] = import_or(value, slice_str("yes"));
         if (slice_iamong(value, "no n 0 false ")) {
             return import_bad(s, row->line,
-                              "Dovecot's versions interpret %s with a negative value differently; remove the field, or "
-                              "only its value",
+                              "Dovecot's versions interpret the field %s differently if its value is `no`, `n`, `0` or "
+                              "`false`; remove the field, or only its value",
                               import_shown(s, name));
         }
     } else if (slice_iamong(name, "allow_nets allow_real_nets ")) {
@@ -52,9 +54,9 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
     } else if (slice_ieq_str(name, "login_names")) {
         row->cells[FIELD_OF(PROPERTY_LOGIN_NAMES)] = value;
     } else if (slice_ieq_str(name, "nopassword")) {
-        return import_bad(
-            s, row->line,
-            "nopassword, which accepts any password, is not supported; give the user a password, or * for none");
+        return import_bad(s, row->line,
+                          "the field `nopassword`, which accepts any password, is not supported; give the user a "
+                          "password, or write `*` for no password");
     } else if (name.n > 0) {
         return import_ignored(s, row->line, "extra field", name);
     }
@@ -95,7 +97,7 @@ static enum err expiry_take(struct import_set *s, uint64_t day, struct import_ro
 static enum err passwd_line_cut(struct import_set *s, struct slice line, struct import_row *row)
 {
     if (slice_find(line, ':') == line.n) {
-        return import_bad(s, row->line, "the line is not user:password");
+        return import_bad(s, row->line, "the line is not user:password; it must have a colon after the user name");
     }
     row->cells[FIELD_ADDRESS] = import_trim(piece_cut(&line, ':'));
     row->exact = slice_find(line, ':') < line.n; /* spaces at the end of a line are easily there by mistake */
@@ -110,7 +112,9 @@ static enum err passwd_line_cut(struct import_set *s, struct slice line, struct 
         struct slice unused = import_trim(piece_cut(&line, ':'));
         if (slice_istarts_with(unused, "userdb_") || slice_istarts_with(unused, "nologin") ||
             slice_istarts_with(unused, "allow_nets") || slice_istarts_with(unused, "allow_real_nets")) {
-            return import_bad(s, row->line, "extra fields must come after the seventh colon, but these come earlier");
+            return import_bad(s, row->line,
+                              "extra fields must come after the seventh colon of the line, but this line has an extra "
+                              "field before that colon");
         }
     }
     while (line.n > 0) {

@@ -100,7 +100,7 @@ static enum err password_field(struct import_set *s, const struct import_row *r,
     *out = FIELD_IGNORED;
     for (enum import_field field = FIELD_PASSWORD; field <= FIELD_CLEAR; field++) {
         if (r->cells[field].n > 0 && *out != FIELD_IGNORED) {
-            return import_bad(s, r->line, "there is both a password and a hash: leave one of them out");
+            return import_bad(s, r->line, "the row has both a password and a hash; leave one of the two out");
         }
         if (r->cells[field].n > 0) {
             *out = field;
@@ -191,7 +191,9 @@ static enum err password_parse(struct import_set *s, const struct import_row *r,
         return OK;
     }
     if (field == FIELD_HASH && !slice_istarts_with(text, "{")) {
-        return import_bad(s, r->line, "the hash does not name its {SCHEME}, and is not treated as a clear password");
+        return import_bad(s, r->line,
+                          "the hash does not name its {SCHEME}, and a value in the hash column is not treated as a "
+                          "clear password; write the scheme before the hash");
     }
     return clear_check(s, r, text, out);
 }

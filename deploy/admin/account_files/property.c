@@ -75,7 +75,7 @@ const char *property_text_problem(const struct property *p, struct slice text, s
         return "the text must be one line of UTF-8, at most 255 bytes long, without leading or trailing spaces";
     }
     if (p->type == VALUE_TEXTS && (nth >= TEXTS_MAX || import_find_any(text, " ,;") < text.n)) {
-        return "a list may have at most 100 items, and they must have no spaces, commas or semicolons";
+        return "a list may have at most 100 items, and an item must not contain spaces, commas or semicolons";
     }
     return NULL;
 }

@@ -15,17 +15,21 @@ static enum err row_address(struct import_set *s, const struct import_row *r, co
     struct slice address = r->cells[FIELD_ADDRESS];
     struct slice user = r->cells[FIELD_USER];
     if (address.n > 0 && mail_address_has_at(user) && !slice_ieq(address, user)) {
-        return import_bad(s, r->line, "there are two addresses, %s and %s: rename the column that is not the account's",
-                          import_shown(s, address), import_shown(s, user));
+        return import_bad(
+            s, r->line,
+            "there are two addresses, %s and %s: rename the column that does not hold the account's own address",
+            import_shown(s, address), import_shown(s, user));
     }
     struct slice domain = r->cells[FIELD_DOMAIN];
     struct mail_address parts = mail_address_split(address);
     if (user.n > 0 && domain.n > 0 && parts.has_at && !slice_ieq(parts.domain, domain)) {
-        return import_bad(s, r->line, "%s is not in the domain %s: rename the column that is not the account's",
-                          import_shown(s, address), import_shown(s, domain));
+        return import_bad(
+            s, r->line,
+            "%s is not in the domain %s: rename the column that does not describe the account's own address",
+            import_shown(s, address), import_shown(s, domain));
     }
     if (address.n == 0 && user.n == 0) {
-        return import_bad(s, r->line, "there is no address");
+        return import_bad(s, r->line, "the row has no address");
     }
     return import_name(s, r, import_or(address, user), out);
 }
@@ -51,7 +55,7 @@ static enum err state_take(struct import_set *s, uint32_t line, struct slice tex
         said.number = said.number == yes;
     }
     if (io->n > 0 && io->number != said.number) {
-        return import_bad(s, line, "the user is both active and disabled");
+        return import_bad(s, line, "the row marks the user as both active and disabled");
     }
     *io = said;
     return OK;
@@ -120,7 +124,10 @@ static enum err target_add(struct import_set *s, uint32_t line, struct import_en
         return import_bad(s, line, "%s has more than %d targets", e->address, DIR_LIST_MEMBERS_MAX);
     }
     if (n > 0 && (mail_address_is_whole_domain(target) || mail_address_is_whole_domain(e->targets[0]))) {
-        return import_bad(s, line, "%s has a whole domain among its targets, which must be the only one", e->address);
+        return import_bad(
+            s, line,
+            "%s has a whole domain among its targets; an alias with such a target must not have any other target",
+            e->address);
     }
     return import_target_append(s, e, target);
 }
@@ -341,8 +348,8 @@ static enum err cells_parse(struct import_set *s, const struct import_row *r, st
     }
     *disabled = (struct property_value){1, .number = true};
     return import_note(s, r->line,
-                       "the user is disabled, since logins cannot be limited to the networks of allow_nets; "
-                       "`user enable` allows them from anywhere");
+                       "the user is disabled, since logins cannot be limited to the networks of allow_nets; `user "
+                       "enable` allows logins from anywhere");
 }
 
 static enum err row_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)

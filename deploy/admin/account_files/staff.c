@@ -70,12 +70,12 @@ static enum err password_placeholder_clear(struct import_set *s, uint32_t line, 
         io_cell->n = 0;
     } else if (text.n > 0 && (import_staff_says_none(text) || consists_of(text, 'x'))) {
         io_cell->n = 0;
-        return import_note(s, line, "the password is only a placeholder, and counts as missing");
+        return import_note(s, line, "the password is only a placeholder, so the row is treated as having no password");
     } else if (import_staff_is_remark(text)) {
         io_cell->n = 0;
         return import_note(s, line,
-                           "the password looks like a remark, and counts as missing; if it is the password, write "
-                           "%s before it",
+                           "the password looks like a remark, so the row is treated as having no password; if the text "
+                           "really is the password, write %s before it",
                            "{PLAIN}");
     }
     return OK;
@@ -153,7 +153,7 @@ enum err import_staff_row_add(struct import_set *s, struct import_row *io)
     struct slice *cells = io->cells;
     struct slice microsoft;
     if (contains(cells[FIELD_PRINCIPAL], slice_str("#EXT#"))) {
-        return import_note(s, io->line, "a guest of Microsoft 365 is left out");
+        return import_note(s, io->line, "a guest user of Microsoft 365 is left out");
     }
     TRY(placeholders_clear(s, io));
     TRY(import_staff_addresses_choose(s, io, &microsoft));

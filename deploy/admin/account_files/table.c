@@ -163,7 +163,7 @@ static enum err record_add(struct import_set *s, struct table *t)
         problem = "there are more cells than columns: a value that holds the separator needs quotes";
     }
     if (problem == NULL && row.line == s->unended_line && record_is_short(t)) {
-        problem = "the last row lacks cells and its line end, so the file may be truncated";
+        problem = "the last row has too few cells and no line ending, so the file may be truncated";
     }
     if (problem != NULL) {
         TRY(import_go_on(import_bad(s, row.line, "%s", problem)));

@@ -318,7 +318,8 @@ static enum err columns_from_option(struct import_set *s, struct slice text, str
     struct slice line = {.n = 0};
     TRY(csv_take(&lines, ',', &s->scratch, &t->record));
     if (!record_is_header(t)) {
-        return import_bad(s, 0, "--columns must name an address and one more field, as in address,password");
+        return import_bad(
+            s, 0, "--columns must name an address column and at least one other column, as in `address,password`");
     }
     t->lines = lines = (struct import_lines){.rest = text};
     while (import_is_comment(line) && import_line_take(&lines, &line)) {

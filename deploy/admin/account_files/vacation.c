@@ -17,18 +17,18 @@ const char *import_vacation_problem(const Pb__Vacation *vacation, const char **o
         return "the text must be UTF-8 with 8,000 bytes at most, and without control characters";
     }
     if (vacation->enabled && slice_trim(slice_str(vacation->text)).n == 0) {
-        return "a reply that is enabled needs a text";
+        return "an automatic reply that is enabled must have a text";
     }
     *out_member = "from";
     if (vacation->from_s < 0 || vacation->from_s > TIME_S_MAX) {
-        return "the beginning must be a time between 1970 and 9999";
+        return "the start time must be between the years 1970 and 9999";
     }
     *out_member = "until";
     if (vacation->until_s < 0 || vacation->until_s > TIME_S_MAX) {
-        return "the end must be a time between 1970 and 9999";
+        return "the end time must be between the years 1970 and 9999";
     }
     if (vacation->until_s != 0 && vacation->until_s <= vacation->from_s) {
-        return "the end must be later than the beginning";
+        return "the end time must be later than the start time";
     }
     return NULL;
 }

@@ -19,7 +19,7 @@
     X(API_LIMIT, 409, "limit", "a limit would be exceeded")                                                            \
     X(API_NOT_EMPTY, 409, "not_empty", "the resource is not empty; remove what it contains first")                     \
     X(API_CONFLICT, 409, "conflict", "the current state of the resource does not allow this operation")                \
-    X(API_UNSUPPORTED, 409, "unsupported", "the cluster cannot do this, mostly since a node runs an older version")    \
+    X(API_UNSUPPORTED, 409, "unsupported", "the cluster cannot do this, usually because a node runs an older version") \
     X(API_PRECONDITION, 412, "precondition_failed", "the If-Match or If-None-Match condition is not met")              \
     X(API_TOO_LARGE, 413, "too_large", "the request is too large")                                                     \
     X(API_MEDIA_TYPE, 415, "media_type", "the body must be application/json")                                          \
@@ -28,7 +28,7 @@
     X(API_RATE, 429, "rate_limited", "there are too many requests")                                                    \
     X(API_INTERNAL, 500, "internal", "an internal server error occurred")                                              \
     X(API_RESULT_SIZE, 500, "result_too_large", "the result is too large for one response")                            \
-    X(API_UNAVAILABLE, 503, "unavailable", "storage does not answer now; repeat the request")                          \
+    X(API_UNAVAILABLE, 503, "unavailable", "storage does not answer now; repeat the request later")                    \
     X(API_JOB_LOST, 503, "job_lost", "the process that ran the job has stopped; repeat the request")                   \
     X(API_FULL, 503, "storage_full", "storage is full")
 

@@ -19,12 +19,13 @@
 /* --- the verbs --- */
 
 static const struct verb_cell look_cells[] = {
-    {"key", CELL_TEXT, "Identifier for fetching this brand without authentication."},
+    {"key", CELL_TEXT, "Public identifier of the brand, with which the brand can be fetched without authentication."},
     {"name", CELL_TEXT, "Name of the mail service, as it is shown to users."},
     {"color", CELL_TEXT, "Colour of the brand, in the form #rrggbb."},
     {"help_url", CELL_TEXT, "URL of the page where users can get help."},
     {"webmail_url", CELL_TEXT, "URL of the webmail, where users can read their mail in a browser."},
-    {"logo_digest", CELL_TEXT, "Digest that identifies the brand's logo in the logo's URL, if the brand has a logo."},
+    {"logo_digest", CELL_TEXT,
+     "Digest of the brand's logo, which is part of the logo's URL. Has no value if the brand has no logo."},
     {NULL},
 };
 

@@ -52,7 +52,7 @@ static enum err page_bind(struct api_params *params, const char *name, struct sl
         return OK;
     }
     if (slice_u64(value, &params->limit) != OK || params->limit == 0 || params->limit > VERB_PAGE_ROWS_MAX) {
-        return verb_bind_fail(&params->binding, name, "it is a number from 1 to 1000");
+        return verb_bind_fail(&params->binding, name, "the value must be a number from 1 to 1000");
     }
     return OK;
 }

@@ -15,7 +15,8 @@
 
 #define LINK_PARAM                                                                                                     \
     {                                                                                                                  \
-        "link", PARAM_SECRET, 0, "Secret of the link, which is the text after #account= in its URL."                   \
+        "link", PARAM_SECRET, 0,                                                                                       \
+            "Secret of the invitation, reset or confirmation link: the text after `#account=` in the link's URL."      \
     }
 
 /* --- POST /v1/recovery --- */
@@ -80,7 +81,7 @@ static const struct verb_def request = {
             "for any address",
     .params = request_params,
     .fields = request_cells,
-    .errors = {{ERR_THROTTLED, "too many links were asked for; try again in a minute"}},
+    .errors = {{ERR_THROTTLED, "too many links for password resets were requested; try again in a minute"}},
     .run = request_run,
     .route = "POST /v1/recovery",
     .role = ROLE_ANYONE,

@@ -178,7 +178,8 @@ static enum err stranger_admit(struct visit *t, uint64_t credentials)
     }
     if (e == ERR_PERM) {
         api_answer_fail(&t->answer, API_FORBIDDEN,
-                        "a change that is authenticated by cookie requires the header field " API_AUTH_CONSOLE_FIELD);
+                        "a request that makes a change and is authenticated by cookie requires the header "
+                        "field " API_AUTH_CONSOLE_FIELD);
         return ERR_PERM;
     }
     return ERR_AUTH;
@@ -413,7 +414,7 @@ static enum err upload_admit(struct visit *t)
         return ERR_NOTFOUND;
     }
     if (t->route->def->role == ROLE_ANYONE) {
-        api_answer_fail(&t->answer, API_TOO_LARGE, "this route requires a Content-Length of at most 16384");
+        api_answer_fail(&t->answer, API_TOO_LARGE, "this route requires a Content-Length of at most 16384 bytes");
         return ERR_LIMIT;
     }
     if (!api_clients_recall(t->api->clients, credentials_of(&t->x->request), &t->client)) {

@@ -34,16 +34,18 @@ static void cookie_set(struct api_identity *id, const char *value, int64_t age_s
 static const struct verb_cell me_cells[] = {
     {"role", CELL_TEXT, "Role of the caller, which determines the operations that it may use."},
     {"scope", CELL_TEXT, "Tenant, domain or user to which the caller's role is limited, if the role has a scope."},
-    {"tenant", CELL_TEXT, "Tenant that is the caller's scope or owns that scope, if there is one."},
+    {"tenant", CELL_TEXT,
+     "Tenant to which the caller's role is limited, or that owns the domain or user to which the role is limited. Has "
+     "no value if there is no such tenant."},
     {"mailbox", CELL_TEXT, "Address of the caller's own mailbox, if the caller has one."},
-    {"name", CELL_TEXT, "Display name of the owner of the caller's mailbox."},
+    {"name", CELL_TEXT, "Display name of the user whose mailbox the caller has signed in to."},
     {"login", CELL_TEXT, "Name under which the caller appears in the audit log."},
     {"read_only", CELL_BOOL, "Whether the caller is limited to reading."},
     {"domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP},
     {"suspended", CELL_BOOL, "Whether the caller's tenant is suspended."},
     {"totp", CELL_BOOL,
-     "Whether signing in to the caller's mailbox requires an authenticator code. Null while the cluster has no "
-     "majority."},
+     "Whether signing in to the caller's mailbox requires an authenticator code. Null while a majority of the storage "
+     "nodes is unavailable."},
     {"by_link", CELL_BOOL, "Whether the session was opened with a sign-in link."},
     {"expires", CELL_TIME, "Time at which the token or session expires. Null if it never expires."},
     {"version", CELL_TEXT, "Version of Pillarbox that the server runs."},
@@ -318,7 +320,7 @@ static enum err own_mailbox_require(struct verb *v, const char **out)
     *out = own_mailbox(t);
     if ((*out)[0] == '\0' ||
         (t->role == PB__TOKEN_ROLE__TOKEN_USER && (t->read_only || verb_principal(v)->suspended))) {
-        return verb_fail(v, ERR_PERM, NULL, "sign in with a mailbox's password for this");
+        return verb_fail(v, ERR_PERM, NULL, "to do this, you must sign in with a mailbox's password");
     }
     return verb_administrator_guard(v, NULL, *out);
 }
@@ -432,7 +434,7 @@ static const struct verb_def totp_drop = {
     .name = "me totp remove",
     .help = "remove the caller's authenticator, so that signing in requires only the password",
     .params = api_sign_in_password_params,
-    .missing = "you have no authenticator",
+    .missing = "you have no authenticator for two-factor sign-in",
     .run = totp_drop_run,
     .route = "POST /v1/me/totp/remove",
     .role = ROLE_USER,
@@ -444,7 +446,7 @@ static const struct verb_def totp_recovery = {
     .help = "create ten recovery codes for signing in without the authenticator; earlier recovery codes stop working",
     .params = api_sign_in_password_params,
     .fields = recovery_cells,
-    .missing = "you have no authenticator",
+    .missing = "you have no authenticator for two-factor sign-in",
     .run = totp_recovery_run,
     .route = "POST /v1/me/totp/recovery-codes",
     .role = ROLE_USER,
@@ -455,7 +457,7 @@ static const struct verb_def totp_restrict = {
     .name = "me totp restrict",
     .help = "restrict the caller's mail programs to application passwords, or lift that restriction",
     .params = restrict_params,
-    .missing = "you have no authenticator",
+    .missing = "you have no authenticator for two-factor sign-in",
     .run = totp_restrict_run,
     .route = "POST /v1/me/totp/restrict",
     .role = ROLE_USER,

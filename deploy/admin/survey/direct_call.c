@@ -18,8 +18,8 @@ enum err direct_call_open(const char *url, const struct rpc_tls *tls, bool by_ct
     SCOPED_BUF(why, 1024);
     enum err e = rpc_client_open(&cfg, out, &why);
     if (e != OK) {
-        log_warn("cluster.seed", "an address of the cluster cannot be used", LOG_STR("url", url),
-                 LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
+        log_warn("cluster.seed", "cannot open an RPC connection to the address of a seed or of another node",
+                 LOG_STR("url", url), LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }
     return e;
 }

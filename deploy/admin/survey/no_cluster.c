@@ -17,7 +17,8 @@ static enum err answers_check(struct survey *s, const struct config *c, struct b
         char hex[33];
         if (a->listed && (a->state == JOIN_MEMBER || a->state == JOIN_FOREIGN)) {
             u128_hex(&a->cluster, hex);
-            return EXPLAIN(why, ERR_EXISTS, "%s is node %llu of cluster %s, and this would make a second cluster",
+            return EXPLAIN(why, ERR_EXISTS,
+                           "%s is node %llu of cluster %s already, and continuing would create a second cluster",
                            survey_url(s, i), (unsigned long long)a->node.v, hex);
         }
     }

@@ -122,8 +122,8 @@ static uint32_t pods_guess(struct survey *s, const struct join_survey *own)
     if (!s->told_of_no_ca) {
         s->told_of_no_ca = true;
         log_warn("cluster.pods_unknown",
-                 "Kubernetes cannot be asked for the number of pods, so the number is inferred from the seeds and the "
-                 "pod names",
+                 "cannot read the number of storage pods from Kubernetes, so the number is inferred from the seeds and "
+                 "the pod names",
                  LOG_SLICE("why", buf_slice(&s->pods_why)));
     }
     for (size_t i = 0; i < s->n_fixed; i++) {
@@ -158,7 +158,9 @@ static enum err pods_add(struct survey *s)
         char url[CLUSTER_ADDRESS_BYTES_MAX];
         if (kubernetes_address(s->cfg, s->self.rpc, i, url, sizeof(url)) != OK) {
             return EXPLAIN(&s->pods_why, ERR_LIMIT,
-                           "pod %u cannot be asked, because its address cannot be derived from this node's address", i);
+                           "cannot contact storage pod %u, because the pod's address cannot be derived from this "
+                           "node's RPC address",
+                           i);
         }
         s->targets[target_add(s, url)].listed = true;
     }
@@ -361,7 +363,10 @@ void survey_take(struct survey *s, const struct survey_request *r, struct join_s
 static enum err survey_init(struct survey *s, struct buf *why)
 {
     if (cluster_addresses(s->cfg, &s->self) != OK) {
-        return EXPLAIN(why, ERR_LIMIT, "an address of this node is too long");
+        return EXPLAIN(why, ERR_LIMIT,
+                       "one of cluster.peer_address, cluster.rpc_address and cluster.events_address, or the listen "
+                       "address that is its default, is longer than %d bytes",
+                       CLUSTER_ADDRESS_BYTES_MAX - 1);
     }
     (void)target_add(s, s->self.rpc);
     return seeds_add(s, why);

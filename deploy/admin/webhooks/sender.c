@@ -170,7 +170,8 @@ static enum err tls_open(const struct config *c, struct tls_client **out)
     if (tls_client_new(routing_authorities(c), out, &why) == OK) {
         return OK;
     }
-    log_warn("webhook.no_authorities", "no certificate authority is trusted, so webhooks with HTTPS fail",
+    log_warn("webhook.no_authorities",
+             "no certificate authority is trusted, so requests to webhooks with an https URL fail",
              LOG_SLICE("why", buf_slice(&why)));
     return tls_client_new(NULL, out, &why);
 }

@@ -99,16 +99,18 @@ static enum err add_claim(struct zone *z, struct arena *a)
         return OK;
     }
     TRY(zone_claim_record(z->facts->domain, z->facts->claim_token, a, &r));
-    r.note = "the domain is pending until DNS proves it. This record may be deleted afterwards.";
+    r.note = "the domain is pending until this record proves ownership. The record may be deleted afterwards.";
     return add(z, r);
 }
 
 static enum err add_address(struct zone *z, struct arena *a)
 {
     struct zone_record r = {.purpose = ZONE_ADDRESS, .name = z->facts->host, .type = DNS_A};
-    TRY(keep(
-        arena_printf(a, "only you know the public addresses of %s. Publish A and AAAA, and a PTR for each.", r.name),
-        &r.note));
+    TRY(keep(arena_printf(a,
+                          "the public IP addresses of %s are not known to this server. Publish A and AAAA records, and "
+                          "a PTR record for each address.",
+                          r.name),
+             &r.note));
     return add(z, r);
 }
 
@@ -153,7 +155,7 @@ static enum err add_spf(struct zone *z, struct arena *a)
         return add(z, r);
     }
     TRY(keep(arena_printf(a, "v=spf1 %s ~all", z->facts->spf_terms), &r.value));
-    r.note = "a domain has only one such record. If there is one, add these terms to it.";
+    r.note = "a domain must have only one SPF record. If it has one already, add these terms to that record.";
     return add(z, r);
 }
 
@@ -213,7 +215,7 @@ static enum err add_dkim(struct zone *z, struct arena *a)
 static enum err add_dmarc(struct zone *z, struct arena *a)
 {
     struct zone_record r = {.purpose = ZONE_DMARC, .type = DNS_TXT, .value = "v=DMARC1; p=none"};
-    r.note = "this record requests no reports, since nobody gets mail for dmarc-reports or postmaster.";
+    r.note = "this record requests no reports, because neither dmarc-reports nor postmaster receives mail.";
     if (z->facts->dmarc_reports != NULL) {
         TRY(keep(arena_printf(a, "%s; rua=mailto:%s", r.value, z->facts->dmarc_reports), &r.value));
         r.note = "change to p=quarantine or p=reject when the reports show that all of the domain's mail passes.";
@@ -227,13 +229,13 @@ static const char *sts_obstacle(const struct zone_facts *f)
     const struct sts_policy policy = {.text = slice_str(f->sts_policy)};
     bool covered = f->n_mx > 0;
     if (f->sts_policy == NULL) {
-        return "This server serves no policy over HTTPS.";
+        return "This server serves no MTA-STS policy over HTTPS.";
     }
     for (size_t i = 0; i < f->n_mx; i++) {
         covered = covered && sts_policy_covers(&policy, f->mx[i]);
     }
     if (!covered) {
-        return "the policy does not name this domain's MX hosts. It names the hosts in public.mx.";
+        return "the MTA-STS policy does not name this domain's MX hosts. It names the hosts in public.mx.";
     }
     return NULL;
 }
@@ -259,7 +261,7 @@ static enum err add_tls_reports(struct zone *z, struct arena *a)
     if (z->facts->tls_reports != NULL) {
         TRY(keep(arena_printf(a, "v=TLSRPTv1; rua=mailto:%s", z->facts->tls_reports), &reports.value));
     } else {
-        reports.note = "nobody gets mail for tls-reports or postmaster.";
+        reports.note = "there is no address for TLS reports, because neither tls-reports nor postmaster receives mail.";
     }
     return add_below(z, a, "_smtp._tls", reports);
 }

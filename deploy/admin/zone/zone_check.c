@@ -53,9 +53,9 @@ static enum err check_target(struct check *c, struct dns_answer *out)
         }
     }
     if (!ours && c->record->type == DNS_SRV) {
-        found(c, ZONE_WRONG, "it does not point to port %u of %s", c->record->port, c->record->value);
+        found(c, ZONE_WRONG, "the record does not point to port %u of %s", c->record->port, c->record->value);
     } else if (!ours) {
-        found(c, ZONE_WRONG, "it does not point to %s", c->record->value);
+        found(c, ZONE_WRONG, "the record does not point to %s", c->record->value);
     }
     return OK;
 }
@@ -67,7 +67,7 @@ static enum err check_cname(struct check *c)
     TRY(check_address(c));
     TRY(zone_dns_same_host(c->dns, slice_str(c->record->name), c->record->value, &ours));
     if (!ours) {
-        found(c, ZONE_WRONG, "it does not point to %s", c->record->value);
+        found(c, ZONE_WRONG, "the record does not point to %s", c->record->value);
     }
     return OK;
 }
@@ -135,7 +135,8 @@ static enum err check_mx(struct check *c)
         } else if (!fine && c->facts->for_customer) {
             found(c, ZONE_WRONG, "mail goes to %s", mx.records[i].data.p);
         } else if (!fine) {
-            found(c, ZONE_WRONG, "mail goes to %s; if that is meant, name all hosts with --mx", mx.records[i].data.p);
+            found(c, ZONE_WRONG, "mail goes to %s; if that is intended, list all MX hosts with --mx",
+                  mx.records[i].data.p);
         }
     }
     return OK;
@@ -158,9 +159,10 @@ static enum err check_sender(struct check *c, struct spf_term sender, struct sli
     struct zone_spf_result result;
     TRY(evaluate(c, &sender, &result));
     if (!result.pass && result.unsure) {
-        found(c, ZONE_UNKNOWN, "whether it covers %.*s depends on a macro, ptr or exists", (int)text.n, text.p);
+        found(c, ZONE_UNKNOWN, "whether the SPF record covers %.*s depends on a macro, or on a `ptr` or `exists` term",
+              (int)text.n, text.p);
     } else if (!result.pass) {
-        found(c, ZONE_WRONG, "it does not cover %.*s", (int)text.n, text.p);
+        found(c, ZONE_WRONG, "the SPF record does not cover %.*s", (int)text.n, text.p);
     }
     return OK;
 }
@@ -188,7 +190,7 @@ static enum err check_spf(struct check *c)
     struct zone_spf_result stranger;
     TRY(evaluate(c, &(struct spf_term){.kind = SPF_ALL}, &stranger));
     if (stranger.pass) {
-        found(c, ZONE_WRONG, "it allows any server to send mail for the domain");
+        found(c, ZONE_WRONG, "the SPF record allows any server to send mail for the domain");
     }
     for (struct slice rest = slice_str(c->facts->spf_terms); rest.n > 0;) {
         TRY(check_spf_term(c, piece_take(&rest, ' ')));
@@ -262,7 +264,7 @@ static enum err check_dkim(struct check *c)
         found(c, ZONE_WRONG, "p= contains a different key, or is truncated");
     }
     if (tag(text, "v", "").n > 0 && !has_version(text, "DKIM1")) {
-        found(c, ZONE_WRONG, "it must begin with v=DKIM1");
+        found(c, ZONE_WRONG, "the DKIM record must begin with v=DKIM1");
     }
     if (!slice_ieq(tag(text, "k", "rsa"), tag(ours, "k", ""))) {
         found(c, ZONE_WRONG, "k= does not name the key's type");
@@ -352,7 +354,7 @@ static enum err check_sts_id(struct check *c, struct slice text)
     TRY(zone_dns_addresses(c->dns, slice_str(policy_host), &addresses));
     TRY(zone_dns_same_host(c->dns, slice_str(policy_host), c->facts->host, &ours));
     if (addresses.n == 0) {
-        found(c, ZONE_WRONG, "it announces a policy, but %s has no address", policy_host);
+        found(c, ZONE_WRONG, "the record announces an MTA-STS policy, but %s has no address", policy_host);
     } else if (!ours) {
         found(c, ZONE_SKIPPED, "another server hosts the domain's MTA-STS policy");
         return OK;

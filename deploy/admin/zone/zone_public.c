@@ -116,7 +116,7 @@ enum err zone_sts_mode_parse(const char *text, enum sts_mode *out, struct buf *w
     if (text[0] == '\0') {
         *out = STS_MODE_TESTING;
     } else if (sts_mode_parse(slice_str(text), out) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "public.mta_sts must be testing, enforce or none");
+        return EXPLAIN(why, ERR_INVAL, "public.mta_sts must be `testing`, `enforce` or `none`");
     }
     return OK;
 }

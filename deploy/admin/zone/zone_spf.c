@@ -59,7 +59,7 @@ static enum err match_mx(struct walk *w, const struct spf_term *t, bool *io_matc
     struct dns_answer mx;
     TRY(zone_dns_lookup(w->dns, t->domain, DNS_MX, &mx));
     if (mx.n_records > SPF_HOSTS_MAX) {
-        return permanent(w, "an mx term resolves to more than ten hosts");
+        return permanent(w, "an `mx` term of the SPF record resolves to more than ten hosts");
     }
     for (size_t i = 0; i < mx.n_records; i++) {
         TRY(match_host(w, t, mx.records[i].data, io_match));
@@ -71,7 +71,7 @@ static enum err match_other_domain(struct walk *w, struct slice domain, bool *io
 {
     enum err e = walk_domain(w, domain, io_match);
     if (e == ERR_NOTFOUND) {
-        return permanent(w, "it refers to a domain that has no SPF record");
+        return permanent(w, "the SPF record refers to a domain that has no SPF record");
     }
     *io_match |= w->sender->kind == SPF_INCLUDE && slice_ieq(domain, w->sender->domain);
     return e;

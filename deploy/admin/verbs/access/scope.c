@@ -238,7 +238,8 @@ static enum err walk_search_take(struct verb *v, struct name_walk *w)
     }
     if (given.n > DIR_ADDRESS_BYTES_MAX || name_casefold(&v->arena, given, &folded) != OK ||
         folded.n >= sizeof(w->search)) {
-        return verb_refuse(v, "search", "no address can contain this text");
+        return verb_refuse(v, "search",
+                           "the search text is too long, or contains characters that no address can contain");
     }
     snprintf(w->search, sizeof(w->search), "%.*s", (int)folded.n, (const char *)folded.p);
     return OK;

@@ -354,9 +354,9 @@ static enum err copy_explain(struct verb *v, enum err e, const char *folder)
     }
     verb_code(v, "copy_incomplete");
     if (e == ERR_QUOTA) {
-        why = "the colleague's mailbox is full";
+        why = "the destination user's mailbox is full";
     } else if (e == ERR_LIMIT) {
-        why = "the colleague would have too many folders or keywords";
+        why = "the destination user would have too many folders or keywords";
     } else if (e == ERR_STALE || e == ERR_LOCKED || e == ERR_NOTFOUND) {
         why = "the folder or its copy is being changed";
         e = ERR_LOCKED;

@@ -93,9 +93,10 @@ static enum err top_is_free(struct verb *v, const struct lifting *l, const struc
         return OK;
     }
     TRY(e);
-    return verb_fail_on(v, ERR_EXISTS, NULL, l->address,
-                        "with the prefix the folders \"%s\" and \"%s\" would have the same name; rename one of them",
-                        verb_safe(&v->arena, entry->name), verb_safe(&v->arena, entry->at_top));
+    return verb_fail_on(
+        v, ERR_EXISTS, NULL, l->address,
+        "with the namespace prefix, the folders \"%s\" and \"%s\" would have the same name; rename one of them",
+        verb_safe(&v->arena, entry->name), verb_safe(&v->arena, entry->at_top));
 }
 
 static enum err child_lift(struct verb *v, const struct lifting *l, const struct below_inbox *entry)

@@ -29,7 +29,9 @@ enum err verb_rights_check(struct verb *v, const struct verb_param *p, const cha
         }
     }
     if (!rights_parse(slice_str(text), &rights) || rights == 0) {
-        return verb_refuse(v, p->name, "--rights takes read, write, all, or letters of lrswipkxtea");
+        return verb_refuse(
+            v, p->name,
+            "--rights must be `read`, `write`, `all`, or a combination of the RFC 4314 letters `lrswipkxtea`");
     }
     *out = rights;
     return OK;
@@ -166,12 +168,13 @@ static enum err share_explain(struct verb *v, const struct account_ref *owner, c
     }
     if (e == ERR_LOCKED) {
         return verb_fail_on(v, e, NULL, domain,
-                            "sharing with anyone is forbidden in this domain (see `pillarbox ctl share anyone`)");
+                            "sharing with `anyone` (all users of the domain) is forbidden in this domain (see "
+                            "`pillarbox ctl share anyone`)");
     }
     if (e == ERR_LIMIT) {
         return verb_fail_on(
             v, e, NULL, owner->name, "%sthe user's folders would have more than %u grantees or %u rights%s",
-            anyone ? "too many users share with anyone (see `pillarbox ctl share anyone`), or " : "",
+            anyone ? "too many users share with `anyone` (see `pillarbox ctl share anyone`), or " : "",
             RIGHTS_GRANTEES_MAX, RIGHTS_ROWS_MAX, anyone ? "" : ", or too many users share folders with the grantee");
     }
     return verb_report(v, e, owner->name);
@@ -308,14 +311,15 @@ void verb_unshared_warn(struct verb *v, const char *address, const struct verb_u
         snprintf(rest, sizeof(rest), " and %zu more", u->n - u->named);
     }
     if (verb_is_scoped(v)) {
-        verb_warn_on(v, address,
-                     "the rights of anyone were removed, because they applied to the user's old domain [%s%s]", u->text,
-                     rest);
+        verb_warn_on(
+            v, address,
+            "the rights granted to `anyone` were removed, because they applied to the user's old domain [%s%s]",
+            u->text, rest);
         return;
     }
     verb_warn_on(v, address,
-                 "the rights of anyone were removed, because they applied to the user's old domain [%s%s]; `pillarbox "
-                 "ctl share add %s anyone FOLDER` shares with the users of %s",
+                 "the rights granted to `anyone` were removed, because they applied to the user's old domain [%s%s]; "
+                 "`pillarbox ctl share add %s anyone FOLDER` shares with the users of %s",
                  u->text, rest, address, mail_address_domain(address));
 }
 

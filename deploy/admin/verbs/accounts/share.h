@@ -11,7 +11,7 @@
 #define VERB_RIGHTS_PARAM                                                                                              \
     {                                                                                                                  \
         "rights", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,                                                           \
-            "Rights to grant: read, write, all, or a combination of the RFC 4314 letters lrswipkxtea.",                \
+            "Rights to grant: `read`, `write`, `all`, or a combination of the RFC 4314 letters `lrswipkxtea`.",        \
             .check = verb_rights_check                                                                                 \
     }
 MUST_CHECK enum err verb_rights_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out);

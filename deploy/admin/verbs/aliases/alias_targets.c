@@ -19,17 +19,17 @@ const struct verb_param verb_alias_targets_params[] = {
     {"target", PARAM_ADDRESS, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED,
      "Target addresses, to which the alias's mail is delivered.", .member = "targets"},
     {"forward", PARAM_FLAG, PARAM_OPTION,
-     "Allow the address to be that of a user, whose mail is then forwarded. Without this option such an address is "
-     "refused, so that a typing mistake cannot divert a user's mail."},
+     "Allow the alias's address to be an existing user's address, so that the user's mail is forwarded. Without this "
+     "option a user's address is refused, so that a typing mistake cannot divert the user's mail."},
     {NULL},
 };
 
 const struct verb_cell verb_alias_targets_fields[] = {
-    {"alias", CELL_TEXT, "Address of the alias, in the spelling in which it is stored."},
+    {"alias", CELL_TEXT, "Address of the alias, exactly as it is stored."},
     {"targets", CELL_TEXTS, "Target addresses of the alias after the change."},
     {"old_targets", CELL_TEXTS, "Target addresses of the alias before the change."},
     {"no_copy_kept", CELL_BOOL,
-     "Whether the alias is a user's forward that keeps no copy, so that the user receives none of the mail."},
+     "Whether the alias forwards a user's mail without keeping a copy in the user's own mailbox."},
     {NULL},
 };
 
@@ -133,10 +133,8 @@ static enum err look_at(struct verb *v, struct change *ch, char *target)
     } else if (problem != NULL) { /* an earlier release has stored it */
         verb_warn(v, "%s is not an address to which mail can be sent, so it receives no copy", target);
     } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
-        verb_warn(
-            v,
-            "%s is nobody's address yet, so it receives no mail until a user or an alias with that address is created",
-            target);
+        verb_warn(v, "no user or alias has the address %s yet, so that target receives no mail until one is created",
+                  target);
     }
     return OK;
 }
@@ -169,7 +167,7 @@ static enum err large_list_look_at(struct verb *v, struct change *ch, const stru
         }
     }
     if (unknown > WARNINGS_MAX) {
-        verb_warn(v, "%zu more targets are nobody's addresses yet", unknown - WARNINGS_MAX);
+        verb_warn(v, "%zu more targets are not yet the address of any user or alias", unknown - WARNINGS_MAX);
     }
     return OK;
 }
@@ -237,8 +235,8 @@ static void size_warn(struct verb *v, const struct change *ch)
     const Pb__ReadResolveResult *r;
     if (ch->nested && verb_require(v, FEATURE_LARGE_LISTS) == ERR_UNSUPPORTED &&
         verb_resolve(v, ch->address, &r) == OK && (verb_resolved_is_large(r) || verb_resolved_is_large(r->forwarded))) {
-        verb_warn(v, "%s leads to %d addresses or more: its mail is %s", ch->address, SMALL_RESOLVER_ADDRESSES,
-                  verb_resolved_is_large(r) ? "deferred" : "not forwarded");
+        verb_warn(v, "%s leads to %d addresses or more: its mail is %s until all storage nodes have been upgraded",
+                  ch->address, SMALL_RESOLVER_ADDRESSES, verb_resolved_is_large(r) ? "deferred" : "not forwarded");
     }
 }
 
@@ -272,7 +270,9 @@ enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const
     VERB_FIELDS(v, {"alias", .text = ch.address}, {"targets", .texts = ch.made.list, .n = ch.made.n},
                 {"old_targets", .texts = ch.old.list, .n = ch.old.n}, {"no_copy_kept", .flag = no_copy});
     if (no_copy) {
-        verb_say(v, "%s: this user's mail is forwarded and no copy is kept; to keep one, name the user as a target",
+        verb_say(v,
+                 "%s: this user's mail is forwarded and no copy is kept; to keep a copy, add the user's own address as "
+                 "a target",
                  address);
     }
     *out_address = ch.address;
@@ -286,7 +286,7 @@ enum err verb_alias_removable(struct verb *v, const struct verb_targets *old)
         return ERR_NOTFOUND;
     }
     if (verb_targets_domain(old) != NULL && !verb_has_role(v, ROLE_TENANT)) {
-        return verb_fail(v, ERR_PERM, "address", "this is an alias domain, and changing it needs the role tenant");
+        return verb_fail(v, ERR_PERM, "address", "this is an alias domain, and changing it requires the role `tenant`");
     }
     return verb_precondition(v, true, verb_version_of_texts(0, old->list, old->n));
 }

@@ -65,17 +65,18 @@ static const char *excess_text(struct verb *v, const struct list_node *list)
 {
     const char *name = "a list in another of the tenant's domains";
     if (list->change != NULL && list->change->grows && list->size.members > DIR_LIST_MEMBERS_MAX) {
-        return arena_printf(&v->arena, "the list would have more than %d members, counting its inner lists",
+        return arena_printf(&v->arena,
+                            "the list would have more than %d members, including the members of its nested lists",
                             DIR_LIST_MEMBERS_MAX);
     }
     if (list->change != NULL || verb_member_is_visible(v, list->address, list->stored)) {
         name = verb_safe(&v->arena, list->address);
     }
     if (list->size.members > DIR_LIST_MEMBERS_MAX) {
-        return arena_printf(&v->arena, "%s would have more than %d members, including those of the lists in it", name,
-                            DIR_LIST_MEMBERS_MAX);
+        return arena_printf(&v->arena, "%s would have more than %d members, including the members of its nested lists",
+                            name, DIR_LIST_MEMBERS_MAX);
     }
-    return arena_printf(&v->arena, "%s would lead through more than %d aliases", name, LIST_ALIASES_MAX);
+    return arena_printf(&v->arena, "mail for %s would pass through more than %d aliases", name, LIST_ALIASES_MAX);
 }
 
 /* Refuses the list's own change, or else those of its inner lists. */

@@ -20,8 +20,9 @@ static enum err second_order_fail(struct verb *v, const struct verb_plan *p, con
         verb_code(v, end.code);
         return verb_step_fail(v, s, e, "", end.why);
     }
-    return verb_step_fail(v, s, ERR_EXISTS, "",
-                          "somebody else has already ordered this domain; the tenant can claim it");
+    return verb_step_fail(
+        v, s, ERR_EXISTS, "",
+        "somebody else has already ordered this domain, but has not proven ownership; the tenant can claim the domain");
 }
 
 /* A customer is told the same of a domain that is another's and of one that is nobody's. */
@@ -39,7 +40,8 @@ static enum err new_domain_check(struct verb *v, const struct verb_plan *p, cons
     }
     if (e == OK) {
         return verb_step_fail(v, s, ERR_EXISTS, "",
-                              "the domain exists, and is not this tenant's; set its `tenant` first");
+                              "the domain exists, but is not this tenant's; assign the domain to the tenant first, by "
+                              "setting the domain's `tenant`");
     }
     if (e == ERR_NOTFOUND) {
         return OK;
@@ -79,7 +81,8 @@ static const char *address_conflict(const struct verb_plan *p, const struct appl
         return "the address is a user; to forward that user's mail to the targets, set `forward`";
     }
     if (s->kind == STATE_ALIAS && !user && verb_state_is_forward(s->present)) {
-        return "this alias is the forward of a user who is pruned, and would be removed with that user";
+        return "this alias forwards the mail of a user who would be pruned, so the alias would be removed together "
+               "with that user";
     }
     if (s->kind == STATE_IDENTITY && !user) {
         return "there is no such user";
@@ -96,7 +99,7 @@ static enum err unlisted_check(struct verb *v, const struct verb_plan *p, enum s
     {
         if (verb_plan_leaves(p, kind, name) && !verb_state_is_forward(entry) &&
             !verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(name))) {
-            return verb_fail(v, ERR_NONEMPTY, NULL, "the domain of %s would be pruned, but not the %s itself",
+            return verb_fail(v, ERR_NONEMPTY, NULL, "the domain of %s would be pruned, although that %s would remain",
                              verb_safe(&v->arena, name), verb_state_kinds[kind].name);
         }
     }

@@ -139,7 +139,7 @@ static void shard_fail(struct watch *w, uint32_t shard, enum err e)
     char reason[256];
     const char *why = err_text(e);
     if (e == ERR_UNSUPPORTED) {
-        why = "its leader has no archive.url";
+        why = "archive.url is not set on the shard's leader";
     }
     snprintf(reason, sizeof(reason), "shard %" PRIu32 ": %s", shard, why);
     r.failures = 1;
@@ -193,8 +193,8 @@ static enum err shards_await(struct verb *v, struct watch *w)
     TRY(shards_poll(v, w, &progress));
     while (w->n_ended < n) {
         if (w->running.settling && !has_advised && mono_ms() >= began_ms + SETTLING_QUIET_MS) {
-            verb_advise(v, "Waiting for archive.settle, after which the packs are read back. The nodes continue if you "
-                           "interrupt this command.");
+            verb_advise(v, "Waiting for the delay archive.settle, after which the uploaded archive packs are read "
+                           "back. The nodes continue if you interrupt this command.");
             has_advised = true;
         }
         poll_pause(began_ms);

@@ -29,7 +29,7 @@ bool verb_outage_of_majority(struct verb *v, const Pb__ReadMapResult *map, struc
     const char *down = verb_text_of(&v->arena, down_describe, map);
     verb_warn_plain(v,
                     "there is no majority: of %zu nodes %s do not answer node %" PRIu64
-                    ". Start them; if they are permanently lost, see `pillarbox ctl cluster recover`",
+                    ". Start those nodes; if they are permanently lost, see `pillarbox ctl cluster recover`",
                     verb_members(map), down != NULL ? down : "some", map->node);
     return true;
 }
@@ -40,6 +40,6 @@ bool verb_outage_of_restore(struct verb *v, const Pb__ReadMapResult *map, enum m
         return false;
     }
     verb_warn_plain(v, "the cluster %s, and serves no users%s", verb_closed_text(map),
-                    verb_failover(map) == PB__FAILOVER_STATE__FAILOVER_NONE ? " until that has ended" : "");
+                    verb_failover(map) == PB__FAILOVER_STATE__FAILOVER_NONE ? " until the restore has finished" : "");
     return true;
 }

@@ -32,7 +32,8 @@ enum err verb_scrub_report(struct verb *v, uint64_t node, enum err e)
         return OK;
     }
     if (e == ERR_UNSUPPORTED) {
-        why = "either this node or the node that ctl is connected to runs an older version, which has no scrub";
+        why = "either this node or the node that ctl is connected to runs an older version, which does not support "
+              "scrubbing";
     } else if (e == ERR_UNAVAILABLE) {
         why = "it does not answer";
     }

@@ -131,7 +131,9 @@ static bool goes_on(const struct dir_growth *g, const struct awaited *w)
 static void left_behind_say(struct verb *v, struct shard_id shard, const Pb__ReadShardSizeResult *size)
 {
     for (size_t i = 0; i < size->n_left_behind; i++) {
-        verb_say(v, "account %" PRIu64 " stays in shard %u, because its moves blocked its writes for too long",
+        verb_say(v,
+                 "account %" PRIu64
+                 " stays in shard %u, because the attempts to move the account blocked writes to it for too long",
                  size->left_behind[i], shard.v);
     }
 }

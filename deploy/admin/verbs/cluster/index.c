@@ -28,10 +28,10 @@ enum err verb_index_report(struct verb *v, const struct verb_node *node, enum er
 {
     static const struct verb_error reasons[] = {
         {ERR_UNSUPPORTED,
-         "either this node or the node that ctl is connected to runs an older version, which has no index"},
+         "either this node or the node that ctl is connected to runs an older version, which has no search index"},
         {ERR_UNAVAILABLE, "it does not answer"},
         {ERR_STALE, "the node was restarted meanwhile, and has lost the request; repeat the command"},
-        {ERR_NONEMPTY, "some mail could not be indexed (see index.skipped in its log)"},
+        {ERR_NONEMPTY, "some mail could not be indexed (see the event index.skipped in the node's log)"},
     };
     const char *why = err_text(e);
     if (e == OK) {

@@ -25,29 +25,36 @@ enum err verb_scrub_nodes(struct verb *v, struct verb_node_list *out)
 
 static const struct verb_cell node_cells[] = {
     {"node", CELL_NUMBER, "ID of the node.", .before = "node "},
-    {"state", CELL_TEXT, "State of the node's scrub: running, idle or unknown."},
+    {"state", CELL_TEXT,
+     "State of the node's scrub (the background check of stored data): `running`, `idle` or `unknown`."},
     {"read_bytes", CELL_BYTES, "Amount of data read by the running scrub pass, or by the last pass if none is running.",
      .before = "\tread=", .title = "read"},
-    {"used_bytes", CELL_BYTES, "Space in use in the node's store. A scrub pass reads somewhat less than this.",
+    {"used_bytes", CELL_BYTES,
+     "Space in use in the node's store. A scrub pass reads somewhat less data than this amount.",
      .before = "\tstore=", .title = "store"},
     {"last", CELL_TIME_MS, "Time at which the last scrub pass finished.", .before = "\tlast="},
     {"next", CELL_TIME_MS, "Time at which the next scrub pass is due.", .before = "\tnext="},
     {"found", CELL_NUMBER, "Number of damaged items found since the node started, by the scrub or by any other read.",
      .before = "\tfound="},
-    {"repaired", CELL_NUMBER, "Number of rows and message bodies repaired since the node started.",
+    {"repaired", CELL_NUMBER,
+     "Number of damaged database rows and message bodies that were repaired since the node started.",
      .before = "\trepaired="},
     {"rebuilt", CELL_NUMBER, "Number of replicas rebuilt from another node's copy since the node started.",
      .before = "\trebuilt="},
-    {"unrepaired", CELL_NUMBER, "Number of damaged rows and message bodies for which no good copy is available.",
+    {"unrepaired", CELL_NUMBER,
+     "Number of damaged database rows and message bodies for which no good copy is available.",
      .before = "\tunrepaired="},
-    {"checksums", CELL_BOOL, "Whether all rows in the node's store have checksums.", .before = "\tchecksums="},
+    {"checksums", CELL_BOOL, "Whether all database rows in the node's store have checksums.", .before = "\tchecksums="},
     {NULL},
 };
 
 static const struct verb_cell replica_cells[] = {
     {"node", CELL_NUMBER, "ID of the node that holds the replica.", .before = "replica\tnode="},
-    {"shard", CELL_NUMBER, "Shard number. Shard 0 is the directory.", .before = "\tshard="},
-    {"health", CELL_TEXT, "Health of the replica: repairing, rebuilding, damaged or disputed."},
+    {"shard", CELL_NUMBER, "Shard number. Shard 0 is the directory shard, which stores domains, aliases and settings.",
+     .before = "\tshard="},
+    {"health", CELL_TEXT,
+     "Health of the replica: `repairing`, `rebuilding`, `damaged` or `disputed` (the shard's replicas differ, and no "
+     "majority agrees)."},
     {NULL},
 };
 
@@ -55,9 +62,12 @@ static const struct verb_cell damage_cells[] = {
     {"node", CELL_NUMBER, "ID of the node that holds the damaged data.", .before = "damage\tnode="},
     {"shard", CELL_NUMBER, "Number of the shard that contains the damaged data.", .before = "\tshard="},
     {"state", CELL_TEXT,
-     "State of the damaged data: repairing, waiting (for a node that may have a good copy) or lost."},
-    {"place", CELL_TEXT, "Location of the damage: the log index and ordinal of a message body, or the key of a row."},
-    {"concerns", CELL_TEXT, "Description of what the damaged data belongs to.", .optional = true},
+     "State of the damaged data: `repairing`, `waiting` (for a node that may have a good copy) or `lost`."},
+    {"place", CELL_TEXT,
+     "Location of the damage. For a message body, this is the index of the Raft log entry and the body's position in "
+     "that entry. For a database row, it is the row's key."},
+    {"concerns", CELL_TEXT, "The account, folder and message that the damaged data belongs to, as text.",
+     .optional = true},
     {"user", CELL_TEXT, "Address of the user who owns the damaged data.", .optional = true, .only = FORM_JSON},
     {"folder", CELL_TEXT, "Folder that contains the damaged data.", .optional = true, .only = FORM_JSON},
     {"uid", CELL_NUMBER, "UID of the damaged message in its folder.", .optional = true, .only = FORM_JSON},
@@ -66,7 +76,9 @@ static const struct verb_cell damage_cells[] = {
 
 const struct verb_cell verb_scrub_cells[] = {
     {"nodes", CELL_LIST, "Scrub status of each node.", .cells = node_cells},
-    {"replicas", CELL_LIST, "Replicas that are damaged, disputed or being repaired.", .cells = replica_cells},
+    {"replicas", CELL_LIST,
+     "Replicas that are damaged, are being repaired, or are disputed (they differ, and no majority agrees).",
+     .cells = replica_cells},
     {"damage", CELL_LIST, "Damage that has not been repaired, with one row for each affected item.",
      .cells = damage_cells},
     {NULL},
@@ -168,10 +180,12 @@ static void slow_scrub_warn(struct verb *v, const Pb__ReadScrubResult *r)
 {
     char rate[VERB_SIZE_TEXT_BYTES];
     if (r != NULL && r->needed_rate != 0) {
-        verb_warn(v,
-                  "node %" PRIu64 " cannot read its store within storage.scrub_interval at %s per second; set "
-                  "storage.scrub_rate to %" PRIu64 " MiB, or lengthen the interval",
-                  r->node, verb_size_text(r->rate, rate), (r->needed_rate >> 20) + 1);
+        verb_warn(
+            v,
+            "node %" PRIu64
+            " cannot read its store within storage.scrub_interval at %s per second; set storage.scrub_rate to %" PRIu64
+            " MiB, or increase storage.scrub_interval",
+            r->node, verb_size_text(r->rate, rate), (r->needed_rate >> 20) + 1);
     }
 }
 

@@ -5,7 +5,8 @@
 
 #define VERB_SCRUB_NODE_PARAM                                                                                          \
     {                                                                                                                  \
-        "node", PARAM_NUMBER, PARAM_POSITION, "ID of a single node. If omitted, the command applies to all nodes.",    \
+        "node", PARAM_NUMBER, PARAM_POSITION,                                                                          \
+            "ID of the node that the command applies to. If omitted, the command applies to all nodes.",               \
             .check = verb_node_check                                                                                   \
     }
 

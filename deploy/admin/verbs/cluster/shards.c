@@ -90,21 +90,23 @@ static const char *server_damage(const struct group *g, const Pb__ShardServer *s
 
 static const struct verb_cell server_cells[] = {
     {"node", CELL_NUMBER, "ID of the node that holds the replica."},
-    {"voter", CELL_BOOL, "Whether the replica is a voter. If false, it is a standby."},
+    {"voter", CELL_BOOL,
+     "Whether the replica is a Raft voter. If false, it is a standby, which receives the log but does not vote."},
     {"behind", CELL_NUMBER, "Number of log entries by which the replica lags behind the leader."},
     {"down", CELL_BOOL, "Whether the replica's node does not answer the leader."},
     {"damage", CELL_TEXT,
-     "Damage state of the replica: repairing, rebuilding, damaged or disputed. Absent if the replica is healthy.",
+     "Damage state of the replica: `repairing`, `rebuilding`, `damaged` or `disputed` (the shard's replicas differ, "
+     "and no majority agrees). Absent if the replica is healthy.",
      .optional = true},
     {NULL},
 };
 
 const struct verb_cell verb_shard_cells[] = {
-    {"shard", CELL_NUMBER, "Shard number. Shard 0 is the directory."},
+    {"shard", CELL_NUMBER, "Shard number. Shard 0 is the directory shard, which stores domains, aliases and settings."},
     {"leader", CELL_NUMBER, "ID of the node that leads the shard.", .before = "\tleader="},
     {"term", CELL_NUMBER, "Current Raft term of the shard.", .before = "\tterm="},
     {"log", CELL_TEXT, "First and last index of the leader's Raft log.", .before = "\tlog=", .only = FORMS_TEXT},
-    {"state", CELL_TEXT, "State of the shard's Raft group: settled, changing or degraded.", .only = FORMS_TEXT},
+    {"state", CELL_TEXT, "State of the shard's Raft group: `settled`, `changing` or `degraded`.", .only = FORMS_TEXT},
     {"replicas", CELL_TEXTS, "Replicas of the shard, each as a short text with its node, role and state.",
      .between = "\t", .optional = true, .only = FORMS_TEXT},
     {"settled", CELL_BOOL, "Whether the shard's Raft membership is stable, with no change in progress.",

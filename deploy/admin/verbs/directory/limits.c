@@ -46,12 +46,14 @@ enum err verb_room_require(struct verb *v, enum dir_measure measure, const Pb__T
     verb_code(v, all[measure].code);
     if (measure == DIR_QUOTA_BYTES) {
         char sizes[3][VERB_SIZE_TEXT_BYTES];
-        return verb_fail(v, ERR_LIMIT, NULL, "the tenant's limit of %s is %s; it has %s, and this needs %s more",
+        return verb_fail(v, ERR_LIMIT, NULL,
+                         "the tenant's limit of %s is %s; the tenant has %s, and this change needs %s more",
                          all[measure].what, verb_size_text(limit, sizes[0]), verb_size_text(count, sizes[1]),
                          verb_size_text(more, sizes[2]));
     }
     return verb_fail(v, ERR_LIMIT, NULL,
-                     "the tenant's limit of %s is %" PRIu64 "; it has %" PRIu64 ", and this needs %" PRIu64 " more",
+                     "the tenant's limit of %s is %" PRIu64 "; the tenant has %" PRIu64
+                     ", and this change needs %" PRIu64 " more",
                      all[measure].what, limit, count, more);
 }
 
@@ -70,7 +72,7 @@ enum err verb_tenant_refusal(struct verb *v, enum err e, const char *name, struc
     TRY(verb_room_require(v, DIR_USERS, tenant, growth.users));
     TRY(verb_room_require(v, DIR_ALIASES, tenant, growth.aliases));
     if (tenant->limits->quota_bytes == 0) { /* there is room again by now, or a batch had several tenants' names */
-        return verb_fail_on(v, ERR_LIMIT, NULL, name, "a limit of the tenant was reached");
+        return verb_fail_on(v, ERR_LIMIT, NULL, name, "one of the tenant's limits was reached");
     }
     return quota_refuse(v, name, tenant, growth.quota_bytes);
 }

@@ -32,5 +32,5 @@ MUST_CHECK enum err verb_setting_copy(struct verb *v, const Pb__Setting *setting
 /* For a descriptor's `errors`. */
 #define VERB_SETTING_TOO_LARGE                                                                                         \
     {                                                                                                                  \
-        ERR_LIMIT, "the setting would be larger than the limit of 64 KiB"                                              \
+        ERR_LIMIT, "the stored value of this setting would be larger than the limit of 64 KiB"                         \
     }

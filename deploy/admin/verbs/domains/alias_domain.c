@@ -34,8 +34,9 @@ static enum err aliasing_check(struct verb *v, const struct aliasing *a, const s
 {
     if (old->n > 0 && verb_targets_domain(old) == NULL) {
         verb_code(v, "has_catch_all");
-        return verb_fail_on(v, ERR_EXISTS, "domain", a->domain,
-                            "the domain has a catch-all; remove that first (`pillarbox ctl alias remove @DOMAIN`)");
+        return verb_fail_on(
+            v, ERR_EXISTS, "domain", a->domain,
+            "the domain has a catch-all; remove the catch-all first (`pillarbox ctl alias remove @DOMAIN`)");
     }
     return chain_check(v, a);
 }

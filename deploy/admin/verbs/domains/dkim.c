@@ -13,8 +13,9 @@ const struct verb_cell verb_dkim_key_cells[] = {
     {"domain", CELL_TEXT, "Domain that the DKIM key signs for."},
     {"selector", CELL_TEXT, "DKIM selector, which identifies the key in DNS."},
     {"algorithm", CELL_TEXT, "Signing algorithm of the key: rsa or ed25519."},
-    {"state", CELL_TEXT, "State of the key: pending, signing, retired or expired."},
-    {"note", CELL_TEXT, "What to do next with the key, or the time since which it has been signing.",
+    {"state", CELL_TEXT, "State of the DKIM key: `pending`, `signing`, `retired` or `expired`."},
+    {"note", CELL_TEXT,
+     "Next step to take with the DKIM key. For a key that is signing, the time at which it began to sign.",
      .only = FORMS_TEXT},
     {"sign_from", CELL_TIME, "Time at which the key began to sign mail. 0 if it has not begun yet.", .only = FORM_JSON},
     {"sign_until", CELL_TIME, "Time at which the key stopped signing mail. 0 if it has not stopped yet.",
@@ -103,7 +104,7 @@ enum err verb_dkim_find(struct verb *v, struct verb_dkim *d, const char *selecto
     *out = dkim_ring_find(&d->ring, selector);
     if (*out == NULL) {
         return verb_fail_on(v, ERR_NOTFOUND, "selector", d->stored,
-                            "no key has this selector (see `pillarbox ctl dkim list`)");
+                            "no key has this selector among the domain's DKIM keys (see `pillarbox ctl dkim list`)");
     }
     return OK;
 }

@@ -12,7 +12,8 @@
 #define VERB_DKIM_ERRORS \
     {ERR_NOTFOUND, VERB_NO_SUCH_DOMAIN}, \
     {ERR_EXISTS, "another key has this selector (see `pillarbox ctl dkim list`)"}, \
-    {ERR_LIMIT, "the domain has too many keys: together they would exceed 64 KiB (see `pillarbox ctl dkim remove`)"}
+    {ERR_LIMIT, "the domain has too many keys: its DKIM keys together would exceed 64 KiB " \
+                "(see `pillarbox ctl dkim remove`)"}
 // clang-format on
 
 struct verb_dkim {

@@ -18,7 +18,8 @@ enum err verb_external_url_check(struct verb *v, const struct verb_param *p, con
     char option[64];
     *out_number = 0;
     if (external_url_parse(text, &url) != OK) {
-        return verb_fail(v, ERR_INVAL, p->name, "%s takes a URL with https://, or with http:// and a loopback address",
+        return verb_fail(v, ERR_INVAL, p->name,
+                         "%s must be a URL with https://, or with http:// and a loopback address",
                          verb_option_name(p->name, option));
     }
     return OK;

@@ -153,27 +153,28 @@ enum err verb_domain_awaits_keys(struct verb *v, const Pb__HostedDomain *domain,
 }
 
 const struct verb_cell verb_domain_cells[] = {
-    {"domain", CELL_TEXT, "Name of the domain, in the spelling in which it is stored."},
+    {"domain", CELL_TEXT, "Name of the domain, exactly as it is stored."},
     {"tenant", CELL_TEXT, "Name of the tenant that owns the domain."},
     {"suspended", CELL_BOOL, "Whether the tenant that owns the domain is suspended."},
     {"default_quota_bytes", CELL_BYTES, "Quota that new users of the domain get. 0 means unlimited.",
      .zero = "no limit"},
-    {"dmarc", CELL_TEXT, "Strictest action that is taken on mail that fails DMARC: mark, quarantine or reject."},
+    {"dmarc", CELL_TEXT, "Strictest action that is taken on mail that fails DMARC: `mark`, `quarantine` or `reject`."},
     {"alias_of", CELL_TEXT, "If this is an alias domain, the domain that it is an alias of."},
     {"relayed", CELL_TEXT,
-     "Which addresses that are unknown here are relayed to another server: `all` of them, or only those that are "
-     "`listed`."},
+     "Which of the domain's addresses without a local user or alias are relayed to another server: `all`, or only the "
+     "`listed` addresses."},
     {"users", CELL_NUMBER,
-     "Number of users in the domain. Has no value for a very large domain that has never belonged to a tenant."},
+     "Number of users in the domain. Has no value if the users were not counted, which happens for a very large domain "
+     "that has never belonged to a tenant."},
     {"aliases", CELL_NUMBER,
-     "Number of aliases in the domain, not counting users' forwards. Has no value for a very large domain that has "
-     "never belonged to a tenant."},
+     "Number of aliases in the domain, not counting users' forwards. Has no value if the aliases were not counted, "
+     "which happens for a very large domain that has never belonged to a tenant."},
     {"pending", CELL_BOOL, "Whether ownership of the domain has yet to be verified through DNS."},
     {"record_name", CELL_TEXT,
-     "Name of the TXT record that proves ownership of the domain. Present only while the domain is pending.",
+     "Name of the TXT record that proves ownership of the domain. Present only until ownership has been verified.",
      .optional = true},
     {"record_value", CELL_TEXT,
-     "Value of the TXT record that proves ownership of the domain. Present only while the domain is pending.",
+     "Value of the TXT record that proves ownership of the domain. Present only until ownership has been verified.",
      .optional = true},
     {"follow_mx", CELL_BOOL,
      "Whether mail from other hosted domains to this domain is routed by its MX records instead of being delivered "

@@ -14,8 +14,9 @@ const struct health_check health_checks[CHECKS] = {
                          "pillarbox ctl cluster status"},
     [CHECK_SITE_REPLACED] =
         {"site_replaced", "PillarboxSiteReplaced", HEALTH_CRITICAL, "shards",
-         "Clients that still connect to this site, and users whose most recent mail is stored only here.",
-         "Send all traffic to the new site. Then stop these nodes, and see `pillarbox ctl help cluster late-mail`.",
+         "Clients that still connect to this replaced cluster, and users whose most recent mail is stored only on it.",
+         "Send all traffic to the promoted standby site. Then stop this cluster's nodes, and see `pillarbox ctl help "
+         "cluster late-mail`.",
          NULL},
     [CHECK_SHARDS_WITHOUT_LEADER] = {"shards_without_leader", "PillarboxShardsWithoutLeader", HEALTH_CRITICAL, "shards",
                                      NULL,
@@ -34,7 +35,7 @@ const struct health_check health_checks[CHECKS] = {
                          "pillarbox ctl node list"},
     [CHECK_NODE_SCALED_AWAY] = {"node_scaled_away", "PillarboxNodeScaledAway", HEALTH_CRITICAL, "nodes", NULL,
                                 "Nothing was deleted. Scale the StatefulSet up again, or bring back the pods that are "
-                                "down. The prestop lines in the pods' logs show the cause.",
+                                "down. The `prestop` lines in the pods' logs show the cause.",
                                 "pillarbox ctl node list"},
     [CHECK_PROCESS_DOWN] = {"process_down", "PillarboxTargetDown", HEALTH_CRITICAL, "frontends", NULL,
                             "Start the process, or repair its connection to the storage nodes. If it was removed on "
@@ -68,18 +69,20 @@ const struct health_check health_checks[CHECKS] = {
                               "pillarbox ctl queue list"},
     [CHECK_NO_SERVER_REACHED] = {"no_server_reached", "PillarboxNoServerReached", HEALTH_CRITICAL, "queue",
                                  "Mail for other domains stays queued, and is eventually returned to its senders.",
-                                 "Have outgoing port 25 opened, or set relay.smarthost. This finding clears when the "
-                                 "next attempt reaches a server.",
+                                 "Ask your hosting provider to open outgoing port 25, or set relay.smarthost. This "
+                                 "finding clears when the next attempt reaches a server.",
                                  "pillarbox ctl queue list"},
-    [CHECK_SOURCE_DOWN] = {"source_down", "PillarboxSourceDown", HEALTH_CRITICAL, "logins",
-                           "Users of remote accounts cannot log in, or their new mail is delayed.",
-                           "Repair the source, or the master user's login at the source. See remote.login_failed and "
-                           "source.password in the log, and `pillarbox ctl queue list`.",
-                           NULL},
-    [CHECK_SPOOL_FAILING] =
-        {"spool_failing", "PillarboxSpoolFailing", HEALTH_CRITICAL, "disks",
-         "The senders of large messages are told to try again later.",
-         "Free some space on that file system, and make sure that the directory exists and is writable.", NULL},
+    [CHECK_SOURCE_DOWN] =
+        {"source_down", "PillarboxSourceDown", HEALTH_CRITICAL, "logins",
+         "Users whose mail is still on the old server (remote accounts) cannot log in, or their new mail is delayed.",
+         "Repair the source (the old server), or the master user's login there. See remote.login_failed and "
+         "source.password in the log, and `pillarbox ctl queue list`.",
+         NULL},
+    [CHECK_SPOOL_FAILING] = {"spool_failing", "PillarboxSpoolFailing", HEALTH_CRITICAL, "disks",
+                             "The senders of large messages are told to try again later.",
+                             "Free some space on the file system of smtp.spool_dir, and make sure that the directory "
+                             "exists and is writable.",
+                             NULL},
     [CHECK_DISK_FULL] = {"disk_full", "PillarboxDiskFull", HEALTH_CRITICAL, "disks", NULL,
                          "Enlarge the file system, or raise storage.map_size if that is the lower limit. "
                          "Alternatively, delete mail or add nodes.",
@@ -97,8 +100,8 @@ const struct health_check health_checks[CHECKS] = {
          "pillarbox ctl scrub status"},
     [CHECK_ARCHIVE_PACKS_LOST] =
         {"archive_packs_lost", "PillarboxArchivePacksLost", HEALTH_CRITICAL, "archive",
-         "The owners of these packs cannot open their old attachments.",
-         "Restore the objects from their earlier versions in the bucket, and verify them again. Otherwise run "
+         "Users whose old attachments are in these archive packs cannot open those attachments.",
+         "Restore the archive packs from their earlier versions in the bucket, and verify them again. Otherwise run "
          "`pillarbox ctl restore --damaged --from FOLDER` with a backup that began before the mail was archived.",
          "pillarbox ctl archive verify"},
     [CHECK_ARCHIVE_NOT_CONFIGURED] = {"archive_not_configured", "PillarboxArchiveNotConfigured", HEALTH_CRITICAL,
@@ -131,7 +134,8 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_MAIL_GIVEN_UP] =
         {"mail_given_up", "PillarboxMailGivenUp", HEALTH_CRITICAL, "queue",
          "The recipients of that mail. The log event handoff.refused shows the recipients and the reason.",
-         "Check who was notified of the failure, and have the mail sent again.", "pillarbox ctl trace --since 1h"},
+         "Check who was notified of the failure, and ask the senders to send the mail again.",
+         "pillarbox ctl trace --since 1h"},
     [CHECK_HANDOFFS_STUCK] = {"handoffs_stuck", "PillarboxHandoffsStuck", HEALTH_CRITICAL, "queue",
                               "The recipients in that shard get this mail late. Nothing is lost.",
                               "The suggested command shows which shard the mail is waiting for, and `pillarbox ctl "
@@ -155,7 +159,8 @@ const struct health_check health_checks[CHECKS] = {
                            "Free some space on the node's disk, or correct its clock.", "pillarbox ctl cluster status"},
     [CHECK_CONFIG_REFUSED] = {"config_refused", "PillarboxConfigRefused", HEALTH_WARNING, "nodes",
                               "Nobody. The configuration change is not in effect, and a rollout halts at this node.",
-                              "The log event config.fallback shows which key is wrong. Correct it, and upgrade again.",
+                              "The log event config.fallback shows which key is wrong. Correct that key, and roll out "
+                              "the configuration again.",
                               NULL},
     [CHECK_LEADER_CHANGES] =
         {"leader_changes", "PillarboxLeaderChanges", HEALTH_WARNING, "shards",
@@ -170,7 +175,8 @@ const struct health_check health_checks[CHECKS] = {
                                     "Move a node to another host.", "pillarbox ctl node list"},
     [CHECK_CLUSTER_UNEVEN] = {"cluster_uneven", "PillarboxClusterUneven", HEALTH_WARNING, "disks",
                               "Nobody yet. Some nodes fill up sooner than others, or do more work.",
-                              "The suggested command shows the cause. Add a node or more shards, or unpin shards.",
+                              "The suggested command shows the cause. Add a node or more shards, or unpin shards that "
+                              "are pinned to specific nodes.",
                               "pillarbox ctl balance status"},
     [CHECK_CLUSTER_FILLING] =
         {"cluster_filling", "PillarboxClusterFilling", HEALTH_WARNING, "disks",
@@ -201,19 +207,23 @@ const struct health_check health_checks[CHECKS] = {
          "Look at the output of `pillarbox ctl backup rotate FOLDER`; in Kubernetes, at the CronJob's last pod.", NULL},
     [CHECK_BACKUP_STORAGE_CLASS] =
         {"backup_storage_class", "PillarboxBackupStorageClass", HEALTH_WARNING, "backup",
-         "All users: a restore from that chain fails until the provider has restored its objects.",
-         "Remove the bucket's lifecycle rule. Then move the objects back to a readable class, or replace the chain "
-         "with `pillarbox ctl backup rotate FOLDER --full-every 0`.",
+         "All users: a restore from that backup chain fails until the storage provider has made its objects readable "
+         "again.",
+         "Remove the backup bucket's lifecycle rule. Then move the objects back to a readable storage class, or "
+         "replace the backup chain with `pillarbox ctl backup rotate FOLDER --full-every 0`.",
          "pillarbox ctl backup locations"},
-    [CHECK_ARCHIVE_STORAGE_CLASS] =
-        {"archive_storage_class", NULL, HEALTH_WARNING, "archive",
-         "The owners of these packs cannot open old attachments, unless the other bucket has a readable copy.",
-         "Remove the bucket's lifecycle rule, move the objects back to a readable class, and check them again.",
-         "pillarbox ctl archive verify"},
+    [CHECK_ARCHIVE_STORAGE_CLASS] = {"archive_storage_class", NULL, HEALTH_WARNING, "archive",
+                                     "Users whose old attachments are in these archive packs cannot open them, unless "
+                                     "the other archive bucket has a readable copy.",
+                                     "Remove the archive bucket's lifecycle rule, move the objects back to a readable "
+                                     "storage class, and verify the archive again.",
+                                     "pillarbox ctl archive verify"},
     [CHECK_STANDBY_SITE_LAGS] =
         {"standby_site_lags", "PillarboxStandbySiteLags", HEALTH_WARNING, "backup",
-         "All users: a promotion would take longer, or would lack the most recent mail.",
-         "Check the output of `restore --follow` at this site, and of `backup rotate` at the first site.", NULL},
+         "All users: promoting this standby site would take longer, or would lose the most recent mail.",
+         "Check the output of `restore --follow` at this standby site, and of `backup rotate` at the first site (the "
+         "primary cluster).",
+         NULL},
     [CHECK_ARCHIVE_READS_FAILING] = {"archive_reads_failing", "PillarboxArchiveReadsFailing", HEALTH_WARNING, "archive",
                                      "Users who open old attachments are told to try again later.",
                                      "Look for archive.read and archive.damaged in the node's log.", NULL},
@@ -222,15 +232,16 @@ const struct health_check health_checks[CHECKS] = {
          "Users who open old attachments, unless another bucket answers. Nothing is archived in the meantime.",
          "Look for archive.problem in the node's log, and check the bucket and its credentials.", NULL},
     [CHECK_ARCHIVE_OWNER_IN_DOUBT] = {"archive_owner_in_doubt", "PillarboxArchiveOwnerInDoubt", HEALTH_WARNING,
-                                      "archive", "Nobody yet. No pack is deleted, and archiving may have stopped.",
+                                      "archive",
+                                      "Nobody yet. No archive pack is deleted, and archiving may have stopped.",
                                       "Run `pillarbox ctl archive claim --force` on the cluster that serves your "
                                       "users, and set cluster.copy on test copies.",
                                       NULL},
     [CHECK_ARCHIVE_WRONG_BUCKETS] =
         {"archive_wrong_buckets", "PillarboxArchiveWrongBuckets", HEALTH_WARNING, "archive",
-         "Users whose archived attachments this node has to read, now or after a promotion.",
-         "Give all nodes of all sites the same archive.url and archive.second_url. After a change, run `pillarbox ctl "
-         "archive claim`.",
+         "Users whose archived attachments this node has to read, now or after this standby site is promoted.",
+         "Set the same archive.url and archive.second_url on all nodes, including those of standby sites. After a "
+         "change, run `pillarbox ctl archive claim`.",
          NULL},
     [CHECK_BACKUP_OWNER_IN_DOUBT] = {"backup_owner_in_doubt", "PillarboxBackupOwnerInDoubt", HEALTH_WARNING, "backup",
                                      "All users, after a disaster: a restore would ask which backup chain to use, or "
@@ -248,9 +259,9 @@ const struct health_check health_checks[CHECKS] = {
                                "Look for archive.problem in the node's log.", NULL},
     [CHECK_ARCHIVE_ONE_COPY] =
         {"archive_one_copy", "PillarboxArchiveOneCopy", HEALTH_WARNING, "archive",
-         "All users, if the bucket is lost, because backups do not contain archived attachments.",
-         "Set archive.second_url on all storage nodes, run `pillarbox ctl archive claim`, and copy the packs with the "
-         "suggested command.",
+         "All users, if the archive bucket is lost, because backups do not contain archived attachments.",
+         "Set archive.second_url on all storage nodes, run `pillarbox ctl archive claim`, and copy the archive packs "
+         "to the second bucket with the suggested command.",
          "pillarbox ctl archive verify"},
     [CHECK_CLUSTER_CERTIFICATE_EXPIRES_SOON] =
         {"cluster_certificate_expires_soon", "PillarboxClusterCertificateExpiresSoon", HEALTH_WARNING, "certificates",
@@ -305,16 +316,19 @@ const struct health_check health_checks[CHECKS] = {
                              "Run three or more nodes, run `pillarbox ctl cluster replicas 3`, and do not pin any "
                              "shard to fewer than three nodes.",
                              "pillarbox ctl shard status"},
-    [CHECK_STANDBY_SITE] = {"standby_site", NULL, HEALTH_NOTE, "backup", "Nobody. The first site serves the users.",
-                            "If the first site is lost, see `pillarbox ctl help cluster promote`.", NULL},
+    [CHECK_STANDBY_SITE] =
+        {"standby_site", NULL, HEALTH_NOTE, "backup", "Nobody. The first site (the primary cluster) serves the users.",
+         "If the first site (the primary cluster) is lost, see `pillarbox ctl help cluster promote`.", NULL},
     [CHECK_DRILL] = {"drill", NULL, HEALTH_NOTE, "backup",
-                     "All users: during the drill, this site is not available for a failover.",
-                     "When the drill is over, empty the data directories, and follow the bucket again.", NULL},
+                     "All users: during the drill, this standby site is not available for a failover.",
+                     "When the drill is over, empty the data directories, and follow the backup bucket again with "
+                     "`restore --follow`.",
+                     NULL},
     [CHECK_TEST_COPY] = {"test_copy", NULL, HEALTH_NOTE, "backup",
                          "The users of this cluster: it sends no mail, and takes no scheduled backups.",
                          "If this cluster serves real users, remove cluster.copy and restart the nodes.", NULL},
     [CHECK_NO_BACKUP] = {"no_backup", NULL, HEALTH_NOTE, "backup",
-                         "All users, if the stores are lost and you have no other backup.",
+                         "All users, if the storage nodes' data is lost and you have no other backup.",
                          "Run `pillarbox ctl backup rotate FOLDER` every hour, and set storage.backup_age_max to be "
                          "warned when it fails.",
                          NULL},

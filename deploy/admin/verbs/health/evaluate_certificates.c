@@ -72,7 +72,7 @@ static void missing_evaluate(const struct health_survey *s, const struct health_
         x->affected = "Its users cannot log in.";
         x->action =
             "Set tls.certificate and tls.key, or turn ACME on, and restart the process. Behind a proxy that terminates "
-            "TLS, set auth.insecure. If the process serves no users, clear the keys of its ports that accept logins.";
+            "TLS, set auth.insecure. If the process serves no users, turn off its listeners that accept logins.";
         x->command = NULL;
         return;
     }

@@ -45,7 +45,8 @@ static void lag_evaluate(const struct health_survey *s, struct findings *f)
     const Pb__ClusterRow *c = s->map->cluster;
     const uint64_t lag_s = u64_minus(s->map->wall_ms, c->reach_ms) / 1000;
     if (c->reach_ms == 0) {
-        finding_add(f, CHECK_STANDBY_SITE_LAGS, "This standby site has not completed its first load.");
+        finding_add(f, CHECK_STANDBY_SITE_LAGS,
+                    "This standby site has not completed its first load of the primary cluster's backups.");
     } else if (lag_s > c->lag_max_ms / 1000) {
         finding_add(f, CHECK_STANDBY_SITE_LAGS, "This standby site is %s behind, and its --lag-max is %s.",
                     findings_duration(f, lag_s), findings_duration(f, c->lag_max_ms / 1000));
@@ -80,7 +81,7 @@ static void shards_evaluate(const struct health_survey *s, struct findings *f)
     const char *directory = "";
     uint64_t stopped = s->leaderless;
     if (s->directory_leaderless) {
-        directory = ", the directory among them";
+        directory = ", including the directory shard";
         stopped = s->map->shards;
     }
     struct finding *x = finding_add(f, CHECK_SHARDS_WITHOUT_LEADER, "There is no leader in %zu of %zu shards%s.",
@@ -105,10 +106,12 @@ static void redundancy_evaluate(const struct health_survey *s, struct findings *
         pinned += s->map->pins[i]->n_nodes > 0 && s->map->pins[i]->n_nodes < VOTERS_REDUNDANT;
     }
     if (staying < VOTERS_REDUNDANT || verb_replicas(s->map) < VOTERS_REDUNDANT) {
-        finding_add(f, CHECK_NO_REDUNDANCY,
-                    "Shards have a single voter, so the loss of one node stops service for its users.");
+        finding_add(
+            f, CHECK_NO_REDUNDANCY,
+            "Shards have a single voter, so the loss of one node stops service for the users of that node's shards.");
     } else if (pinned > 0) {
-        finding_add(f, CHECK_NO_REDUNDANCY, "A pin leaves too few voters to survive the loss of a node in %s.",
+        finding_add(f, CHECK_NO_REDUNDANCY,
+                    "In %s, pinning to specific nodes leaves too few voters to survive the loss of a node.",
                     findings_count(f, pinned, "shard"));
     }
 }
@@ -219,8 +222,8 @@ static void scale_evaluate(const struct health_survey *s, struct findings *f)
 {
     const uint64_t away = health_max(s, FIGURE_SCALED_AWAY);
     if (away > 0 && verb_nodes_down(s->map) > 0) {
-        finding_add(f, CHECK_NODE_SCALED_AWAY, "Storage pods that were scaled away, but are not drained: %" PRIu64 ".",
-                    away)
+        finding_add(f, CHECK_NODE_SCALED_AWAY,
+                    "Storage pods that were removed by scaling down, but are not drained: %" PRIu64 ".", away)
             ->affected = loss_affects(s, f);
     }
 }

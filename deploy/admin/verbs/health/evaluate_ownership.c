@@ -9,11 +9,11 @@ void evaluate_ownership(const struct health_survey *s, struct findings *f)
     }
     if (health_max(s, FIGURE_BACKUP_IN_DOUBT) > 0) {
         finding_add(f, CHECK_BACKUP_OWNER_IN_DOUBT,
-                    "Another cluster, or a copy of this one, has backed up to the same location.");
+                    "Another cluster, or a copy of this cluster, has backed up to the same location.");
     }
     if (health_max(s, FIGURE_ARCHIVE_IN_DOUBT) > 0) {
         finding_add(f, CHECK_ARCHIVE_OWNER_IN_DOUBT,
-                    "This cluster runs on copied data, or a copy of it has used the archive.");
+                    "This cluster runs on copied data, or a copy of this cluster has used the archive.");
     }
     for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
         if (n->answer != NULL && health_value(n->answer->self, FIGURE_ARCHIVE_WRONG_BUCKETS) > 0) {

@@ -65,7 +65,7 @@ static void frontends_evaluate(const struct health_survey *s, struct findings *f
     const struct knowledge k = knowledge_of(s);
     const bool none = role_count(s, PB__PROCESS__ROLE__FRONTEND, true) == 0;
     if (k.table_full) {
-        unknown_add(f, "More processes are reporting than a node can list.",
+        unknown_add(f, "More processes are reporting their health than a storage node can list.",
                     "Use the alert rules to monitor the remaining processes.");
     }
     if (k.unreported) {

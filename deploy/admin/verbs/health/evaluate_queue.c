@@ -44,8 +44,8 @@ static void held_mail_evaluate(const struct health_survey *s, struct findings *f
             break;
         }
     }
-    finding_add(f, CHECK_MAIL_HELD, "Outgoing mail is held in the queue: %s. %s", findings_count(f, parcels, "parcel"),
-                cause);
+    finding_add(f, CHECK_MAIL_HELD, "Outgoing mail is held in the queue: %s. %s",
+                findings_count(f, parcels, "queue item"), cause);
 }
 
 static void queue_node_evaluate(const struct health_node *n, struct findings *f)
@@ -59,7 +59,7 @@ static void queue_node_evaluate(const struct health_node *n, struct findings *f)
                           findings_count(f, messages, "message"));
     }
     if (handoff_s > HANDOFF_S_MAX) {
-        finding_add(f, CHECK_HANDOFFS_STUCK, "Mail that %s has accepted has waited for its recipient's shard for %s.",
+        finding_add(f, CHECK_HANDOFFS_STUCK, "Mail that %s has accepted has not reached its recipient's shard for %s.",
                     n->title, findings_duration(f, handoff_s));
     }
     if (health_rises(self, FIGURE_HANDOFFS_REFUSED, EVALUATE_HOUR_S) > 0) {
@@ -87,7 +87,7 @@ void evaluate_queue(const struct health_survey *s, struct findings *f)
     }
     if (undeliverable > 0) {
         finding_add(f, CHECK_MAIL_UNDELIVERABLE, "Mail has failed and is held, because there is nobody to notify: %s.",
-                    findings_count(f, undeliverable, "parcel"));
+                    findings_count(f, undeliverable, "queue item"));
     }
     if (webhooks > 0) {
         finding_add(f, CHECK_WEBHOOK_FAILING,

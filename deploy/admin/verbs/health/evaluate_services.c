@@ -48,7 +48,7 @@ static const char *outage_effects(const struct service_list *down, struct findin
 {
     const char *text = NULL;
     if (down->incoming) {
-        text = "Other mail servers cannot deliver mail there. They retry for some days.";
+        text = "Other mail servers cannot deliver mail to these ports. They retry for some days.";
     }
     if (down->clients) {
         text = joined(f, text, " ", "Mail programs cannot connect to these ports.");

@@ -26,7 +26,7 @@ enum verb_import_change {
 };
 #define CHANGES_OF_USER (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_SOURCE | CHANGE_PROPERTY | CHANGE_PROPERTY_NEW)
 
-#define IMPORT_HAS_MAIL "has already had mail here, so it is not linked to the source"
+#define IMPORT_HAS_MAIL "has already had mail here, so it is not linked to the source (the old server)"
 
 /* Who has had an entry's address or first login name before its user. */
 enum verb_import_former {

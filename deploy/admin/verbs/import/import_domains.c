@@ -188,8 +188,8 @@ static enum err local_user_note(struct verb *v, struct verb_import *job, const s
         return OK;
     }
     return import_note(&job->set, e->line,
-                       "%s is added as a local user, although its domain has remote users; without --source, its mail "
-                       "is not moved from the old server",
+                       "%s is added as a local user, although other users of its domain are still on the old server; "
+                       "without --source, this user's mail is not moved from the old server",
                        e->address);
 }
 

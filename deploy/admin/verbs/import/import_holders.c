@@ -337,7 +337,7 @@ static enum err entry_block(struct verb_import *job, struct import_entry *e, con
 /* Whoever was to come to its address stays too, and so on. */
 static enum err holder_keep(struct verb_import *job, struct verb_import_holder *h, const char *why)
 {
-    for (; h != NULL && h->leaves; why = "which another problem prevents") {
+    for (; h != NULL && h->leaves; why = "but another problem prevents that rename") {
         h->leaves = false;
         TRY(entry_block(job, h->moves_to, h, why));
         TRY(entry_block(job, h->successor, h, why));
@@ -349,11 +349,11 @@ static enum err holder_keep(struct verb_import *job, struct verb_import_holder *
 static enum err holder_check(struct verb_import *job, struct verb_import_holder *h)
 {
     if (h->remote) {
-        return holder_keep(job, h, "which must wait for `pillarbox ctl account switch`");
+        return holder_keep(job, h, "and that rename must wait for `pillarbox ctl account switch`");
     }
     const struct import_entry *reason = h->moves_to != NULL ? h->moves_to : h->successor;
     if (job->renames_done || h->refused || (reason != NULL && reason->bad)) {
-        return holder_keep(job, h, "which another problem prevents");
+        return holder_keep(job, h, "but another problem prevents that rename");
     }
     return OK;
 }

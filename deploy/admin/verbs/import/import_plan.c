@@ -216,8 +216,8 @@ static enum err entries_compare(struct verb *v, struct verb_import *job)
 /* --- what follows --- */
 
 #define UNRECOGNISED                                                                                                   \
-    "was missing from an earlier import and may now be another person, so it is not changed; rename the user, or "     \
-    "import it with `-` as its id"
+    "was missing from an earlier import and may now be another person, so it is not changed; rename the existing "     \
+    "user, or import the row with `-` as its id"
 
 /* NULL: it can be done. */
 static const char *entry_problem(const struct verb *v, const struct import_entry *e,
@@ -239,8 +239,8 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
         return "has a target to which no mail can be sent";
     }
     if (found->left_by_rename) {
-        return "is an alias of the same name in another domain, left by `domain rename`, and cannot become a user "
-               "until that alias is removed";
+        return "is an alias that `domain rename` left behind, pointing to the same name in another domain, and cannot "
+               "become a user until that alias is removed";
     }
     if (found->alias_stays) {
         return "is an alias here, and cannot become a user until that alias is removed";
@@ -255,8 +255,8 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
         return "is its own target, but is not a user; import the users first";
     }
     if (!user && (of_user || (e->named && e->n_targets == 0 && !found->is_alias))) {
-        return "has no password, and is not a user yet; the password * creates a user who cannot log in, and --invite "
-               "lets the user choose a password";
+        return "has no password, and is not a user yet; the password `*` creates a user who cannot log in, and "
+               "--invite lets the user choose a password";
     }
     return NULL;
 }
@@ -271,13 +271,14 @@ static enum err difference_note(struct verb_import *job, const struct import_ent
 static const char *staff_unchanged_reason(const struct verb_import_found *found)
 {
     if (found->has_left) {
-        return "has left, and is not changed; if this person is back, enable or restore the user first";
+        return "is marked as having left, and is not changed; if this person is back, enable or restore the user first";
     }
     if (found->is_other_person) {
         return "holds the mail of a person with another name, and is not changed; give the new person another "
                "address, or correct the user's name first";
     }
-    return "has another id here, and is not changed; if the ids are only row numbers, skip that column";
+    return "has a different id in the cluster than in the file, and is not changed; if the ids are only row numbers, "
+           "skip that column";
 }
 
 static enum err differences_note(struct verb_import *job, const struct import_entry *e, unsigned changes)
@@ -291,7 +292,8 @@ static enum err differences_note(struct verb_import *job, const struct import_en
     }
     if ((changes & CHANGE_HOLDER) != 0) {
         return import_note(&job->set, e->line,
-                           "%s has another id here, and is not changed; --update --prune gives it a new mailbox",
+                           "%s has another id here than in the file, and is not changed; use --update --prune to give "
+                           "the address a new mailbox",
                            e->address);
     }
     if ((changes & CHANGE_PASSWORD) != 0) {
@@ -308,8 +310,8 @@ static enum err differences_note(struct verb_import *job, const struct import_en
     }
     if (job->update && (changes & CHANGE_HASH) != 0) {
         return import_note(&job->set, e->line,
-                           "%s has Argon2id here, and gets the file's hash until the next login; sessions stay open, "
-                           "since the password may be the same",
+                           "%s has Argon2id here, which is replaced by the file's hash until the user's next login; "
+                           "sessions stay open, since the password may be the same",
                            e->address);
     }
     return OK;
@@ -325,7 +327,8 @@ static enum err logins_decide(struct verb_import *job, struct import_entry *e)
     if (found->has_source && found->login_was_anothers && !job->reused_names &&
         (verb_import_properties(job, e->index) & PROPERTY_BIT(PROPERTY_LOGIN_NAMES)) != 0) {
         e->bad = true;
-        return import_bad(&job->set, e->line, "%s has a login name under which its source may have another user's mail",
+        return import_bad(&job->set, e->line,
+                          "%s has a login name under which its source (the old server) may have another user's mail",
                           e->address);
     }
     return OK;
@@ -374,7 +377,8 @@ static enum err targets_note(struct verb_import *job, const struct import_entry 
                         e->address));
     }
     if (found->nobody != NULL) {
-        return import_note(&job->set, e->line, "the target %s is nobody's address yet", found->nobody);
+        return import_note(&job->set, e->line, "the target %s is not yet the address of any user or alias",
+                           found->nobody);
     }
     return OK;
 }
@@ -471,7 +475,8 @@ static enum err ids_check(struct verb *v, struct verb_import *job)
     }
     for (size_t i = 0; i < job->set.n_entries; i++) {
         if (import_entry_at(&job->set, i)->id != NULL) {
-            return import_note(&job->set, 0, "the column id is ignored as long as some node runs an older version");
+            return import_note(&job->set, 0,
+                               "the column named id is ignored as long as some node runs an older version");
         }
     }
     return OK;

@@ -61,8 +61,7 @@ void verb_import_readers_warn(struct verb *v, const struct verb_import *job)
         }
         if (++n > DISABLED_EXAMINED_MAX) {
             verb_warn(
-                v,
-                "only the teams of the first %d disabled users were checked for whether a member can still read them",
+                v, "only the first %d disabled users were checked for team mailboxes that no remaining member can read",
                 DISABLED_EXAMINED_MAX);
             return;
         }

@@ -250,7 +250,7 @@ static enum err renumbering_refuse(struct verb *v, const char *sign)
     verb_code(v, "renumbered_rows");
     return verb_fail(v, ERR_INVAL, "file",
                      "nothing was written; %s, and the ids may only be row numbers; for a staff list add --skip-column "
-                     "id, and for a panel's export add --trust-ids",
+                     "id, and for a hosting panel's export add --trust-ids",
                      verb_safe(&v->arena, sign));
 }
 

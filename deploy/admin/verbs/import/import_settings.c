@@ -87,7 +87,8 @@ static enum err stored_visit(struct verb *v, const Pb__Setting *setting, void *u
 /* A panel's file may have had the column all along, and its import must go on during an upgrade. */
 static void names_leave_out(struct verb *v, struct import_set *set)
 {
-    verb_warn(v, "the users' names are left out until all nodes run this version");
+    verb_warn(
+        v, "the users' names are left out, because display names can be stored only once all nodes run this version");
     set->properties &= ~PROPERTY_BIT(PROPERTY_NAME);
     for (size_t i = 0; i < set->n_entries; i++) {
         import_entry_at(set, i)->values[PROPERTY_NAME].n = 0;

@@ -116,7 +116,8 @@ enum err verb_import_source_note(struct verb_import *job, const struct import_en
     if (job->source == NULL || found->former == FORMER_NONE || !(is_new || found->lacks_source)) {
         return OK;
     }
-    return import_note(&job->set, e->line,
-                       "%s %s the source, which may still have the mail of a former holder of that name", e->address,
-                       verb_import_may_get_source(job, e) ? "is linked to" : "is not linked to");
+    return import_note(
+        &job->set, e->line,
+        "%s %s the source (the old server), which may still have the mail of a former holder of that name", e->address,
+        verb_import_may_get_source(job, e) ? "is linked to" : "is not linked to");
 }

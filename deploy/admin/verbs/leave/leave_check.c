@@ -148,8 +148,8 @@ static void new_mail_warn(struct verb *v, const struct verb_leave *l)
         }
     }
     if (targets.n > 0 && verb_require(v, FEATURE_LEAVER_FORWARD) == ERR_UNSUPPORTED) {
-        verb_warn(v, "the forward also passes on mail that arrives through catch-alls, rules and lists that are added "
-                     "later; to prevent that, repeat this when all nodes run this version");
+        verb_warn(v, "the forward also passes on mail that reaches the user through catch-alls, rules and lists that "
+                     "are added later; to prevent that, repeat this when all nodes run this version");
     }
     if (targets.n == 0 && !l->remove && verb_mailbox_is_unread(v, l->user.name, l->user.name)) {
         verb_unread_warn(v, l->user.name);
@@ -164,7 +164,7 @@ static void stored_mail_warn(struct verb *v, const struct verb_leave *l)
     if (l->deleted_messages > 0) {
         verb_warn(v,
                   "messages that are deleted with the mailbox: %" PRIu64
-                  "; a copy that was made earlier lacks the messages that have arrived since",
+                  "; if the folders were copied earlier, that copy lacks the messages that have arrived since",
                   l->deleted_messages);
     }
 }
@@ -179,8 +179,8 @@ enum err verb_leave_check(struct verb *v, struct verb_leave *l)
         TRY(verb_require(v, FEATURE_LEAVERS));
         TRY(local_require(v, "address", row));
     } else if (is_on_source(row)) {
-        verb_warn(v, "the account is remote, so its old server has its own password, scripts and automatic reply, "
-                     "which this command does not change");
+        verb_warn(v, "the account is remote (its mail is still on the old server), and this command does not change "
+                     "the password, scripts or automatic reply on that server");
     }
     TRY(verb_domain_owner(v, l->user.name, &domain));
     TRY(verb_leave_settings_check(v, l));

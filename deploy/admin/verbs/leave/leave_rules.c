@@ -16,7 +16,9 @@
 const struct verb_cell verb_leave_rule_cells[] = {
     {"user", CELL_TEXT, "Address of the colleague who owns the rule or script."},
     {"script", CELL_TEXT, "Name of the colleague's Sieve script."},
-    {"rule", CELL_TEXT, "Name of the simple rule that redirects the mail. Has no value for other scripts."},
+    {"rule", CELL_TEXT,
+     "Name of the filter rule that redirects the mail. Has no value if the script was not generated from filter "
+     "rules."},
     {"target", CELL_TEXT, "Address of the leaving user, as it is written in the rule or script."},
     {NULL},
 };

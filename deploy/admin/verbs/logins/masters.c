@@ -61,8 +61,9 @@ enum err verb_masters_follow(struct verb *v, const char *from, const char *to, b
         return OK;
     }
     if (strangers) {
-        verb_warn(v, "the master users of %s are not given access to %s, since that domain has users of its own", from,
-                  to);
+        verb_warn(v,
+                  "the master users of %s are not given access to %s, because the second domain has users of its own",
+                  from, to);
         return OK;
     }
     for (size_t i = 0; i < old->domain_masters->n_masters; i++) {

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/recovery/recovery.h"
 
 #define VERB_INVITATION_HELP                                                                                           \
-    "State of the user's latest invitation: invited, not_delivered or ended. Has no value once the user has a "        \
+    "State of the user's latest invitation: `invited`, `not_delivered` or `ended`. Has no value once the user has a "  \
     "password."
 
 /* Returns "invited", "not_delivered", "ended", or NULL if the user is not waiting for a password. The text is static.

@@ -58,7 +58,8 @@ enum err verb_link_recipient_take(struct verb *v, const struct verb_recovery_use
         TRY(verb_resolve(v, address, &resolved));
     }
     if (verb_resolved_is_large(resolved)) { /* The holder would not change with the list's members. */
-        return verb_fail(v, ERR_INVAL, "to", "a link cannot be sent to a large list of recipients");
+        return verb_fail(v, ERR_INVAL, "to",
+                         "an invitation or recovery link cannot be sent to a large list of recipients");
     }
     if (out->holder != 0 && u->role != ROLE_USER) { /* a weaker administrator may be able to read that mailbox */
         verb_code(v, "hosted_recipient");
@@ -271,8 +272,8 @@ enum err verb_link_give(struct verb *v, const struct verb_recovery_user *u, stru
     struct verb_mail_id id = verb_mail_id_make();
     TRY(link_store(v, u, id.text, io));
     if (!io->mailed && (io->to != NULL || io->kind == LINK_RESET)) {
-        verb_warn(v, "the link was not mailed, because this administrator has no second factor: pass it on yourself, "
-                     "and not by mail");
+        verb_warn(v, "the link was not mailed, because this administrator has no second factor; give the link to the "
+                     "administrator yourself, by some means other than mail");
     }
     if (!io->mailed) {
         return OK;

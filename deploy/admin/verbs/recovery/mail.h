@@ -7,7 +7,7 @@
 #define VERB_LANGUAGE_PARAM                                                                                            \
     {                                                                                                                  \
         "language", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,                                                         \
-            "Language of the email, such as de. If there is no translation for the language, English is used.",        \
+            "Language of the email, such as `de`. If there is no translation for the language, English is used.",      \
             .otherwise = "en"                                                                                          \
     }
 

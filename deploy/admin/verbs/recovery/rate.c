@@ -36,7 +36,8 @@ static enum err rate_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     const int64_t from_s = stored != NULL && stored->until_s > now_s ? stored->until_s : now_s;
     if (from_s - now_s > (c->rate->burst - 1) * c->rate->pause_s) {
         verb_code(v, "too_many_links");
-        return verb_fail(v, ERR_THROTTLED, NULL, "too many links were mailed; try again in an hour");
+        return verb_fail(v, ERR_THROTTLED, NULL,
+                         "too many links for invitations or recovery were mailed; try again in an hour");
     }
     c->value.until_s = from_s + c->rate->pause_s;
     op->setting->link_rate = &c->value;

@@ -14,13 +14,13 @@ extern const struct verb_limit_name verb_limit_names[LIMIT_KINDS];
 // clang-format off
 #define VERB_LIMIT_SUBJECT_PARAMS \
     {"name", PARAM_TEXT, PARAM_SUBJECT, \
-     "The user or domain that the sending limits apply to, or * for all users.", \
+     "The user or domain that the sending limits apply to, or `*` for all users.", \
      .label = "USER | DOMAIN", .excludes = "all", .member = "address"}, \
     {"all", PARAM_FLAG, PARAM_OPTION, \
      "Select the sending limits that apply to all users of the cluster.", .role = ROLE_PROVIDER}
 #define VERB_LIMIT_TOTAL_PARAM \
     {"total", PARAM_FLAG, PARAM_OPTION, \
-     "Apply the limits to the combined total of these users, instead of to each user."}
+     "Apply the sending limits to all users of the domain or cluster together, instead of to each user separately."}
 // clang-format on
 
 /* A user, a domain or the cluster. */

@@ -16,12 +16,15 @@ const struct verb_cell verb_limit_cells[] = {
     {"scope", CELL_TEXT,
      "What the limit applies to: `each` for a single user, or `total` for all users of the domain or cluster "
      "together."},
-    {"limit", CELL_TEXT, "Name of the sending limit, such as messages_hour or recipients_day."},
-    {"used", CELL_NUMBER, "Amount that currently counts against the limit."},
+    {"limit", CELL_TEXT, "Name of the sending limit, such as `messages_hour` or `recipients_day`."},
+    {"used", CELL_NUMBER,
+     "Amount that currently counts against the sending limit, such as the number of messages sent."},
     {"max", CELL_NUMBER,
-     "Value of the limit. 0 means unlimited. Has no value if the frontends' configuration determines the limit."},
+     "Value of the sending limit. 0 means unlimited. Has no value if the frontends' configuration determines the "
+     "limit."},
     {"set_by", CELL_TEXT,
-     "Where the limit is set: the user's address, the domain, * for the cluster, or the name of a configuration key."},
+     "Where the sending limit is set: the user's address, the domain, `*` for the cluster, or the name of a "
+     "configuration key."},
     {NULL},
 };
 

@@ -23,21 +23,21 @@ const struct verb_param verb_queue_change_params[] = {
 };
 
 static const struct verb_cell released_cells[] = {
-    {"user", CELL_TEXT, "Address of the user whose account was released from its hold."},
+    {"user", CELL_TEXT, "Address of the user whose outgoing mail was on hold, and has been released."},
     {"recipients", CELL_NUMBER, "Number of recipients of the account's queued mail."},
     {NULL},
 };
 
 const struct verb_cell verb_queue_change_fields[] = {
-    {"released", CELL_LIST, "Accounts that were released from their hold.", released_cells, .only = FORM_DATA},
-    {"recipients", CELL_NUMBER, "Number of queued recipients that were changed."},
-    {"accounts", CELL_NUMBER, "Number of accounts that were released or put on hold."},
+    {"released", CELL_LIST, "Accounts whose outgoing mail was on hold, and has been released.", released_cells,
+     .only = FORM_DATA},
+    {"recipients", CELL_NUMBER, "Number of recipients of queued mail that the change was applied to."},
+    {"accounts", CELL_NUMBER, "Number of accounts whose outgoing mail was released or put on hold."},
     {"pending", CELL_NUMBER,
-     "Number of parcels (groups of recipients of one message) that are being sent right now. They are changed only if "
-     "that attempt fails."},
+     "Number of queue entries that are being sent right now. The change applies to such an entry only if its current "
+     "delivery attempt fails."},
     {"busy", CELL_NUMBER,
-     "Number of parcels (groups of recipients of one message) that were not changed, because they are being sent or "
-     "moved."},
+     "Number of queue entries that were not changed, because they are being sent or are being moved to another shard."},
     {NULL},
 };
 
@@ -258,8 +258,8 @@ static void change_give(struct verb *v, const struct queue_change *ch)
         verb_say(v, "recipients %s: %" PRIu64, actions[ch->how].done, ch->recipients);
     }
     if (ch->pending > 0) {
-        verb_say(v, "parcels that are being sent, and are %s if that attempt fails: %" PRIu64, actions[ch->how].done,
-                 ch->pending);
+        verb_say(v, "queue entries that are being sent, and are %s if that attempt fails: %" PRIu64,
+                 actions[ch->how].done, ch->pending);
     }
 }
 
@@ -295,20 +295,21 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
     }
     if (ch->left > 0 && ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED) {
         verb_warn(v,
-                  "%" PRIu64
-                  " recipients were not changed, because scheduled mail for other servers has the state waiting",
+                  "%" PRIu64 " recipients were not changed, because scheduled mail for other servers has the state "
+                  "`waiting`, not `scheduled`",
                   ch->left);
     } else if (ch->left > 0) {
         verb_warn(v,
                   "%" PRIu64
-                  " local recipients were not changed; to change them, select the state scheduled or a message id",
+                  " local recipients were not changed; to change them, select the state `scheduled` or a message id",
                   ch->left);
     }
     if (ch->met_held_account && verb_form(v) == FORM_DATA) {
-        verb_warn(v, "a held account stays held, and sends nothing until the provider releases it");
+        verb_warn(v,
+                  "a held account stays held: its outgoing mail is not sent until the provider releases the account");
     } else if (ch->met_held_account) {
-        verb_warn(v, "a held account stays held, and sends nothing until you run `pillarbox ctl queue release --from "
-                     "USER` (`pillarbox ctl queue status` lists the held accounts)");
+        verb_warn(v, "a held account stays held: its outgoing mail is not sent until you run `pillarbox ctl queue "
+                     "release --from USER` (`pillarbox ctl queue status` lists the held accounts)");
     }
     if (ch->met_held_tenant) {
         verb_warn(
@@ -316,7 +317,8 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
     }
     if (ch->busy > 0) {
         return verb_fail(v, ERR_LOCKED, NULL,
-                         "%" PRIu64 " parcels are being sent or moved, and were not changed: repeat the command",
+                         "%" PRIu64 " queue entries are being sent or moved to another shard, and were not changed; "
+                         "repeat the command in a moment",
                          ch->busy);
     }
     if ((ch->met_held_account || ch->met_held_tenant) && wants_sending) {
@@ -372,7 +374,9 @@ enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
     ch.selection = verb_text_of(&v->arena, selection_describe, v);
     TRY(verb_queue_filter(v, &ch.filter));
     if (verb_given(v, "all") != verb_queue_filter_is_empty(&ch.filter)) {
-        return verb_refuse(v, "all", "say which mail to change: give either an id or filters, or --all");
+        return verb_refuse(v, "all",
+                           "say which mail to change: specify a message id, filters or --all; --all cannot be combined "
+                           "with an id or a filter");
     }
     TRY(state_check(v, &ch));
     if (releases_accounts(&ch)) {

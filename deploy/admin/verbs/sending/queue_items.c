@@ -18,12 +18,13 @@ const struct verb_cell verb_queue_item_cells[] = {
     {"id", CELL_TEXT, "Queue ID of the message."},
     {"accepted", CELL_TIME_MS, "Time at which the message was accepted."},
     {"state", CELL_TEXT,
-     "Queue state: ready, waiting, sending, held or notice. Mail that is on its way to another shard (a handoff) has "
-     "handoff, scheduled, held or quota."},
+     "State of the queue entry: `ready`, `waiting`, `sending`, `held` or `notice` (a delivery report to be generated). "
+     "Mail that is on its way to another shard has the state `handoff`, `scheduled`, `held` or `quota`."},
     {"size", CELL_BYTES, "Size of the message."},
     {"from", CELL_TEXT, "Envelope sender of the message. Empty for the null reverse-path."},
     {"to", CELL_TEXTS, "Recipients that this queue entry covers."},
-    {"why", CELL_TEXT, "Reason why the mail is held, or else the reply to its last delivery attempt.",
+    {"why", CELL_TEXT,
+     "Reason why the mail is held. For mail that is not held, the reply to the last delivery attempt.",
      .only = FORM_TABLE},
     {"user", CELL_TEXT, "The login or forwarding address that is responsible for the message.", .only = FORM_JSON},
     {"domain", CELL_TEXT,

@@ -140,8 +140,8 @@ enum err verb_queue_tenant_store(struct verb *v, const char *tenant, const struc
 
 const struct verb_cell verb_queue_held_tenant_cells[] = {
     {"tenant", CELL_TEXT, "Name of the tenant whose outgoing mail is on hold.", .title = "held tenant"},
-    {"since", CELL_TIME_MS, "Time at which the hold began."},
-    {"reason", CELL_TEXT, "Reason that the provider gave for the hold."},
+    {"since", CELL_TIME_MS, "Time at which the tenant's outgoing mail was put on hold."},
+    {"reason", CELL_TEXT, "Reason that the provider gave for holding the tenant's outgoing mail."},
     {NULL},
 };
 

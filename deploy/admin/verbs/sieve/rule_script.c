@@ -64,7 +64,7 @@ const char *rule_problem(const struct rule *rule, enum rule_part *out_part)
         }
         if (part_is_exact(part) && rule->parts[part] != NULL && !is_address_or_domain(rule->parts[part])) {
             *out_part = part;
-            return "an exact condition must be a whole address such as ann@example.org, or a domain such as "
+            return "an exact-match condition must be a whole address such as ann@example.org, or a domain such as "
                    "@example.org";
         }
     }
@@ -74,11 +74,11 @@ const char *rule_problem(const struct rule *rule, enum rule_part *out_part)
     }
     if (!has_one_of(rule, RULE_FROM, RULE_LIST)) {
         *out_part = RULE_FROM;
-        return "a rule needs a condition: from, to, subject or list";
+        return "a rule needs a condition: `from`, `to`, `subject` or `list`";
     }
     if (!has_one_of(rule, RULE_FOLDER, RULE_FLAG)) {
         *out_part = RULE_FOLDER;
-        return "a rule needs an action: folder, trash, read, flag or forward";
+        return "a rule needs an action: `folder`, `trash`, `read`, `flag` or `forward`";
     }
     if (rule->parts[RULE_FOLDER] != NULL && rule->parts[RULE_TRASH] != NULL) {
         *out_part = RULE_FOLDER;

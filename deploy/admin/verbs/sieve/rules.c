@@ -97,10 +97,14 @@ enum err verb_rules_folder_exists(struct verb_sieve *s, const char *name, bool *
 
 static const struct verb_cell rule_cells[] = {
     {"name", CELL_TEXT, "Name of the rule."},
-    {"from", CELL_TEXT, "Condition: the From field contains this text.", .optional = true, .before = "\tfrom="},
-    {"to", CELL_TEXT, "Condition: the To or Cc field contains this text.", .optional = true, .before = "\tto="},
-    {"subject", CELL_TEXT, "Condition: the subject contains this text.", .optional = true, .before = "\tsubject="},
-    {"list", CELL_TEXT, "Condition: the List-Id field contains this text.", .optional = true, .before = "\tlist="},
+    {"from", CELL_TEXT, "Text that the From field must contain for the rule to match.", .optional = true,
+     .before = "\tfrom="},
+    {"to", CELL_TEXT, "Text that the To or Cc field must contain for the rule to match.", .optional = true,
+     .before = "\tto="},
+    {"subject", CELL_TEXT, "Text that the subject must contain for the rule to match.", .optional = true,
+     .before = "\tsubject="},
+    {"list", CELL_TEXT, "Text that the List-Id field must contain for the rule to match.", .optional = true,
+     .before = "\tlist="},
     {"folder", CELL_TEXT, "Folder to which the rule moves a matching message.", .optional = true,
      .before = "\tfolder="},
     {"forward", CELL_TEXT, "Address to which the rule forwards a copy of a matching message.", .optional = true,
@@ -115,9 +119,9 @@ static const struct verb_cell rule_cells[] = {
     {"folder_missing", CELL_BOOL,
      "Whether the rule's folder has been renamed or deleted, so that matching mail stays in the inbox.",
      .before = "\tfolder_missing="},
-    {"from_is", CELL_TEXT, "Condition: the address in the From field is exactly this address, or is in this @domain.",
+    {"from_is", CELL_TEXT, "Exact address, or `@DOMAIN`, that the From field must have for the rule to match.",
      .optional = true, .before = "\tfrom_is="},
-    {"to_is", CELL_TEXT, "Condition: an address in the To or Cc field is exactly this address, or is in this @domain.",
+    {"to_is", CELL_TEXT, "Exact address, or `@DOMAIN`, that the To or Cc field must include for the rule to match.",
      .optional = true, .before = "\tto_is="},
     {NULL},
 };
@@ -257,7 +261,7 @@ enum err verb_rules_change(struct verb *v, verb_rules_edit edit)
         TRY(change_try(&s, edit, &done));
     }
     if (!done) {
-        return verb_sieve_fail(&s, ERR_STALE, "another program keeps changing the scripts; try again");
+        return verb_sieve_fail(&s, ERR_STALE, "another program keeps changing the user's Sieve scripts; try again");
     }
     TRY(verb_rules_read(&s, &now));
     if (now.rules.n > 0 && !rules_run(&now)) {

@@ -10,7 +10,8 @@ MUST_CHECK enum err verb_sieve_owner_check(struct verb *v, const struct verb_par
 // clang-format off
 #define VERB_SIEVE_OWNER_PARAM \
     {"owner", PARAM_USER, PARAM_SUBJECT, \
-     "Email address of the user who owns the scripts. For global scripts, a domain, or * for the whole cluster.", \
+     "Email address of the user who owns the Sieve scripts. For global scripts, specify a domain, " \
+     "or `*` for the whole cluster.", \
      .label = "(ADDRESS | DOMAIN | '*')", .check = verb_sieve_owner_check, .member = "address", \
      .summary = "Email address of the user who owns the scripts."}
 #define VERB_SIEVE_USER_PARAM \

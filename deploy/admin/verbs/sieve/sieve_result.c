@@ -7,7 +7,7 @@
 #define LABEL_BYTES (SIEVE_NAME_BYTES_MAX + 16)
 
 static const struct verb_cell trace_cells[] = {
-    {"script", CELL_TEXT, "Name of the script. The name of a global script begins with global/."},
+    {"script", CELL_TEXT, "Name of the Sieve script. The name of a global script begins with `global/`."},
     {"line", CELL_NUMBER, "Line number in the script."},
     {"text", CELL_TEXT, "Description of what the script did at this line."},
     {NULL},
@@ -15,8 +15,8 @@ static const struct verb_cell trace_cells[] = {
 
 static const struct verb_cell action_cells[] = {
     {"action", CELL_TEXT,
-     "Type of the action: keep, fileinto, redirect, reject, discard, or the type of a message that the script "
-     "generates.",
+     "Type of the Sieve action: `keep`, `fileinto`, `redirect`, `reject` or `discard`. If the script generates a "
+     "message, such as a vacation reply, this is the type of that message.",
      .before = "action\t"},
     {"target", CELL_TEXT, "Argument of the action: a folder, addresses, or a reason."},
     {"flags", CELL_TEXT, "IMAP flags with which the message would be stored."},
@@ -40,7 +40,8 @@ const struct verb_cell verb_sieve_test_fields[] = {
     {"to", CELL_TEXT, "Envelope recipient that was used for the test."},
     {"trace", CELL_LIST, "Steps that the scripts executed, in order.", trace_cells},
     {"actions", CELL_LIST, "Actions that a real delivery would perform.", action_cells},
-    {"problems", CELL_LIST, "The error that ended the run. The list is empty if there was no error.", problem_cells},
+    {"problems", CELL_LIST, "The error that stopped the Sieve test. The list is empty if there was no error.",
+     problem_cells},
     {NULL},
 };
 

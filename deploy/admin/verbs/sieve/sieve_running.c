@@ -19,7 +19,8 @@ const struct verb_cell verb_running_script_cells[] = {
      "Addresses to which the script can redirect mail or send notifications. Variables are shown unexpanded.",
      .before = "\tredirects=", .between = ","},
     {"unlisted", CELL_BOOL,
-     "Whether the script can also send mail to addresses that are not listed, for example by using variables.",
+     "Whether the script can also send mail to addresses that are missing from `redirects`, for example by using "
+     "variables.",
      .before = "\tunlisted="},
     {"replies", CELL_BOOL, "Whether the script sends vacation replies.", .before = "\treplies="},
     {NULL},

@@ -18,7 +18,7 @@ const struct verb_cell verb_brand_cells[] = {
     {"webmail_url", CELL_TEXT, "URL of the webmail service, where users can read mail in a browser."},
     {"logo", CELL_TEXT, "Logo, as a base64-encoded PNG or JPEG file."},
     {"key", CELL_TEXT,
-     "Public identifier of a tenant's brand. Adding ?brand=KEY to the console's URL shows that brand before the user "
+     "Public identifier of a tenant's brand. Adding `?brand=KEY` to the console's URL shows that brand before the user "
      "signs in."},
     {NULL},
 };

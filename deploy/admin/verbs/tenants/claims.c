@@ -112,7 +112,7 @@ static enum err claim_insert(struct verb *v, struct claims_change *c, size_t at)
     TRY(verb_room_require(v, DIR_DOMAINS, tenant, 1));
     if (c->value.n_claims == VERB_CLAIMS_MAX) {
         verb_code(v, "claims_limit");
-        return verb_fail(v, ERR_LIMIT, NULL, "a tenant can have at most %d open claims; remove one first",
+        return verb_fail(v, ERR_LIMIT, NULL, "a tenant can have at most %d open claims on domains; remove one first",
                          VERB_CLAIMS_MAX);
     }
     memmove(c->list + at + 1, c->list + at, (c->value.n_claims++ - at) * sizeof(Pb__DomainClaim *));
@@ -216,15 +216,15 @@ enum err verb_claim_look_up(const struct zone_dns *dns, const char *domain, cons
 
 const struct verb_cell verb_claim_cells[] = {
     {"tenant", CELL_TEXT, "Name of the tenant that claims the domain."},
-    {"domain", CELL_TEXT, "The claimed domain, in the ASCII spelling that DNS uses."},
-    {"record_name", CELL_TEXT, "Name of the TXT record that proves the claim."},
-    {"record_value", CELL_TEXT, "Value of the TXT record that proves the claim."},
+    {"domain", CELL_TEXT, "The claimed domain, in the ASCII (Punycode) form that DNS uses."},
+    {"record_name", CELL_TEXT, "Name of the TXT record that proves the tenant's ownership of the domain."},
+    {"record_value", CELL_TEXT, "Value of the TXT record that proves the tenant's ownership of the domain."},
     {"found", CELL_BOOL,
      "Whether the TXT record was found in DNS. Has no value if DNS was not queried, or did not answer."},
     {"granted", CELL_BOOL, "Whether the claim has been granted, so that the tenant now owns the domain."},
-    {"created", CELL_TIME, "Time at which the claim was created.", .only = FORM_JSON},
+    {"created", CELL_TIME, "Time at which the tenant claimed the domain.", .only = FORM_JSON},
     {"pending", CELL_BOOL,
-     "Whether the tenant already has the domain as a pending domain, whose ownership is not verified yet.",
+     "Whether the domain has already been added for the tenant, and is waiting for proof of ownership.",
      .only = FORM_DATA},
     {NULL},
 };

@@ -10,7 +10,7 @@
 #define VERB_CLAIM_TENANT_PARAM                                                                                        \
     {                                                                                                                  \
         "tenant", PARAM_TENANT, PARAM_OPTION,                                                                          \
-            "Name of the tenant that the claim belongs to. A caller who acts for a tenant can omit it.",               \
+            "Name of the tenant that claims the domain. A caller who acts for a tenant can omit this parameter.",      \
             .label = "TENANT"                                                                                          \
     }
 

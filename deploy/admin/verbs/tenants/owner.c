@@ -193,14 +193,15 @@ static enum err owner_refusal(struct verb *v, const struct verb_transfer *t, enu
     }
     if (e == ERR_EXISTS) {
         verb_code(v, "domain_taken");
-        return verb_fail_on(v, e, "domain", t->domain, "the domain is hosted here for somebody else");
+        return verb_fail_on(v, e, "domain", t->domain,
+                            "the domain is hosted here for somebody else, so it cannot be added for this owner");
     }
     if (e != ERR_QUOTA && e != ERR_NOPARENT) {
         return verb_report(v, e, t->domain);
     }
     TRY(new_owner_find(v, t->to_name, &to));
     TRY(room_check(v, t, to));
-    return verb_fail_on(v, ERR_LIMIT, NULL, t->domain, "a limit of the tenant is reached");
+    return verb_fail_on(v, ERR_LIMIT, NULL, t->domain, "one of the tenant's limits is reached");
 }
 
 /* The departure has the former owner also if another request came between, or an earlier run has made the move. */
@@ -310,7 +311,7 @@ static enum err unlimited_warn(struct verb *v, const struct verb_transfer *t)
     if (d->counted && d->counts->unlimited_users > 0 && to->limits->quota_bytes != 0) {
         verb_warn_on(v, t->domain,
                      "users without a quota: %" PRIu64
-                     ". The tenant's quota limit does not apply to them (see `domain default-quota --existing`)",
+                     ". The tenant's quota limit does not apply to those users (see `domain default-quota --existing`)",
                      d->counts->unlimited_users);
     }
     return OK;
@@ -341,8 +342,8 @@ enum err verb_transfer_check_rename(struct verb *v, const struct verb_transfer *
         return OK;
     }
     return verb_fail(v, ERR_LOCKED, NULL,
-                     "mail for the old address would follow the MX records of the pending domain %s; assign both "
-                     "domains to the same tenant%s",
+                     "mail for the old address would follow the MX records of the pending domain %s, whose ownership "
+                     "is not proven yet; assign both domains to the same tenant%s",
                      arrival->domain,
                      whole ? ", prove ownership of the pending domain first, or use --no-alias"
                            : ", or prove ownership of the pending domain first");

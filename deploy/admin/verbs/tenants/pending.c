@@ -91,8 +91,9 @@ enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenan
     }
     if (tenant == NULL || d->state != PB__DOMAIN_STATE__DOMAIN_PENDING) {
         verb_code(v, "domain_taken");
-        return verb_fail_on(v, ERR_EXISTS, "domain", domain,
-                            "the domain is hosted here for somebody else, and ordering it cannot change its owner");
+        return verb_fail_on(
+            v, ERR_EXISTS, "domain", domain,
+            "the domain is hosted here for somebody else, and adding it as a pending domain cannot change its owner");
     }
     TRY(rival_claim_open(v, d->name, tenant, &r));
     verb_code(v, "domain_taken");
@@ -105,7 +106,7 @@ enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenan
 void verb_proven_warn(struct verb *v, const char *domain)
 {
     verb_warn_on(v, domain,
-                 "ownership of the domain is already proven, so it does not become pending again. If its mail has "
-                 "moved to another server, a provider can set %s",
+                 "ownership of the domain is already proven, so it does not become pending again. If the domain's mail "
+                 "has moved to another server, a provider can set %s",
                  verb_form(v) == FORM_DATA ? "follow_mx" : "--follow-mx");
 }

@@ -168,7 +168,9 @@ static enum err grants_visit(struct verb *v, const Pb__Setting *setting, void *u
         e = verb_setting_change(v, setting->kind, setting->name, grants_cut_edit, user);
     }
     if (e == OK && !verb_is_scoped(v)) {
-        verb_warn_on(v, setting->name, "this user has lost sender identities that were in a domain of another owner");
+        verb_warn_on(
+            v, setting->name,
+            "this user has lost sender identities (addresses to send as) that were in a domain of another owner");
     }
     return store_optional(e);
 }

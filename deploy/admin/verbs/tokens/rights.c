@@ -72,13 +72,16 @@ static enum err role_take(struct verb *v, Pb__Token *io)
         scope = who->scope;
     }
     if (role <= ROLE_PROVIDER && scope != NULL) {
-        return verb_refuse(v, "scope", "the role %s cannot have a scope", verb_role_name(role));
+        return verb_refuse(v, "scope", "the role %s cannot have a scope, because it applies to the whole cluster",
+                           verb_role_name(role));
     }
     if (role <= ROLE_PROVIDER) {
         return OK;
     }
     if (scope == NULL) {
-        return verb_refuse(v, "scope", "the role %s needs a scope", verb_role_name(role));
+        return verb_refuse(v, "scope",
+                           "the role %s needs a scope: the tenant, domain or user that the role is limited to",
+                           verb_role_name(role));
     }
     return scope_take(v, role, scope, io);
 }

@@ -6,26 +6,29 @@
 
 #define VERB_SCOPE_PARAMS                                                                                              \
     {"scope", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED | PARAM_NULLABLE,                                              \
-     "The tenant, domain or user that the role is limited to. Applies only to the roles tenant, domain and user."},    \
+     "The tenant, domain or user that the role is limited to. Applies only to the roles `tenant`, `domain` and "       \
+     "`user`."},                                                                                                       \
         {"domain_moves", PARAM_BOOL, PARAM_OPTION,                                                                     \
-         "Whether the holder may move domains and accounts to another owner. The default is the setting of the "       \
-         "credentials that make this request."},                                                                       \
+         "Whether the token or administrator may move domains and accounts to another owner. By default, this is "     \
+         "allowed only if the caller may do so."},                                                                     \
     {                                                                                                                  \
         "read_only", PARAM_FLAG, PARAM_OPTION, "Allow only reading, and no changes."                                   \
     }
 
 #define VERB_DOMAIN_MOVES_HELP                                                                                         \
-    "Whether the holder may move domains and accounts to another owner. If false, such moves are refused whatever "    \
-    "the role."
+    "Whether the token or administrator may move domains and accounts to another owner. If false, such moves are "     \
+    "refused whatever the role."
 #define VERB_RIGHTS_CELLS                                                                                              \
-    {"role", CELL_TEXT, "Role, which determines what the holder may do."},                                             \
+    {"role", CELL_TEXT, "Role of the token or administrator, which determines the permitted operations."},             \
         {"scope", CELL_TEXT, "The tenant, domain or user that the role is limited to, if the role has a scope."},      \
-        {"read_only", CELL_BOOL, "Whether the holder can only read, and cannot make changes.",                         \
+        {"read_only", CELL_BOOL, "Whether the token or administrator can only read, and cannot make changes.",         \
          .before = "\tread_only="},                                                                                    \
         {"networks", CELL_TEXTS, "Networks from which access is allowed. An empty list allows access from anywhere.",  \
          .before = "\tnetworks=", .between = ","},                                                                     \
-        {"created", CELL_TIME, "Time at which the access was granted.", .before = "\tcreated="},                       \
-        {"expires", CELL_TIME, "Time at which the access expires. Has no value if it never expires.",                  \
+        {"created", CELL_TIME, "Time at which the token was created or the administrator was given the role.",         \
+         .before = "\tcreated="},                                                                                      \
+        {"expires", CELL_TIME,                                                                                         \
+         "Time at which the token or the administrator's role expires. Has no value if it never expires.",             \
          .before = "\texpires="},                                                                                      \
     {                                                                                                                  \
         "domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP, .only = FORM_LINES | FORM_JSON | FORM_DATA,                 \

@@ -73,7 +73,7 @@ static enum err totp_confirm_edit(struct verb *v, Pb__OpSettingSet *op, void *us
     c->fresh.step = totp_step_find(pb_slice(old->pending), slice_str(c->code), clock_wall_s(clock_system()), 0);
     if (c->fresh.step == 0) {
         verb_code(v, "totp_wrong");
-        return verb_fail(v, ERR_INVAL, "code", "the code is wrong");
+        return verb_fail(v, ERR_INVAL, "code", "the authenticator code is wrong");
     }
     op->setting->totp = &c->fresh;
     verb_audit(v, op->setting->name, "", "totp=on");
@@ -188,7 +188,7 @@ enum err verb_totp_take(struct verb *v, const char *address, const char *code)
     TRY(verb_setting_change(v, KIND, address, totp_take_edit, &c));
     if (!c.taken) {
         verb_code(v, "totp_wrong");
-        return verb_fail(v, ERR_AUTH, "code", "the code is wrong, or has been used");
+        return verb_fail(v, ERR_AUTH, "code", "the authenticator code is wrong, or has already been used");
     }
     return OK;
 }

@@ -175,12 +175,15 @@ enum err verb_identity_replace(struct verb *v, const char *address, const char *
     const Pb__ResolvedTarget *user;
     struct grants_change change = {.addresses = verb_texts(v, param)};
     if (change.addresses.n > GRANTS_AT_ONCE_MAX) {
-        return verb_fail(v, ERR_INVAL, param, "the list must not have more than %d grants", GRANTS_AT_ONCE_MAX);
+        return verb_fail(v, ERR_INVAL, param,
+                         "the list must not have more than %d grants (addresses or domains to send as)",
+                         GRANTS_AT_ONCE_MAX);
     }
     for (size_t i = 0; i < change.addresses.n; i++) {
         if (grant_parse(v, change.addresses.list[i], &change.addresses.list[i]) != OK ||
             domain_name_problem(mail_address_split_str(change.addresses.list[i]).domain, DOMAIN_REMOTE) != NULL) {
-            return verb_fail(v, ERR_INVAL, param, "grant %zu is neither user@domain nor @domain", i + 1);
+            return verb_fail(v, ERR_INVAL, param,
+                             "grant %zu in the list of sender identities is neither user@domain nor @domain", i + 1);
         }
     }
     TRY(verb_account_find(v, address, &user));

@@ -6,7 +6,8 @@
 
 /* clang-format off */
 #define VERB_LISTING_PARAMS \
-    {"near_quota", PARAM_FLAG, PARAM_OPTION, "List only users who use 90 % of a quota or more."}, \
+    {"near_quota", PARAM_FLAG, PARAM_OPTION, \
+     "List only users who use at least 90 % of their size quota or message quota."}, \
     {"held", PARAM_FLAG, PARAM_OPTION, "List only users whose outgoing mail is on hold."}, \
     {"sort", PARAM_CHOICE, PARAM_OPTION, "Sort the whole list by this column. At most 10,000 users can be sorted.", \
      .choices = "address|name|space|last_login"}, \

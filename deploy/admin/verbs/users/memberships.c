@@ -298,8 +298,8 @@ enum err verb_memberships_end(struct verb *v, const char *address, size_t *out_c
 const struct verb_cell verb_membership_cells[] = {
     {"alias", CELL_TEXT, "Address of the alias or forward."},
     {"outcome", CELL_TEXT,
-     "What happens to the alias: `left` means that the user is removed from its targets. An alias that has no other "
-     "target is either `kept` unchanged or `removed`."},
+     "What happens to the alias when the user is removed. `left` means that the user is taken off the alias's targets. "
+     "If the alias has no other target, it is either left unchanged (`kept`) or deleted (`removed`)."},
     {"kind", CELL_TEXT,
      "Type of the alias: `own` (leads only to the user), `list`, `forward` (another user's forward) or `catch-all`.",
      .only = FORM_TABLE | FORM_JSON},
@@ -417,7 +417,7 @@ static void membership_warn(struct verb *v, const struct membership *m, struct v
     } else {
         verb_warn(v,
                   "%s belongs to a user who left earlier, and the address stops working when its forward is removed; "
-                  "add it again as an alias to keep it",
+                  "to keep the address, add it again as an alias",
                   verb_safe(&v->arena, m->alias));
     }
     if (unread) {

@@ -30,7 +30,8 @@ enum err verb_address_free_guard(struct verb *v, const char *param, const char *
     }
     verb_code(v, "sending_restricted");
     return verb_fail(v, ERR_PERM, param,
-                     "%s is held or has a lowered sending limit, so only your provider can remove or rename it",
+                     "the outgoing mail of %s is on hold or has a lowered sending limit, so only your provider can "
+                     "remove or rename this user",
                      verb_safe(&v->arena, user->name));
 }
 

@@ -136,8 +136,9 @@ static enum err source_refuse(struct verb *v, const char *name, const char *sour
                          verb_safe(&v->arena, name));
     }
     return verb_fail(v, ERR_LOCKED, NULL,
-                     "the source %s knows %s by this address; rename it after `pillarbox ctl account switch`", source,
-                     verb_safe(&v->arena, name));
+                     "the source %s knows %s by this address, and still has the user's mail; rename the user after "
+                     "`pillarbox ctl account switch`",
+                     source, verb_safe(&v->arena, name));
 }
 
 enum err verb_rename_check_user(struct verb *v, const char *name, struct shard_id shard, struct account_id account)

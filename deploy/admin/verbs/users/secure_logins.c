@@ -14,9 +14,9 @@
 /* --- tokens --- */
 
 const struct verb_cell verb_secure_token_cells[] = {
-    {"kind", CELL_TEXT, "Type of the credential: session (a console session), link (a sign-in link) or token."},
+    {"kind", CELL_TEXT, "Type of the credential: `session` (a console session), `link` (a sign-in link) or `token`."},
     {"name", CELL_TEXT, "Name of the token, if the credential is a token."},
-    {"role", CELL_TEXT, "Role, which determines what the holder may do."},
+    {"role", CELL_TEXT, "Role of the session, link or token, which determines the permitted operations."},
     {"scope", CELL_TEXT, "The tenant, domain or user that the role is limited to, if the role has a scope."},
     {"client", CELL_TEXT, "IP address from which the session was opened, if it was opened with the password."},
     {"created", CELL_TIME, "Time at which the session, link or token was created.", .before = "\tcreated="},
