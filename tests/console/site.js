@@ -30,7 +30,7 @@ const SEARCHES = {
 const QUESTIONS = {
   'how do I reset a password': 'users.html#resetting-a-password',
   'why is my mail stuck in the queue': 'queue.html#',
-  'restoring a mailbox': 'backup.html#restore-an-account',
+  'restoring a mailbox': 'restore.html#restore-an-account',
   'create a user': 'commands.html#ctl-user-add',
   'delete a domain': 'commands.html#ctl-domain-remove',
   graylisting: 'abuse.html#greylisting',

@@ -192,7 +192,7 @@ class Users(TenantCase):
             imported = self.a.post("/user-imports", {"file": f"i@a.test {target}, step@a.test\n", "format": "virtual", "dry_run": True})
             answers.append((answer.get("warnings"), imported["notes"], imported["problems"]))
         self.assertEqual(answers, [answers[-1]] * 4)
-        self.assertIn("nobody's", self.a.put("/aliases/step@a.test", {"targets": ["nobody@a.test"]})["warnings"][0])
+        self.assertIn("no user or alias has the address", self.a.put("/aliases/step@a.test", {"targets": ["nobody@a.test"]})["warnings"][0])
         self.assertEqual(self.a.put("/aliases/fwd@a.test", {"targets": ["list@b.test"]}, 409)["code"], "address_taken")
         self.a.put("/aliases/fwd@a.test", {"targets": ["list@b.test"], "forward": True})
         self.assertEqual(self.a.get("/users/fwd@a.test")["forward"], ["list@b.test"])

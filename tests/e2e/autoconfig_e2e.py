@@ -178,7 +178,7 @@ class Policy(RoutingCase):
         names = ("mta-sts", "_mta-sts", "autoconfig", "autodiscover", "_autodiscover")
         right = dict.fromkeys(names, "ok")
         self.assertEqual(self.check("strict.test"), dict.fromkeys(names, "optional"))
-        self.assertIn("MTA-STS, left out: the policy does not name", self.zone("strict.test", "--mx", "filter.far.test"))
+        self.assertIn("MTA-STS, left out: the MTA-STS policy does not name", self.zone("strict.test", "--mx", "filter.far.test"))
         self.lab.publish(self.zone("strict.test"))
         eventually(lambda: self.check("strict.test") == right, "the printed records to pass")
 
@@ -238,7 +238,7 @@ class Customers(api.ApiCase):
             ("MX", "wrong"), ("SPF", "skipped"), ("DKIM", "missing"), ("DMARC", "missing"), ("MTA-STS", "optional"), ("TLS-RPT", "skipped"),
             ("autoconfig", "optional")})
         summaries = {r["name"]: r["summary"] for r in reversed(rows)}
-        self.assertEqual(summaries[DOMAIN], f"The published record is wrong: it does not point to {HOST}.")
+        self.assertEqual(summaries[DOMAIN], f"The published record is wrong: the record does not point to {HOST}.")
         self.assertRegex(summaries["_mta-sts." + DOMAIN], "^Do not publish .* old.far.test")
         self.assertNotRegex(json.dumps([rows, client.get(path)]), r"--[a-z]|ctl |\.listen|public\.|secret\.far")
         self.assertIn("secret.far.test", json.dumps(self.operator.get(path + "?check=true")))

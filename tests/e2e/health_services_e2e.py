@@ -94,7 +94,7 @@ class Findings(Case):
             client.login(USER, "password")
             for n in 1, 2:
                 client.sendmail(USER, ["far@far.test"], mail.made(n, author=USER))
-                finding = health.finds(server, "PillarboxMailHeld", f"{n} parcel.*relay.hold is set on frontend")
+                finding = health.finds(server, "PillarboxMailHeld", f"{n} queue item.*relay.hold is set on frontend")
         self.assertIn("not yet", server.ctl(*finding["command"].split()[2:]).stdout)
         server.ctl("queue", "release", "--all")
         health.lacks(server, "mail_held")

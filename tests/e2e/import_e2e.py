@@ -444,7 +444,7 @@ class Following(Panel):
         for _ in range(2):
             self.sync(d, "a.b 4", "c 5", "e 3", "a 6", options=options, force=True)
             self.assertEqual(self.remote(d), ["a", "e"])
-            self.assertIn(f"3: c@{d} is not linked to the source, which may still have the mail of a former holder of that name", self.said)
+            self.assertIn(f"3: c@{d} is not linked to the source (the old server), which may still have the mail of a former holder of that name", self.said)
 
     def test_a_local_user_among_remote_ones_is_noted(self):
         d, other = self.domain("moving.test"), self.domain("moved.test")
@@ -524,7 +524,7 @@ class Holders(Panel):
         self.server.ctl("user", "remove", f"a@{d}")
         self.run_import(f"{head}b@{d},*,web3\n", "--update")
         said = self.run_import(f"{head}e@{d},*,WEB1\nc@{d},*,web2\n", "--update", "--prune", *source, status=1)[1]
-        self.assertIn(f"3: c@{d} has a login name under which its source may have another user's mail", said)
+        self.assertIn(f"3: c@{d} has a login name under which its source (the old server) may have another user's mail", said)
         self.assertEqual(self.remote(d), ["b", "c"])
 
     def test_a_missing_user_is_known_by_its_password(self):

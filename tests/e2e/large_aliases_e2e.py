@@ -98,7 +98,7 @@ class Sizes(Case):
 
     def test_warnings_about_unknown_members_are_limited(self):
         said = self.server.ctl("alias", "add", self.all, *people(500, domain=self.domain)).stderr
-        self.assertEqual(said.count("is nobody's address yet"), 20)
+        self.assertEqual(said.count("no user or alias has the address"), 20)
         self.assertIn("480 more targets", said)
 
     def test_import_export_and_apply(self):

@@ -161,7 +161,7 @@ class Domains(LimitCase):
         self.assertEqual(self.held_accounts()[a.user], "race.test in total: more than 15 messages in an hour")
         self.leaves(self.sender("elsewhere"))
 
-        self.assertIn("goes on counting", self.server.ctl("queue", "release", "--from", a.user).stderr)
+        self.assertIn("the count for that limit is not reset", self.server.ctl("queue", "release", "--from", a.user).stderr)
         self.assertEqual(self.ask("queue", "release", "--from", "race.test")["accounts"], 1)
         self.remote.wait(lambda: self.arrived(a, b) == 40)
         self.leaves(b)

@@ -82,9 +82,9 @@ class Names(SendingCase):
         self.assertIn("must be quoted", self.refused("alias", "add", "n@example.test", "a,b@far.test"))
         self.assertIn("without quotes", self.refused("user", "add", '"n"@example.test'))
         self.assertIn("reserved for the bounces", self.refused("alias", "add", "srs0=n@example.test", ALICE))
-        self.assertIn("--to takes", self.refused("route", "add", "r", "--to", "x-.org", "--direct"))
-        self.assertIn("is no domain", self.refused("sender", "block", ALICE, "x@c&d.org"))
-        for row, why in (({"address": "n@x,y.org", "password": "*"}, "is no domain"), ({"address": "SRS1=n@example.test", "password": "*"}, "bounces"),
+        self.assertIn("each entry of --to must be", self.refused("route", "add", "r", "--to", "x-.org", "--direct"))
+        self.assertIn("is not a valid domain name", self.refused("sender", "block", ALICE, "x@c&d.org"))
+        for row, why in (({"address": "n@x,y.org", "password": "*"}, "is not a valid domain name"), ({"address": "SRS1=n@example.test", "password": "*"}, "bounces"),
                          ({"address": "n@example.test", "targets": ["a,b@far.test"]}, "no mail can be sent")):
             self.assertIn(why, self.refused("account", "import", "-", stdin=json.dumps(row)))
 

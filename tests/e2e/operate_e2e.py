@@ -292,7 +292,7 @@ class Operating(case.ServerCase):
         self.assertEqual(self.server.ctl("alias", "add", "Team@example.test", "alice@example.test").stdout, "")
         r = self.server.ctl("alias", "add", "team@example.test", "bob@example.test", "gone@example.test")
         self.assertEqual(r.stdout, "team@example.test: these targets were replaced: alice@example.test\n")
-        self.assertIn("gone@example.test is nobody's address", r.stderr)
+        self.assertIn("no user or alias has the address gone@example.test", r.stderr)
         self.assertNotIn("bob", r.stderr)
         self.server.ctl("alias", "add", "one@example.test", "two@example.test")
         self.assertIn("one@example.test leads back", self.server.ctl("alias", "add", "two@example.test", "one@example.test", check=False).stderr)

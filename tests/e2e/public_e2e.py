@@ -74,7 +74,7 @@ class Public(case.ServerCase):
             self.assertEqual((r.returncode, f"public.{key}" in r.stderr), (2, True), r.stderr)
         for role, status in (("config", 2), ("frontend", 1)):
             r = subprocess.run([self.server.program, role, *self.server.options(), "--set", "public.spf=+all"], capture_output=True, text=True, timeout=60)
-            self.assertEqual((r.returncode, "public.spf takes" in r.stderr), (status, True), r.stderr)
+            self.assertEqual((r.returncode, "public.spf must contain only" in r.stderr), (status, True), r.stderr)
 
     def test_4_a_frontend_with_other_keys_replaces_them_and_tells_its_smarthost(self) -> None:
         self.assertEqual(self.server.processes.pop().terminate(), 0)

@@ -340,7 +340,7 @@ class Obstacles(StatefulSet):
             return subprocess.run(argv, capture_output=True, text=True, timeout=pillarbox.CTL_S)
         self.pods[0].process.kill()
         shutil.rmtree(self.pods[0].data)
-        self.assertIn("this would make a second cluster", restore().stderr)
+        self.assertIn("continuing would create a second cluster", restore().stderr)
         for pod in self.pods:
             pod.process.kill()
         for pod in self.pods:

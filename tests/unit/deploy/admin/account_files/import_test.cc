@@ -206,7 +206,7 @@ TEST(ImportTable, ABadRowSaysWhyAndHarmsNoOther)
         {"{PLAIN}secret,cy@a.test", "not shown"},
         {"c y@a.test,*", "a space"},
         {"c\xe2\x80\x8by@a.test,*", "cannot be seen"},
-        {"cy@a..test,*", "no domain"},
+        {"cy@a..test,*", "not a valid domain name"},
         {"<cy@a.test>,*", "bracket"},
         {"@a.test,*", "catch-all"},
         {"cy@a.test,secret", "--scheme PLAIN"},
