@@ -23,8 +23,8 @@ static enum err format_check(struct verb *v, const struct verb_param *p, const c
 static const struct verb_param account_export_params[] = {
     {"file", PARAM_OUTPUT, PARAM_POSITION, "File to write, or - for standard output.", .otherwise = "-"},
     {"format", PARAM_CHOICE, PARAM_OPTION,
-     "Format of the file. By default, the format is chosen from the file's name or extension, with csv as the "
-     "fallback.",
+     "Format of the exported file. By default, the format is chosen from the file's name or extension, with `csv` as "
+     "the fallback.",
      .choices = "csv|tsv|jsonl|passwd|virtual", .check = format_check},
     {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_IS_SUBJECT | PARAM_STRICT,
      "Export only the users and aliases of this domain."},
@@ -57,7 +57,9 @@ static enum err line_put(struct verb *v, struct export_job *x, const char *addre
 {
     if (made == ERR_UNSUPPORTED) {
         x->n_unfit++;
-        verb_warn(v, "%s is left out because this format cannot represent the address or one of its targets",
+        verb_warn(v,
+                  "%s is left out of the export, because the chosen file format cannot represent the address or one of "
+                  "its targets",
                   verb_safe(&v->arena, address));
     } else {
         TRY(made);
@@ -166,13 +168,17 @@ static enum import_format format_choose(const struct verb *v)
 static void left_out_warn(struct verb *v, unsigned left_out)
 {
     if ((left_out & PROPERTIES_SENDERS) != 0) {
-        verb_warn(v, "users' lists of senders were not exported; only --format jsonl includes them");
+        verb_warn(v,
+                  "users' lists of senders (blocked and allowed) were not exported; only --format jsonl includes them");
     }
     if ((left_out & PROPERTY_BIT(PROPERTY_VACATION)) != 0) {
         verb_warn(v, "users' vacation replies were not exported; only --format jsonl includes them");
     }
     PROPERTY_FOREACH (p, left_out & ~PROPERTIES_MERGED) {
-        verb_warn(v, "%s is not in a passwd-file; use --format csv, tsv or jsonl to export this property", p->name);
+        verb_warn(v,
+                  "the user property %s is not in a passwd-file, so it was not exported; use --format csv, tsv or "
+                  "jsonl to export it",
+                  p->name);
     }
 }
 
@@ -193,8 +199,10 @@ static enum err account_export_run(struct verb *v)
     verb_progress_end(&x.progress);
     TRY(e);
     if (x.n_aliases_left > 0) {
-        verb_warn(v, "aliases are not in a passwd-file; use --format virtual to export the %zu that were left out",
-                  x.n_aliases_left);
+        verb_warn(
+            v,
+            "aliases are not in a passwd-file, so %zu aliases were not exported; use --format virtual to export them",
+            x.n_aliases_left);
     }
     left_out_warn(v, x.settings & ~export_properties(x.format));
     if (x.n_unfit > 0) {

@@ -48,41 +48,46 @@ static const struct verb_param account_import_params[] = {
     {"file", PARAM_INPUT, PARAM_ARG, "File that contains the users and aliases to import."},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "Report what the import would do, without changing anything."},
     {"update", PARAM_FLAG, PARAM_OPTION, "Also update existing users and aliases that differ from the file."},
-    {"create_domains", PARAM_FLAG, PARAM_OPTION, "Add any domains in the file that are not hosted here yet.",
-     .role = ROLE_PROVIDER},
-    {"pending", PARAM_FLAG, PARAM_OPTION, "Add new domains as pending, until a DNS record proves their ownership.",
+    {"create_domains", PARAM_FLAG, PARAM_OPTION,
+     "Add the domains that appear in the file but are not yet hosted on this cluster.", .role = ROLE_PROVIDER},
+    {"pending", PARAM_FLAG, PARAM_OPTION,
+     "Add each new domain in the state `pending`, in which it stays until a DNS record proves that the tenant owns the "
+     "domain.",
      .role = ROLE_PROVIDER, .needs = "create_domains"},
-    {"skip_bad", PARAM_FLAG, PARAM_OPTION, "Skip the addresses that have problems and import the rest."},
+    {"skip_bad", PARAM_FLAG, PARAM_OPTION,
+     "Skip the addresses whose entries in the file have errors, and import the rest."},
     {"skip_line", PARAM_NUMBER, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE,
-     "Skip the table row that begins on this line of the file.", .label = "N", .min = 1, .max = INT32_MAX,
+     "Skip the row of the imported CSV or TSV file that begins on this line.", .label = "N", .min = 1, .max = INT32_MAX,
      .excludes = "disable_missing|prune", .member = "skip_lines"},
     {"skip_column", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
-     "Ignore the table column that has this name or number.", .label = "NAME|N", .member = "skip_columns"},
+     "Ignore the column of the imported CSV or TSV file that has this name or number.", .label = "NAME|N",
+     .member = "skip_columns"},
     {"format", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
      "Format of the file: csv, tsv, jsonl, passwd, virtual or aliases. By default, the format is detected "
      "automatically.",
      .label = "NAME", .check = import_format_check},
     {"encoding", PARAM_TEXT, PARAM_OPTION, "Character encoding of the file.", .label = "NAME", .role = ROLE_OPERATOR},
     {"columns", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
-     "Comma-separated names that specify what each column of the table contains.", .label = "NAMES"},
+     "Comma-separated names that specify what each column of the imported CSV or TSV file contains.", .label = "NAMES"},
     {"domain", PARAM_NEW_DOMAIN, PARAM_OPTION | PARAM_STRICT,
-     "Domain to append to names in the file that have no domain."},
+     "Domain to append to user and alias names in the imported file that have no domain."},
     {"scheme", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
      "Password scheme to assume for passwords that have no {SCHEME} prefix.", .label = "NAME", .check = scheme_check},
     {"quota_unit", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
      "Unit to assume for quotas that have no unit: B, KiB, MiB, GiB or TiB.", .label = "UNIT", .check = unit_check},
     {"source", PARAM_WORD, PARAM_OPTION,
-     "Name of the old server (source) that still stores the users' mail. Users who are new or have never had mail here "
-     "become remote accounts, whose sessions and mail are passed to that server.",
+     "Name of the old server (source) that still stores the users' mail. Users who are new, or who have never had mail "
+     "on this cluster, become remote accounts: their sessions and incoming mail are passed to the old server.",
      .label = "NAME", .role = ROLE_OPERATOR},
     {"reused_names", PARAM_FLAG, PARAM_OPTION,
-     "Make a user a remote account even if a different user previously had the same address or login name.",
+     "Pass an imported user's sessions and mail to the old server given in --source, even if a different user "
+     "previously had the same address or login name.",
      .role = ROLE_OPERATOR, .needs = "source"},
     {"disable_missing", PARAM_FLAG, PARAM_OPTION,
-     "Disable existing users who belong to the file's domains but are not listed in the file."},
+     "Disable existing users who are not listed in the imported file, in the domains that appear in the file."},
     {"prune", PARAM_FLAG, PARAM_OPTION,
-     "Remove previously imported aliases that are missing from the file, convert aliases to users and users to aliases "
-     "as the file specifies, and continue if some addresses have problems.",
+     "Remove previously imported aliases that are missing from the file. Also convert aliases to users and users to "
+     "aliases as the file specifies, and continue if some entries have errors.",
      .needs = "update"},
     {"prune_aliases", PARAM_FLAG, PARAM_OPTION,
      "Remove previously imported aliases and forwards that are missing from the file, without renaming or replacing "
@@ -93,13 +98,15 @@ static const struct verb_param account_import_params[] = {
      "or address of more than 5 % of the users.",
      .needs = "disable_missing|prune|prune_aliases"},
     {"trust_ids", PARAM_FLAG, PARAM_OPTION,
-     "Identify users by the ids in the file, even if the ids look like the row numbers of a staff list.",
+     "Match the file's entries to existing users by the ids in the file, even if those ids look like mere row numbers.",
      .needs = "disable_missing|prune"},
     {"staff", PARAM_FLAG, PARAM_OPTION,
-     "Read the file as a staff list. No invitations are sent unless --invite is also given.",
+     "Read the file as a staff list, that is, a spreadsheet of people who need mailboxes. No invitations are sent "
+     "unless --invite is also given.",
      .excludes = "source|disable_missing|prune"},
     {"invite", PARAM_FLAG, PARAM_OPTION,
-     "Read the file as a staff list, and send an invitation to each user who has no password.",
+     "Read the file as a staff list (a spreadsheet of people who need mailboxes), and send each user who has no "
+     "password an invitation to choose one.",
      .excludes = "source|disable_missing|prune"},
     VERB_LANGUAGE_PARAM,
     {NULL},
@@ -107,12 +114,12 @@ static const struct verb_param account_import_params[] = {
 
 static const struct verb_cell message_cells[] = {
     {"line", CELL_NUMBER, "Number of the line in the file that the message refers to."},
-    {"message", CELL_TEXT, "Text of the problem or note."},
+    {"message", CELL_TEXT, "Text of the error or informational note about this line of the imported file."},
     {NULL},
 };
 
 static const struct verb_cell import_column_cells[] = {
-    {"column", CELL_NUMBER, "Position of the column in the table, counting from 1."},
+    {"column", CELL_NUMBER, "Position of the column in the imported file, counting from 1."},
     {"name", CELL_TEXT, "Name of the column in the header row."},
     {NULL},
 };
@@ -120,21 +127,23 @@ static const struct verb_cell import_column_cells[] = {
 static const struct verb_cell account_import_fields[] = {
     {"format", CELL_TEXT, "Format in which the file was read."},
     {"written", CELL_BOOL, "Whether the changes were written. If false, the counts show what the import would do."},
-    {"domains_added", CELL_NUMBER, "Number of domains added because of `create_domains`."},
+    {"domains_added", CELL_NUMBER, "Number of domains that the import added because `create_domains` was given."},
     {"users_added", CELL_NUMBER, "Number of users added."},
-    {"users_updated", CELL_NUMBER, "Number of existing users changed because of `update`."},
+    {"users_updated", CELL_NUMBER, "Number of existing users that the import changed because `update` was given."},
     {"users_differing", CELL_NUMBER, "Number of users who differ from the file but were not changed."},
     {"users_unchanged", CELL_NUMBER, "Number of users who already match the file."},
     {"users_disabled", CELL_NUMBER,
      "Number of users disabled because they are missing from the file. Present only with `disable_missing`."},
     {"users_renamed", CELL_NUMBER,
-     "Number of users renamed because the file lists their id under a different address. Present with `prune` or "
-     "`prune_aliases`, or if any user was renamed or displaced or any alias was removed."},
+     "Number of users who were renamed because the imported file lists their id with a different address. This field "
+     "is present if `prune` or `prune_aliases` was given, or if the import renamed a mailbox or removed an alias."},
     {"users_displaced", CELL_NUMBER,
-     "Number of users whose mailbox was disabled and renamed because the file assigns their address to a different id "
-     "or to an alias. Present whenever `users_renamed` is present."},
+     "Number of users whose mailbox was disabled and renamed, because the imported file assigns their address to "
+     "another user (one with a different id) or to an alias. This field is present whenever `users_renamed` is "
+     "present."},
     {"aliases_added", CELL_NUMBER, "Number of aliases and forwards added."},
-    {"aliases_updated", CELL_NUMBER, "Number of existing aliases and forwards changed because of `update`."},
+    {"aliases_updated", CELL_NUMBER,
+     "Number of existing aliases and forwards that the import changed because `update` was given."},
     {"aliases_differing", CELL_NUMBER,
      "Number of aliases and forwards that differ from the file but were not changed."},
     {"aliases_unchanged", CELL_NUMBER, "Number of aliases and forwards that already match the file."},
@@ -143,14 +152,16 @@ static const struct verb_cell account_import_fields[] = {
      "`users_renamed` is present."},
     {"weak_hashes", CELL_NUMBER,
      "Number of imported password hashes that use a weak scheme and can be cracked quickly."},
-    {"addresses_left_out", CELL_NUMBER, "Number of addresses that were not imported because they have problems."},
+    {"addresses_left_out", CELL_NUMBER,
+     "Number of addresses that were not imported because their entries in the file have errors."},
     {"invitations", CELL_LIST, "Invitations for the users in the file. Present only with `invite`.",
      verb_import_invitation_cells},
     {"columns", CELL_LIST,
-     "Columns of the table whose names are recognised, including skipped columns. Present only with `staff`.",
+     "Columns of the imported file whose names are recognised, including skipped columns. Present only if `staff` was "
+     "given.",
      .cells = import_column_cells, .only = FORM_JSON},
-    {"problems", CELL_LIST, "Problems that prevent an address from being imported.", .cells = message_cells,
-     .only = FORM_JSON},
+    {"problems", CELL_LIST, "Errors in the file, each of which prevents an address from being imported.",
+     .cells = message_cells, .only = FORM_JSON},
     {"notes", CELL_LIST, "Informational messages that do not prevent any address from being imported.",
      .cells = message_cells, .only = FORM_JSON},
     {NULL},
@@ -357,7 +368,9 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
         import_summary_give(v, job, summary_make(job), false);
     }
     if (import_has_too_many_problems(&job->set)) {
-        return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: more than %d", STAFF_PROBLEMS_MAX);
+        return verb_fail(v, ERR_INVAL, "file",
+                         "nothing was written, because the file has too many errors; problems: more than %d",
+                         STAFF_PROBLEMS_MAX);
     }
     return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: %zu%s", job->set.n_bad,
                      job->set.unreadable ? "" : " (--skip-bad imports the other addresses)");
@@ -379,21 +392,23 @@ static enum err missing_check(struct verb *v, const struct verb_import_counts *c
     }
     if (is_too_many(users, c->users) && (c->users_missing > 0 || c->users_to_alias > 1)) {
         return verb_fail(v, ERR_LIMIT, "disable_missing",
-                         "nothing was written; the file lacks %zu of its domains' %zu users, which is more than %d %% "
-                         "(--force disables them)",
+                         "nothing was written; the file lacks %zu of the %zu users that exist in its domains, which is "
+                         "more than %d %%; if the file is complete, use --force to disable the missing users",
                          users, c->users, MISSING_PERCENT_MAX);
     }
     if (is_too_many(c->aliases_missing, c->aliases_imported)) {
-        return verb_fail(v, ERR_LIMIT, verb_given(v, "prune") ? "prune" : "prune_aliases",
-                         "nothing was written; the file lacks %zu of its domains' %zu imported aliases and forwards, "
-                         "which is more than %d %% (--force removes them)",
-                         c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
+        return verb_fail(
+            v, ERR_LIMIT, verb_given(v, "prune") ? "prune" : "prune_aliases",
+            "nothing was written; the file lacks %zu of the %zu aliases and forwards that were imported earlier for "
+            "its domains, which is more than %d %%; if the file is complete, use --force to remove the missing ones",
+            c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
     }
     if (is_too_many(c->ids_changed, c->users)) {
-        return verb_fail(v, ERR_LIMIT, "file",
-                         "nothing was written; the file changes the id or the address of %zu of its domains' %zu "
-                         "users, which is more than %d %% (--force renames their mailboxes)",
-                         c->ids_changed, c->users, MISSING_PERCENT_MAX);
+        return verb_fail(
+            v, ERR_LIMIT, "file",
+            "nothing was written; the file changes the id or the address of %zu of the %zu users that exist in its "
+            "domains, which is more than %d %%; if that is intended, use --force to rename their mailboxes",
+            c->ids_changed, c->users, MISSING_PERCENT_MAX);
     }
     return OK;
 }
@@ -453,7 +468,7 @@ static enum err import_source_find(struct verb *v, struct verb_import *job)
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, verb_text(v, "source"), &source));
     if (source == NULL) {
         return verb_fail_on(v, ERR_NOTFOUND, "source", verb_text(v, "source"),
-                            "there is no such source (see `pillarbox ctl source list`)");
+                            "there is no such source (old server); see `pillarbox ctl source list`");
     }
     job->source = arena_strdup(&job->set.arena, source->name);
     TRY_ALLOC(job->source);
@@ -469,10 +484,10 @@ static enum err import_source_confirm(struct verb *v, const struct verb_import *
     }
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, job->source, &source));
     if (source == NULL) {
-        return verb_fail_on(
-            v, ERR_NOTFOUND, "source", job->source,
-            "the accounts were imported, but their source was removed meanwhile; their logins will fail and their mail "
-            "will wait until you recreate the source with `pillarbox ctl source add`");
+        return verb_fail_on(v, ERR_NOTFOUND, "source", job->source,
+                            "the accounts were imported, but their source (the old server) was removed meanwhile from "
+                            "the cluster's settings; the users' logins will fail and their mail will wait until you "
+                            "add the source again with `pillarbox ctl source add`");
     }
     return OK;
 }
@@ -495,8 +510,8 @@ static enum err level_check(struct verb *v)
     enum err e = verb_given(v, "prune") ? verb_require(v, FEATURE_PRUNE) : OK;
     if (e == ERR_UNSUPPORTED) {
         return verb_fail(v, e, "prune",
-                         "nothing was written; --prune needs level %d, and some node runs an older version (see "
-                         "`pillarbox ctl cluster status`)",
+                         "nothing was written; --prune needs level %d of the cluster's features, which is not "
+                         "available while some node runs an older version (see `pillarbox ctl cluster status`)",
                          LEVEL_PRUNE);
     }
     return e;
@@ -532,7 +547,8 @@ static enum err import_end(struct verb *v, struct verb_import *job, struct summa
     if (job->set.n_bad == 0 || verb_given(v, "skip_bad") || verb_form(v) == FORM_DATA) {
         return OK;
     }
-    return verb_fail(v, ERR_INVAL, "file", "the other addresses %s imported; problems: %zu",
+    return verb_fail(v, ERR_INVAL, "file",
+                     "the file has entries with errors, and only the other addresses %s imported; problems: %zu",
                      job->dry_run ? "would be" : "are", job->set.n_bad);
 }
 
@@ -589,7 +605,8 @@ static enum err account_import_run(struct verb *v)
         return e;
     }
     if (e != OK) {
-        return verb_fail(v, e, NULL, "stopped at about %zu %s: %s; run the same command again to import the rest",
+        return verb_fail(v, e, NULL,
+                         "the import stopped at about %zu %s: %s; run the same command again to import the rest",
                          job.progress.done, job.progress.what, err_text(e));
     }
     TRY(import_source_confirm(v, &job));

@@ -25,11 +25,13 @@ static const struct verb_cell account_move_rows[] = {
     {"from", CELL_NUMBER, "Shard that the account is moving from.", .only = FORM_TABLE | FORM_JSON},
     {"to", CELL_NUMBER, "Shard that the account is moving to.", .only = FORM_TABLE | FORM_JSON},
     {"state", CELL_TEXT,
-     "Current stage of the move, such as copying, fenced or sealed on the source shard, and arriving or ready on the "
-     "destination shard."},
+     "Current stage of the account's move between shards. The source shard reports stages such as `copying`, `fenced` "
+     "and `sealed`, and the destination shard reports `arriving` or `ready`."},
     {"copied", CELL_TEXT, "Numbers of emails and other database rows copied so far, as text.", .optional = true,
      .only = FORMS_TEXT},
-    {"arriving", CELL_BOOL, "Whether this entry is reported by the destination shard rather than the source shard.",
+    {"arriving", CELL_BOOL,
+     "Whether this entry in the list of account moves is reported by the destination shard rather than the source "
+     "shard.",
      .only = FORM_JSON},
     {"emails", CELL_NUMBER, "Number of emails copied to the destination shard so far.", .only = FORM_JSON},
     {"rows", CELL_NUMBER, "Number of database rows, other than emails, copied to the destination shard so far.",
@@ -206,8 +208,8 @@ static enum err account_move(struct verb *v)
     }
     if (now.v != w.to) {
         return verb_fail_on(v, ERR_UNAVAILABLE, NULL, w.name,
-                            "the move was given up, and the account remains in shard %u; see the log of that shard's "
-                            "leader for the reason",
+                            "the move was given up, and the account remains in shard %u; the reason is in the log of "
+                            "the node that leads that shard",
                             now.v);
     }
     VERB_FIELDS(v, {"shard", .number = now.v});
@@ -239,7 +241,8 @@ VERB(account_move) = {
     .missing = VERB_NO_USER,
     .errors = {{ERR_LIMIT, "64 accounts are already being moved out of this account's shard, which is the limit; try "
                            "again when some of those moves have finished"},
-               {ERR_EXISTS, "the account is moving already (see `pillarbox ctl account move --status`)"}},
+               {ERR_EXISTS, "the account is moving already, so another move cannot start until that one has finished "
+                            "(see `pillarbox ctl account move --status`)"}},
     .run = account_move_run,
     .route = "POST /v1/account-moves",
     .traits = VERB_LONG,

@@ -18,8 +18,9 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
     struct name_path path;
     (void)out;
     if (name_split(slice_str(text), &path) == ERR_INVAL) {
-        return verb_refuse(
-            v, p->name, "the folder name must be valid UTF-8, and must not contain control characters or empty levels");
+        return verb_refuse(v, p->name,
+                           "the folder name must be valid UTF-8, and must not contain control characters or empty "
+                           "levels (as in `a//b`)");
     }
     return OK;
 }
@@ -50,7 +51,7 @@ static const struct verb_cell account_undelete_rows[] = {
 };
 
 static const struct verb_cell account_undelete_fields[] = {
-    {"found", CELL_NUMBER, "Number of expunged messages that matched the request.", .only = FORM_DATA},
+    {"found", CELL_NUMBER, "Number of expunged messages that matched the request's filters.", .only = FORM_DATA},
     {"restored", CELL_NUMBER, "Number of messages that were restored.", .only = FORM_DATA},
     {NULL},
 };

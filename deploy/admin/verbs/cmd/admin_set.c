@@ -4,7 +4,8 @@
 
 static const struct verb_param admin_set_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT,
-     "Address of the user who receives the role. The address must be within the role's scope."},
+     "Address of the user who receives the administrator role. The address must belong to the tenant or domain that "
+     "the role is limited to."},
     {"role", PARAM_CHOICE, PARAM_OPTION | PARAM_REQUIRED, "Role that determines what the user may do in the console.",
      .choices = "operator|provider|tenant|domain"},
     VERB_SCOPE_PARAMS,

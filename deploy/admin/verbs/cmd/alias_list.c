@@ -10,9 +10,11 @@ static const struct verb_param alias_list_params[] = {
 static const struct verb_cell alias_list_rows[] = {
     {"alias", CELL_TEXT, "Address of the alias in its stored form, or @DOMAIN for a catch-all."},
     {"targets", CELL_TEXTS, "Addresses to which the alias's mail is delivered."},
-    {"forward", CELL_BOOL, "Whether the address belongs to a user, which makes this entry a forward.",
+    {"forward", CELL_BOOL,
+     "Whether the address belongs to a user. If true, this entry is that user's forward rather than an ordinary alias.",
      .only = FORM_DATA},
-    {"spelling", CELL_TEXT, "Human-readable spelling of the address, if it differs from the stored form.",
+    {"spelling", CELL_TEXT,
+     "Human-readable form of the alias's address, such as with a Unicode domain, if that differs from the stored form.",
      .optional = true, .only = FORM_LINES},
     {NULL},
 };

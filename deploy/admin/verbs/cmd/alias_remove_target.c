@@ -11,7 +11,7 @@ static const struct verb_param alias_remove_target_params[] = {
 };
 
 static const struct verb_cell alias_remove_target_fields[] = {
-    {"left", CELL_NUMBER, "Number of targets that remain. 0 means that the alias itself was removed."},
+    {"left", CELL_NUMBER, "Number of targets that the alias still has. 0 means that the alias itself was removed."},
     {NULL},
 };
 

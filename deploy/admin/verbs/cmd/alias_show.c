@@ -11,7 +11,9 @@ static const struct verb_param alias_show_params[] = {
 static const struct verb_cell alias_show_fields[] = {
     {"alias", CELL_TEXT, "Address of the alias."},
     {"targets", CELL_TEXTS, "Addresses to which the alias's mail is delivered."},
-    {"forward", CELL_BOOL, "True if the address belongs to a user, which makes this entry a forward. Otherwise absent.",
+    {"forward", CELL_BOOL,
+     "True if the address belongs to a user, in which case this entry is that user's forward rather than an ordinary "
+     "alias. Otherwise absent.",
      .only = FORM_JSON, .optional = true},
     {NULL},
 };

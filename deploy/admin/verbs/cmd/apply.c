@@ -10,34 +10,42 @@ static const struct verb_param apply_params[] = {
     {"file", PARAM_INPUT, PARAM_ARG,
      "JSON document that describes the desired state of the tenant, in the format that `tenant state` returns.",
      .member = VERB_WHOLE_BODY},
-    {"write", PARAM_FLAG, PARAM_OPTION, "Write the changes. This is the default in the API.", .excludes = "dry_run"},
+    {"write", PARAM_FLAG, PARAM_OPTION,
+     "Apply the changes instead of only showing them. This is the default in the API.", .excludes = "dry_run"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "Show the changes without writing them. This is the default in ctl.",
      .summary = "Show the changes without writing them."},
     {"prune", PARAM_FLAG, PARAM_OPTION,
-     "Also remove entries that are missing from the document's lists. Users are removed together with their mail."},
+     "Also remove existing domains, users and other entries that the JSON document does not list. Users are removed "
+     "together with their mail."},
     {NULL},
 };
 
 static const struct verb_cell change_cells[] = {
     {"action", CELL_TEXT, "Type of change: add, change or remove."},
     {"kind", CELL_TEXT, "Type of the affected entry: tenant, domain, user, alias or identity."},
-    {"name", CELL_TEXT, "Name of the affected entry."},
+    {"name", CELL_TEXT, "Name of the affected tenant, domain, user, alias or identity."},
     {"member", CELL_TEXT,
      "Name of the JSON member that changes. Each changed member of an entry is listed separately."},
-    {"before", CELL_TEXT, "Previous value of the member, as JSON. Null for a password."},
+    {"before", CELL_TEXT,
+     "Previous value of the changed JSON member, written as JSON. Null if the member is a password."},
     {"after", CELL_TEXT,
-     "New value of the member, as JSON. For a new entry, this contains all members except the password."},
+     "New value of the changed JSON member, written as JSON. If a whole entry such as a user is added, this contains "
+     "all of the entry's members except the password."},
     {NULL},
 };
 
 static const struct verb_cell apply_fields[] = {
     {"changes", CELL_LIST, "Differences between the document and the tenant's current state.", change_cells},
     {"written", CELL_BOOL, "Whether the changes were written. If false, the result shows what would be changed."},
-    {"added", CELL_NUMBER, "Number of entries added."},
-    {"changed", CELL_NUMBER, "Number of entries changed."},
-    {"removed", CELL_NUMBER, "Number of entries removed because of `prune`."},
-    {"unchanged", CELL_NUMBER, "Number of entries that already match the document."},
-    {"kept", CELL_NUMBER, "Number of existing entries that are missing from the document but are kept."},
+    {"added", CELL_NUMBER, "Number of entries, such as domains, users and aliases, that were added."},
+    {"changed", CELL_NUMBER, "Number of entries, such as domains, users and aliases, that were changed."},
+    {"removed", CELL_NUMBER,
+     "Number of entries, such as domains, users and aliases, that were removed because `prune` was given."},
+    {"unchanged", CELL_NUMBER,
+     "Number of entries, such as domains, users and aliases, that already match the JSON document."},
+    {"kept", CELL_NUMBER,
+     "Number of existing entries, such as domains, users and aliases, that are missing from the JSON document but were "
+     "not removed."},
     {NULL},
 };
 
@@ -145,7 +153,7 @@ static enum err document_take(struct verb *v, struct verb_state *io)
     buf_init(&text, DOCUMENT_BYTES_MAX);
     enum err e = verb_read(v, "file", &text, &why);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, "file", "the document must not be larger than 64 MiB");
+        return verb_fail(v, e, "file", "the JSON document must not be larger than 64 MiB");
     }
     TRY(verb_fail_why(v, e, &why));
     TRY(verb_state_parse(v, buf_slice(&text), io));

@@ -3,8 +3,8 @@
 
 static const struct verb_param archive_claim_params[] = {
     {"force", PARAM_FLAG, PARAM_OPTION,
-     "Claim the archive even if another cluster has claimed it. This cluster will then delete packs that the other "
-     "cluster may still need."},
+     "Take over the archive's buckets even if another cluster has claimed them. This cluster will then delete archived "
+     "attachments that the other cluster may still need."},
     {NULL},
 };
 
@@ -26,8 +26,8 @@ static enum err archive_claim_run(struct verb *v)
 VERB(archive_claim) = {
     .name = "archive claim",
     .group = GROUP_RUNNING,
-    .help =
-        "claim the archive by writing this cluster's id into its buckets; until then, the cluster only reads from them",
+    .help = "claim the attachment archive by writing this cluster's id into the archive's buckets; until the archive "
+            "is claimed, the cluster only reads from the buckets",
     .params = archive_claim_params,
     .errors = {VERB_ARCHIVE_OFF},
     .run = archive_claim_run,

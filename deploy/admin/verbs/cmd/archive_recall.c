@@ -14,10 +14,12 @@
 #define IDLE_MS_MAX 600000 /* without a recalled message */
 
 static const struct verb_param archive_recall_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user whose archived attachments are to be recalled.",
-     .excludes = "all"},
-    {"all", PARAM_FLAG, PARAM_OPTION, "Apply to all users, including users who are added later."},
-    {"undo", PARAM_FLAG, PARAM_OPTION, "Cancel an earlier recall, so that the mail can be archived again."},
+    {"address", PARAM_USER, PARAM_SUBJECT,
+     "Address of the user whose archived attachments are to be copied back to the storage nodes.", .excludes = "all"},
+    {"all", PARAM_FLAG, PARAM_OPTION,
+     "Apply the recall of archived attachments to all users, including users who are added later."},
+    {"undo", PARAM_FLAG, PARAM_OPTION,
+     "Cancel an earlier `archive recall`, so that the attachments can be moved to the archive again."},
     {NULL},
 };
 
@@ -63,8 +65,8 @@ static enum err recall_undo(struct verb *v)
     TRY(mark_set(v, false));
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_ARCHIVE, "*", &all));
     if (all != NULL && all->archive != NULL && all->archive->recalled) {
-        verb_warn(v, "the recall for all users is still in effect, so no mail is archived until you run `pillarbox ctl "
-                     "archive recall --all --undo`");
+        verb_warn(v, "an earlier recall for all users is still in effect, so no mail is archived until you run "
+                     "`pillarbox ctl archive recall --all --undo`");
     }
     return OK;
 }
@@ -138,7 +140,9 @@ static enum err recall_try(struct verb *v, struct recall *io)
         return OK;
     }
     TRY(verb_archive_report(v, &r));
-    return verb_fail(v, ERR_LOCKED, NULL, "an account is still being moved or erased; run this again later");
+    return verb_fail(v, ERR_LOCKED, NULL,
+                     "the recall is incomplete, because an account is still being moved or erased; run this command "
+                     "again when the move or the erasure has finished");
 }
 
 static enum err archive_recall_run(struct verb *v)

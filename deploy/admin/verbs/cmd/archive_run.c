@@ -7,8 +7,9 @@
 static const struct verb_param archive_run_params[] = {
     {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "Archive only this user's mail."},
     {"forget_backups", PARAM_FLAG, PARAM_OPTION,
-     "First unregister the only backup location of `backup rotate`. The backups in that location may then be missing "
-     "attachments. If there are several locations, use `backup forget` instead."},
+     "Before archiving, unregister the folder or bucket that `backup rotate` writes to, so that the archive no longer "
+     "keeps attachments for the backups there. Those backups may then lack attachments. If several backup locations "
+     "are registered, use `backup forget` instead."},
     {NULL},
 };
 
@@ -32,8 +33,9 @@ static enum err archive_run_run(struct verb *v)
 VERB(archive_run) = {
     .name = "archive run",
     .group = GROUP_RUNNING,
-    .help = "archive all old attachments now, and delete the packs that are due for deletion; the command waits for "
-            "archive.settle, and the nodes continue if it is interrupted",
+    .help = "archive all old attachments now, and delete the archive objects (packs) that are due for deletion; the "
+            "command waits until the period archive.settle has passed, and the nodes continue if the command is "
+            "interrupted",
     .params = archive_run_params,
     .missing = VERB_NO_USER,
     .errors = {VERB_ARCHIVE_OFF},

@@ -11,42 +11,51 @@
 
 static const struct verb_param archive_status_params[] = {
     {"quick", PARAM_FLAG, PARAM_OPTION,
-     "Do not contact the buckets, and do not estimate the share of attachments in all mail."},
+     "Do not contact the archive's buckets, and do not estimate what percentage of all mail consists of attachments."},
     {NULL},
 };
 
 static const struct verb_cell archive_status_fields[] = {
-    {"configured", CELL_BOOL, "Whether archive.url is set."},
+    {"configured", CELL_BOOL, "Whether the attachment archive is configured, that is, whether `archive.url` is set."},
     {"owner", CELL_BOOL,
-     "Whether the archive's buckets confirm that this cluster has claimed them. Absent with `quick`."},
-    {"problem", CELL_TEXT, "Reason why this cluster's claim to the buckets could not be confirmed.", .optional = true},
+     "Whether the archive's buckets contain this cluster's claim, which allows the cluster to write to them. Absent if "
+     "`quick` was given."},
+    {"problem", CELL_TEXT,
+     "Reason why the cluster could not confirm that it has claimed the archive's buckets for writing.",
+     .optional = true},
     {"recalled", CELL_BOOL,
-     "Whether the archive has been recalled for all users, so that all mail is to be stored on the nodes."},
+     "Whether `archive recall --all` is in effect, so that all attachments are to be stored on the storage nodes "
+     "instead of in the archive."},
     {"messages", CELL_NUMBER, "Number of messages that have archived attachments."},
-    {"bytes", CELL_BYTES, "Total size of the packs still in use, per bucket.", .title = "size"},
+    {"bytes", CELL_BYTES, "Total size of the archive objects (packs) that are still in use, counted for one bucket.",
+     .title = "size"},
     {"packs", CELL_NUMBER,
-     "Number of packs still in use. A pack is an object in the archive that contains attachments."},
+     "Number of archive packs still in use. A pack is an object in the archive's bucket that contains attachments."},
     {"open", CELL_NUMBER,
-     "Number of packs in use that have not yet been verified by reading them back from the bucket."},
-    {"single", CELL_NUMBER, "Number of packs in use that have only one intact copy."},
-    {"lost", CELL_NUMBER, "Number of packs in use that have no intact copy."},
-    {"dead", CELL_NUMBER, "Number of packs that no message needs any more and that are waiting to be deleted."},
-    {"dead_bytes", CELL_BYTES, "Total size of the packs that are waiting to be deleted.", .title = "dead size"},
+     "Number of archive objects (packs) in use that have not yet been verified by reading them back from the bucket."},
+    {"single", CELL_NUMBER, "Number of archive objects (packs) in use that have only one intact copy."},
+    {"lost", CELL_NUMBER, "Number of archive objects (packs) in use that have no intact copy."},
+    {"dead", CELL_NUMBER,
+     "Number of archive objects (packs) that no message needs any more and that are waiting to be deleted."},
+    {"dead_bytes", CELL_BYTES, "Total size of the archive objects (packs) that are waiting to be deleted.",
+     .title = "dead size"},
     {"oldest_backup", CELL_TIME_MS,
-     "Time of the oldest backup kept by `backup rotate`. Packs that became unused after this time are not deleted.",
+     "Time of the oldest backup kept by `backup rotate`. Archive objects (packs) that became unused after this time "
+     "are not deleted, because a backup may need them.",
      .optional = true},
     {"last_pass", CELL_TIME_MS,
-     "Start time of the latest periodic archive pass over the accounts. This is the earliest such time among all "
-     "shards.",
+     "Time at which the latest periodic search for attachments to archive began. Each shard runs its own search, and "
+     "this is the earliest of their start times.",
      .optional = true},
-    {"mail_bytes", CELL_BYTES, "Estimated uncompressed size of all mail. Absent with `quick`.", .title = "all mail"},
+    {"mail_bytes", CELL_BYTES, "Estimated uncompressed size of all mail. Absent if `quick` was given.",
+     .title = "all mail"},
     {"attachment_bytes", CELL_BYTES,
-     "Estimated size of the attachments that are archived, or that can be archived once they are old enough. Absent "
-     "with `quick`.",
+     "Estimated size of the attachments that are archived, or that can be archived once they are old enough. Absent if "
+     "`quick` was given.",
      .title = "attachments"},
     {"attachment_percent", CELL_NUMBER,
-     "Estimated percentage of all mail, by size, that consists of archived or archivable attachments. Absent with "
-     "`quick`."},
+     "Estimated percentage of all mail, by size, that consists of archived or archivable attachments. Absent if "
+     "`quick` was given."},
     {NULL},
 };
 
@@ -65,9 +74,10 @@ static enum err owner_read(struct verb *v, struct status *io)
     const Pb__ReadArchiveOrderResult *r;
     const enum err e = verb_archive_order(v, (struct shard_id){0}, order, OWNER_WAIT_MS, &r);
     if (e == ERR_TIMEOUT) {
-        io->problem = "the claim could not be read in time because a bucket is slow or down";
+        io->problem = "the record of which cluster has claimed the archive could not be read in time, because an "
+                      "archive bucket is slow or down";
     } else if (e == ERR_UNSUPPORTED) {
-        io->problem = "archive.url is not set on the node that leads the directory";
+        io->problem = "archive.url is not set on the node that leads the directory shard (shard 0)";
     } else {
         TRY(e);
         struct slice reasons = slice_str(r->reasons);
@@ -121,11 +131,13 @@ static void copies_warn(struct verb *v, const Pb__ReadArchiveStatusResult *t)
         verb_warn(v, "archived attachments cannot be read, since archive.url is not set");
     }
     if (t->lost > 0) {
-        verb_warn(v, "some packs have no intact copy; run `pillarbox ctl archive verify` to list them");
+        verb_warn(v, "some packs have no intact copy in the archive (a pack is an object that contains attachments); "
+                     "run `pillarbox ctl archive verify` to list those packs");
     }
     if (t->single > 0) {
-        verb_warn(v, "some packs have only one copy, and backups do not contain their attachments; to create second "
-                     "copies, set archive.second_url, claim that bucket, and run `pillarbox ctl archive verify`");
+        verb_warn(v, "some packs have only one copy in the archive, and backups do not contain the attachments in "
+                     "those packs; to create second copies, set archive.second_url, run `pillarbox ctl archive claim`, "
+                     "and then run `pillarbox ctl archive verify`");
     }
 }
 
@@ -163,8 +175,8 @@ static enum err archive_status_run(struct verb *v)
 VERB(archive_status) = {
     .name = "archive status",
     .group = GROUP_RUNNING,
-    .help = "show what is stored in the archive's buckets, and the share of attachments in all mail; this also works "
-            "if the archive is turned off",
+    .help = "show what is stored in the archive's buckets, and what percentage of all mail consists of attachments; "
+            "this also works if the archive is turned off",
     .params = archive_status_params,
     .fields = archive_status_fields,
     .forms = FORMS_ALL,

@@ -23,7 +23,8 @@ static const struct verb_param audit_list_params[] = {
     {"tenant", PARAM_TENANT, PARAM_OPTION, "List only changes within this tenant."},
     {"since", PARAM_TIME, PARAM_OPTION, "List only changes made at or after this time.", .label = "TIME"},
     {"by_link", PARAM_FLAG, PARAM_OPTION,
-     "List only changes made with an invitation, a reset link or a confirmation link."},
+     "List only changes that were made by using an invitation link, a password reset link, or a link that confirms a "
+     "recovery address."},
     VERB_PAGE_PARAMS,
     {NULL},
 };
@@ -31,8 +32,8 @@ static const struct verb_param audit_list_params[] = {
 static const struct verb_cell audit_list_rows[] = {
     {"time", CELL_TIME_MS, "Time at which the change was requested."},
     {"who", CELL_TEXT,
-     "Login or token that made the change, as reported by the caller. A customer sees \"provider\" for changes that "
-     "were not made by its own logins or tokens."},
+     "Login or API token that made the change, as reported by ctl or the API server. If a customer reads the audit "
+     "log, changes that were not made by that customer's own logins or tokens show \"provider\"."},
     {"verb", CELL_TEXT, "Command that made the change."},
     {"subject", CELL_TEXT, "Name of the object that was changed, such as a user or an alias."},
     {"before", CELL_TEXT, "State of the object before the change. Empty if there was no previous state."},
@@ -44,11 +45,11 @@ static const struct verb_cell audit_list_rows[] = {
     {"client", CELL_TEXT, "IP address of the API client that made the change. Empty for changes made with ctl.",
      .only = FORM_JSON},
     {"host", CELL_TEXT,
-     "Host on which ctl or the API server ran, as reported by that program. Empty when a customer reads the log.",
+     "Host on which ctl or the API server ran, as reported by that program. Empty when a customer reads the audit log.",
      .only = FORM_JSON},
     {"peer", CELL_TEXT,
-     "Certificate, local user or address of ctl or the API server, as seen by the storage node. Empty when a customer "
-     "reads the log.",
+     "Identity of the program (ctl or the API server) that sent the change, as the storage node saw it: a certificate, "
+     "a local user or a network address. Empty when a customer reads the audit log.",
      .only = FORM_JSON},
     {"request", CELL_TEXT, "Id of the request, which also appears in the storage node's log.", .only = FORM_JSON},
     {NULL},

@@ -3,11 +3,12 @@
 static const struct verb_cell backup_locations_rows[] = {
     {"id", CELL_TEXT, "Id of the backup location, for use with `backup forget`."},
     {"location", CELL_TEXT,
-     "Folder or bucket URL of the backup location. Null if only a hash of the location is registered."},
+     "Folder or bucket URL of the backup location. Null if the cluster has recorded only a hash of the folder or URL."},
     {"last_run", CELL_TIME, "Time at which `backup rotate` last ran for this location, accurate to one hour.",
      .before = "\tlast_run="},
     {"oldest_backup", CELL_TIME,
-     "Time of the oldest backup in this location. The archive keeps packs that became unused after this time.",
+     "Time of the oldest backup in this backup location. Archived attachments that became unused after this time are "
+     "not deleted, because a backup may need them.",
      .before = "\toldest_backup="},
     {NULL},
 };

@@ -6,8 +6,8 @@ static const struct verb_cell node_cells[] = {
     {"node", CELL_NUMBER, "Id of the storage node."},
     {"fill_percent", CELL_NUMBER, "Percentage of the node's capacity that is in use.",
      .before = "\tfill=", .title = "fill %"},
-    {"used_bytes", CELL_BYTES, "Space used in the node's store.", .before = "\tused=", .title = "used"},
-    {"capacity_bytes", CELL_BYTES, "Maximum size to which the node's store can grow.",
+    {"used_bytes", CELL_BYTES, "Space used in the node's mail store.", .before = "\tused=", .title = "used"},
+    {"capacity_bytes", CELL_BYTES, "Maximum size to which the node's mail store can grow.",
      .before = "\tcapacity=", .title = "capacity"},
     {"replicas", CELL_NUMBER, "Number of replicas stored on the node.", .before = "\treplicas="},
     {"leaders", CELL_NUMBER, "Number of shards that the node leads.", .before = "\tleaders="},
@@ -17,21 +17,24 @@ static const struct verb_cell node_cells[] = {
 };
 
 static const struct verb_cell move_cells[] = {
-    {"shard", CELL_NUMBER, "Number of the shard whose leader or replica is moved. Shard 0 is the directory."},
-    {"what", CELL_TEXT, "What is moved between the nodes: leader or replica."},
+    {"shard", CELL_NUMBER,
+     "Number of the shard whose leader or replica is moved. Shard 0 is the directory of domains and users."},
+    {"what", CELL_TEXT,
+     "What the balancer moves from one node to another: `leader` (a shard's leadership) or `replica`."},
     {"from", CELL_NUMBER, "Id of the node that the leadership or replica is moved from.", .before = "\tfrom="},
     {"to", CELL_NUMBER, "Id of the node that the leadership or replica is moved to.", .before = "\tto="},
     {"bytes", CELL_BYTES, "Size of the shard.", .before = "\tbytes=", .title = "size"},
-    {"state", CELL_TEXT, "State of the move: planned or begun."},
-    {"reason", CELL_TEXT, "Reason for the move, as a single keyword."},
-    {"why", CELL_TEXT, "Reason for the move, as a sentence."},
+    {"state", CELL_TEXT, "State of the balancing move: `planned` or `begun`."},
+    {"reason", CELL_TEXT, "Reason why the balancer moves this leader or replica, as a single keyword."},
+    {"why", CELL_TEXT, "Reason why the balancer moves this leader or replica, as a sentence."},
     {NULL},
 };
 
 static const struct verb_cell obstacle_cells[] = {
     {"reason", CELL_TEXT, "Reason why balancing is blocked, as a single keyword."},
-    {"node", CELL_NUMBER, "Id of the node that the obstacle concerns, if any.", .before = "\tnode="},
-    {"shard", CELL_NUMBER, "Number of the shard that the obstacle concerns, if any.", .before = "\tshard="},
+    {"node", CELL_NUMBER, "Id of the node that this obstacle to balancing concerns, if any.", .before = "\tnode="},
+    {"shard", CELL_NUMBER, "Number of the shard that this obstacle to balancing concerns, if any.",
+     .before = "\tshard="},
     {"why", CELL_TEXT, "Reason why balancing is blocked, as a sentence."},
     {NULL},
 };
@@ -39,10 +42,12 @@ static const struct verb_cell obstacle_cells[] = {
 static const struct verb_cell balance_status_fields[] = {
     {"state", CELL_TEXT, "State of cluster balancing: moving, stopped, blocked or even (balanced)."},
     {"stopped", CELL_BOOL, "Whether balancing has been stopped with `balance stop`."},
-    {"pending", CELL_NUMBER, "Number of moves that are planned or in progress."},
+    {"pending", CELL_NUMBER, "Number of moves of leaders and replicas that are planned or in progress."},
     {"nodes", CELL_LIST, "Storage nodes that are members of the cluster, with their usage and load.",
      .cells = node_cells},
-    {"moves", CELL_LIST, "Moves that are planned or in progress. If there are many, only the first ones are listed.",
+    {"moves", CELL_LIST,
+     "Moves of leaders and replicas that are planned or in progress. If there are many, only the first ones are "
+     "listed.",
      .cells = move_cells},
     {"obstacles", CELL_LIST, "Conditions that prevent the cluster from being balanced.", .cells = obstacle_cells},
     {NULL},

@@ -8,8 +8,8 @@ static enum err balance_stop_run(struct verb *v)
 VERB(balance_stop) = {
     .name = "balance stop",
     .group = GROUP_CLUSTER,
-    .help = "stop balancing disk usage, replicas and leaders; moves that have begun are finished, and replicas on "
-            "nodes that are drained, removed or away are still replaced",
+    .help = "stop balancing disk usage, replicas and leaders; moves that have begun are finished, and replicas are "
+            "still replaced if their node is drained, removed, or down for longer than cluster.replace_after",
     .run = balance_stop_run,
     .route = "POST /v1/balance/stop",
 };

@@ -13,7 +13,8 @@ static enum err brand_remove_run(struct verb *v)
 VERB(brand_remove) = {
     .name = "brand remove",
     .group = GROUP_CUSTOMERS,
-    .help = "remove the brand of the cluster or of a tenant; a tenant without a brand uses the cluster's brand",
+    .help = "remove the branding (name, logo, colour and links) of the cluster or of a tenant; a tenant without its "
+            "own branding uses the cluster's",
     .params = brand_remove_params,
     .missing = VERB_NO_TENANT,
     .run = brand_remove_run,

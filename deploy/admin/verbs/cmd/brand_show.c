@@ -8,7 +8,8 @@ static const struct verb_param brand_show_params[] = {
 VERB(brand_show) = {
     .name = "brand show",
     .group = GROUP_CUSTOMERS,
-    .help = "show the brand of the cluster, or the values with which a tenant overrides it",
+    .help = "show the cluster's branding (name, logo, colour and links), or the values with which a tenant overrides "
+            "that branding",
     .params = brand_show_params,
     .fields = verb_brand_cells,
     .forms = FORMS_ALL,

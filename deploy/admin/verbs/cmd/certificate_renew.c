@@ -9,8 +9,8 @@
 
 static const struct verb_param certificate_renew_params[] = {
     {"name", PARAM_WORD, PARAM_SUBJECT,
-     "Host name whose certificate is to be renewed, or a hosted domain to renew the certificates of all its host "
-     "names.",
+     "Host name whose certificate is to be renewed. If a hosted domain is given instead, the certificates of all its "
+     "host names are renewed.",
      .member = "domain"},
     {NULL},
 };

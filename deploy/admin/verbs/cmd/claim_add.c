@@ -93,10 +93,10 @@ static enum err pending_take(struct verb *v, struct claiming *c)
     TRY(yielding_check(v, c, &held.hosted));
     c->state.granted = verb_yield(v, &held.hosted, c->tenant.id, why) == OK;
     if (!c->state.granted) {
-        verb_warn_on(
-            v, c->domain,
-            "ownership of the domain is proven, but the domain has not been released yet (%s); try again later",
-            verb_is_scoped(v) ? "another customer had ordered it" : why);
+        verb_warn_on(v, c->domain,
+                     "ownership of the domain is proven, but the domain has not been released yet by the tenant that "
+                     "currently has it (%s); try again later",
+                     verb_is_scoped(v) ? "another customer had ordered it" : why);
     }
     return OK;
 }

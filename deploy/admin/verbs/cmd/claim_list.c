@@ -6,7 +6,8 @@
 
 static const struct verb_param claim_list_params[] = {
     VERB_CLAIM_TENANT_PARAM,
-    {"check", PARAM_FLAG, PARAM_OPTION, "Check whether each claim's TXT record is published in DNS."},
+    {"check", PARAM_FLAG, PARAM_OPTION,
+     "Check whether the TXT record that proves ownership of each claimed domain is published in DNS."},
     {NULL},
 };
 

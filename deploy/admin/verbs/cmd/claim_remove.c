@@ -3,7 +3,8 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param claim_remove_params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "Domain whose claim is to be withdrawn."},
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED,
+     "Domain that the tenant has claimed, and no longer wants to add."},
     VERB_CLAIM_TENANT_PARAM,
     {NULL},
 };
@@ -22,7 +23,7 @@ VERB(claim_remove) = {
     .group = GROUP_CUSTOMERS,
     .help = "withdraw a tenant's claim to a domain",
     .params = claim_remove_params,
-    .missing = "there is no such claim",
+    .missing = "there is no such claim to a domain (see `pillarbox ctl claim list`)",
     .run = claim_remove_run,
     .route = "DELETE /v1/domain-claims/{domain}",
     .role = ROLE_TENANT,

@@ -2,9 +2,11 @@
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_cell count_cells[] = {
-    {"what", CELL_TEXT, "Name of the counter, such as connections_per_minute."},
-    {"address", CELL_NUMBER, "Value of the counter for the client's IP address.", .before = "\taddress="},
-    {"network", CELL_NUMBER, "Value of the counter for the network that contains the client's IP address.",
+    {"what", CELL_TEXT, "Name of the abuse protection counter, such as `connections_per_minute`."},
+    {"address", CELL_NUMBER, "Value of the abuse protection counter for the client's IP address.",
+     .before = "\taddress="},
+    {"network", CELL_NUMBER,
+     "Value of the abuse protection counter for the network that contains the client's IP address.",
      .before = "\tnetwork="},
     {NULL},
 };

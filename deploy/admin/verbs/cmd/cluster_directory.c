@@ -6,14 +6,17 @@
 static enum err nodes_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (slice_u64(slice_str(text), out) != OK || *out == 0 || *out > DIR_DIRECTORY_REPLICAS_MAX) {
-        return verb_fail(v, ERR_INVAL, p->name, "the directory must be stored on 1 to %d nodes",
+        return verb_fail(v, ERR_INVAL, p->name,
+                         "the directory must be stored on 1 to %d nodes; the directory is shard 0, which lists the "
+                         "domains and users",
                          DIR_DIRECTORY_REPLICAS_MAX);
     }
     return OK;
 }
 
 static const struct verb_param cluster_directory_params[] = {
-    {"nodes", PARAM_NUMBER, PARAM_SUBJECT, "Number of nodes that store a replica of the directory.",
+    {"nodes", PARAM_NUMBER, PARAM_SUBJECT,
+     "Number of nodes that store a replica of the directory shard, which lists the domains and users.",
      .check = nodes_check},
     {NULL},
 };
@@ -36,8 +39,8 @@ static enum err cluster_directory_run(struct verb *v)
 VERB(cluster_directory) = {
     .name = "cluster directory",
     .group = GROUP_CLUSTER,
-    .help = "set how many nodes store a replica of the directory, if the cluster has that many (initially 16); the "
-            "directory never has fewer replicas than other shards",
+    .help = "set how many nodes store a replica of the directory shard, if the cluster has that many nodes (initially "
+            "16); the directory shard never has fewer replicas than other shards",
     .params = cluster_directory_params,
     .run = cluster_directory_run,
     .route = "PUT /v1/cluster/directory",

@@ -28,15 +28,18 @@ static const struct verb_cell sample_cells[] = {
 static const struct verb_cell cluster_history_node_cells[] = {
     {"node", CELL_NUMBER, "Id of the storage node."},
     {"answered", CELL_BOOL, "Whether the node answered. If false, the cluster's totals do not include this node."},
-    {"samples", CELL_LIST, "Samples of this node alone. Empty if the node did not answer.", sample_cells,
-     .only = FORM_JSON},
+    {"samples", CELL_LIST,
+     "Traffic and latency of this node alone, with one entry per sampling interval. Empty if the node did not answer.",
+     sample_cells, .only = FORM_JSON},
     {NULL},
 };
 
 static const struct verb_cell cluster_history_fields[] = {
-    {"nodes", CELL_LIST, "Storage nodes of the cluster, each with its own samples.", cluster_history_node_cells},
+    {"nodes", CELL_LIST, "Storage nodes of the cluster, each with its own traffic and latency figures.",
+     cluster_history_node_cells},
     {"samples", CELL_LIST,
-     "Totals for the whole cluster per sampling interval, oldest first. The last interval is still in progress.",
+     "Traffic and latency of the whole cluster, with one entry per sampling interval, oldest first. The last interval "
+     "is still in progress.",
      sample_cells},
     {"step_ms", CELL_NUMBER, "Length of a sampling interval, in milliseconds."},
     {NULL},
@@ -126,7 +129,9 @@ static void node_give(struct verb *v, struct backend *b, struct verb_node node, 
         hour_add(&own, answer);
         hour_add(cluster, answer);
     } else {
-        verb_warn(v, "node %" PRIu64 " has not answered, or runs an older version", node.id);
+        verb_warn(
+            v, "node %" PRIu64 " has not answered, or runs an older version, so its traffic is missing from the totals",
+            node.id);
     }
     VERB_ROW(v, {"node", .number = node.id}, {"answered", .flag = own.first_ms != 0},
              {"samples", .rows = hour_rows, .of = &own});

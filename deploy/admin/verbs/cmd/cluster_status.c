@@ -13,7 +13,9 @@ static const struct verb_param cluster_status_params[] = {
 
 static const struct verb_cell cluster_status_node_cells[] = {
     {"node", CELL_NUMBER, "Id of the storage node.", .before = "node "},
-    {"state", CELL_TEXT, "State of the node: member, draining, down, away, waiting or removed."},
+    {"state", CELL_TEXT,
+     "State of the node: `member`, `draining`, `down`, `away` (down for so long that its replicas are replaced), "
+     "`waiting` or `removed`."},
     {"leads", CELL_NUMBER, "Number of shards that the node leads.", .before = "\tleads="},
     {"peer", CELL_TEXT, "Address at which other storage nodes connect to this node.", .before = "\tpeer="},
     {"rpc", CELL_TEXT, "Address at which the node accepts RPC requests.", .before = "\trpc="},
@@ -31,25 +33,28 @@ static const struct verb_cell cluster_status_node_cells[] = {
 };
 
 static const struct verb_cell pin_cells[] = {
-    {"shard", CELL_NUMBER, "Number of the pinned shard.", .before = "pin\tshard=", .title = "pinned shard"},
-    {"nodes", CELL_NUMBERS, "Ids of the nodes to which the shard's voting replicas are pinned.",
+    {"shard", CELL_NUMBER,
+     "Number of a shard that an operator has pinned to specific nodes, overriding automatic placement.",
+     .before = "pin\tshard=", .title = "pinned shard"},
+    {"nodes", CELL_NUMBERS, "Ids of the nodes that an operator has chosen to store the shard's voting replicas.",
      .before = "\tnodes=", .optional = true},
-    {"leader", CELL_NUMBER, "Id of the node that should lead the pinned shard.",
+    {"leader", CELL_NUMBER, "Id of the node that an operator has chosen to lead the shard.",
      .before = "\tleader=", .optional = true},
     {NULL},
 };
 
 static const struct verb_cell risk_cells[] = {
     {"kind", CELL_TEXT, "Type of failure domain: zone or host.", .before = "loss of ", .title = "loss of"},
-    {"name", CELL_TEXT, "Name of the zone or host. An empty name stands for all nodes that have no such name set.",
+    {"name", CELL_TEXT, "Name of the zone or host. An empty name stands for all nodes whose zone or host is not set.",
      .before = " "},
-    {"shards", CELL_NUMBER, "Number of shards that have a majority now, but would lose it if this zone or host failed.",
+    {"shards", CELL_NUMBER,
+     "Number of shards that have a quorum of replicas now, but would lose that quorum if this zone or host failed.",
      .before = "\twould_stop=", .title = "would stop"},
     {NULL},
 };
 
 static const struct verb_cell leader_cells[] = {
-    {"shard", CELL_NUMBER, "Number of the shard. Shard 0 is the directory.", .before = "shard "},
+    {"shard", CELL_NUMBER, "Number of the shard. Shard 0 is the directory of domains and users.", .before = "shard "},
     {"leader", CELL_NUMBER, "Id of the node that leads the shard. 0 means that no leader is known.",
      .before = "\tleader="},
     {"term", CELL_NUMBER, "Current Raft term of the shard.", .before = "\tterm="},
@@ -61,24 +66,29 @@ static const struct verb_cell cluster_status_fields[] = {
     {"node", CELL_NUMBER,
      "Id of the node that answered the request. The result reflects that node's view of the cluster.",
      .title = "node that answers"},
-    {"shards", CELL_NUMBER, "Number of shards, including the directory."},
+    {"shards", CELL_NUMBER, "Number of shards, including the directory shard (shard 0)."},
     {"led", CELL_NUMBER, "Number of shards that have a leader."},
     {"level", CELL_NUMBER,
      "Feature level of the cluster: the version of formats and operations that all nodes support."},
-    {"program_level", CELL_NUMBER, "Highest feature level that the software on the answering node supports."},
+    {"program_level", CELL_NUMBER,
+     "Highest feature level (version of formats and operations) that the software on the answering node supports."},
     {"replicas", CELL_NUMBER,
      "Configured number of replicas per shard. Shards have fewer replicas if the cluster has fewer nodes."},
-    {"restoring", CELL_BOOL, "Whether a restore is unfinished. If true, the cluster does not serve any clients."},
+    {"restoring", CELL_BOOL,
+     "Whether a restore from backup is unfinished. If true, the cluster does not serve any clients."},
     {"nodes", CELL_LIST, "Storage nodes that are registered in the cluster.", .cells = cluster_status_node_cells},
-    {"pins", CELL_LIST, "Shards that an operator has pinned to specific nodes.", .cells = pin_cells},
+    {"pins", CELL_LIST,
+     "Shards that an operator has assigned (pinned) to specific nodes, overriding automatic placement.",
+     .cells = pin_cells},
     {"at_risk", CELL_LIST,
-     "For each zone and host, the number of shards that would stop if it failed. Absent while this is not known.",
+     "For each zone and host, the number of shards that would lose their quorum if that zone or host failed. Absent "
+     "while the numbers are not known.",
      .cells = risk_cells},
     {"leaders", CELL_LIST, "Leader of each shard. Present only if the parameter `shards` is given.",
      .cells = leader_cells},
     {"io_backends", CELL_LIST,
-     "I/O backends of the running processes that report to the answering node. Absent if the node does not list these "
-     "processes.",
+     "I/O backend (io_uring or epoll) of each running Pillarbox process that reports to the node that answered. Absent "
+     "if that node does not list the processes.",
      .cells = io_backend_cells},
     {NULL},
 };

@@ -21,7 +21,7 @@ static const struct verb_param console_link_params[] = {
 
 static const struct verb_cell console_link_fields[] = {
     {"url", CELL_TEXT, "Single-use URL that opens the console and signs in. Null if no console address is configured."},
-    {"link", CELL_TEXT, "Secret of the sign-in link, without the rest of the URL."},
+    {"link", CELL_TEXT, "Secret token that the sign-in link contains, without the rest of the URL."},
     {"expires", CELL_TIME, "Time at which the sign-in link expires if it has not been used."},
     {NULL},
 };
@@ -100,7 +100,8 @@ static enum err console_link_run(struct verb *v)
     TRY(link_base_find(v, &base));
     if (base == NULL && verb_form(v) == FORM_LINES) {
         return verb_fail(v, ERR_INVAL, "url",
-                         "the console has no address configured; set api.url or api.listen, or use --url");
+                         "cannot create a sign-in link, because the console has no address configured; set api.url or "
+                         "api.listen, or use --url");
     }
     TRY(link_make(v, &link, &secret));
     if (base != NULL) {

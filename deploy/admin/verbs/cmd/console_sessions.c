@@ -11,7 +11,8 @@ static const struct verb_param console_sessions_params[] = {
 
 static const struct verb_cell console_sessions_rows[] = {
     {"id", CELL_TEXT, "Id of the session, which is needed to end it."},
-    {"login", CELL_TEXT, "Login that signed in, or that created the sign-in link for the session."},
+    {"login", CELL_TEXT,
+     "Login name of the person who signed in to the console, or who created the sign-in link that opened the session."},
     {"role", CELL_TEXT, "Role that determines what the session may do."},
     {"scope", CELL_TEXT, "Tenant, domain or user to which the session's role is restricted, if any."},
     {"client", CELL_TEXT,

@@ -11,9 +11,10 @@ static const struct verb_param deleted_list_params[] = {
 };
 
 static const struct verb_cell group_cells[] = {
-    {"mailbox", CELL_TEXT, "Folder from which the messages in this group were deleted."},
-    {"since", CELL_TIME, "Time at which the first message in this group was deleted."},
-    {"until", CELL_TIME, "Time one second after the last message in this group was deleted."},
+    {"mailbox", CELL_TEXT, "Folder from which this group of messages was deleted."},
+    {"since", CELL_TIME, "Time at which the first message in this group of deleted messages was deleted."},
+    {"until", CELL_TIME,
+     "End of the period in which this group of messages was deleted: one second after the last deletion."},
     {"messages", CELL_NUMBER, "Number of deleted messages in this group."},
     {"bytes", CELL_BYTES, "Total size of the deleted messages in this group.", .title = "size"},
     {NULL},

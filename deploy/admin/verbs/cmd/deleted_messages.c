@@ -49,7 +49,8 @@ static enum err reader_check(struct verb *v)
         (token != NULL && verb_name_same(v, token->mailbox, verb_text(v, "address")))) {
         return OK;
     }
-    return verb_fail(v, ERR_PERM, NULL, "only the user may see the senders and subjects of deleted mail");
+    return verb_fail(v, ERR_PERM, NULL,
+                     "only the user who owns the mailbox may see the senders and subjects of deleted mail");
 }
 
 static enum err deleted_messages_run(struct verb *v)

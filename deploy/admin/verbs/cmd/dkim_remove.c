@@ -16,9 +16,9 @@ static enum err remove_key(struct verb *v, struct verb_dkim *d, void *user)
     enum dkim_state state = dkim_state_of(key, d->now_s);
     if (state == DKIM_SIGNING && !verb_given(v, "force")) {
         verb_code(v, "key_in_use");
-        return verb_fail_on(
-            v, ERR_NONEMPTY, "selector", d->stored,
-            "the key still signs the domain's mail; replace it with `dkim rotate` first, or add --force");
+        return verb_fail_on(v, ERR_NONEMPTY, "selector", d->stored,
+                            "the key still signs the domain's mail, so it cannot be deleted; replace it with `dkim "
+                            "rotate` first, or add --force");
     }
     if (state == DKIM_RETIRED && !verb_given(v, "force")) {
         verb_code(v, "key_in_use");

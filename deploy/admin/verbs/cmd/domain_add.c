@@ -6,8 +6,8 @@ static const struct verb_param domain_add_params[] = {
     {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "Name of the domain, in Unicode or Punycode."},
     {"no_dkim", PARAM_FLAG, PARAM_OPTION, "Do not generate DKIM keys for the domain."},
     {"pending", PARAM_FLAG, PARAM_OPTION,
-     "Add the domain as pending. Until a DNS record proves its ownership, other customers' mail to the domain is "
-     "routed by its MX records."},
+     "Add the domain in the state `pending`. Until a DNS record proves who owns the domain, other customers' mail to "
+     "it is routed by its MX records instead of being delivered locally."},
     {NULL},
 };
 

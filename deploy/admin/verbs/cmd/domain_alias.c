@@ -11,7 +11,7 @@ static enum err alias_domain_check(struct verb *v, const struct verb_param *p, c
 static const struct verb_param domain_alias_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "Name of the alias domain.", .check = alias_domain_check},
     {"other_domain", PARAM_DOMAIN, PARAM_ARG, "Domain that receives the alias domain's mail.", .excludes = "off"},
-    {"off", PARAM_FLAG, PARAM_OPTION, "Turn the alias domain back into an ordinary domain."},
+    {"off", PARAM_FLAG, PARAM_OPTION, "Stop treating the domain as an alias of another domain."},
     {NULL},
 };
 

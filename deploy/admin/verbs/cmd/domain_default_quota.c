@@ -17,7 +17,8 @@ static const struct verb_param domain_default_quota_params[] = {
      "Default limit on the number of messages for new users of the domain. 0 means unlimited.", .needs = "bytes",
      .member = "quota_messages"},
     {"existing", PARAM_FLAG, PARAM_OPTION,
-     "Also apply the new default to existing users who have no quota or who have the previous default.",
+     "Also apply the new default quota to existing users who have no quota, or whose quota equals the previous "
+     "default.",
      .needs = "bytes"},
     {NULL},
 };
@@ -27,7 +28,7 @@ static const struct verb_cell domain_default_quota_fields[] = {
     {"messages", CELL_NUMBER, "Default limit on the number of messages for new users of the domain. 0 means unlimited.",
      .zero = "no limit"},
     {"users_changed", CELL_NUMBER,
-     "Number of existing users whose quota was changed to the new default. Present only with `existing`.",
+     "Number of existing users whose quota was changed to the new default. Present only if `existing` was given.",
      .optional = true},
     {NULL},
 };

@@ -18,7 +18,9 @@ static const struct verb_param domain_dns_params[] = {
      "Host name to use in an MX record instead of the server's public host name.", .role = ROLE_OPERATOR},
     {"spf", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED,
      "Additional SPF term that authorises other servers to send the domain's mail.", .role = ROLE_OPERATOR},
-    {"standard_ports", PARAM_FLAG, PARAM_OPTION, "Assume that a proxy exposes each listener on its standard port.",
+    {"standard_ports", PARAM_FLAG, PARAM_OPTION,
+     "Write the records with each protocol's standard port, on the assumption that a proxy forwards that port to the "
+     "configured listener.",
      .role = ROLE_OPERATOR},
     {NULL},
 };
@@ -87,11 +89,11 @@ static enum err gather_host(struct verb *v, const struct config *config, const s
         if (f->for_customer) {
             return EXPLAIN(why, ERR_INVAL, "the server has no public host name yet; ask your provider");
         }
-        return EXPLAIN(
-            why, ERR_INVAL,
-            "hostname is '%s', which cannot be used in DNS records; pass the frontends' configuration with --config "
-            "FILE, use --set hostname=NAME, or store the name with `pillarbox ctl public set --hostname NAME`",
-            name);
+        return EXPLAIN(why, ERR_INVAL,
+                       "the configured hostname is '%s', which cannot be used in DNS records; pass the frontends' "
+                       "configuration with --config FILE, use --set hostname=NAME, or store the name with `pillarbox "
+                       "ctl public set --hostname NAME`",
+                       name);
     }
     return OK;
 }

@@ -21,17 +21,19 @@ static const struct verb_param domain_list_params[] = {
 
 static const struct verb_cell domain_list_rows[] = {
     {"domain", CELL_TEXT, "Name of the domain, in its stored form."},
-    {"other_spelling", CELL_TEXT, "Alternative spelling (Unicode or Punycode) of an internationalised domain name.",
+    {"other_spelling", CELL_TEXT,
+     "The internationalised domain name in its other encoding: Unicode if it is stored as Punycode, and vice versa.",
      .optional = true, .only = FORMS_TEXT | FORM_DATA},
     {"alias_of", CELL_TEXT, "Domain of which this domain is an alias, if any.", .optional = true, .only = WIDE},
     {"relayed", CELL_TEXT,
-     "Which unknown addresses of the domain are relayed to another server: all or listed. Absent if none are relayed.",
+     "Which addresses of the domain are relayed to another server if they are not local users or aliases: `all`, or "
+     "`listed` for only those on the domain's relay list. Absent if none are relayed.",
      .optional = true, .only = WIDE},
     {"catch_all", CELL_TEXTS, "Addresses that receive the mail for unknown addresses in the domain.", .optional = true,
      .only = WIDE},
     {"note", CELL_TEXT,
-     "Remark that the domain is pending, is routed by its MX records, or is stored in both its Unicode and Punycode "
-     "spellings.",
+     "Note about the domain. It says that ownership is not yet proven, that local mail to the domain is routed by its "
+     "MX records, or that the Unicode and Punycode names exist as separate domains.",
      .optional = true, .only = FORMS_TEXT},
     {"tenant", CELL_TEXT, "Tenant that owns the domain.", .optional = true, .only = WIDE},
     {"users", CELL_NUMBER, "Number of users in the domain. Null if there were too many to count.", .only = FORM_DATA},

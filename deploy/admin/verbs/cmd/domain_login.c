@@ -12,13 +12,16 @@ static const struct verb_param domain_login_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "Name of the domain."},
     {"url", PARAM_TEXT, PARAM_OPTION, "URL of the external service that verifies the passwords of the domain's users.",
      .check = verb_external_url_check},
-    {"token_file", PARAM_INPUT, PARAM_OPTION, "Bearer token to send to the login URL.", .label = "FILE", .needs = "url",
-     .member = "token"},
+    {"token_file", PARAM_INPUT, PARAM_OPTION, "Bearer token to send to the external service that verifies passwords.",
+     .label = "FILE", .needs = "url", .member = "token"},
     {"ca_file", PARAM_INPUT, PARAM_OPTION,
-     "CA certificates to trust for the login URL, instead of the system's CA certificates.", .label = "FILE",
-     .needs = "url", .member = "ca"},
+     "CA certificates to trust for the external service that verifies passwords, instead of the system's CA "
+     "certificates.",
+     .label = "FILE", .needs = "url", .member = "ca"},
     {"off", PARAM_FLAG, PARAM_OPTION,
-     "Remove the login URL, so that logins are checked against the locally stored passwords again.", .excludes = "url"},
+     "Stop using the external service that verifies passwords, so that logins are checked against the locally stored "
+     "passwords again.",
+     .excludes = "url"},
     {NULL},
 };
 
@@ -27,7 +30,7 @@ static const struct verb_cell domain_login_fields[] = {
     {"url", CELL_TEXT,
      "URL of the external service that verifies the passwords of the domain's users. Null if the locally stored "
      "passwords are used."},
-    {"token", CELL_BOOL, "Whether a bearer token is sent to the login URL."},
+    {"token", CELL_BOOL, "Whether a bearer token is sent to the external service that verifies passwords."},
     {NULL},
 };
 

@@ -21,7 +21,8 @@ static const struct verb_cell domain_moved_rows[] = {
     {"domain", CELL_TEXT, "Name of the domain, in its stored form."},
     {"tenant", CELL_TEXT, "Tenant that owns the domain."},
     {"status", CELL_TEXT,
-     "Where the domain's MX records point: elsewhere, nowhere, here, or unknown if the DNS lookup failed."},
+     "Where the domain's MX records point: `elsewhere`, `nowhere`, `here` (to this cluster), or `unknown` if the DNS "
+     "lookup failed."},
     {"mx", CELL_TEXT, "Most preferred MX host of the domain."},
     {"follow_mx", CELL_BOOL,
      "Whether mail from other hosted domains to this domain is routed by its MX records instead of being delivered "
@@ -143,8 +144,9 @@ static enum err mx_survey_end(struct verb *v, const struct mx_survey *s)
         return verb_fail_as(v, VERB_UNDECIDED, ERR_UNAVAILABLE);
     }
     return verb_fail(v, ERR_INVAL, NULL,
-                     "some domains have MX records that point elsewhere, but local users' mail to them is still "
-                     "delivered here (see `pillarbox ctl domain set DOMAIN --follow-mx`)");
+                     "some domains have MX records that point to other servers, but local users' mail to those domains "
+                     "is still delivered here, to this cluster's mailboxes; to route it by the MX records, run "
+                     "`pillarbox ctl domain set DOMAIN --follow-mx`");
 }
 
 static enum err domain_moved_run(struct verb *v)
@@ -158,7 +160,9 @@ static enum err domain_moved_run(struct verb *v)
     TRY(verb_own_mx_read(v, &config, &texts, &s.own));
     if (s.own.n == 0) {
         verb_code(v, "no_hostname");
-        return verb_fail(v, ERR_INVAL, NULL, "the server has no public host name (see `pillarbox ctl public set`)");
+        return verb_fail(v, ERR_INVAL, NULL,
+                         "cannot check the MX records, because the server has no public host name; set one with "
+                         "`pillarbox ctl public set`");
     }
     TRY(verb_zone_dns_open(v, &config, &dns));
     s.dns = dns;

@@ -17,24 +17,34 @@ static const struct verb_param domain_relay_params[] = {
     {"all", PARAM_FLAG, PARAM_OPTION, "Relay mail for all addresses in the domain that are not local users or aliases.",
      .excludes = "off|only|add|remove"},
     {"off", PARAM_FLAG, PARAM_OPTION, "Stop relaying mail for the domain.", .excludes = "only|add|remove"},
-    {"only", PARAM_FLAG, PARAM_OPTION, "Relay mail only for the given addresses, replacing the current relay list.",
+    {"only", PARAM_FLAG, PARAM_OPTION,
+     "Relay mail to another server only for the given addresses. They replace the domain's current list of relayed "
+     "addresses.",
      .needs = "address|file", .excludes = "add|remove"},
-    {"add", PARAM_FLAG, PARAM_OPTION, "Add the given addresses to the domain's relay list.", .needs = "address|file",
-     .excludes = "remove"},
-    {"remove", PARAM_FLAG, PARAM_OPTION, "Remove the given addresses from the domain's relay list.",
+    {"add", PARAM_FLAG, PARAM_OPTION,
+     "Add the given addresses to the list of the domain's addresses whose mail is relayed to another server.",
+     .needs = "address|file", .excludes = "remove"},
+    {"remove", PARAM_FLAG, PARAM_OPTION,
+     "Remove the given addresses from the list of the domain's addresses whose mail is relayed to another server.",
      .needs = "address|file"},
     {"address", PARAM_TEXT, PARAM_POSITION | PARAM_REPEATED,
-     "Addresses to set as the relay list, to add to it, or to remove from it.", .needs = "only|add|remove",
-     .member = "addresses"},
-    {"file", PARAM_INPUT, PARAM_OPTION, "File with additional addresses, one per line.", .needs = "only|add|remove"},
-    {"list", PARAM_FLAG, PARAM_OPTION, "Return the addresses on the relay list instead of a summary."},
+     "Addresses that replace the domain's list of relayed addresses, or that are added to or removed from that list.",
+     .needs = "only|add|remove", .member = "addresses"},
+    {"file", PARAM_INPUT, PARAM_OPTION,
+     "File with more addresses to set in, add to or remove from the list of relayed addresses, one per line.",
+     .needs = "only|add|remove"},
+    {"list", PARAM_FLAG, PARAM_OPTION,
+     "Return the addresses whose mail is relayed to another server, instead of a summary."},
     {NULL},
 };
 
 static const struct verb_cell domain_relay_fields[] = {
     {"relayed", CELL_TEXT,
-     "Which unknown addresses of the domain are relayed to another server: no (none), all or listed."},
-    {"addresses", CELL_NUMBER, "Number of addresses on the domain's relay list.", .optional = true},
+     "Which addresses of the domain are relayed to another server if they are not local users or aliases: `no` for "
+     "none, `all`, or `listed` for only those on the domain's relay list."},
+    {"addresses", CELL_NUMBER,
+     "Number of addresses on the list of the domain's addresses whose mail is relayed to another server.",
+     .optional = true},
     {NULL},
 };
 
@@ -84,10 +94,11 @@ static enum err names_choose(struct verb *v, struct relaying *r, struct verb_set
         addresses.list[n++] = addresses.list[i];
     }
     if (n == 0) {
-        return verb_fail_on(v, ERR_PERM, "address", r->domain, "no address of this domain was given");
+        return verb_fail_on(v, ERR_PERM, "address", r->domain,
+                            "no address of this domain was given, so its list of relayed addresses was not changed");
     }
     if (n < addresses.n) {
-        verb_warn(v, "addresses left out because they belong to other domains: %zu", addresses.n - n);
+        verb_warn(v, "number of addresses left out because they belong to other domains: %zu", addresses.n - n);
     }
     r->names = verb_set_of(addresses.list, n);
     return OK;

@@ -37,7 +37,9 @@ static const struct verb_param domain_rename_params[] = {
     {"new_domain", PARAM_NEW_DOMAIN, PARAM_ARG | PARAM_OWNED,
      "New name of the domain. This may be a domain that is already hosted here.", .member = "to"},
     {"no_alias", PARAM_FLAG, PARAM_OPTION, "Remove the old domain instead of keeping its addresses as aliases."},
-    {"pending", PARAM_FLAG, PARAM_OPTION, "Add the new domain as pending, until a DNS record proves its ownership."},
+    {"pending", PARAM_FLAG, PARAM_OPTION,
+     "Add the new domain in the state `pending`, in which it stays until a DNS record proves that the tenant owns the "
+     "domain."},
     {NULL},
 };
 
@@ -119,7 +121,10 @@ static bool counterpart_is_free(struct verb *v, const struct counterpart *t, con
 static void conflict_say(struct verb *v, struct renaming *r, const char *name)
 {
     r->conflicts++;
-    verb_warn(v, "%s is taken by an existing user or alias", name);
+    verb_warn(
+        v,
+        "%s is taken by an existing user or alias, so the matching address of the old domain cannot be renamed to it",
+        name);
 }
 
 static enum err user_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -284,8 +289,10 @@ static enum err other_rename_check(struct verb *v, struct renaming *r, const cha
         return OK;
     }
     TRY(verb_in_scope(v, third, &known));
-    return verb_fail(v, ERR_LOCKED, NULL, "a rename between %s and %s is not finished; repeat that command first",
-                     domain, known ? third : "another domain");
+    return verb_fail(
+        v, ERR_LOCKED, NULL,
+        "a rename between %s and %s is not finished; repeat that `domain rename` command to finish it first", domain,
+        known ? third : "another domain");
 }
 
 static enum err record_write(struct verb *v, const struct renaming *r, bool finished)
@@ -407,8 +414,10 @@ static enum err settings_copy(struct verb *v, const struct renaming *r)
             TRY(verb_setting_get(v, k->id, r->old_domain, &setting));
         }
         if (setting != NULL && opens_strangers_accounts(r, k->id)) {
-            verb_warn(v, "%s has users of its own, so it does not get the %s of %s", r->new_domain,
-                      setting->login_url != NULL ? "login URL" : "issuer", r->old_domain);
+            verb_warn(v,
+                      "the domain %s already has users of its own, so it does not get the %s that authenticates the "
+                      "users of %s",
+                      r->new_domain, setting->login_url != NULL ? "login URL" : "issuer", r->old_domain);
         } else if (setting != NULL) {
             TRY(verb_setting_copy(v, setting, r->new_domain));
         }
@@ -598,10 +607,10 @@ static enum err spelled_once(struct verb *v, const char *stored)
         TRY_ALLOC(found);
         TRY(verb_domain_find(v, found, &found));
         if (strcmp(found, stored) != 0) {
-            return verb_fail(
-                v, ERR_EXISTS, "domain",
-                "%s is stored in two spellings, Unicode and Punycode, as separate domains; merge them first",
-                verb_text(v, "domain"));
+            return verb_fail(v, ERR_EXISTS, "domain",
+                             "%s is stored in two spellings, Unicode and Punycode, as two separate domains; merge the "
+                             "two domains before you rename either",
+                             verb_text(v, "domain"));
         }
     }
     return OK;
@@ -663,7 +672,7 @@ VERB(domain_rename) = {
     .params = domain_rename_params,
     .fields = domain_rename_fields,
     .missing = VERB_NO_SUCH_DOMAIN,
-    .errors = {{ERR_STALE, "the owner of one of the two domains changed during the rename"}},
+    .errors = {{ERR_STALE, "the owner of the old or the new domain changed during the rename"}},
     .run = domain_rename_run,
     .route = "POST /v1/domains/{domain}/rename",
     .role = ROLE_TENANT,

@@ -26,12 +26,14 @@ static const struct verb_param domain_set_params[] = {
      "Deliver mail for unknown addresses in the domain to the same local parts in this other domain.",
      .label = "DOMAIN"},
     {"relayed", PARAM_CHOICE, PARAM_OPTION | PARAM_NULLABLE,
-     "Which unknown addresses of the domain are relayed to another server. Changing this requires the operator role.",
+     "Which addresses of the domain are relayed to another server if they are not local users or aliases. Changing "
+     "this requires the operator role.",
      .choices = "no|all|listed"},
     {"no_dkim", PARAM_FLAG, PARAM_OPTION, "Do not generate DKIM keys if the domain is new."},
     {"pending", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
-     "If true, a new domain is added as pending until a DNS record proves its ownership; an existing domain is not "
-     "affected. A provider can set this to false to declare a pending domain proven."},
+     "If true, a new domain stays in the state `pending` until a DNS record proves who owns it; an existing domain is "
+     "not affected. A caller with the provider role can set this to false to accept a pending domain without that "
+     "proof."},
     {"follow_mx", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
      "Whether mail from other hosted domains to this domain is routed by its MX records, because the domain has moved "
      "to another server. Changing this requires the provider role."},
@@ -99,9 +101,9 @@ static enum err relayed_plan(struct verb *v, struct domain_change *c)
         return verb_fail(v, ERR_PERM, "relayed", "this needs the role operator");
     }
     if (c->now.relayed == VERB_RELAYED_LISTED) {
-        return verb_fail(
-            v, ERR_INVAL, "relayed",
-            "relaying cannot be set to listed without a list of addresses; create the list with `domain relay --only`");
+        return verb_fail(v, ERR_INVAL, "relayed",
+                         "relaying cannot be set to `listed` without a list of addresses; create the list with `domain "
+                         "relay --only`");
     }
     return verb_require(v, FEATURE_RECIPIENTS);
 }
@@ -138,8 +140,9 @@ static enum err alias_of_plan(struct verb *v, struct domain_change *c)
     }
     if (t->from != 0 && t->from != t->to && target->tenant != t->to) {
         verb_code(v, "alias_domain");
-        return verb_fail_on(v, ERR_EXISTS, "alias_of", t->domain,
-                            "the domain cannot be an alias of another owner's domain");
+        return verb_fail_on(
+            v, ERR_EXISTS, "alias_of", t->domain,
+            "the domain cannot be an alias of another owner's domain; both domains must belong to the same tenant");
     }
     snprintf(c->now.alias_of, sizeof(c->now.alias_of), "%s", target->name);
     if (strcmp(c->now.alias_of, c->old.alias_of) == 0) {

@@ -17,8 +17,8 @@ static const struct verb_cell finding_cells[] = {
     {"area", CELL_TEXT,
      "Part of the service that the finding concerns: nodes, shards, frontends, disks, damage, zones, backup, archive, "
      "certificates, queue, accounts or logins."},
-    {"summary", CELL_TEXT, "Description of the problem."},
-    {"affected", CELL_TEXT, "Description of who is affected by the problem."},
+    {"summary", CELL_TEXT, "Description of the problem that the health check found."},
+    {"affected", CELL_TEXT, "Description of who is affected by the problem that the health check found."},
     {"action", CELL_TEXT, "Recommended action to resolve the problem."},
     {"command", CELL_TEXT, "First command to run to address the problem, if there is one."},
     {"alert", CELL_TEXT, "Name of the Prometheus alert for the same condition, if there is one."},
@@ -41,10 +41,11 @@ static const struct verb_cell process_cells[] = {
 
 static const struct verb_cell health_fields[] = {
     {"status", CELL_TEXT, "Overall status of the service: ok, warning or critical."},
-    {"majority", CELL_BOOL, "Whether every shard, including the directory, has a leader."},
-    {"last_backup", CELL_TIME, "Point in time up to which the last scheduled backup contains the data."},
+    {"majority", CELL_BOOL, "Whether every shard, including the directory shard (shard 0), has a leader."},
+    {"last_backup", CELL_TIME, "Time of the data in the last scheduled backup. Later changes are not in that backup."},
     {"findings", CELL_LIST, "Findings of the health checks, most severe first.", finding_cells},
-    {"processes", CELL_LIST, "Storage nodes, and the other processes that report to them.", process_cells},
+    {"processes", CELL_LIST, "Storage nodes, and the frontends, relays and API servers that report to those nodes.",
+     process_cells},
     {NULL},
 };
 

@@ -16,7 +16,9 @@ static const struct verb_param identity_list_params[] = {
 static const struct verb_cell identity_list_rows[] = {
     {"user", CELL_TEXT, "Address of the user who is allowed to send."},
     {"address", CELL_TEXT, "Sender address that the user may use, or @DOMAIN for any address in that domain."},
-    {"kind", CELL_TEXT, "Reason why the user may use this sender address: account, alias, catch-all or grant."},
+    {"kind", CELL_TEXT,
+     "Reason why the user may use this sender address: `account` (the user's own address), `alias`, `catch-all`, or "
+     "`grant` (allowed with `identity add`)."},
     {NULL},
 };
 

@@ -5,7 +5,7 @@ static enum err grant_remove(struct verb *v, Pb__Identities *identities, char *a
 {
     if (at == identities->n_grants) {
         return verb_fail_on(v, ERR_NOTFOUND, "address", address,
-                            "the user has no such grant (see `pillarbox ctl identity list`)");
+                            "the user has no such grant of a sender address (see `pillarbox ctl identity list`)");
     }
     identities->n_grants--;
     memmove(&identities->grants[at], &identities->grants[at + 1], (identities->n_grants - at) * sizeof(char *));

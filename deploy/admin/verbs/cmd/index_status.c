@@ -15,8 +15,9 @@ static const struct verb_cell index_status_rows[] = {
     {"users_small", CELL_NUMBER, "Number of users on the node who have too little mail to be indexed."},
     {"indexed", CELL_NUMBER, "Number of messages in the full-text index."},
     {"waiting", CELL_NUMBER, "Number of messages that are waiting to be indexed."},
-    {"bytes", CELL_BYTES, "Size of the index data of the users that were counted.", .title = "size"},
-    {"file_bytes", CELL_BYTES, "Size of the node's whole index file.", .title = "file"},
+    {"bytes", CELL_BYTES, "Size of the full-text index data on the node, for all users or for the requested user.",
+     .title = "size"},
+    {"file_bytes", CELL_BYTES, "Size of the node's whole full-text index file.", .title = "file"},
     {NULL},
 };
 

@@ -38,13 +38,14 @@ static const struct verb_param issuer_add_params[] = {
     {"claim", PARAM_TEXT, PARAM_OPTION, "Name of the token claim that contains the user's address.", .label = "NAME",
      .otherwise = "email", .check = issuer_text_check},
     {"allow_unverified_email", PARAM_FLAG, PARAM_OPTION,
-     "Accept the `email` claim even if the issuer has not verified the address. Use this only if users cannot change "
-     "their own address at the issuer."},
+     "Accept the `email` claim of a token even if the OAuth issuer has not verified that address. Use this only if "
+     "users cannot change their own address at the issuer."},
     {"jwks", PARAM_TEXT, PARAM_OPTION,
      "URL of the issuer's signing keys (JWKS). Needed only if the issuer's OpenID configuration does not specify it.",
      .label = "URL", .excludes = "introspect", .check = verb_external_url_check},
     {"introspect", PARAM_TEXT, PARAM_OPTION,
-     "URL of the issuer's token introspection endpoint. If set, tokens are validated there and do not have to be JWTs.",
+     "URL of the OAuth issuer's token introspection endpoint. If set, that endpoint validates the tokens, and they do "
+     "not have to be JWTs.",
      .label = "URL", .needs = "client", .check = verb_external_url_check},
     {"client", PARAM_TEXT, PARAM_OPTION, "Client id with which to authenticate at the introspection endpoint.",
      .label = "ID", .needs = "password_file", .check = issuer_text_check},
@@ -147,8 +148,8 @@ static enum err domain_is_free_check(struct verb *v, const struct new_issuer *n,
     TRY(verb_setting_get(v, ISSUER, domain->domain_issuer->name, &other));
     if (other != NULL && strcmp(other->issuer->url, domain->domain_issuer->url) == 0) {
         return verb_fail(v, ERR_EXISTS, "domains",
-                         "%s already has the issuer %s, and a domain can have only one issuer", domain->name,
-                         other->name);
+                         "the domain %s already has the issuer %s, and a domain can have only one OAuth issuer",
+                         domain->name, other->name);
     }
     return OK;
 }
@@ -217,7 +218,7 @@ VERB(issuer_add) = {
     .usage = "NAME --issuer URL --audience TEXT --domains DOMAINS [--claim NAME] [--allow-unverified-email] "
              "[--jwks URL] [--introspect URL --client ID --password-file FILE] [--ca-file FILE] [--replace]",
     .missing = VERB_NO_SUCH_DOMAIN,
-    .errors = {{ERR_LIMIT, "a cluster can have at most 10,000 issuers"}},
+    .errors = {{ERR_LIMIT, "a cluster can have at most 10,000 issuers of OAuth tokens; remove one first"}},
     .run = issuer_add_run,
     .route = "POST /v1/issuers",
 };

@@ -35,6 +35,7 @@ VERB(key_replace) = {
     .help = "replace the `srs` or `acme` key after a security breach; once the SRS key is replaced, bounces to earlier "
             "SRS addresses are refused",
     .params = key_replace_params,
-    .missing = "the key must be srs or acme, and each of these keys exists only after its first use",
+    .missing =
+        "no such key exists: the key must be srs or acme, and each of these keys is created only when it is first used",
     .run = key_replace_run,
 };

@@ -7,12 +7,14 @@
 static const struct verb_cell limit_list_rows[] = {
     {"name", CELL_TEXT, "User or domain for which the sending limits are set, or * for all users."},
     {"scope", CELL_TEXT,
-     "How the limits apply: each (to each user separately) or total (to all of the users combined)."},
+     "How the sending limits apply: `each` (to each user separately) or `total` (to the combined mail of all users of "
+     "the domain or cluster)."},
     {LIMIT_CELL("messages_hour", "Maximum number of outgoing messages per hour.")},
     {LIMIT_CELL("messages_day", "Maximum number of outgoing messages per day.")},
     {LIMIT_CELL("recipients_hour", "Maximum number of recipients of outgoing mail per hour.")},
     {LIMIT_CELL("recipients_day", "Maximum number of recipients of outgoing mail per day.")},
-    {LIMIT_CELL("failed_percent", "Maximum percentage of a day's recipients for which delivery may fail.")},
+    {LIMIT_CELL("failed_percent",
+                "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail.")},
     {NULL},
 };
 

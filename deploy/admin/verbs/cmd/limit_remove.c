@@ -5,11 +5,12 @@
 static const struct verb_param limit_remove_params[] = {
     VERB_LIMIT_SUBJECT_PARAMS,
     VERB_LIMIT_TOTAL_PARAM,
-    {"messages_hour", PARAM_FLAG, PARAM_OPTION, "Remove the limit on messages per hour."},
-    {"messages_day", PARAM_FLAG, PARAM_OPTION, "Remove the limit on messages per day."},
-    {"recipients_hour", PARAM_FLAG, PARAM_OPTION, "Remove the limit on recipients per hour."},
-    {"recipients_day", PARAM_FLAG, PARAM_OPTION, "Remove the limit on recipients per day."},
-    {"failed_percent", PARAM_FLAG, PARAM_OPTION, "Remove the limit on the percentage of failed recipients."},
+    {"messages_hour", PARAM_FLAG, PARAM_OPTION, "Remove the limit on outgoing messages per hour."},
+    {"messages_day", PARAM_FLAG, PARAM_OPTION, "Remove the limit on outgoing messages per day."},
+    {"recipients_hour", PARAM_FLAG, PARAM_OPTION, "Remove the limit on recipients of outgoing mail per hour."},
+    {"recipients_day", PARAM_FLAG, PARAM_OPTION, "Remove the limit on recipients of outgoing mail per day."},
+    {"failed_percent", PARAM_FLAG, PARAM_OPTION,
+     "Remove the limit on the percentage of recipients of outgoing mail for which delivery fails."},
     {NULL},
 };
 

@@ -10,7 +10,7 @@ static enum err limit_check(struct verb *v, const struct verb_param *p, const ch
 {
     char option[64];
     if (strcmp(text, "none") != 0 && (slice_u64(slice_str(text), out) != OK || *out > p->max)) {
-        return verb_refuse(v, p->name, "%s must be a number up to %" PRIu64 ", or none",
+        return verb_refuse(v, p->name, "%s must be a number up to %" PRIu64 ", or none for no limit",
                            verb_option_name(p->name, option), p->max);
     }
     return OK;
@@ -22,16 +22,17 @@ static enum err limit_check(struct verb *v, const struct verb_param *p, const ch
 static const struct verb_param limit_set_params[] = {
     VERB_LIMIT_SUBJECT_PARAMS,
     VERB_LIMIT_TOTAL_PARAM,
-    {LIMIT_PARAM("messages_hour", "Maximum number of outgoing messages per hour. 0 or none means unlimited.",
+    {LIMIT_PARAM("messages_hour", "Maximum number of outgoing messages per hour. 0 or `none` means unlimited.",
                  UINT32_MAX)},
-    {LIMIT_PARAM("messages_day", "Maximum number of outgoing messages per day. 0 or none means unlimited.",
+    {LIMIT_PARAM("messages_day", "Maximum number of outgoing messages per day. 0 or `none` means unlimited.",
                  UINT32_MAX)},
     {LIMIT_PARAM("recipients_hour",
-                 "Maximum number of recipients of outgoing mail per hour. 0 or none means unlimited.", UINT32_MAX)},
-    {LIMIT_PARAM("recipients_day", "Maximum number of recipients of outgoing mail per day. 0 or none means unlimited.",
-                 UINT32_MAX)},
+                 "Maximum number of recipients of outgoing mail per hour. 0 or `none` means unlimited.", UINT32_MAX)},
+    {LIMIT_PARAM("recipients_day",
+                 "Maximum number of recipients of outgoing mail per day. 0 or `none` means unlimited.", UINT32_MAX)},
     {LIMIT_PARAM("failed_percent",
-                 "Maximum percentage of a day's recipients for which delivery may fail. 0 or none means unlimited.",
+                 "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail. 0 or "
+                 "`none` means unlimited.",
                  100)},
     {NULL},
 };
@@ -39,12 +40,15 @@ static const struct verb_param limit_set_params[] = {
 #define SET_CELL(name, what) name, CELL_NUMBER, what " 0 means unlimited. Null means that the limit is inherited."
 
 static const struct verb_cell limit_set_fields[] = {
-    {"total", CELL_BOOL, "Whether the limits apply to all of the users combined rather than to each user separately."},
+    {"total", CELL_BOOL,
+     "Whether the sending limits apply to the combined mail of all users of the domain or cluster, rather than to each "
+     "user separately."},
     {SET_CELL("messages_hour", "Maximum number of outgoing messages per hour.")},
     {SET_CELL("messages_day", "Maximum number of outgoing messages per day.")},
     {SET_CELL("recipients_hour", "Maximum number of recipients of outgoing mail per hour.")},
     {SET_CELL("recipients_day", "Maximum number of recipients of outgoing mail per day.")},
-    {SET_CELL("failed_percent", "Maximum percentage of a day's recipients for which delivery may fail.")},
+    {SET_CELL("failed_percent",
+              "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail.")},
     {NULL},
 };
 
@@ -70,7 +74,7 @@ static enum err limit_set_run(struct verb *v)
         any = any || edit.named[kind];
     }
     if (!any) {
-        return verb_misuse(v, NULL, "at least one limit must be given");
+        return verb_misuse(v, NULL, "at least one limit must be given, such as --messages-hour");
     }
     TRY(verb_limit_change(v, &edit, &now));
     verb_limit_cells_fill(&now, result + 1);

@@ -25,14 +25,16 @@ static const struct verb_cell limit_show_fields[] = {
     {OWN_CELL("messages_day", "Maximum number of outgoing messages per day.")},
     {OWN_CELL("recipients_hour", "Maximum number of recipients of outgoing mail per hour.")},
     {OWN_CELL("recipients_day", "Maximum number of recipients of outgoing mail per day.")},
-    {OWN_CELL("failed_percent", "Maximum percentage of a day's recipients for which delivery may fail.")},
+    {OWN_CELL("failed_percent",
+              "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail.")},
     {"held", CELL_TEXT, "Reason why the user's outgoing mail is on hold. Empty if it is not on hold."},
     {"limits", CELL_LIST,
-     "Sending limits in effect, with their usage. Per-user limits are listed first, followed by limits on combined "
-     "totals.",
+     "Sending limits in effect, each with the amount used so far. Limits for a single user are listed first, followed "
+     "by limits on the combined mail of several users.",
      verb_limit_cells},
     {"defaults", CELL_LIST,
-     "Default limits from the API server's configuration, which apply where no limit is set. Present only in the API.",
+     "Default sending limits from the API server's configuration, which apply if no limit was set with `limit set`. "
+     "Present only in the API.",
      default_cells},
     {NULL},
 };

@@ -49,7 +49,7 @@ static const struct verb_cell mailbox_cells[] = {
 
 static const struct verb_cell mail_expunge_fields[] = {
     {"mailboxes", CELL_LIST, "Mailboxes that contained matching messages.", mailbox_cells},
-    {"before", CELL_TIME, "Cut-off time, as interpreted from the request."},
+    {"before", CELL_TIME, "Time before which messages are removed, as computed from the request's `before` parameter."},
     {"total_messages", CELL_NUMBER, "Number of messages removed from all mailboxes."},
     {"total_bytes", CELL_BYTES, "Total size of the messages removed from all mailboxes.", .title = "total size"},
     {"dry_run", CELL_BOOL, "Whether this was a dry run. If true, the messages were counted but not removed."},

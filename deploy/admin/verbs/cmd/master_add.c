@@ -72,8 +72,8 @@ static enum err master_password_ask(struct verb *v, Pb__Master *io)
     TRY(verb_credentials(v, &made));
     if (made.argon2id.len == 0) {
         return verb_fail(v, ERR_INVAL, "password",
-                         "a master user's password must be given in plain text or as Pillarbox's own hash; other hash "
-                         "schemes are not accepted");
+                         "a master user's password must be given in plain text, or as a hash in the scheme that "
+                         "Pillarbox itself uses; other hash schemes are not accepted");
     }
     io->argon2id = made.argon2id;
     return OK;
@@ -105,10 +105,10 @@ static enum err master_add_run(struct verb *v)
     for (size_t i = 0; i < m.domains.n; i++) {
         enum err e = verb_master_grant(v, m.master.id, m.domains.list[i]);
         if (e != OK) {
-            return verb_fail_on(
-                v, e, NULL, name,
-                "the master user was created, but could not be granted access to %s: %s; remove it, and add it again",
-                m.domains.list[i], err_text(e));
+            return verb_fail_on(v, e, NULL, name,
+                                "the master user was created, but could not be granted access to the domain %s: %s; "
+                                "remove the master user, and add it again",
+                                m.domains.list[i], err_text(e));
         }
     }
     return OK;

@@ -15,7 +15,8 @@ static enum err address_check(struct verb *v, const struct verb_param *p, const 
         return OK;
     }
     return verb_fail_on(v, ERR_INVAL, p->name, is_option ? arena_printf(&v->arena, "--%s", p->name) : NULL,
-                        "'%s': the address of a node must have the form tcp://HOST:PORT, like its cluster.peer_address",
+                        "'%s': the address of a node must have the form tcp://HOST:PORT, as in that node's setting "
+                        "cluster.peer_address",
                         verb_safe(&v->arena, text));
 }
 
@@ -46,18 +47,20 @@ static enum err limit_fail(struct verb *v, const Pb__OpNodeSet *op)
 {
     if (size_max(size_max(strlen(op->peer), strlen(op->zone)), size_max(strlen(op->rpc), strlen(op->events))) >
         DIR_NODE_ADDRESS_BYTES_MAX) {
-        return verb_fail(v, ERR_LIMIT, NULL, "a node's address or zone must not be longer than %d bytes",
+        return verb_fail(v, ERR_LIMIT, NULL,
+                         "a node's address or zone must not be longer than %d bytes; check the peer address, --rpc, "
+                         "--events and --zone",
                          DIR_NODE_ADDRESS_BYTES_MAX);
     }
     if (verb_require(v, FEATURE_MANY_NODES) == ERR_UNSUPPORTED) {
-        return verb_fail(
-            v, ERR_LIMIT, NULL,
-            "the limit is %d nodes while some node runs an older version (see `pillarbox ctl cluster status`)",
-            DIR_NODES_FEW_MAX);
+        return verb_fail(v, ERR_LIMIT, NULL,
+                         "cannot add the node: the limit is %d nodes while some node runs an older version (see "
+                         "`pillarbox ctl cluster status`)",
+                         DIR_NODES_FEW_MAX);
     }
     return verb_fail(v, ERR_LIMIT, NULL,
-                     "a cluster has at most %d nodes; those that have not joined yet count towards "
-                     "this limit (see `pillarbox ctl node list`)",
+                     "cannot add the node: a cluster has at most %d nodes, including nodes that were added but have "
+                     "not joined yet (see `pillarbox ctl node list`)",
                      DIR_NODES_LIVE_MAX);
 }
 
@@ -75,9 +78,10 @@ static enum err node_add_run(struct verb *v)
         return OK;
     }
     if (e == ERR_EXISTS) {
-        return verb_fail(v, e, "peer_address",
-                         "a node with the address %s already exists; if its data directory is lost, use --replace",
-                         op.peer);
+        return verb_fail(
+            v, e, "peer_address",
+            "a node with the address %s already exists; if that node has lost its data directory, use --replace",
+            op.peer);
     }
     if (e == ERR_NOTFOUND && op.replace) {
         return verb_fail_on(v, e, "peer_address", "--replace", "no node has the address %s", op.peer);

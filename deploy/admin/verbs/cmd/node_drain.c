@@ -7,8 +7,9 @@
 
 static const struct verb_param node_drain_params[] = {
     {"node", PARAM_NUMBER, PARAM_SUBJECT, "Id of the storage node to drain.", .check = verb_node_check},
-    {"undo", PARAM_FLAG, PARAM_OPTION, "Cancel the drain, so that the node can store replicas again."},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "Start the drain and return without waiting for it to finish."},
+    {"undo", PARAM_FLAG, PARAM_OPTION, "Cancel the drain of the node, so that the node can store replicas again."},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION,
+     "Start moving the node's replicas to other nodes, and return without waiting for the moves to finish."},
     {NULL},
 };
 

@@ -4,7 +4,9 @@
 
 static const struct verb_cell node_list_rows[] = {
     {"node", CELL_NUMBER, "Id of the storage node."},
-    {"state", CELL_TEXT, "State of the node: member, draining, down, away, waiting or removed."},
+    {"state", CELL_TEXT,
+     "State of the node: `member`, `draining`, `down`, `away` (down for so long that its replicas are replaced), "
+     "`waiting` or `removed`."},
     {"peer", CELL_TEXT, "Address at which other storage nodes connect to this node.", .before = "\tpeer="},
     {"rpc", CELL_TEXT, "Address at which the node accepts RPC requests.", .before = "\trpc="},
     {"events", CELL_TEXT, "Address at which the node notifies frontends of changes to accounts.",

@@ -6,7 +6,8 @@
 
 static const struct verb_param public_remove_params[] = {
     {"source", PARAM_CHOICE, PARAM_SUBJECT,
-     "Which public settings to remove: those set by the operator, or those stored by the frontends.",
+     "Which set of public settings (host name, ports and DNS values) to remove: the set that the operator stored with "
+     "`public set`, or the set that the frontends stored from their configuration.",
      .choices = PUBLIC_BY_OPERATOR "|" PUBLIC_BY_FRONTENDS},
     {NULL},
 };

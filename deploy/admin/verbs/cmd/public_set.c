@@ -78,7 +78,8 @@ VERB(public_set) = {
     .help = "set the public host name, ports and other values that `domain dns` and mail clients use, in the format of "
             "the public.* configuration keys; an empty string unsets a value",
     .params = public_set_params,
-    .errors = {{ERR_LIMIT, "the public settings must not be larger than 8 KiB in total"}},
+    .errors = {{ERR_LIMIT,
+                "the public settings (host name, ports and DNS values) must not be larger than 8 KiB in total"}},
     .run = public_set_run,
     .route = "PATCH /v1/public",
 };

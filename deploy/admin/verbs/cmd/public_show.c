@@ -9,7 +9,9 @@
 static const struct verb_cell public_show_rows[] = {
     {"key", CELL_TEXT, "Name of the configuration key, such as public.hostname."},
     {"value", CELL_TEXT, "Value of the setting that is in effect."},
-    {"source", CELL_TEXT, "Origin of the value in effect: operator, frontends or configuration."},
+    {"source", CELL_TEXT,
+     "Where the value in effect was set: `operator` (with `public set`), `frontends` (stored from their configuration) "
+     "or `configuration` (the local configuration)."},
     {NULL},
 };
 

@@ -4,13 +4,13 @@
 
 static const struct verb_cell queue_history_fields[] = {
     {"since", CELL_TIME_MS,
-     "Time from which the mail trace is complete. Earlier mail may be missing from it. Null if nothing has been "
-     "recorded yet."},
+     "Time since which the delivery history that `trace` searches is complete. Earlier mail may be missing. Null if "
+     "nothing has been recorded yet."},
     {"refusals_since", CELL_TIME_MS,
-     "Time from which the trace of refused mail is complete. Refusals are stored separately from other mail, and "
-     "earlier ones may be missing."},
+     "Time since which the history of refused mail that `trace` searches is complete. Refusals are stored separately "
+     "from other mail, and earlier refusals may be missing."},
     {"header_from_since", CELL_TIME_MS,
-     "Time from which traced mail can be searched by its From header field. A search may miss earlier mail."},
+     "Time since which `trace` can find mail by its From header field. Such a search may miss earlier mail."},
     {NULL},
 };
 
@@ -77,7 +77,7 @@ static enum err queue_history_run(struct verb *v)
 VERB(queue_history) = {
     .name = "queue history",
     .group = GROUP_RUNNING,
-    .help = "show the period that the mail trace covers",
+    .help = "show the period for which `trace` has a delivery history",
     .fields = queue_history_fields,
     .forms = FORMS_ALL,
     .run = queue_history_run,

@@ -3,7 +3,8 @@
 #include "storage/queue/queue_filter.h"
 
 static const struct verb_param queue_inspect_params[] = {
-    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "Queue id of the held message.", .check = verb_queue_id_check},
+    {"id", PARAM_WORD, PARAM_SUBJECT | PARAM_UNSCOPED, "Queue id of the outgoing message that is on hold.",
+     .check = verb_queue_id_check},
     {NULL},
 };
 

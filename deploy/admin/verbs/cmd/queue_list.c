@@ -41,8 +41,9 @@ static enum err queue_list_run(struct verb *v)
 VERB(queue_list) = {
     .name = "queue list",
     .group = GROUP_SENDING,
-    .help = "list queued mail, and why it has not been delivered yet; outgoing mail is in the state ready, waiting, "
-            "sending, held or notice, and mail for local mailboxes in the state handoff, scheduled or quota",
+    .help =
+        "list queued mail, and why it has not been delivered yet; outgoing mail is in the state `ready`, `waiting`, "
+        "`sending`, `held` or `notice`, and mail for local mailboxes is in the state `handoff`, `scheduled` or `quota`",
     .params = queue_list_params,
     .rows = verb_queue_item_cells,
     .forms = FORM_TABLE | FORM_JSON,

@@ -12,16 +12,18 @@
 
 static const struct verb_param queue_reclaim_params[] = {
     {"host", PARAM_WORD, PARAM_SUBJECT,
-     "Name of the machine on which the failed relay ran, or the relay's relay.pod_name."},
+     "Name of the machine on which the failed relay (the process that sends outgoing mail) ran, or that relay's "
+     "`relay.pod_name`."},
     {NULL},
 };
 
 static const struct verb_cell queue_reclaim_fields[] = {
     {"dead", CELL_NUMBER,
-     "Number of unresponsive relays on the host whose mail is reassigned to other relays. This includes earlier relay "
-     "processes on that host."},
+     "Number of unresponsive relay processes on the host, including earlier runs, whose outgoing mail is reassigned to "
+     "other relays."},
     {"heard", CELL_NUMBER,
-     "Number of relays on the host that are still in contact with a storage node. Their mail is not reassigned."},
+     "Number of relay processes on the host that are still in contact with a storage node. Their outgoing mail is not "
+     "reassigned to other relays."},
     {NULL},
 };
 
@@ -43,7 +45,7 @@ static enum err node_report(struct verb *v, uint64_t node, enum err e)
     if (e == OK) {
         return OK;
     }
-    return verb_fail(v, e, NULL, "node %" PRIu64 ": %s", node,
+    return verb_fail(v, e, NULL, "the request to reassign the relay's mail failed on node %" PRIu64 ": %s", node,
                      e == ERR_UNSUPPORTED ? "this node, or the node that ctl is connected to, runs an older version"
                                           : err_text(e));
 }
@@ -143,16 +145,18 @@ static enum err queue_reclaim_run(struct verb *v)
         }
     }
     if (req.n_dead == 0) {
-        return verb_fail(v, ERR_LOCKED, "host",
-                         "the host's relays are still in contact with the cluster, so their mail was not reassigned; "
-                         "if they have just failed, repeat this in 30 seconds");
+        return verb_fail(
+            v, ERR_LOCKED, "host",
+            "the host's relays are still in contact with the cluster, so the mail that they are sending was not "
+            "reassigned to other relays; if they have only just failed, repeat this command in 30 seconds");
     }
     TRY(nodes_tell(v, &nodes, req));
     VERB_FIELDS(v, {"dead", .number = req.n_dead}, {"heard", .number = all.n - req.n_dead});
     verb_say(v, "the mail of the host's silent relays goes to other relays in two seconds");
     if (all.n > req.n_dead) {
-        verb_warn(v, "some of the host's relays are still in contact with the cluster, so their mail was not "
-                     "reassigned; if they have just failed, repeat this in 30 seconds");
+        verb_warn(
+            v, "some of the host's relays are still in contact with the cluster, so the mail that they are sending was "
+               "not reassigned to other relays; if they have only just failed, repeat this command in 30 seconds");
     }
     return OK;
 }

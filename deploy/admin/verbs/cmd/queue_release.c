@@ -9,10 +9,11 @@ static enum err queue_release_run(struct verb *v)
 VERB(queue_release) = {
     .name = "queue release",
     .group = GROUP_SENDING,
-    .help = "release held mail for delivery; if the only filter is --from USER, --from DOMAIN or --all, also release "
-            "the held accounts; if it is --tenant, also release the tenant (see `queue list` for the filters)",
-    .summary = "release held mail for delivery; if the only filter is `from` or `all`, also release the held accounts; "
-               "if it is `tenant`, also release the tenant",
+    .help = "release held mail for delivery; if the only filter is --from USER, --from DOMAIN or --all, also lift the "
+            "hold on the matching accounts; if the only filter is --tenant, also lift the hold on that tenant (see "
+            "`queue list` for the filters)",
+    .summary = "release held mail for delivery; if the only filter is `from` or `all`, also lift the hold on the "
+               "matching accounts; if the only filter is `tenant`, also lift the hold on that tenant",
     .params = verb_queue_change_params,
     .usage = VERB_QUEUE_CHANGE_USAGE,
     .fields = verb_queue_change_fields,

@@ -14,8 +14,8 @@
 
 static const struct verb_cell held_cells[] = {
     {"user", CELL_TEXT, "Address of the user whose outgoing mail is on hold.", .title = "held account"},
-    {"since", CELL_TIME_MS, "Time at which the account was put on hold."},
-    {"reason", CELL_TEXT, "Reason why the account was put on hold."},
+    {"since", CELL_TIME_MS, "Time at which the account's outgoing mail was put on hold."},
+    {"reason", CELL_TEXT, "Reason why the account's outgoing mail was put on hold."},
     {"recipients", CELL_NUMBER, "Number of recipients of the account's queued mail."},
     {NULL},
 };
@@ -33,19 +33,22 @@ static const struct verb_cell missing_cells[] = {
 
 static const struct verb_cell destination_cells[] = {
     {"domain", CELL_TEXT, "Domain of the queued recipients. Empty for delivery notifications about local users."},
-    {"state", CELL_TEXT, "Queue state of these recipients: ready, waiting, sending, held or notice."},
+    {"state", CELL_TEXT,
+     "Queue state of this group of recipients: `ready`, `waiting`, `sending`, `held`, or `notice` (a delivery status "
+     "notification has yet to be sent)."},
     {"reason", CELL_TEXT,
-     "Reason for the hold, or the last delivery reply, of one of the messages queued for this destination. May be "
-     "empty."},
-    {"recipients", CELL_NUMBER, "Number of queued recipients in this domain and state."},
-    {"oldest", CELL_TIME_MS, "Time at which the oldest message for this domain and state was accepted."},
+     "Sample explanation of why mail for this domain is still queued, taken from one of the messages: the reason why "
+     "it is on hold, or the last SMTP reply. May be empty."},
+    {"recipients", CELL_NUMBER, "Number of queued recipients that have this domain and this queue state."},
+    {"oldest", CELL_TIME_MS,
+     "Time at which the oldest queued message with this recipient domain and queue state was accepted."},
     {NULL},
 };
 
 static const struct verb_cell queue_status_fields[] = {
     {"held_accounts", CELL_LIST, "Accounts whose outgoing mail is on hold.", held_cells},
     {"held_tenants", CELL_LIST, "Tenants whose outgoing mail is on hold.", verb_queue_held_tenant_cells},
-    {"stopped_shards", CELL_LIST, "Shards whose outgoing queue is stopped. Always empty for a customer.",
+    {"stopped_shards", CELL_LIST, "Shards whose outgoing queue is stopped. Always empty if the caller is a customer.",
      stopped_cells},
     {"destinations", CELL_LIST,
      "Queued recipients grouped by domain and state. Only the 100 largest groups are listed.", destination_cells,
@@ -57,7 +60,8 @@ static const struct verb_cell queue_status_fields[] = {
     {"notice", CELL_NUMBER,
      "Number of recipients for which a delivery status notification (DSN) has yet to be sent to the sender."},
     {"oldest", CELL_TIME_MS,
-     "Time at which the oldest message in the state ready, waiting, sending, held or notice was accepted."},
+     "Time at which the oldest message in the outgoing queue (in the state `ready`, `waiting`, `sending`, `held` or "
+     "`notice`) was accepted."},
     {"handoff", CELL_NUMBER,
      "Number of local recipients whose copy of a message is due for delivery, but has not yet been accepted by the "
      "recipient's shard."},
@@ -65,10 +69,13 @@ static const struct verb_cell queue_status_fields[] = {
      "Number of local recipients whose copy of a message is waiting for the delivery time that the sender scheduled."},
     {"quota", CELL_NUMBER,
      "Number of local recipients whose copy of a message is waiting because their mailbox is over quota."},
-    {"oldest_handoff", CELL_TIME_MS, "Time at which the oldest message in the state handoff became due for delivery.",
+    {"oldest_handoff", CELL_TIME_MS,
+     "Time at which the oldest message in the state `handoff` became due for delivery. Such a message is waiting to be "
+     "passed to the shard of a local recipient.",
      .only = FORM_JSON},
     {"missing_shards", CELL_LIST,
-     "Shards that did not answer. Their mail is not included in the counts. Always empty for a customer.",
+     "Shards that did not answer. Their queued mail is not included in the counts. Always empty if the caller is a "
+     "customer.",
      missing_cells, .only = FORM_JSON},
     {NULL},
 };
@@ -286,7 +293,8 @@ static enum err queue_status_run(struct verb *v)
     enum err e = verb_queue_shards(v, verb_queue_read_shard, &s.read);
     verb_list(v, "held_tenants");
     if (e == OK && (s.read.missing[0] || verb_queue_held_tenants_emit(v) != OK)) {
-        verb_warn(v, "the directory does not answer, so held tenants are not listed");
+        verb_warn(v, "the directory does not answer (shard 0, which stores the tenants), so tenants whose mail is on "
+                     "hold are not listed");
     }
     summary_give(v, &s);
     if (verb_form(v) == FORM_LINES) {

@@ -4,7 +4,8 @@
 static const struct verb_param recovery_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     {"password", PARAM_SECRET, 0,
-     "Current password of the user. Administrators need it only to remove their own recovery address.",
+     "Current password of the user. An administrator must give a password only when removing their own recovery "
+     "address.",
      .label = "Password"},
     VERB_LANGUAGE_PARAM,
     {NULL},
@@ -19,8 +20,9 @@ static enum err recovery_remove_run(struct verb *v)
     if (!verb_has_role(v, ROLE_DOMAIN) || (own != NULL && !own->by_link && strcmp(own->mailbox, u.user.name) == 0)) {
         TRY(verb_password_confirm(v, "password", u.user.name));
     }
-    TRY(verb_missing(v, verb_recovery_remove(v, &u), u.user.name,
-                     "the user has no recovery address, and no invitation or other open link"));
+    TRY(verb_missing(
+        v, verb_recovery_remove(v, &u), u.user.name,
+        "the user has no recovery address, and no invitation or other unused link that can set the password"));
     if (u.has.confirmed != NULL) {
         verb_recovery_mail_notice(v, &u, "removed", u.has.confirmed->address);
     }

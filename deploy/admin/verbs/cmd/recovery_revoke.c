@@ -4,14 +4,17 @@
 #include "proto/base/clock.h"
 
 static const struct verb_param recovery_revoke_params[] = {
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "List the links that would be revoked, without revoking them."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION,
+     "List the invitation, password reset and confirmation links that would be revoked, without revoking them."},
     {NULL},
 };
 
 static const struct verb_cell recovery_revoke_rows[] = {
-    {"user", CELL_TEXT, "Address of the user for whom the link was created."},
-    {"kind", CELL_TEXT, "Type of the link: invitation, reset or confirmation."},
-    {"expires", CELL_TIME, "Time at which the link would have expired."},
+    {"user", CELL_TEXT,
+     "Address of the user for whom the invitation, password reset or confirmation link was created."},
+    {"kind", CELL_TEXT,
+     "Type of the revoked link: `invitation`, `reset` (of a password) or `confirmation` (of a recovery address)."},
+    {"expires", CELL_TIME, "Time at which the revoked link would have expired."},
     {NULL},
 };
 

@@ -14,8 +14,8 @@ static const struct verb_cell recovery_show_fields[] = {
      "or is verified by another server."},
     {"recovery_address", CELL_TEXT, "Confirmed recovery address of the user, if any."},
     {"lapsed", CELL_BOOL,
-     "Whether the recovery address is no longer valid and must be added again, because it now belongs to a different "
-     "owner or the user's administrative rights have changed."},
+     "Whether the user's recovery address is no longer valid and must be added again. This happens if that address now "
+     "belongs to a different owner, or if the user's administrative rights have changed."},
     {"unconfirmed", CELL_TEXT, "Recovery address that was added, but whose confirmation link has not been used yet."},
     {"invited_until", CELL_TIME, "Time at which the user's open invitation expires, if there is one."},
     {"can_add", CELL_BOOL,

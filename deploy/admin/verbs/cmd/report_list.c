@@ -12,9 +12,9 @@ static const struct verb_cell report_list_rows[] = {
     {"kind", CELL_TEXT, "Type of the report: dmarc or tls."},
     {"domain", CELL_TEXT, "Domain to which the report will be sent."},
     {"count", CELL_NUMBER,
-     "Number of messages (for a DMARC report) or sessions (for a TLS report) that the report covers."},
+     "Number of messages that a DMARC report covers, or number of SMTP sessions that a TLS report covers."},
     {"omitted", CELL_NUMBER,
-     "Number of messages that are omitted from the report because it has reached its maximum number of rows."},
+     "Number of messages that are omitted from the report because the report has reached its maximum number of rows."},
     {NULL},
 };
 

@@ -33,23 +33,26 @@ static const struct verb_param route_add_params[] = {
     {"site", PARAM_TEXT, PARAM_OPTION,
      "Apply the route only to mail for domains that have these MX hosts, given as a comma-separated list.",
      .otherwise = ""},
-    {"direct", PARAM_FLAG, PARAM_OPTION, "Send matching mail directly to the MX hosts of the recipient's domain."},
+    {"direct", PARAM_FLAG, PARAM_OPTION,
+     "Send mail that matches the route directly to the MX hosts of the recipient's domain."},
     {"smarthost", PARAM_TEXT, PARAM_OPTION,
-     "Send matching mail through these smarthosts, given as a comma-separated list.", .otherwise = ""},
-    {"tls", PARAM_TEXT, PARAM_OPTION, "TLS mode for connections to the smarthosts: verify, require, may or off.",
-     .otherwise = "verify"},
+     "Send mail that matches the route through these smarthosts, given as a comma-separated list.", .otherwise = ""},
+    {"tls", PARAM_TEXT, PARAM_OPTION,
+     "TLS mode for connections to the smarthosts: `verify`, `require`, `may` or `off`.", .otherwise = "verify"},
     {"user", PARAM_TEXT, PARAM_OPTION, "Login name with which to authenticate at the smarthosts.", .otherwise = ""},
     {"password_file", PARAM_INPUT, PARAM_OPTION, "Password with which to authenticate at the smarthosts.",
      .otherwise = ""},
     {"source", PARAM_TEXT, PARAM_OPTION,
-     "Send matching mail from these local IP addresses, given as a comma-separated list.", .otherwise = ""},
+     "Send mail that matches the route from these local IP addresses, given as a comma-separated list.",
+     .otherwise = ""},
     {"helo", PARAM_TEXT, PARAM_OPTION, "Host name to announce in the EHLO command.", .otherwise = ""},
     {"connections", PARAM_NUMBER, PARAM_OPTION, "Maximum number of concurrent connections per destination.", .min = 1,
      .max = 1000, .check = route_add_limit_check},
     {"messages_minute", PARAM_NUMBER, PARAM_OPTION, "Maximum number of messages per minute per destination.", .min = 1,
      .max = 10000000, .check = route_add_limit_check},
     {"dkim", PARAM_TEXT, PARAM_OPTION,
-     "DKIM signatures that matching mail is sent with: both (RSA and Ed25519), rsa or none.", .otherwise = ""},
+     "Which DKIM signatures to add to mail that matches the route: `both` (RSA and Ed25519), `rsa` or `none`.",
+     .otherwise = ""},
     {"replace", PARAM_FLAG, PARAM_OPTION, "Replace an existing route that has the same name."},
     {NULL},
 };
@@ -159,7 +162,9 @@ static enum err smarthosts_read(struct verb *v, Pb__Route *r)
                                               verb_text(v, "password_file"), password_read,       v};
     if (!verb_given(v, "smarthost") &&
         (verb_given(v, "tls") || verb_given(v, "user") || verb_given(v, "password_file"))) {
-        return verb_fail(v, ERR_INVAL, "smarthost", "--tls, --user and --password-file need --smarthost");
+        return verb_fail(v, ERR_INVAL, "smarthost",
+                         "--tls, --user and --password-file need --smarthost, because they apply only to connections "
+                         "to a smarthost");
     }
     return verb_fail_why(v, smarthosts_parse(&options, &v->arena, r, &why), &why);
 }
@@ -169,7 +174,8 @@ static enum err route_read(struct verb *v, Pb__Route *r)
     for (const struct verb_arg *arg = v->args; arg < v->args + v->n_args; arg++) {
         /* A script's empty --to must not make a route for all mail. */
         if (arg->text != NULL && (arg->text[0] == '\0' || !verb_printable(arg->text))) {
-            return verb_fail(v, ERR_INVAL, arg->name, "arguments must not be empty or contain control characters");
+            return verb_fail(v, ERR_INVAL, arg->name,
+                             "the value of `%s` must not be empty or contain control characters", arg->name);
         }
     }
     r->direct = verb_given(v, "direct");
@@ -196,14 +202,15 @@ static const char *route_problem(const char *name, const Pb__Route *r)
     }
     enum route_dkim dkim;
     if (route_decides(r, ROUTE_TOPIC_DKIM) && route_dkim_parse(r->dkim, &dkim) != OK) {
-        return "--dkim must be both, rsa or none";
+        return "--dkim must be `both`, `rsa` or `none`";
     }
     if (r->direct && r->n_smarthosts > 0) {
         return "--direct and --smarthost cannot be used together";
     }
     if (limits && r->n_from > 0 && r->n_sources == 0) {
         return "a route with --from can set connection or rate limits only if it has its own --source or --smarthost, "
-               "because senders otherwise share the destination's limits (see `pillarbox ctl limit`)";
+               "because all senders otherwise share the limits of a destination; to limit one sender, see `pillarbox "
+               "ctl limit`";
     }
     if (!limits && !route_decides(r, ROUTE_TOPIC_TRANSPORT) && !route_decides(r, ROUTE_TOPIC_SOURCE) &&
         !route_decides(r, ROUTE_TOPIC_DKIM)) {
@@ -246,8 +253,8 @@ VERB(route_add) = {
     .name = "route add",
     .group = GROUP_SENDING,
     .help = "add a route for outgoing mail that matches --from, --to and --site; lists are comma-separated, and "
-            "*.DOMAIN matches all subdomains; the next hop, source, limits and signatures are each set by the first "
-            "matching route, in name order, that specifies them",
+            "*.DOMAIN matches all subdomains; routes are evaluated in name order, and the next hop, source address, "
+            "limits and DKIM signatures each come from the first matching route that sets them",
     .params = route_add_params,
     .usage = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
              "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "

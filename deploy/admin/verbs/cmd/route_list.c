@@ -4,7 +4,7 @@
 
 static const struct verb_cell smarthost_cells[] = {
     {"server", CELL_TEXT, "Address of the smarthost, in the format of the `smarthost` parameter for adding a route."},
-    {"tls", CELL_TEXT, "TLS mode for connections to the smarthost: verify, require, may or off."},
+    {"tls", CELL_TEXT, "TLS mode for connections to the smarthost: `verify`, `require`, `may` or `off`."},
     {"user", CELL_TEXT, "Login name used to authenticate at the smarthost. Empty if no authentication is used."},
     {NULL},
 };
@@ -16,10 +16,13 @@ static const struct verb_cell route_list_rows[] = {
     {"from", CELL_TEXTS, "Senders or sender domains that the route matches.", .only = FORM_JSON},
     {"to", CELL_TEXTS, "Recipient domains that the route matches.", .only = FORM_JSON},
     {"site", CELL_TEXTS, "MX hosts that the route matches.", .only = FORM_JSON},
-    {"smarthosts", CELL_LIST, "Smarthosts through which matching mail is sent.", smarthost_cells, .only = FORM_JSON},
-    {"sources", CELL_TEXTS, "Local IP addresses from which matching mail is sent.", .only = FORM_JSON},
+    {"smarthosts", CELL_LIST, "Smarthosts that relay the mail that matches the route.", smarthost_cells,
+     .only = FORM_JSON},
+    {"sources", CELL_TEXTS, "Local IP addresses that are used to send the mail that matches the route.",
+     .only = FORM_JSON},
     {"helo", CELL_TEXT, "Host name announced in the EHLO command.", .only = FORM_JSON},
-    {"direct", CELL_BOOL, "Whether matching mail is sent directly to the MX hosts of the recipient's domain.",
+    {"direct", CELL_BOOL,
+     "Whether mail that matches the route is sent directly to the MX hosts of the recipient's domain.",
      .only = FORM_JSON},
     {"connections", CELL_NUMBER,
      "Maximum number of concurrent connections per destination. 0 means that this route does not set the limit.",
@@ -27,7 +30,8 @@ static const struct verb_cell route_list_rows[] = {
     {"messages_minute", CELL_NUMBER,
      "Maximum number of messages per minute per destination. 0 means that this route does not set the limit.",
      .only = FORM_JSON},
-    {"dkim", CELL_TEXT, "DKIM signatures that matching mail is sent with: both (RSA and Ed25519), rsa or none.",
+    {"dkim", CELL_TEXT,
+     "Which DKIM signatures are added to mail that matches the route: `both` (RSA and Ed25519), `rsa` or `none`.",
      .only = FORM_JSON, .optional = true},
     {NULL},
 };

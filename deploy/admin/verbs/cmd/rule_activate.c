@@ -4,8 +4,8 @@
 static const struct verb_param rule_activate_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
     {"instead_of", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
-     "Name of the currently active Sieve script, which is deactivated in favour of the rules. The script is not "
-     "deleted.",
+     "Name of the user's currently active Sieve script, which is deactivated so that the user's filter rules can be "
+     "activated. The script is not deleted.",
      .label = "SCRIPT"},
     {NULL},
 };
@@ -20,10 +20,10 @@ static enum err rule_activate_edit(struct verb_sieve *s, struct verb_rules *io)
     }
     if (other != NULL && strcmp(other, verb_text_or(v, "instead_of", "")) != 0) {
         verb_code(v, "script_active");
-        return verb_fail(
-            v, ERR_NONEMPTY, "instead_of",
-            "the Sieve script \"%s\" is active; to deactivate it in favour of the rules, name it with --instead-of",
-            verb_safe(&v->arena, other));
+        return verb_fail(v, ERR_NONEMPTY, "instead_of",
+                         "the Sieve script \"%s\" is active; to deactivate that script and activate the user's rules, "
+                         "name it with --instead-of",
+                         verb_safe(&v->arena, other));
     }
     s->before = other != NULL ? arena_printf(&v->arena, "active=%s", other) : "";
     s->after = arena_printf(&v->arena, "active=%s", io->own->name);

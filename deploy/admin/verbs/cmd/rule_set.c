@@ -28,7 +28,7 @@ static const struct verb_param rule_set_params[] = {
     {"any", PARAM_BOOL, PARAM_OPTION,
      "Whether the rule matches if any one of its conditions is met. If false, all conditions must be met."},
     {"folder", PARAM_TEXT, PART,
-     "Move matching messages to this folder of the user. Use / to separate the levels of the folder name."},
+     "Move matching messages to this folder of the user. Use `/` to separate a folder from its subfolder."},
     {"create", PARAM_FLAG, PARAM_OPTION, "Create the folder given in --folder now, if it does not exist.",
      .needs = "folder"},
     {"trash", PARAM_BOOL, PARAM_OPTION, "Whether to move matching messages to Trash."},

@@ -11,7 +11,7 @@ static const struct verb_param scrub_start_params[] = {
     VERB_SCRUB_NODE_PARAM,
     {"wait", PARAM_FLAG, PARAM_OPTION, "Wait until the scrub has finished, and then show its status."},
     {"no_archive", PARAM_FLAG, PARAM_OPTION,
-     "Do not download and verify the archive's packs. A scrub of a single node never verifies them."},
+     "Do not download and verify the archived attachments. A scrub of a single node never verifies them."},
     {NULL},
 };
 
@@ -49,7 +49,10 @@ static enum err pass_await(struct verb *v, uint64_t node, uint64_t started_ms, b
         TRY(status_poll(v, node, &r));
     }
     if (r->last == NULL || r->last->started_ms < started_ms) {
-        return verb_fail(v, ERR_STALE, NULL, "node %" PRIu64 ": its scrub pass was stopped before it finished", node);
+        return verb_fail(v, ERR_STALE, NULL,
+                         "node %" PRIu64
+                         ": its scrub pass was stopped before it finished, so some of its data was not verified",
+                         node);
     }
     *io_found = *io_found || r->last->found > 0;
     return OK;
@@ -121,7 +124,7 @@ static void archive_scrub_begin(struct verb *v)
     }
     const enum err e = packs_check_begin(v);
     if (e != OK) {
-        verb_warn(v, "cannot start checking all of the archive: %s", err_text(e));
+        verb_warn(v, "cannot start checking all of the archived attachments: %s", err_text(e));
         return;
     }
     verb_advise(v, "The nodes also download and check the archive's packs. `pillarbox ctl health` shows what they "

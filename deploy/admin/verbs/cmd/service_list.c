@@ -4,8 +4,8 @@
 
 static const struct verb_cell service_list_rows[] = {
     {"service", CELL_TEXT,
-     "Name of the service: a protocol, named as in the configuration keys of its listeners, or relay for outgoing "
-     "mail."},
+     "Name of the service. This is either a protocol, written as in the configuration keys of its listeners, or "
+     "`relay` for the delivery of outgoing mail."},
     {"state", CELL_TEXT, "State of the service: up, down, retired or unknown."},
     {"processes", CELL_NUMBER, "Number of ready processes that provide the service."},
     {NULL},

@@ -15,7 +15,9 @@ static enum err service_name_check(struct verb *v, const struct verb_param *p, c
 }
 
 static const struct verb_param service_retire_params[] = {
-    {"services", PARAM_WORD, PARAM_ARG | PARAM_REPEATED, "Names of the services to retire, such as pop3 and pop3s.",
+    {"services", PARAM_WORD, PARAM_ARG | PARAM_REPEATED,
+     "Names of the services that are turned off on purpose and are no longer to be reported as down, such as `pop3` "
+     "and `pop3s`.",
      .label = "SERVICE", .check = service_name_check},
     {NULL},
 };

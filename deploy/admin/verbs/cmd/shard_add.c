@@ -12,7 +12,7 @@ static const struct verb_param shard_add_params[] = {
 };
 
 static const struct verb_cell shard_add_fields[] = {
-    {"shards", CELL_NUMBER, "Number of shards that the cluster now has, not counting the directory."},
+    {"shards", CELL_NUMBER, "Number of shards that the cluster now has, not counting the directory shard (shard 0)."},
     {"added", CELL_NUMBER, "Number of shards that were added."},
     {NULL},
 };

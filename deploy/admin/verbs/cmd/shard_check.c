@@ -8,12 +8,13 @@
 #define RATE_MIN (64 * 1024)
 
 static const struct verb_param shard_check_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory of domains and users.",
+     .check = verb_shard_check},
     {"node", PARAM_NUMBER, PARAM_POSITION,
      "ID of the node whose replica is checked. The default is the shard's leader.", .check = verb_node_check},
     {"rate", PARAM_BYTES, PARAM_OPTION, "Maximum amount of data to read per second. The default is 64MiB.",
      .label = "BYTES"},
-    {"stop", PARAM_FLAG, PARAM_OPTION, "Cancel the check that is running."},
+    {"stop", PARAM_FLAG, PARAM_OPTION, "Cancel the running check of the shard."},
     {NULL},
 };
 
@@ -63,7 +64,10 @@ static enum err check_order(struct verb *v, uint64_t node, const Pb__ReadScrub *
         return verb_fail(v, ERR_NOTFOUND, "node", "node %" PRIu64 " has no replica of shard %u", node, req->shard);
     }
     if (e == ERR_LOCKED) {
-        return verb_fail(v, e, NULL, "node %" PRIu64 " is checking another shard; wait, or name another node", node);
+        return verb_fail(v, e, NULL,
+                         "node %" PRIu64
+                         " is checking another shard; wait until that check has finished, or name another node",
+                         node);
     }
     if (e == ERR_INVAL) {
         return verb_fail(v, e, NULL, "node %" PRIu64 " runs an older version, which cannot check a shard", node);
@@ -91,11 +95,11 @@ static enum err check_poll(struct verb *v, uint64_t node, const struct verb_prog
         arena_reset(&v->arena);
         TRY(verb_scrub_report(v, node, verb_scrub(v, node, &status, io)));
         if ((*io)->check == NULL || (*io)->check->started_ms != started_ms) {
-            return verb_fail(
-                v, ERR_STALE, NULL,
-                "node %" PRIu64
-                " has restarted or begun another check; if this check finished, its result is in the node's log",
-                node);
+            return verb_fail(v, ERR_STALE, NULL,
+                             "node %" PRIu64
+                             " has restarted or begun another check, so the result of the requested shard check is not "
+                             "available; if that check finished, its result is in the node's log",
+                             node);
         }
     }
     return OK;
@@ -131,10 +135,11 @@ static const char *check_failure_text(const Pb__ShardCheck *c)
         [PB__SHARD_CHECK__STATE__STOPPED] = "it was stopped",
         [PB__SHARD_CHECK__STATE__REPLACED] =
             "the replica was moved or copied again during the check; run the check again",
-        [PB__SHARD_CHECK__STATE__OUTRUN] = "too many rows have changed during the check; run it again when no accounts "
-                                           "are being moved or imported, or with a higher --rate",
-        [PB__SHARD_CHECK__STATE__DAMAGED] = "a row has a wrong checksum; run `pillarbox ctl scrub start --wait` to "
-                                            "repair such rows, and then run the check again",
+        [PB__SHARD_CHECK__STATE__OUTRUN] =
+            "too many rows have changed in the shard's database during the check; run the check again when no accounts "
+            "are being moved or imported, or with a higher --rate",
+        [PB__SHARD_CHECK__STATE__DAMAGED] = "a row has a wrong checksum in the shard's database; run `pillarbox ctl "
+                                            "scrub start --wait` to repair such rows, and then run the check again",
         [PB__SHARD_CHECK__STATE__RESTORING] = "the shard is being restored, so its state was not checked",
     };
     const size_t state = (size_t)c->state;

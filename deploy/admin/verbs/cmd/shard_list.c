@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/cluster/balance.h"
 
 static const struct verb_cell shard_list_rows[] = {
-    {"shard", CELL_NUMBER, "Shard number. Shard 0 is the directory."},
+    {"shard", CELL_NUMBER, "Shard number. Shard 0 is the directory of domains and users."},
     {"bytes", CELL_BYTES, "Size of one replica of the shard.", .before = "\tbytes=", .title = "size"},
     {"requests_per_minute", CELL_NUMBER, "Load on the shard, in requests per minute.",
      .before = "\trequests/min=", .title = "requests/min"},
@@ -9,7 +9,8 @@ static const struct verb_cell shard_list_rows[] = {
     {"planned", CELL_NUMBERS,
      "IDs of the nodes that should hold a replica of the shard, according to the placement plan.",
      .before = "\tplanned="},
-    {"pinned", CELL_BOOL, "Whether an operator has pinned the shard, which overrides automatic placement.",
+    {"pinned", CELL_BOOL,
+     "Whether an operator has assigned (pinned) the shard to specific nodes, which overrides automatic placement.",
      .before = "\tpinned="},
     {NULL},
 };
@@ -46,7 +47,8 @@ static enum err shard_list_run(struct verb *v)
 VERB(shard_list) = {
     .name = "shard list",
     .group = GROUP_CLUSTER,
-    .help = "list each shard's size, load, leader and planned nodes, and whether it is pinned",
+    .help = "list each shard's size, load, leader and planned nodes, and whether an operator has pinned it to specific "
+            "nodes",
     .rows = shard_list_rows,
     .forms = FORMS_ALL,
     .run = shard_list_run,

@@ -6,7 +6,8 @@
 #define VOTERS_MAX 16
 
 static const struct verb_param shard_move_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory of domains and users.",
+     .check = verb_shard_check},
     {"from_node", PARAM_NUMBER, PARAM_ARG,
      "ID of the node to move the replica from. The node must be a voter of the shard.", .check = verb_node_check},
     {"to_node", PARAM_NUMBER, PARAM_ARG, "ID of the node to move the replica to.", .check = verb_node_check},
@@ -74,10 +75,10 @@ static enum err shard_move_run(struct verb *v)
 VERB(shard_move) = {
     .name = "shard move",
     .group = GROUP_CLUSTER,
-    .help = "move a shard's replica from FROM-NODE to TO-NODE, and pin the shard to its new nodes; mail service "
-            "continues during the move",
-    .summary = "move a shard's replica from `from_node` to `to_node`, and pin the shard to its new nodes; mail service "
-               "continues during the move",
+    .help = "move a shard's replica from FROM-NODE to TO-NODE, and exempt the shard from automatic placement until "
+            "`shard unpin`; mail service continues during the move",
+    .summary = "move a shard's replica from `from_node` to `to_node`, and exempt the shard from automatic placement "
+               "until it is unpinned; mail service continues during the move",
     .params = shard_move_params,
     .rows = verb_shard_cells,
     .forms = FORM_LINES,

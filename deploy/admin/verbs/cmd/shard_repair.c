@@ -4,7 +4,8 @@
 #include "deploy/admin/verbs/cluster/shards.h"
 
 static const struct verb_param shard_repair_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory of domains and users.",
+     .check = verb_shard_check},
     {"from", PARAM_NUMBER, PARAM_OPTION | PARAM_REQUIRED, "ID of the node that has the correct replica.",
      .label = "NODE", .check = verb_node_check},
     {NULL},
@@ -33,8 +34,8 @@ static enum err replica_replace(struct verb *v, const struct verb_node *node, co
     }
     if (node->down) {
         verb_warn(v,
-                  "node %" PRIu64
-                  " is down; if it has a replica of the shard, that replica is compared when the node is back",
+                  "node %" PRIu64 " is down, so it is not repaired now; if it has a replica of the shard, that replica "
+                                  "is compared with the others when the node is back",
                   node->id);
         return ERR_NOTFOUND;
     }

@@ -20,7 +20,7 @@ static enum err size_check(struct verb *v, const struct verb_param *p, const cha
     TRY(verb_type_check(v, p, text, out_bytes));
     if (*out_bytes < SIZE_BYTES_MIN) {
         return verb_fail(v, ERR_INVAL, p->name,
-                         "--size must be at least 64 KiB; to turn automatic splitting off, use --stop");
+                         "--size must be at least 64 KiB; to turn automatic splitting of shards off, use --stop");
     }
     return OK;
 }
@@ -28,15 +28,16 @@ static enum err size_check(struct verb *v, const struct verb_param *p, const cha
 static const struct verb_param shard_split_params[] = {
     {"shard", PARAM_NUMBER, PARAM_ARG, "Number of the shard to split.", .excludes = "status|size|stop|resume",
      .check = split_shard_check},
-    {"no_wait", PARAM_FLAG, PARAM_OPTION, "Start the split, and return without waiting for it to finish.",
-     .needs = "shard"},
-    {"status", PARAM_FLAG, PARAM_OPTION, "Show the settings for automatic splits, and the splits in progress.",
+    {"no_wait", PARAM_FLAG, PARAM_OPTION,
+     "Start splitting the shard, and return without waiting for the split to finish.", .needs = "shard"},
+    {"status", PARAM_FLAG, PARAM_OPTION,
+     "Show the settings for the automatic splitting of shards, and the splits in progress.",
      .excludes = "size|stop|resume"},
     {"size", PARAM_BYTES, PARAM_OPTION, "Set the size at which a shard is split automatically.", .label = "BYTES",
      .check = size_check},
-    {"stop", PARAM_FLAG, PARAM_OPTION, "Stop the splits in progress, and turn automatic splitting off.",
+    {"stop", PARAM_FLAG, PARAM_OPTION, "Stop the shard splits that are in progress, and turn automatic splitting off.",
      .excludes = "resume"},
-    {"resume", PARAM_FLAG, PARAM_OPTION, "Turn automatic splitting on again."},
+    {"resume", PARAM_FLAG, PARAM_OPTION, "Turn the automatic splitting of large shards on again."},
     {NULL},
 };
 
@@ -50,31 +51,37 @@ static const struct verb_cell adding_cells[] = {
 static const struct verb_cell split_cells[] = {
     {"from", CELL_NUMBER, "Number of the shard that the accounts move from.", .title = "split shard"},
     {"to", CELL_NUMBER, "Number of the shard that the accounts move to.", .before = "\tto="},
-    {"accounts_left", CELL_NUMBER, "Number of accounts that the split has not moved yet.",
+    {"accounts_left", CELL_NUMBER, "Number of accounts that the split has not yet moved to the new shard.",
      .before = "\taccounts_left="},
     {NULL},
 };
 
 static const struct verb_cell large_cells[] = {
-    {"shard", CELL_NUMBER, "Number of the shard that exceeds the split size.", .title = "large shard"},
+    {"shard", CELL_NUMBER, "Number of a shard that is larger than the size at which shards are split automatically.",
+     .title = "large shard"},
     {"bytes", CELL_BYTES, "Size of the shard.", .before = "\tbytes="},
     {"accounts", CELL_NUMBER, "Number of accounts in the shard.", .before = "\taccounts="},
-    {"state", CELL_TEXT, "How the cluster treats the oversized shard, as a short text."},
-    {"left_behind", CELL_NUMBERS, "IDs of up to 100 accounts that splits no longer try to move.", .only = FORM_JSON},
+    {"state", CELL_TEXT,
+     "Short text that says what the cluster does about this oversized shard, such as placing new accounts elsewhere."},
+    {"left_behind", CELL_NUMBERS,
+     "IDs of up to 100 accounts that stay in this shard, because shard splits have given up trying to move them.",
+     .only = FORM_JSON},
     {NULL},
 };
 
 static const struct verb_cell shard_split_fields[] = {
     {"to", CELL_NUMBER,
-     "Number of the new shard, if this request started a split. All other fields are returned only with `status`.",
+     "Number of the new shard, if this request started a split. All other fields are returned only if `status` was "
+     "given.",
      .only = FORM_DATA},
-    {"shards", CELL_NUMBER, "Number of shards in service, not counting the directory."},
+    {"shards", CELL_NUMBER, "Number of shards in service, not counting the directory shard (shard 0)."},
     {"wanted", CELL_NUMBER, "Number of shards, including the ones that are still being added."},
     {"size", CELL_BYTES, "Size at which a shard is split automatically."},
-    {"stopped", CELL_BOOL, "Whether automatic splitting is turned off."},
+    {"stopped", CELL_BOOL, "Whether the automatic splitting of large shards is turned off."},
     {"adding", CELL_LIST, "Shards that are being added.", .cells = adding_cells},
-    {"splits", CELL_LIST, "Splits in progress.", .cells = split_cells},
-    {"large", CELL_LIST, "Shards that exceed the split size.", .cells = large_cells},
+    {"splits", CELL_LIST, "Shard splits that are in progress.", .cells = split_cells},
+    {"large", CELL_LIST, "Shards that are larger than the size at which shards are split automatically.",
+     .cells = large_cells},
     {NULL},
 };
 
@@ -173,11 +180,12 @@ static enum err half_find(struct verb *v, struct shard_id shard, struct dir_spli
     req.parts = &half;
     TRY(verb_shard_size(v, shard, &req, &size));
     if (size->n_lasts != 1 || size->lasts[0] == 0) {
-        return verb_fail_on(v, ERR_NOTFOUND, "shard", verb_text(v, "shard"),
-                            size->accounts < 2
-                                ? "the shard cannot be split, because it has fewer than two accounts"
-                                : "the shard cannot be split: its largest account stays in place, and moves of its "
-                                  "other accounts have failed too often (see `pillarbox ctl account move`)");
+        return verb_fail_on(
+            v, ERR_NOTFOUND, "shard", verb_text(v, "shard"),
+            size->accounts < 2
+                ? "the shard cannot be split, because it has fewer than two accounts"
+                : "the shard cannot be split: a split never moves the shard's largest account, and moves of the other "
+                  "accounts have failed too often (see `pillarbox ctl account move`)");
     }
     *out = (struct dir_split){.from = shard, .first = 1, .last = size->lasts[0], .stays = size->largest};
     return OK;

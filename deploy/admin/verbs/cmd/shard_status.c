@@ -8,7 +8,8 @@ static enum err shard_check(struct verb *v, const struct verb_param *p, const ch
 }
 
 static const struct verb_param shard_status_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_POSITION, "Show only this shard. Shard 0 is the directory.", .check = shard_check},
+    {"shard", PARAM_NUMBER, PARAM_POSITION, "Show only this shard. Shard 0 is the directory of domains and users.",
+     .check = shard_check},
     {NULL},
 };
 
@@ -37,9 +38,10 @@ static enum err shard_status_run(struct verb *v)
 VERB(shard_status) = {
     .name = "shard status",
     .group = GROUP_CLUSTER,
-    .help = "show each shard's replicas as its leader sees them: voters, standbys, and their replication lag (exit "
-            "status 1 unless all are settled, up and undamaged)",
-    .summary = "show each shard's replicas as its leader sees them: voters, standbys, and their replication lag",
+    .help = "show each shard's replicas as its leader sees them: voters, standbys (non-voting replicas), and their "
+            "replication lag (exit status 1 unless every shard has all its replicas, and they are up and undamaged)",
+    .summary = "show each shard's replicas as its leader sees them: voters, standbys (non-voting replicas), and their "
+               "replication lag",
     .params = shard_status_params,
     .rows = verb_shard_cells,
     .forms = FORMS_ALL,

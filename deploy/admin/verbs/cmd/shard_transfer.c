@@ -2,7 +2,8 @@
 #include "deploy/admin/verbs/cluster/shards.h"
 
 static const struct verb_param shard_transfer_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory of domains and users.",
+     .check = verb_shard_check},
     {"node", PARAM_NUMBER, PARAM_ARG,
      "ID of the node that is to lead the shard. The node must be a voter of the shard.", .check = verb_node_check},
     {"no_wait", PARAM_FLAG, PARAM_OPTION,

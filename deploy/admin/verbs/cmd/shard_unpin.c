@@ -1,7 +1,8 @@
 #include "deploy/admin/verbs/cluster/shards.h"
 
 static const struct verb_param shard_unpin_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory.", .check = verb_shard_check},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "Shard number. Shard 0 is the directory of domains and users.",
+     .check = verb_shard_check},
     {NULL},
 };
 
@@ -16,7 +17,8 @@ static enum err shard_unpin_run(struct verb *v)
 VERB(shard_unpin) = {
     .name = "shard unpin",
     .group = GROUP_CLUSTER,
-    .help = "return a moved or transferred shard to automatic placement",
+    .help = "let the cluster place a shard's replicas and leader automatically again, after `shard move` or `shard "
+            "transfer`",
     .params = shard_unpin_params,
     .run = shard_unpin_run,
     .route = "POST /v1/shards/{shard}/unpin",

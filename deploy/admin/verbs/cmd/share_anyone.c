@@ -9,12 +9,14 @@
 
 static const struct verb_param share_anyone_params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT,
-     "Domain whose limit is shown or set. If omitted, the limit applies to every domain that has none of its own."},
+     "Domain whose limit on domain-wide folder sharing is shown or set. If omitted, the limit applies to every domain "
+     "that has no limit of its own."},
     {"max", PARAM_NUMBER, PARAM_OPTION,
      "Maximum number of users in a domain who may share folders with `anyone`, that is, with the whole domain. 0 "
      "forbids such sharing.",
      .label = "N", .max = SHARE_ANYONE_MAX},
-    {"default", PARAM_FLAG, PARAM_OPTION, "Reset the limit to its default.", .excludes = "max"},
+    {"default", PARAM_FLAG, PARAM_OPTION,
+     "Reset the limit on how many users may share folders with their whole domain to its default.", .excludes = "max"},
     {NULL},
 };
 

@@ -4,12 +4,14 @@
 static const struct verb_param share_remove_params[] = {
     {"owner", PARAM_USER, PARAM_SUBJECT, "Email address of the user who owns the folder.", .member = "address"},
     {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED,
-     "Who loses the rights: a user, or the word `anyone` for the rights of the whole domain."},
+     "Who loses the rights on the folder: a user, or the word `anyone` to revoke the rights that were granted to the "
+     "whole domain."},
     {"folder", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED,
      "Revoke the rights only on this folder. If omitted, they are revoked on all folders."},
     {"recursive", PARAM_FLAG, PARAM_OPTION, "Also revoke the rights on the folder's subfolders.", .needs = "folder"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION,
-     "Change nothing. Only check the request, and warn if it would leave a mailbox that nobody can read."},
+     "Change nothing. Only check the request, and warn if revoking the rights would leave a mailbox that nobody can "
+     "read."},
     {NULL},
 };
 

@@ -137,7 +137,8 @@ static enum err sieve_put_run(struct verb *v)
     }
     if (!script_name_is_valid(slice_str(name))) {
         return verb_sieve_fail(&s, ERR_INVAL,
-                               "give the script a --name of up to 512 bytes of UTF-8, without control characters");
+                               "the script needs a valid name: give the script a --name of up to 512 bytes of UTF-8, "
+                               "without control characters");
     }
     if (s.global) {
         return verb_sieve_report(&s, name, global_put(&s, name, buf_slice(&file.text)));
@@ -148,8 +149,8 @@ static enum err sieve_put_run(struct verb *v)
 VERB(sieve_put) = {
     .name = "sieve put",
     .group = GROUP_USERS,
-    .help = "check a Sieve script from FILE or stdin, and store it; global scripts named before and after run at each "
-            "delivery",
+    .help = "check a Sieve script from FILE or stdin, and store it; the global scripts named `before` and `after` run "
+            "at each delivery",
     .summary = "check a Sieve script, and store it",
     .params = sieve_put_params,
     .fields = sieve_put_fields,

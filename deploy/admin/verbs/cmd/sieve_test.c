@@ -14,8 +14,10 @@ static const struct verb_param sieve_test_params[] = {
     VERB_SIEVE_OWNER_PARAM,
     {"file", PARAM_INPUT, PARAM_POSITION, "The message to test the scripts with.", .otherwise = "-"},
     {"script", PARAM_INPUT, PARAM_OPTION, "A script to run instead of the user's active script.", .label = "FILE"},
-    {"from", PARAM_TEXT, PARAM_OPTION, "Envelope sender. The default is taken from the message.", .label = "ADDRESS"},
-    {"to", PARAM_TEXT, PARAM_OPTION, "Envelope recipient. The default is the owner of the scripts.",
+    {"from", PARAM_TEXT, PARAM_OPTION, "Envelope sender of the test message. The default is taken from the message.",
+     .label = "ADDRESS"},
+    {"to", PARAM_TEXT, PARAM_OPTION,
+     "Envelope recipient of the test message. The default is the owner of the Sieve scripts that are tested.",
      .label = "ADDRESS"},
     {"junk", PARAM_FLAG, PARAM_OPTION, "Run the scripts as if the message had been classified as spam."},
     {NULL},
@@ -109,7 +111,7 @@ static enum err trial_run(struct verb *v, struct trial *t)
         TRY(script_vacation_insert(t->sieve.backend, &t->sieve.account, &v->arena, chain, &job.n_scripts));
     }
     if (job.n_scripts == 0) {
-        verb_warn_on(v, t->sieve.owner, "note: no script is active");
+        verb_warn_on(v, t->sieve.owner, "note: no script is active, so there is no Sieve script to run on the message");
     }
     VERB_FIELDS(v, {"from", .text = facts.from}, {"to", .text = facts.to});
     verb_list(v, "trace");
@@ -117,7 +119,9 @@ static enum err trial_run(struct verb *v, struct trial *t)
     TRY(verb_sieve_result_give(v, &job, &result));
     verb_end(v);
     if (result.failed != NULL) {
-        return verb_sieve_fail(&t->sieve, ERR_INVAL, "a script failed on this message, so the message would be kept");
+        return verb_sieve_fail(&t->sieve, ERR_INVAL,
+                               "a script failed on this message, so a real delivery would fall back to Sieve's "
+                               "implicit keep and store the message");
     }
     return OK;
 }

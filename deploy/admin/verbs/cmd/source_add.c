@@ -23,65 +23,71 @@
 #define REASON_BYTES_MAX 8192
 
 static const struct verb_param source_add_params[] = {
-    {"name", PARAM_TEXT, PARAM_SUBJECT, "Name of the source, for use with `account import --source`.",
-     .summary = "Name of the source, for use in the `source` parameter of an import."},
-    {"imap", PARAM_TEXT, PARAM_OPTION, "Host and port of the source's IMAP server.", .label = "HOST:PORT"},
-    {"pop3", PARAM_TEXT, PARAM_OPTION, "Host and port of the source's POP3 server.", .label = "HOST:PORT"},
-    {"managesieve", PARAM_TEXT, PARAM_OPTION, "Host and port of the source's ManageSieve server.",
+    {"name", PARAM_TEXT, PARAM_SUBJECT, "Name of the source (the old server), for use with `account import --source`.",
+     .summary = "Name of the source (the old server), for use in the `source` parameter of an import."},
+    {"imap", PARAM_TEXT, PARAM_OPTION, "Host and port of the IMAP service on the old server.", .label = "HOST:PORT"},
+    {"pop3", PARAM_TEXT, PARAM_OPTION, "Host and port of the POP3 service on the old server.", .label = "HOST:PORT"},
+    {"managesieve", PARAM_TEXT, PARAM_OPTION, "Host and port of the ManageSieve service on the old server.",
      .label = "HOST:PORT"},
     {"lmtp", PARAM_TEXT, PARAM_OPTION,
-     "Host and port of the source's LMTP server, which receives the mail for accounts that have not been switched yet.",
+     "Host and port of the LMTP service on the old server. It receives the mail for accounts that the old server still "
+     "serves.",
      .label = "HOST:PORT"},
     {"tls", PARAM_CHOICE, PARAM_OPTION,
-     "TLS policy for connections to the source. `verify` requires a valid certificate, `require` accepts any "
+     "TLS policy for connections to the old server. `verify` requires a valid certificate, `require` accepts any "
      "certificate, `may` uses TLS if it is offered, and `off` never uses TLS.",
      .otherwise = "verify", .choices = VERB_SOURCE_TLS_WORDS},
     {"ca_file", PARAM_INPUT, PARAM_OPTION,
-     "CA certificates to trust for the source, instead of the system's CA certificates.", .label = "FILE"},
-    {"user", PARAM_TEXT, PARAM_OPTION, "Name of the master user, who can log in to any account at the source.",
+     "CA certificates to trust for connections to the old server, instead of the system's CA certificates.",
+     .label = "FILE"},
+    {"user", PARAM_TEXT, PARAM_OPTION, "Name of the master user, who can log in to any account on the old server.",
      .label = "MASTER", .otherwise = "", .needs = "password_file"},
-    {"password_file", PARAM_INPUT, PARAM_OPTION, "Password of the source's master user.", .label = "FILE",
+    {"password_file", PARAM_INPUT, PARAM_OPTION, "Password of the master user on the old server.", .label = "FILE",
      .needs = "user"},
     {"login_format", PARAM_TEXT, PARAM_OPTION,
-     "Format of the single login name with which the master user logs in to an account. %m is the master user, %u the "
-     "account's login name, %n its local part, and %d its domain.",
+     "Format of the combined login name with which the master user logs in to an account on the old server. %m is the "
+     "master user, %u the account's login name, %n its local part, and %d its domain.",
      .label = "FORMAT", .otherwise = "", .needs = "user", .excludes = "token_url"},
     {"token_url", PARAM_TEXT, PARAM_OPTION,
      "URL from which the master user, acting as an OAuth client, obtains a token for XOAUTH2.", .label = "URL",
      .otherwise = "", .needs = "user"},
     {"token_scope", PARAM_TEXT, PARAM_OPTION, "OAuth scope to request for the master user's token.", .label = "SCOPE",
      .otherwise = "", .needs = "token_url"},
-    {"try", PARAM_TEXT, PARAM_OPTION, "Test the master user's login once, with the account of this user.",
-     .label = "USER", .needs = "user"},
+    {"try", PARAM_TEXT, PARAM_OPTION,
+     "Test the master user's login once, by logging in to this user's account on the old server.", .label = "USER",
+     .needs = "user"},
     {"connections", PARAM_NUMBER, PARAM_OPTION,
-     "Maximum number of accounts that may be read from the source at the same time.", .label = "N", .min = 1,
+     "Maximum number of accounts that may be read from the old server at the same time.", .label = "N", .min = 1,
      .max = 1000},
     {"estimated_sizes", PARAM_FLAG, PARAM_OPTION,
-     "Treat the message sizes that the source's IMAP server reports as estimates."},
+     "Do not expect the message sizes that the old server reports over IMAP to be exact."},
     {"skip_folders", PARAM_TEXT, PARAM_OPTION,
-     "Comma-separated names of folders to skip because they hold no mail, such as Calendar.", .label = "NAME,...",
-     .otherwise = ""},
+     "Comma-separated names of folders on the old server to skip because they contain no mail, such as `Calendar`.",
+     .label = "NAME,...", .otherwise = ""},
     {"maildir", PARAM_TEXT, PARAM_OPTION,
      "Path of each account's Maildir. %d stands for the account's domain, %n for its local part, and %u for its whole "
      "name.",
      .label = "PATH", .otherwise = ""},
-    {"layout", PARAM_CHOICE, PARAM_OPTION, "Layout of the folders in the source's Maildirs.", .otherwise = "maildir++",
-     .choices = VERB_SOURCE_LAYOUT_WORDS},
+    {"layout", PARAM_CHOICE, PARAM_OPTION, "Layout of the folders in the old server's Maildirs.",
+     .otherwise = "maildir++", .choices = VERB_SOURCE_LAYOUT_WORDS},
     {"scripts", PARAM_TEXT, PARAM_OPTION,
-     "Path of the directory that contains an account's Sieve scripts at the source.", .label = "PATH", .otherwise = ""},
+     "Path of the directory that contains an account's Sieve scripts on the old server.", .label = "PATH",
+     .otherwise = ""},
     {"active_script", PARAM_TEXT, PARAM_OPTION,
-     "Path of the symbolic link to an account's active Sieve script at the source.", .label = "PATH", .otherwise = ""},
-    {"prefix", PARAM_TEXT, PARAM_OPTION, "Namespace prefix that the source's clients see in front of each folder name.",
-     .label = "TEXT", .otherwise = ""},
-    {"separator", PARAM_TEXT, PARAM_OPTION, "Hierarchy separator that the source's clients see in folder names.",
-     .label = "CHAR", .otherwise = "."},
+     "Path of the symbolic link to an account's active Sieve script on the old server.", .label = "PATH",
+     .otherwise = ""},
+    {"prefix", PARAM_TEXT, PARAM_OPTION,
+     "Namespace prefix that the old server's IMAP clients see in front of each folder name.", .label = "TEXT",
+     .otherwise = ""},
+    {"separator", PARAM_TEXT, PARAM_OPTION,
+     "Hierarchy separator that the old server's IMAP clients see in folder names.", .label = "CHAR", .otherwise = "."},
     {"uidl_format", PARAM_TEXT, PARAM_OPTION,
-     "Format of POP3 UIDLs at the source, as in Dovecot's pop3_uidl_format setting.", .label = "FORMAT",
+     "Format of POP3 UIDLs on the old server, as in Dovecot's pop3_uidl_format setting.", .label = "FORMAT",
      .otherwise = "%08Xu%08Xv"},
     {"uses", PARAM_TEXT, PARAM_OPTION,
-     "Additional special-use folders at the source, as comma-separated USE=NAME pairs such as junk=spam.",
+     "Additional special-use folders on the old server, as comma-separated USE=NAME pairs such as `junk=spam`.",
      .label = "USE=NAME,...", .otherwise = ""},
-    {"replace", PARAM_FLAG, PARAM_OPTION, "Replace an existing source that has the same name."},
+    {"replace", PARAM_FLAG, PARAM_OPTION, "Replace an existing source (old server) that has the same name."},
     {NULL},
 };
 
@@ -97,7 +103,9 @@ static enum err source_arguments_check(struct verb *v)
         bool may_be_empty = strcmp(arg->name, "prefix") == 0;
         if (arg->text != NULL && ((arg->text[0] == '\0' && !may_be_empty) || !verb_printable(arg->text) ||
                                   strlen(arg->text) > TEXT_BYTES_MAX)) {
-            return verb_fail(v, ERR_INVAL, arg->name, "an argument is empty, too long, or has control characters");
+            return verb_fail(v, ERR_INVAL, arg->name,
+                             "the value of `%s` must be 1 to %d bytes long, without control characters", arg->name,
+                             TEXT_BYTES_MAX);
         }
     }
     if (name[0] == '-') {
@@ -108,7 +116,8 @@ static enum err source_arguments_check(struct verb *v)
         return verb_fail(v, ERR_INVAL, "name", "a source's name must consist of up to 63 letters, digits, '-' and '_'");
     }
     if (!verb_given(v, "imap") && !verb_given(v, "maildir")) {
-        return verb_fail(v, ERR_INVAL, NULL, "a source needs --imap or --maildir");
+        return verb_fail(v, ERR_INVAL, NULL,
+                         "a source needs --imap or --maildir, to specify how mail is read from the old server");
     }
     return OK;
 }
@@ -139,9 +148,10 @@ static enum err server_option_read(struct verb *v, const struct server_option *o
     }
     server.implicit_tls = server.implicit_tls || endpoint.port == o->tls_port;
     if (server.implicit_tls && tls == PB__SOURCE__TLS__OFF) {
-        return verb_fail(v, ERR_INVAL, o->name,
-                         "the server in --%s accepts only TLS connections, so it cannot be used with --tls off",
-                         o->name);
+        return verb_fail(
+            v, ERR_INVAL, o->name,
+            "the server in --%s accepts only TLS connections (implicit TLS), so it cannot be used with --tls off",
+            o->name);
     }
     server.host = arena_slice_str(&v->arena, endpoint.host);
     server.port = endpoint.port;
@@ -181,7 +191,8 @@ static enum err authorities_read(struct verb *v, Pb__Source *s)
     SCOPED_BUF(why, REASON_BYTES_MAX);
     SCOPED_BUF(pem, CA_BYTES_MAX);
     if (s->tls != PB__SOURCE__TLS__VERIFY) {
-        return verb_fail(v, ERR_INVAL, "ca_file", "--ca-file needs --tls verify");
+        return verb_fail(v, ERR_INVAL, "ca_file",
+                         "--ca-file needs --tls verify, because the other TLS modes do not check certificates");
     }
     TRY(verb_fail_why(v, verb_read(v, "ca_file", &pem, &why), &why));
     TRY(verb_fail_why(v, authorities_try(buf_slice(&pem), &why), &why));
@@ -264,8 +275,8 @@ static enum err use_read(struct verb *v, struct slice item, Pb__SourceUse **out)
     use.special_use = folders_use_of(piece_take(&name, '='));
     if (use.special_use == SPECIAL_USE_NONE || name.n == 0) {
         return verb_fail(v, ERR_INVAL, "uses",
-                         "--uses takes USE=NAME, where USE is all, archive, drafts, flagged, junk, sent or trash; "
-                         "'%.*s' is not of that form",
+                         "--uses takes USE=NAME, where USE is `all`, `archive`, `drafts`, `flagged`, `junk`, `sent` or "
+                         "`trash`; '%.*s' is not of that form",
                          (int)item.n, (const char *)item.p);
     }
     use.name = arena_slice_str(&v->arena, name);
@@ -319,28 +330,31 @@ static void options_warn(struct verb *v, const Pb__Source *s)
         }
     }
     if (s->maildir[0] != '\0' && maildir_path_is_shared(s->maildir)) {
-        verb_warn(v, "--maildir has neither %%n nor %%u, so several accounts would get the same mail");
+        verb_warn(v, "the path in --maildir has neither %%n nor %%u, so several accounts would get the same mail");
     }
     if ((s->imap == NULL || s->user[0] == '\0') && s->layout == PB__SOURCE__LAYOUT__FS && !verb_given(v, "separator")) {
-        verb_warn(v, "with LAYOUT=fs Dovecot announces the separator '/' unless it is configured otherwise, but the "
-                     "default here is '.'; specify --separator");
+        verb_warn(v, "with LAYOUT=fs Dovecot announces the separator '/' for folder names unless it is configured "
+                     "otherwise, but this command assumes '.'; use --separator to specify the old server's separator");
     }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] == '\0') {
-        verb_warn(v, "without --user, mail can be imported only with the users' own passwords (--passwords)");
+        verb_warn(v, "without --user, there is no master login to the old server, so mail can be imported only with "
+                     "the users' own passwords (the import's option --passwords)");
     }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] != '\0') {
-        verb_warn(v, "without --user, an import without --passwords reads only --maildir, which must then be the "
-                     "source server's own files");
+        verb_warn(v, "without --user, an import cannot log in to the old server unless it is given --passwords; it "
+                     "then reads only the files in --maildir, which must be the old server's own files");
     }
     if (s->login_format[0] != '\0' && strstr(s->login_format, "%u") == NULL && strstr(s->login_format, "%d") == NULL) {
         verb_warn(v, "--login-format has neither %%u nor %%d, so users with the same local part in different domains "
                      "would get the same mail");
     }
     if (s->imap != NULL && s->pop3 == NULL) {
-        verb_warn(v, "without --pop3 the UIDLs are not kept, and POP3 clients fetch all mail again");
+        verb_warn(
+            v,
+            "without --pop3 the UIDLs are not kept from the old server, so POP3 clients will download all mail again");
     }
     if (s->imap != NULL && s->managesieve == NULL && s->scripts[0] == '\0') {
-        verb_warn(v, "without --managesieve no Sieve script is imported");
+        verb_warn(v, "without --managesieve no Sieve script is imported from the old server");
     }
 }
 
@@ -416,7 +430,7 @@ VERB(source_add) = {
              "[--skip-folders NAME,...] "
              "[--connections N] [--maildir PATH] [--layout maildir++|fs] [--scripts PATH] [--active-script PATH] "
              "[--prefix TEXT] [--separator CHAR] [--uidl-format FORMAT] [--uses USE=NAME,...] [--replace]",
-    .errors = {{ERR_LIMIT, "there can be at most 1,000 sources, each with at most 64 KiB of settings"}},
+    .errors = {{ERR_LIMIT, "there can be at most 1,000 sources (old servers), each with at most 64 KiB of settings"}},
     .run = source_add_run,
     .route = "POST /v1/sources",
     .traits = VERB_LONG,

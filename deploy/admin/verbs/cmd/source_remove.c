@@ -10,7 +10,7 @@
 #define PACKED_SOURCE_BYTES_MAX (128 * 1024) /* more than any setting has */
 
 static const struct verb_param source_remove_params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "Name of the source to remove."},
+    {"name", PARAM_WORD, PARAM_SUBJECT, "Name of the source (the old server) to remove."},
     {NULL},
 };
 
@@ -48,7 +48,8 @@ static enum err source_unused_check(struct verb *v, struct source_users *users)
     TRY(verb_users_walk(v, "", source_user_count, users));
     if (users->n > 0) {
         return verb_fail_on(v, ERR_NONEMPTY, "name", users->source,
-                            "the source still has accounts that are remote or held: %zu, such as %s; switch them first "
+                            "the source (the old server) cannot be removed, because it still has accounts that are "
+                            "remote or held: %zu, such as %s; finish migrating these accounts to this cluster first "
                             "(see `pillarbox ctl account switch`)",
                             users->n, verb_safe(&v->arena, users->first));
     }
@@ -84,7 +85,8 @@ static enum err source_remove_run(struct verb *v)
     const enum err e = source_unused_check(v, &users);
     if (e != OK &&
         verb_setting_change(v, PB__SETTING_KIND__SETTING_SOURCE, users.source, source_put_back, &packed) != OK) {
-        verb_warn(v, "the source was removed and could not be restored; add it again with `pillarbox ctl source add`");
+        verb_warn(v, "the source (the old server) may still be in use, but it was removed and could not be restored; "
+                     "add it again with `pillarbox ctl source add`");
     }
     return e;
 }
@@ -92,7 +94,7 @@ static enum err source_remove_run(struct verb *v)
 VERB(source_remove) = {
     .name = "source remove",
     .group = GROUP_MOVING_IN,
-    .help = "remove a source (an old server) once all its accounts have been switched",
+    .help = "remove a source (an old server) once `account switch` has moved all its accounts to this cluster",
     .params = source_remove_params,
     .missing = VERB_NO_SOURCE,
     .errors = {{ERR_INVAL, VERB_NO_SOURCE}},

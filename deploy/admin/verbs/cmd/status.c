@@ -12,11 +12,13 @@ static const struct verb_cell status_field_cells[] = {
     {"leads", CELL_NUMBER, "Number of shards that the node leads."},
     {"accounts", CELL_NUMBER, "Number of accounts in the node's replicas."},
     {"messages", CELL_NUMBER, "Number of messages in the node's replicas."},
-    {"used_bytes", CELL_BYTES, "Space in use in the node's store.", .title = "store used"},
-    {"map_bytes", CELL_BYTES, "Maximum size to which the node's store may grow.", .title = "store limit"},
-    {"file_bytes", CELL_BYTES, "Size of the store's file.", .title = "store file"},
+    {"used_bytes", CELL_BYTES, "Space in use in the node's mail store.", .title = "store used"},
+    {"map_bytes", CELL_BYTES, "Maximum size to which the node's mail store may grow.", .title = "store limit"},
+    {"file_bytes", CELL_BYTES, "Size of the file that contains the node's mail store.", .title = "store file"},
     {"full", CELL_BOOL, "Whether the node's store is full, so that the node refuses mail."},
-    {"io_backends", CELL_LIST, "Running processes that report to the node. Absent if the node does not list them.",
+    {"io_backends", CELL_LIST,
+     "I/O backend (io_uring or epoll) of each running Pillarbox process that reports to the node. Absent if the node "
+     "does not list the processes.",
      .cells = io_backend_cells},
     {NULL},
 };

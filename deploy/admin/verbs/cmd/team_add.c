@@ -45,7 +45,7 @@ static const struct verb_param team_add_params[] = {
 static const struct verb_cell team_add_fields[] = {
     {"team", CELL_TEXT, "Email address of the team."},
     {"created", CELL_BOOL, "Whether this request created the team's account."},
-    {"members", CELL_TEXTS, "Addresses of the members that the request named."},
+    {"members", CELL_TEXTS, "Addresses of the team members that were given in the request."},
     {NULL},
 };
 
@@ -61,7 +61,8 @@ static enum err members_find(struct verb *v, const char *team, struct verb_texts
         TRY(verb_share_grantee(v, "member", team, members.list[i], &name));
         if (strcmp(name, GRANTEE_ANYONE_NAME) == 0 || verb_name_same(v, name, team) ||
             (strcmp(mail_address_domain(name), domain) != 0 && strcmp(mail_address_domain(name), other) != 0)) {
-            return verb_fail_on(v, ERR_INVAL, "member", name, "a member must be another user of %s", domain);
+            return verb_fail_on(v, ERR_INVAL, "member", name,
+                                "a team member must be another user of %s, which is the team's domain", domain);
         }
         members.list[i] = (char *)(uintptr_t)name;
     }
@@ -167,7 +168,9 @@ static enum err team_add_run(struct verb *v)
     char *address;
     for (size_t i = 0; i < folders.n; i++) {
         if (dot_level_is_in(folders.list[i])) {
-            return verb_fail(v, ERR_INVAL, "folder", "no level of a folder's name may be '.' or '..'");
+            return verb_fail(
+                v, ERR_INVAL, "folder",
+                "no level of a folder's name may be '.' or '..'; the levels are the parts between the slashes");
         }
     }
     TRY(verb_require(v, FEATURE_SHARES));

@@ -7,7 +7,8 @@ static const struct verb_param team_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the team."},
     {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "Member to remove from the team."},
     {"dry_run", PARAM_FLAG, PARAM_OPTION,
-     "Change nothing. Only check the request, and warn if it would leave a mailbox that nobody can read."},
+     "Change nothing. Only check the request, and warn if removing the members would leave a mailbox that nobody can "
+     "read."},
     {NULL},
 };
 

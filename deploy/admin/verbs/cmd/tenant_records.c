@@ -22,15 +22,15 @@ static enum err tenant_records_day_check(struct verb *v, const struct verb_param
     if (day_parse(slice_str(text), out)) {
         return OK;
     }
-    return verb_refuse(v, p->name, "a day must be written like 2030-01-31");
+    return verb_refuse(v, p->name, "a day must be written like 2030-01-31 (YYYY-MM-DD)");
 }
 
 static const struct verb_param tenant_records_params[] = {
     {"tenant", PARAM_TENANT, PARAM_OPTIONAL_SUBJECT,
-     "List only the records of the tenant that currently has this name."},
+     "List only the usage records of the tenant that currently has this name."},
     {"tenant_id", PARAM_NUMBER, PARAM_OPTION,
-     "List only the records of the tenant with this ID, even if the tenant has been removed.", .label = "ID", .min = 1,
-     .excludes = "tenant", .role = ROLE_PROVIDER},
+     "List only the usage records of the tenant with this ID, even if the tenant has been removed.", .label = "ID",
+     .min = 1, .excludes = "tenant", .role = ROLE_PROVIDER},
     {"from", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "First day to list, in UTC, such as 2030-01-01.",
      .label = "DAY", .check = tenant_records_day_check},
     {"to", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Last day to list, in UTC.", .label = "DAY",
@@ -40,9 +40,9 @@ static const struct verb_param tenant_records_params[] = {
 };
 
 static const struct verb_cell tenant_records_rows[] = {
-    {"day", CELL_TEXT, "Day that the record covers, in UTC."},
+    {"day", CELL_TEXT, "Day that the usage record covers, in UTC."},
     {"tenant_id", CELL_NUMBER, "ID of the tenant. An ID is never reused for another tenant."},
-    {"tenant", CELL_TEXT, "Name of the tenant. A later tenant may have the same name."},
+    {"tenant", CELL_TEXT, "Name of the tenant. After a tenant is removed, a new tenant may reuse its name."},
     {"external_id", CELL_TEXT, "Identifier of the tenant in an external system, such as a billing system."},
     {"mailboxes", CELL_NUMBER, "Highest number of users that the tenant had at one time during the day."},
     {"bytes", CELL_BYTES,
@@ -79,7 +79,9 @@ static enum err days_choose(struct verb *v, Pb__ReadUsageRecords *req)
     }
     if (after.n > 0 && (dot == after.n || !day_parse(slice_sub(after, 0, dot), &day) ||
                         slice_u64(slice_sub(after, dot + 1, after.n), &req->after_tenant) != OK)) {
-        return verb_refuse(v, "after", "the cursor is not valid; use the one that the previous page returned");
+        return verb_refuse(v, "after",
+                           "the cursor is not valid for this list; to get the next page, pass the cursor that the "
+                           "previous page returned");
     }
     req->first_day = (uint32_t)day;
     return OK;

@@ -75,7 +75,9 @@ static void excess_warn(struct verb *v, const char *what, uint64_t count, uint64
 {
     if (limit != 0 && count > limit) {
         verb_warn_on(v, verb_text(v, "tenant"),
-                     "the tenant is above its limit of %s; nothing that it already has is removed", what);
+                     "the tenant is above its limit of %s; the limit is stored, but nothing that the tenant already "
+                     "has is removed",
+                     what);
     }
 }
 

@@ -10,10 +10,12 @@ static const struct verb_param token_add_params[] = {
      .choices = VERB_ROLES},
     VERB_SCOPE_PARAMS,
     {"expires", PARAM_TIME, PARAM_OPTION | PARAM_NULLABLE,
-     "When the token expires. By default it expires together with the credentials that create it.", .label = "TIME|AGE",
-     .check = verb_expires_check},
+     "When the new token expires. By default, it expires at the same time as the credentials that are used to create "
+     "it.",
+     .label = "TIME|AGE", .check = verb_expires_check},
     {"networks", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED | PARAM_NULLABLE,
-     "Networks from which the token may be used. The default is the networks of the credentials that create it.",
+     "Networks from which the new token may be used. By default, it has the same network restriction as the "
+     "credentials that are used to create it.",
      .label = "NETWORK"},
     {NULL},
 };

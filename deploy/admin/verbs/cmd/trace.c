@@ -28,7 +28,7 @@ static const struct verb_param trace_params[] = {
     {"since", PARAM_TIME, PARAM_OPTION, "Show only events at or after this time.", .label = "TIME"},
     {"until", PARAM_TIME, PARAM_OPTION, "Show only events up to this time.", .label = "TIME"},
     {"plain", PARAM_FLAG, PARAM_OPTION,
-     "Print each event as a plain sentence. JSON output always includes the sentences.",
+     "Describe each event in the message's history as a plain sentence. JSON output always includes these sentences.",
      .summary = "Has no effect in the API, where each event always includes its `sentence`."},
     VERB_PAGE_PARAMS,
     {NULL},
@@ -84,8 +84,8 @@ static enum err trace_run(struct verb *v)
     TRY(verb_trace_all(v, &req, &n));
     if (n == 0 && !v->incomplete) {
         return verb_missing(v, ERR_NOTFOUND, verb_subject(v),
-                            "the history has no such mail; it is limited by relay.history and relay.history_size, so "
-                            "look for older mail in the log");
+                            "the history has no such mail; the delivery history is limited in age by relay.history and "
+                            "in size by relay.history_size, so look for older mail in the mail log");
     }
     return OK;
 }

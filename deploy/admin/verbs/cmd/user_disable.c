@@ -7,7 +7,8 @@
 static const struct verb_param user_disable_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {"dry_run", PARAM_FLAG, PARAM_OPTION,
-     "Change nothing. Only check the request, and warn if it would leave a mailbox that nobody can read."},
+     "Change nothing. Only check the request, and warn if disabling the user would leave a mailbox that nobody can "
+     "read."},
     {NULL},
 };
 

@@ -6,17 +6,17 @@
 static const struct verb_param user_invite_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     VERB_LINK_TO_PARAM(PARAM_OPTION | PARAM_NULLABLE,
-                       "Another email address of the same person, to which the invitation link is mailed."),
+                       "Another email address of the invited user, to which the invitation link is mailed."),
     VERB_LANGUAGE_PARAM,
     {NULL},
 };
 
 static const struct verb_cell user_invite_fields[] = {
     {"url", CELL_TEXT, "Single-use link at which the user chooses a password."},
-    {"expires", CELL_TIME, "Time at which the link expires if it has not been used."},
+    {"expires", CELL_TIME, "Time at which the invitation link expires if it has not been used."},
     {"mailed", CELL_BOOL,
-     "Whether the link was mailed to the address in `to`. It is never mailed if the user is an administrator without a "
-     "second factor.",
+     "Whether the invitation link was mailed to the address in `to`. The link is never mailed if the user is an "
+     "administrator without a second factor.",
      .only = FORM_JSON},
     {NULL},
 };

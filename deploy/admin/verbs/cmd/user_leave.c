@@ -21,7 +21,7 @@ static enum err user_leave_folder_check(struct verb *v, const struct verb_param 
         special_use_of_name(slice_str(text)) != SPECIAL_USE_NONE) {
         return verb_refuse(
             v, p->name,
-            "the folder name must not contain /, and must not be that of a special folder such as INBOX or Trash");
+            "the folder name must not contain /, and must not be the name of a special folder such as INBOX or Trash");
     }
     return OK;
 }
@@ -36,10 +36,12 @@ static const struct verb_param user_leave_params[] = {
     {"folders_to", PARAM_USER, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
      "Address of a colleague who receives a copy of all of the user's folders.", .label = "ADDRESS"},
     {"folder", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
-     "Folder in the colleague's mailbox under which the copies are stored. The default is the leaving user's address.",
+     "Folder in the colleague's mailbox under which the leaving user's folders are copied. By default, the folder is "
+     "named after the leaving user's address.",
      .label = "NAME", .needs = "folders_to", .check = user_leave_folder_check},
     {"remove", PARAM_FLAG, PARAM_OPTION,
-     "Remove the mailbox after all other steps. If a forward is set, it is kept as an alias."},
+     "Remove the leaving user's mailbox after all other steps. If the user's mail is forwarded, the address is kept as "
+     "an alias for the same targets."},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "Change nothing. Only check the request, and show what would be done."},
     {NULL},
 };
@@ -50,21 +52,30 @@ static const struct verb_cell team_cells[] = {
 };
 
 static const struct verb_cell user_leave_fields[] = {
-    {"user", CELL_TEXT, "Email address of the user, in the spelling in which it is stored."},
+    {"user", CELL_TEXT, "Email address of the user, in the form in which it is stored."},
     {"dry_run", CELL_BOOL, "Whether this was a dry run, which changed nothing."},
     {"teams", CELL_LIST, "Teams and shared mailboxes in which the user loses all rights.", team_cells},
     {"aliases", CELL_LIST, "Aliases and forwards that have the user as a target.", verb_membership_cells},
-    {"rules", CELL_LIST, "Colleagues' rules and scripts that redirect mail to the user. They are not changed.",
+    {"rules", CELL_LIST,
+     "Other users' filter rules and Sieve scripts that redirect mail to the leaving user. These rules and scripts are "
+     "not changed.",
      verb_leave_rule_cells},
-    {"folder", CELL_TEXT, "Folder in the colleague's mailbox under which the copies are stored."},
-    {"folders", CELL_NUMBER, "Number of the user's folders that were compared with the colleague's copies."},
-    {"messages", CELL_NUMBER, "Number of messages in the folders that were compared with the colleague's copies."},
+    {"folder", CELL_TEXT, "Folder in the colleague's mailbox under which the leaving user's folders are copied."},
+    {"folders", CELL_NUMBER,
+     "Number of the leaving user's folders that were checked for messages to copy to the colleague's mailbox."},
+    {"messages", CELL_NUMBER,
+     "Number of messages in the leaving user's folders that were checked for copying to the colleague's mailbox."},
     {"copied_messages", CELL_NUMBER,
-     "Number of messages that the colleague did not have yet, and that are therefore copied."},
-    {"copied_bytes", CELL_BYTES, "Total size of the messages that are copied to the colleague."},
+     "Number of the leaving user's messages that are copied to the colleague's mailbox because the colleague did not "
+     "have them yet."},
+    {"copied_bytes", CELL_BYTES,
+     "Total size of the leaving user's messages that are copied to the colleague's mailbox."},
     {"removed", CELL_BOOL, "Whether the user's mailbox is removed."},
-    {"deleted_messages", CELL_NUMBER, "Number of messages that are deleted with the mailbox without being copied."},
-    {"deleted_bytes", CELL_BYTES, "Total size of the messages that are deleted with the mailbox without being copied."},
+    {"deleted_messages", CELL_NUMBER,
+     "Number of messages that are deleted with the leaving user's mailbox without being copied to a colleague."},
+    {"deleted_bytes", CELL_BYTES,
+     "Total size of the messages that are deleted with the leaving user's mailbox without being copied to a "
+     "colleague."},
     {NULL},
 };
 

@@ -11,7 +11,7 @@ static const struct verb_param user_list_params[] = {
 };
 
 static const struct verb_cell user_list_rows[] = {
-    {"user", CELL_TEXT, "Email address of the user, in the spelling in which it is stored."},
+    {"user", CELL_TEXT, "Email address of the user, in the form in which it is stored."},
     {"account", CELL_NUMBER, "ID of the user's account.", .before = "\taccount="},
     {"shard", CELL_NUMBER, "Number of the shard that stores the account.", .before = "\tshard="},
     {"used_bytes", CELL_BYTES, "Total size of the user's mail.", .title = "used", .before = "\tused_bytes="},
@@ -31,7 +31,8 @@ static const struct verb_cell user_list_rows[] = {
      "Time of the user's last login, if there was one. The value can be up to six hours out of date.",
      .only = FORM_TABLE | FORM_JSON},
     {"invitation", CELL_TEXT, VERB_INVITATION_HELP, .only = FORM_TABLE | FORM_JSON},
-    {"spelling", CELL_TEXT, "The address as people usually write it, if that differs from the stored spelling.",
+    {"spelling", CELL_TEXT,
+     "Human-readable form of the user's address, such as with a Unicode domain, if that differs from the stored form.",
      .optional = true, .only = FORM_LINES},
     {NULL},
 };

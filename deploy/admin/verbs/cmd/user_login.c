@@ -41,7 +41,8 @@ static enum err login_name_unused(struct verb *v, const Pb__ResolvedTarget *user
     }
     TRY(e);
     if (owner->account != user->account) {
-        return verb_fail(v, ERR_EXISTS, "name", "%s belongs to the user %s", name, verb_safe(&v->arena, owner->name));
+        return verb_fail(v, ERR_EXISTS, "name", "the login name %s belongs to the user %s", name,
+                         verb_safe(&v->arena, owner->name));
     }
     return OK;
 }
@@ -64,7 +65,9 @@ static enum err source_name_warn(struct verb *v, const Pb__ResolvedTarget *user,
     }
     TRY(verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &r));
     if (r->remote != NULL && r->remote->remote) {
-        verb_warn(v, "the account is remote, so its sessions now open the mailbox of %s at the source %s",
+        verb_warn(v,
+                  "the account is remote (still served by the old server), so with the changed login name its sessions "
+                  "now open the mailbox of %s at the source %s",
                   verb_safe(&v->arena, name), r->remote->source);
     }
     return OK;
@@ -110,7 +113,7 @@ VERB(user_login) = {
     .fields = user_login_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
-    .errors = {{ERR_EXISTS, "another user has one of these names"}},
+    .errors = {{ERR_EXISTS, "another user has one of these names as an address or a login name"}},
     .run = user_login_run,
     .route = "PUT /v1/users/{address}/login-names",
     .role = ROLE_PROVIDER,

@@ -29,8 +29,10 @@ static enum err slashed_warn(struct verb *v, const Pb__MailboxInfo *m, void *use
     }
     const char *shown = namespace_client_name(s->names, m->name, &v->arena);
     TRY_ALLOC(shown);
-    verb_warn(v, "clients see the folder \"%s\" as \"%s\", and mbsync skips names with a '/'; rename it",
-              verb_safe(&v->arena, m->name), verb_safe(&v->arena, shown));
+    verb_warn(
+        v,
+        "clients see the folder \"%s\" as \"%s\", and the IMAP client mbsync skips names with a '/'; rename the folder",
+        verb_safe(&v->arena, m->name), verb_safe(&v->arena, shown));
     return OK;
 }
 
@@ -43,7 +45,10 @@ static void slashed_folders_warn(struct verb *v, struct shard_id shard, struct a
         return; /* a change is made, and does not fail for its warning */
     }
     if (s.n > NAMED_MAX) {
-        verb_warn(v, "in total, %zu folders have a name that clients see with a '/'", s.n);
+        verb_warn(v,
+                  "in total, %zu folders have a name that clients see with a '/', which makes the IMAP client mbsync "
+                  "skip them",
+                  s.n);
     }
 }
 
@@ -72,7 +77,8 @@ VERB(user_namespace) = {
     .params = user_namespace_params,
     .fields = user_namespace_fields,
     .forms = FORMS_ALL,
-    .errors = {{ERR_NONEMPTY, "a folder was created below INBOX during the change; try again"}},
+    .errors = {{ERR_NONEMPTY,
+                "a folder was created below INBOX while the user's namespace was being changed; try again"}},
     .run = user_namespace_run,
     .route = "PUT /v1/users/{address}/namespace",
     .role = ROLE_DOMAIN,

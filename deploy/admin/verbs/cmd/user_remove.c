@@ -29,7 +29,8 @@ static const struct verb_param user_remove_params[] = {
 static const struct verb_cell user_remove_fields[] = {
     {"kept", CELL_BOOL, "Whether the removed account is retained, so that `user restore` can restore it."},
     {"dropped_recipients", CELL_NUMBER,
-     "Number of recipients of the user's queued outgoing mail that were dropped with the account."},
+     "Number of recipients in the user's queued outgoing mail whose deliveries were cancelled when the account was "
+     "removed."},
     {"deleted_messages", CELL_NUMBER, "Number of messages that would be deleted. Returned only with `dry_run`."},
     {"deleted_bytes", CELL_BYTES, "Total size of the messages that would be deleted. Returned only with `dry_run`."},
     {NULL},

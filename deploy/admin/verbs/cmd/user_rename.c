@@ -20,7 +20,7 @@ static const struct verb_param user_rename_params[] = {
 };
 
 static const struct verb_cell user_rename_fields[] = {
-    {"from", CELL_TEXT, "Old address of the user, in the spelling in which it was stored."},
+    {"from", CELL_TEXT, "Old address of the user, in the form in which it was stored."},
     {"to", CELL_TEXT, "New address of the user."},
     {NULL},
 };

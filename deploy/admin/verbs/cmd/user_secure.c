@@ -29,34 +29,37 @@ static const struct verb_param user_secure_params[] = {
 };
 
 static const struct verb_cell user_secure_fields[] = {
-    {"user", CELL_TEXT, "Email address of the user, in the spelling in which it is stored."},
+    {"user", CELL_TEXT, "Email address of the user, in the form in which it is stored."},
     {"dry_run", CELL_BOOL, "Whether this was a dry run, which changed nothing."},
     {"new_password", CELL_BOOL,
      "Whether the user gets a new password. False if the password is turned off, or if only another server checks it."},
     {"disables", CELL_BOOL,
-     "Whether the user is disabled, because the attacker could otherwise still log in through a login URL or an OAuth "
-     "issuer."},
+     "Whether this command disables the user. It does so if an external password service or an OAuth issuer would "
+     "otherwise still let the attacker log in."},
     {"administrator", CELL_TEXT,
      "The user's administrator role, which is not changed. Has no value if the user is not an administrator."},
-    {"sessions", CELL_LIST, "Open sessions of mail clients. They are closed.", verb_session_cells},
+    {"sessions", CELL_LIST, "The user's open mail client sessions, which this command closes.", verb_session_cells},
     {"tokens", CELL_LIST,
-     "Tokens that are revoked: the user's own, and those created by the user or by one of these tokens.",
+     "API tokens that this command revokes: the user's own tokens, and tokens that were created by the user or with "
+     "one of the revoked tokens.",
      verb_secure_token_cells},
     {"application_passwords", CELL_TEXTS, "Names of the application passwords that are removed."},
-    {"totp", CELL_BOOL, "Whether the user has a second factor (TOTP). It is removed."},
+    {"totp", CELL_BOOL, "Whether the user has a second factor (TOTP), which this command removes."},
     {"recovery_address", CELL_TEXT,
-     "The user's recovery address. It is removed, together with all links that set a password.", .optional = true},
-    {"forward", CELL_TEXTS, "Targets of the user's forward. The forward is removed."},
+     "The user's recovery address, which this command removes together with all links that can set the password.",
+     .optional = true},
+    {"forward", CELL_TEXTS, "Addresses to which the user's mail is forwarded. This command removes the forward."},
     {"vacation", CELL_TEXT,
      "Text of the user's vacation reply, if it is enabled. The reply is turned off, and its text is kept."},
     {"scripts", CELL_LIST,
-     "The user's active Sieve scripts. Scripts that can send mail are deactivated, but not deleted.",
+     "The user's active Sieve scripts. This command deactivates the scripts that can send mail, but does not delete "
+     "them.",
      verb_running_script_cells},
     {"shares", CELL_LIST, "Rights that other users have on the user's folders. They are not changed.",
      verb_share_cells},
     {"blocked_senders", CELL_TEXTS, "Senders that the user has blocked. They remain blocked.", .optional = true},
     {"held_recipients", CELL_NUMBER,
-     "Number of recipients of the user's queued and scheduled mail, which is put on hold."},
+     "Number of recipients of the user's queued and scheduled mail. This command puts that mail on hold."},
     {NULL},
 };
 

@@ -29,7 +29,7 @@ static const struct verb_param user_set_params[] = {
 };
 
 static const struct verb_cell user_set_fields[] = {
-    {"user", CELL_TEXT, "Email address of the user, in the spelling in which it is stored."},
+    {"user", CELL_TEXT, "Email address of the user, in the form in which it is stored."},
     {"quota_bytes", CELL_BYTES, "Maximum total size of the user's mail. 0 means unlimited.", .title = "quota"},
     {"quota_messages", CELL_NUMBER, "Maximum number of messages that the user may store. 0 means unlimited.",
      .title = "message quota"},

@@ -37,7 +37,7 @@ static const struct verb_cell user_show_mailbox_cells[] = {
 
 static const struct verb_cell alias_cells[] = {
     {"alias", CELL_TEXT, "Address of the alias, or @DOMAIN for a catch-all."},
-    {"kind", CELL_TEXT, "Type of the entry: alias or catch-all."},
+    {"kind", CELL_TEXT, "Type of the address that delivers to the user: `alias` or `catch-all`."},
     {NULL},
 };
 
@@ -64,13 +64,13 @@ static const struct verb_cell user_show_fields[] = {
     {"source", CELL_TEXT,
      "Name of the old server (source) that the account is being migrated from, or was migrated from."},
     {"state", CELL_TEXT,
-     "Migration state of the account: local (served by this cluster), remote (still served by the old server), or held "
-     "(frozen, and served by neither)."},
+     "Migration state of the account: `local` (served by this cluster), `remote` (still served by the old server), or "
+     "`held` (temporarily frozen, and served by neither)."},
     {"text_index", CELL_BOOL, "Whether the user's mail has a full-text index."},
     VERB_NAMESPACE_CELLS,
     {"forward", CELL_TEXTS,
-     "Addresses to which the user's mail is forwarded, with aliases expanded. Callers who are limited to a tenant, "
-     "domain or user get the targets without expansion."},
+     "Addresses to which the user's mail is forwarded, with each alias replaced by its targets. If the caller's role "
+     "is limited to a tenant, domain or user, aliases are not replaced."},
     {"sieve_script", CELL_TEXT, "Name of the user's active Sieve script."},
     {"blocked_senders", CELL_NUMBER, "Number of entries in the user's list of blocked senders."},
     {"allowed_senders", CELL_NUMBER, "Number of entries in the user's list of allowed senders."},

@@ -37,7 +37,7 @@ static enum err over_check(struct verb *v, const struct verb_param *p, const cha
 static const struct verb_param user_usage_params[] = {
     {"name", PARAM_WORD, PARAM_OPTIONAL_SUBJECT, "Report only on this domain or user.", .label = "DOMAIN | ADDRESS"},
     {"sort", PARAM_CHOICE, PARAM_OPTION,
-     "Sort order of the users. With size, messages or percent, the largest values come first.",
+     "Sort order of the users. With `size`, `messages` or `percent`, the largest values come first.",
      .choices = "name|size|messages|percent", .check = sort_check},
     {"over", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
      "Report only users who use at least this much, given as a percentage of their quota or as a size.",
@@ -205,7 +205,9 @@ static enum err sorted_page_cut(struct verb *v, struct user_usage_report *r)
     struct user *all = users_of(r, &n);
     const struct slice after = slice_str(verb_text_or(v, "after", ""));
     if (after.n > 0 && slice_u64(after, &before) != OK) {
-        return verb_refuse(v, "after", "the cursor is not valid; use the one that the previous page returned");
+        return verb_refuse(v, "after",
+                           "the cursor is not valid for this list; to get the next page, pass the cursor that the "
+                           "previous page returned");
     }
     const size_t first = size_min(before, n);
     const size_t taken = size_min(n - first, verb_page_limit(v));

@@ -7,13 +7,14 @@
 
 static const struct verb_param webhook_events_params[] = {
     VERB_WEBHOOK_PARAM,
-    {"state", PARAM_CHOICE, PARAM_OPTION, "List only events in this state.", .choices = "waiting|delivered|failed"},
+    {"state", PARAM_CHOICE, PARAM_OPTION, "List only the webhook events that are in this delivery state.",
+     .choices = "waiting|delivered|failed"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell webhook_events_rows[] = {
-    {"id", CELL_TEXT, "ID of the event, which the receiver gets in the webhook-id header."},
+    {"id", CELL_TEXT, "ID of the webhook event, which is sent to the webhook's URL in the `webhook-id` header."},
     {"time", CELL_TIME_MS, "Time at which the event occurred."},
     {"type", CELL_TEXT, "Type of the event, such as user.created."},
     {"subject", CELL_TEXT, "The user or domain that the event is about, if any."},
@@ -21,9 +22,9 @@ static const struct verb_cell webhook_events_rows[] = {
     {"attempts", CELL_NUMBER, "Number of delivery attempts since the event occurred or was last resent."},
     {"last_attempt", CELL_TIME_MS, "Time at which the last delivery attempt ended.", .only = FORM_JSON | FORM_DATA},
     {"next_attempt", CELL_TIME_MS, "Time at which the next delivery attempt is due."},
-    {"status", CELL_NUMBER, "HTTP status code of the receiver's last response."},
+    {"status", CELL_NUMBER, "HTTP status code of the last response from the webhook's URL."},
     {"error", CELL_TEXT, "Reason why the last delivery attempt got no HTTP response."},
-    {"body", CELL_TEXT, "JSON body that is posted to the receiver.", .only = FORM_JSON | FORM_DATA},
+    {"body", CELL_TEXT, "JSON body that is posted to the webhook's URL.", .only = FORM_JSON | FORM_DATA},
     {NULL},
 };
 
@@ -107,7 +108,8 @@ VERB(webhook_events) = {
     .rows = webhook_events_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_WEBHOOK,
-    .errors = {{ERR_INVAL, "the cursor is not valid; use the one that the previous page returned"}},
+    .errors = {{ERR_INVAL, "the cursor is not valid for this list; to get the next page, pass the cursor that the "
+                           "previous page returned"}},
     .run = webhook_events_run,
     .route = "GET /v1/webhooks/{name}/events",
     .role = ROLE_PROVIDER,
