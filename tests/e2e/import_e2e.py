@@ -459,9 +459,9 @@ class Following(Panel):
         users, aliases = [f"u{n} {n + 100}" for n in range(40)], [f"a{n} > u39" for n in range(20)]
         changed = [f"u{n} {n + 200}" for n in range(40)]
         self.sync(d, *users, *aliases)
-        self.assertIn("lacks 3 of its domains' 40 users", self.refused(d, *users[3:], *aliases))
-        self.assertIn("lacks 3 of its domains' 40 users", self.refused(d, *users[3:], *aliases, *(f"u{n} > x@far.test" for n in range(3))))
-        self.assertIn("lacks 2 of its domains' 20 imported aliases", self.refused(d, *users, *aliases[2:]))
+        self.assertIn("lacks 3 of the 40 users that exist in its domains", self.refused(d, *users[3:], *aliases))
+        self.assertIn("lacks 3 of the 40 users that exist in its domains", self.refused(d, *users[3:], *aliases, *(f"u{n} > x@far.test" for n in range(3))))
+        self.assertIn("lacks 2 of the 20 aliases and forwards that were imported earlier", self.refused(d, *users, *aliases[2:]))
         self.assertIn("the id or the address of 3 of", self.refused(d, *changed[:3], *users[3:], *aliases))
         self.assertEqual(self.sync(d, *changed[:2], *users[4:], *aliases[1:]),
                          {"users_displaced": 2, "users_added": 2, "users_disabled": 2, "aliases_removed": 1})
