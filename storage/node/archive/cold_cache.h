@@ -26,9 +26,11 @@ struct cold_block {
     struct list by_age_in_account;
     struct cold_account *account;
     struct archive_range range;
-    size_t bucket;      /* Index of the bucket from which the block was downloaded. */
-    uint32_t run_bytes; /* The read-ahead size of the download that fetched this block. */
-    /* If it is not 0, the first use of this block starts a read-ahead download at this offset. */
+    size_t bucket; /* Index of the archive bucket from which the block was downloaded. */
+    /* Read-ahead size of the download that fetched this block. It grows while an account reads sequentially. */
+    uint32_t run_bytes;
+    /* If this is not 0, the first use of the block starts a read-ahead download at this offset in the archive
+     * object. */
     uint32_t next_offset;
 };
 
@@ -45,8 +47,8 @@ struct cold_cache {
 void cold_cache_init(struct cold_cache *c, uint64_t bytes_max);
 void cold_cache_fini(struct cold_cache *c);
 
-/* Returns the cached block that covers the position `offset` of the pack, or NULL. The block can be short, so the
- * caller must check that its range includes `offset`. */
+/* Returns the cached block for the byte position `offset` in the archive object `pack`, or NULL. A block can be
+ * shorter than COLD_BLOCK_BYTES, so the caller must check that the block's range includes `offset`. */
 struct cold_block *cold_cache_find(const struct cold_cache *c, const struct archive_name *pack, uint32_t offset);
 /* Returns the account's most recently used block, or NULL if it has none. */
 const struct cold_block *cold_cache_latest(const struct cold_cache *c, struct account_id a);

@@ -16,7 +16,8 @@
 #include "storage/archive/archive_read.h"
 
 struct cold_source {
-    struct archive_buckets buckets; /* The buckets, which must be opened without retries of their own. */
+    /* The archive's buckets. Open them with retries disabled, because this module does the retrying. */
+    struct archive_buckets buckets;
     struct clock *clock;
     struct archive_hedge hedge;
     /* The remaining members are accessed atomically. */
@@ -31,7 +32,8 @@ struct cold_download {
     /* The download succeeds if it returns at least this many bytes. A truncated object may return less than the
      * whole range. */
     uint32_t needed_bytes;
-    /* On input, the bucket to ask first, unless it is slow or failing. On return, the bucket that answered. */
+    /* On input, the index of the bucket to try first, unless that bucket is slow or failing. On return, the index of
+     * the bucket that supplied the data. */
     size_t bucket;
     /* If true, `bucket` is asked first even if it is slow or failing, and no parallel request goes to the other
      * bucket. */

@@ -16,14 +16,15 @@
  * the buckets, unless it failed to open its store. */
 struct node_archive {
     struct archive_buckets buckets; /* The buckets that the archiver uses. There must be at least one. */
-    /* The same buckets, opened without retries, for reads on behalf of clients. */
+    /* A second set of handles for the archive's buckets, opened with retries disabled. It is used for reads that a
+     * client is waiting for. */
     struct archive_buckets clients_buckets;
     struct archive_config times;
     uint64_t cache_bytes;
 };
 
-/* Returns whether the store is less than 75% full. Imports and recalls from the archive wait otherwise, so that a
- * quarter of the disk remains for deliveries. */
+/* Returns whether the store is less than 75% full. If it is fuller, imports of mail and recalls (which bring
+ * archived attachments back into the store) must wait, so that a quarter of the disk remains for new deliveries. */
 static inline bool node_archive_has_room(const struct volume *v)
 {
     struct volume_stats stats;

@@ -12,7 +12,7 @@
 
 #include "storage/node/balance/model.h"
 
-/* Assigns leaders to the shards whose plans have none. Call it after model_leaders_count. */
+/* Chooses a leader for each shard whose placement plan does not name one. Call it after model_leaders_count. */
 void even_leaders_fill(struct model *m);
 /* Moves planned leaderships from the nodes that lead the most shards to those that lead the fewest. Returns
  * ERR_NOMEM if the arena is exhausted. */

@@ -12,6 +12,7 @@
 
 #include "storage/node/balance/model.h"
 
-/* Plans leadership exchanges for overloaded nodes. m->complete must be true, and the model's leaders must have been
- * assigned. Returns ERR_NOMEM if the arena is exhausted. */
+/* Plans to relieve overloaded nodes by exchanging the leadership of a busy shard for that of a quiet shard.
+ * m->complete must be true, and the shards in the model must already have leaders. Returns ERR_NOMEM if the arena is
+ * exhausted. */
 MUST_CHECK enum err even_load(struct model *m);

@@ -13,6 +13,7 @@
 
 #include "storage/node/balance/model.h"
 
-/* Plans replica moves that even out disk usage and replica counts. m->complete must be true. *io_active carries over
- * between rounds, and is true while balancing is in progress. Returns ERR_NOMEM if the arena is exhausted. */
+/* Plans replica moves that even out the nodes' disk usage and replica counts. m->complete must be true. The caller
+ * must keep the flag *io_active from one planning round to the next. It is true while balancing is in progress.
+ * Returns ERR_NOMEM if the arena is exhausted. */
 MUST_CHECK enum err even_replicas(struct model *m, bool *io_active);

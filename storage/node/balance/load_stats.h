@@ -13,14 +13,14 @@
 #include "proto/schema/placement.pb-c.h"
 #include "replication/volume.h"
 
-/* The window over which requests are counted. It is also the interval at which statistics that have changed only
- * slightly are sent. */
+/* The time window over which a shard's requests are counted. It is also the interval at which a node sends its load
+ * statistics if they have changed only slightly. */
 #define LOAD_STATS_WINDOW_MS 20000
 
 /* Builds the statistics of a shard that this node leads, allocating from the arena `a`. `requests` is encoded as in
  * ShardLoad: requests per minute plus 1, or 0 if unknown. Returns NULL if the arena is exhausted. */
 Pb__ShardLoad *load_stats_shard(struct arena *a, struct shard_id shard, const struct volume_status *st, uint64_t bytes,
                                 uint32_t requests);
-/* Returns whether the report `fresh` should be sent, given that the report `sent` went to the same leader elapsed_ms
- * ago. Both reports must list their shards in the same order. */
+/* Returns whether the load report `fresh` should be sent now. `sent` is the previous report, which was sent to the
+ * current leader of the directory shard elapsed_ms ago. Both reports must list their shards in the same order. */
 bool load_stats_is_due(const Pb__ReadLoadReport *sent, const Pb__ReadLoadReport *fresh, uint64_t elapsed_ms);

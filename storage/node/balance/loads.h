@@ -16,18 +16,18 @@
 struct node_load {
     struct node_id id;
     uint64_t used_bytes;
-    uint64_t free_bytes; /* Free space in the node's store, including the reserve. */
+    uint64_t free_bytes; /* Free space in the node's store, including reserve_bytes. */
     uint64_t reserve_bytes;
     uint64_t log_bytes;
-    uint64_t overloaded_ms; /* Since when the node has been overloaded (even_load.c), or 0 if it is not. */
+    uint64_t overloaded_ms; /* When the node became overloaded (even_load.c), or 0 if it is not overloaded. */
 };
 
 struct shard_load {
-    struct node_id leader; /* The leader that last reported on the shard, or 0 if none has. */
+    struct node_id leader; /* The node that last sent statistics as this shard's leader, or 0 if none has. */
     uint64_t term;
     uint64_t bytes;
-    /* True if `bytes` is the shard's full size. Otherwise the leader is still counting, and `bytes` is a lower
-     * bound. */
+    /* True if `bytes` is the shard's full size. If false, the shard's leader is still measuring the size, and
+     * `bytes` is a lower bound. */
     bool sized;
     double recent;  /* Requests per second in the latest report. */
     double average; /* Requests per second, averaged over about five minutes. */
@@ -49,7 +49,7 @@ struct loads {
 /* Stores a node's load report. Returns ERR_INVAL if the report is invalid, and ERR_LIMIT if DIR_NODES_ROWS_MAX other
  * nodes have already reported. Nothing is stored after an error. */
 MUST_CHECK enum err loads_take(struct loads *l, const Pb__ReadLoadReport *load_stats);
-/* Returns the statistics of the node `id`, or NULL if it has not reported. */
+/* Returns the load statistics of the node `id`, or NULL if that node has not sent any. */
 struct node_load *loads_node(struct loads *l, struct node_id id);
 /* Discards the statistics of removed nodes, and updates each shard's average request rate. */
 void loads_age(struct loads *l, const struct placement_table *t, uint32_t n_shards, uint64_t now_ms);

@@ -17,22 +17,23 @@
 
 struct planner;
 
-/* Creates a planner, which is valid for as long as its node leads the directory shard in one term. Returns ERR_NOMEM
- * if memory is exhausted. */
+/* Creates a planner, which chooses the nodes and the leader of each shard. A planner may be used only during the one
+ * Raft term in which its node leads the directory shard. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err planner_new(struct planner **out);
 void planner_free(struct planner *p);
 /* Stores a node's load report. Returns ERR_INVAL if the report is invalid, and ERR_LIMIT if too many nodes have
  * reported. */
 MUST_CHECK enum err planner_take_stats(struct planner *p, const Pb__ReadLoadReport *load_stats);
-/* Returns the latest reported statistics of `shard`. */
+/* Returns the latest load statistics that the planner has received for `shard`. */
 const struct shard_load *planner_shard(const struct planner *p, struct shard_id shard);
-/* Runs one round of planning, and returns its result in *out, which is valid until the next call. in->table must
- * contain at least one node. It must also include the previous round's change, unless proposing that change failed.
- * Returns ERR_NOMEM if memory is exhausted. */
+/* Runs one round of planning the shards' placement, and returns the result in *out, which is valid until the next
+ * call. in->table must contain at least one node. It must also reflect the plan changes of the previous round,
+ * unless proposing those changes failed. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err planner_run(struct planner *p, const struct model_input *in, const struct round **out);
-/* Chooses nodes and leaders for n_new new shards. The first n_founding elements of `io` hold the plans of shards
- * that are already placed but are not in the table yet, and the new plans are stored after them. A plan names too
- * few nodes, or none, if too few are up and have free space. Nodes to which many of the splits in `growth` are
- * writing are avoided. Returns ERR_NOMEM if memory is exhausted. */
+/* Chooses nodes and leaders for n_new new shards. On input, the first n_founding elements of the array `io` hold the
+ * placement plans of shards that were placed earlier but are not in in->table yet. The plans for the new shards are
+ * stored after those elements. If too few nodes are up and have free space, a new plan names fewer nodes than
+ * required, or none. The planner avoids nodes that are already the target of many of the shard splits listed in
+ * `growth`. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err planner_place_new(struct planner *p, const struct model_input *in, const struct dir_growth *growth,
                                       size_t n_new, struct node_table_plan *io, size_t n_founding);

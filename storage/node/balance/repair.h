@@ -13,8 +13,9 @@
 
 #include "storage/node/balance/model.h"
 
-/* Plans the moves that repair every shard which has a plan and whose leader has reported. */
+/* Plans the replica moves that are needed even while balancing is stopped, such as replacing a replica on a removed
+ * node. It skips shards that have no placement plan, or whose leader has not sent load statistics. */
 void repair_shards(struct model *m);
-/* Chooses the nodes for a new, empty shard from those that are up and have reported. The shard gets too few replicas
- * if there are not enough suitable nodes. */
+/* Chooses the nodes for a new, empty shard from the nodes that are up and have sent their load statistics. The shard
+ * gets too few replicas if there are not enough suitable nodes. */
 void repair_place_new(struct model *m, struct model_shard *s);

@@ -12,15 +12,15 @@
 #include "storage/node/balance/model.h"
 
 struct round {
-    /* The changed plans. The caller must propose this operation if change.n_plans is not 0. */
+    /* The operation that stores the changed placement plans. The caller must propose it if change.n_plans is not 0. */
     Pb__OpPlacementSet change;
     size_t n_begun;
-    Pb__BalanceMove **begun; /* The moves that begin when `change` is committed. */
+    Pb__BalanceMove **begun; /* The replica moves that begin when the operation in `change` is committed. */
     Pb__ReadBalanceResult overview;
 };
 
-/* Builds the round's result from the model, allocating from the model's arena. Returns ERR_NOMEM if the arena is
- * exhausted. */
+/* Builds the result of a planning round from the model `m`, allocating from the model's arena. Returns ERR_NOMEM if
+ * the arena is exhausted. */
 MUST_CHECK enum err round_finish(struct model *m, struct round *out);
-/* Returns the plan `row` as a ShardPlan message, which points into `row`. */
+/* Returns the placement plan `row` as a ShardPlan message, which points into `row`. */
 Pb__ShardPlan round_plan_of(struct shard_id shard, struct node_table_plan *row);

@@ -40,8 +40,9 @@ struct failure_domain {
 struct failure_domains {
     struct failure_domain *at; /* Sorted by the number of shards at risk, highest first, and then by name. */
     size_t n;
-    /* True if at least two zones or hosts have a name and some shard has several voters. Only then should a shard at
-     * risk raise an alert, because otherwise the cluster was not set up to survive such a loss. */
+    /* True if the nodes are in at least two named zones (or hosts), and some shard has several voters. An alert
+     * about shards that would lose their majority should be raised only if this is true. Otherwise the cluster was
+     * never set up to survive the loss of a zone or host. */
     bool redundant;
 };
 
@@ -50,7 +51,7 @@ struct shards_at_risk {
     struct failure_domains hosts;
 };
 
-/* Counts the shards at risk for each zone and each host, allocating the result from the arena `a`. Returns ERR_NOMEM
- * if the arena is exhausted. */
+/* Counts, for each zone and each host, the shards that would lose their Raft majority if it failed. The result is
+ * allocated from the arena `a`. Returns ERR_NOMEM if the arena is exhausted. */
 MUST_CHECK enum err shards_at_risk_count(const struct shards_at_risk_input *in, struct arena *a,
                                          struct shards_at_risk *out);

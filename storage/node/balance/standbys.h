@@ -11,6 +11,6 @@
 
 #include "storage/node/balance/model.h"
 
-/* Chooses the directory shard's standbys, and marks its plan as changed if they differ from before. Call it after
- * the nodes of the directory shard's plan have been chosen. */
+/* Chooses the nodes for the directory shard's non-voting replicas, and marks the shard's placement plan as changed
+ * if those nodes differ from before. Call it after the nodes for the shard's voting replicas have been chosen. */
 void standbys_choose(struct model *m);

@@ -15,26 +15,30 @@
 #include "proto/base/clock.h"
 #include "storage/node/gossip/gossip.h"
 
-/* How far the clock may be ahead before it is distrusted. Deduplication records outlast the last possible retry by
- * this margin (deploy/docs/adr/0005). */
+/* How far this node's wall clock may be ahead before the node stops using it for the timestamps of log entries. The
+ * records that detect a retried write are kept for this long beyond the last possible retry (deploy/docs/adr/0005). */
 #define CLOCK_WATCH_AHEAD_MS_MAX 300000
-/* The time that a node needs to compare its clock with those of the other nodes after a jump or a start. */
+/* The time that a node needs to compare its clock with those of the other nodes, after its clock has jumped or the
+ * node has started. */
 #define CLOCK_WATCH_VERDICT_MS 5000
 
-/* The state of the clock check. Initialize it to all zeros. */
+/* The state of the check that this node's wall clock is not far ahead. Initialize it to all zeros. */
 struct clock_watch {
     bool has_peers;
-    /* Monotonic time until which the clock is distrusted after a start. It is reset to 0 once the clock has been
-     * compared with the cluster's time. */
+    /* After the node starts, its wall clock is not trusted until this monotonic time. The field is reset to 0 once
+     * the clock has been compared with those of the other nodes. */
     uint64_t starting_until_ms;
     bool ticked;
-    int64_t offset_ms;         /* Wall clock minus monotonic clock, at the last tick. */
-    uint64_t doubted_until_ms; /* Monotonic time until which the clock is distrusted because it was ahead. */
+    int64_t offset_ms; /* Wall clock minus monotonic clock, at the last tick. */
+    /* The wall clock was found to be ahead, and is not trusted until this monotonic time. */
+    uint64_t doubted_until_ms;
 };
 
-/* Checks the clock for a jump, and records the cluster's view of it from `self`. `members` is the number of cluster
- * members, including this node. One thread must call it once per second. */
+/* Checks whether the wall clock has jumped ahead, and records from `self`, which is this node's health, how the
+ * clock compares with those of the other nodes. `members` is the number of cluster members, including this node. One
+ * thread must call it once per second. */
 void clock_watch_tick(struct clock_watch *w, struct clock *clock, const struct condition *self, size_t members);
-/* Returns whether the wall clock must not be used for log entries now. Always returns false on a node without peers,
- * which has no other time source and no other leader to succeed it. Any thread may call it, and it takes no lock. */
+/* Returns whether the wall clock may be far ahead, and must therefore not be used for the timestamps of log entries
+ * now. Always returns false on a node without peers, which has no other time source and no other node that could
+ * take over as leader. Any thread may call it, and it takes no lock. */
 bool clock_watch_is_doubted(const struct clock_watch *w, struct clock *clock);

@@ -21,7 +21,7 @@ struct cluster {
     struct peers *peers;           /* The replication links to other nodes. */
     struct node_table *table;      /* The tables of nodes and shards. */
     struct node_rpc *rpc;          /* The RPC clients for other nodes. */
-    struct maps *maps;             /* The gossip state and its requests. */
+    struct maps *maps;             /* The gossip protocol's state and its requests to other nodes. */
     struct conditions *conditions; /* The health of each member. */
     struct leaders *leaders;       /* The leader of each shard. */
     /* Deletes the replicas of Raft groups from which this node was removed. */
@@ -31,8 +31,8 @@ struct cluster {
     bool stop; /* Tells the cluster thread to end. Accessed atomically. */
 };
 
-/* Creates the members rpc, maps, conditions, leaders and left_replicas of `c`. The members node, peers and table
- * must be set already. */
+/* Creates the components c->rpc, c->maps, c->conditions, c->leaders and c->left_replicas. The caller must already
+ * have set c->node, c->peers and c->table. */
 MUST_CHECK enum err cluster_open(struct cluster *c, const struct node_config *cfg);
 /* Fails all outstanding RPC calls to other nodes, and frees what cluster_open created. */
 void cluster_close(struct cluster *c);

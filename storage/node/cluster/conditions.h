@@ -26,14 +26,14 @@ struct peers;
 MUST_CHECK enum err conditions_new(const struct node_common *n, struct maps *maps, struct peers *peers,
                                    struct conditions **out);
 void conditions_free(struct conditions *c);
-/* Logs changes in this node's health and in the set of nodes that are down, and updates the clock check and the
- * metrics. The cluster thread calls it after maps_tick. */
+/* Logs changes in this node's health and in the set of nodes that are down, checks this node's wall clock
+ * (clock_watch.h), and updates the metrics. The cluster thread calls it after maps_tick. */
 void conditions_tick(struct conditions *c);
 /* Copies the health of up to `max` members, including this node, into `out`, and returns the number copied. Any
  * thread may call it. */
 size_t conditions_list(struct conditions *c, struct condition *out, size_t max);
-/* Returns the current time as the cluster sees it. That is this machine's wall clock, corrected by its offset if it
- * is known to be wrong. Any thread may call it. */
+/* Returns the cluster's current wall-clock time. That is this machine's wall clock, corrected by its offset from the
+ * other nodes' clocks if it is known to be wrong. Any thread may call it. */
 uint64_t conditions_wall_ms(struct conditions *c);
 /* Returns whether this node must not propose entries because its clock may be far ahead (clock_watch.h). Any thread
  * may call it, and it takes no lock. */

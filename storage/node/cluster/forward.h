@@ -21,7 +21,7 @@ MUST_CHECK enum err forward_call(const struct cluster *c, struct shard_id shard,
  * which case that node's answer becomes the reply. If it returns false, the caller must still reply. */
 bool forward_request(const struct cluster *c, struct rpc_request *r, struct node_id to);
 
-/* Disposes of a request that this node cannot serve. If the request's `forward` flag is set, forwards it to the
- * shard's leader, whose answer becomes the reply. Otherwise, or if that fails, replies with ERR_NOT_LEADER and with
- * the leader's id as the hint, if it is known. */
+/* Handles a request that this node cannot serve. If the request's `forward` flag is set, forwards it to the shard's
+ * leader, whose answer becomes the reply. If the flag is not set or forwarding fails, replies with ERR_NOT_LEADER,
+ * and includes the leader's id in the reply if it is known. */
 void forward_or_refuse(const struct cluster *c, struct rpc_request *r);

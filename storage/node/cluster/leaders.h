@@ -18,8 +18,9 @@ struct maps;
 
 MUST_CHECK enum err leaders_new(const struct node_common *n, struct maps *maps, struct leaders **out);
 void leaders_free(struct leaders *l);
-/* Returns the leader that this node's replica knows, or else the one that other nodes report, or 0. If out_term is not
- * NULL, it receives the leader's term, or the replica's own term when no leader is known. */
+/* Returns the leader of `shard` according to this node's replica. If the replica knows no leader, returns the leader
+ * that gossip reports, or 0 if there is none. If out_term is not NULL, it receives the leader's term, or the
+ * replica's own term when no leader is known. */
 struct node_id leaders_get(struct leaders *l, struct shard_id shard, uint64_t *out_term);
 /* Returns the highest feature level that the program on `node` supports, or 0 if that node has not been heard from
  * recently. */

@@ -24,9 +24,10 @@ MUST_CHECK enum err left_replicas_new(const struct node_common *n, struct node_t
                                       struct leaders *leaders, struct left_replicas **out);
 /* Frees `l`, which may be NULL. Call it after node_rpc_close has ended all calls to other nodes. */
 void left_replicas_free(struct left_replicas *l);
-/* Asks the leaders about up to 64 replicas that have not heard from a leader recently. The cluster thread calls it
- * once per second. */
+/* For up to 64 local replicas that have not heard from a leader recently, asks the shard's leader whether this node
+ * is still a member of the Raft group. The cluster thread calls it once per second. */
 void left_replicas_tick(struct left_replicas *l);
-/* Checks which replicas hear from a leader, and deletes those whose Raft group no longer includes this node. The
- * writer thread calls it between calls to volume_turn, and it does this work at most twice per second. */
+/* Records which local replicas still receive messages from a leader, and deletes the replicas whose Raft group no
+ * longer includes this node. The writer thread calls it between calls to volume_turn, and it does this work at most
+ * twice per second. */
 void left_replicas_run(struct left_replicas *l, uint64_t now_ms);

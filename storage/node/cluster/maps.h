@@ -27,27 +27,28 @@ void maps_free(struct maps *m);
 
 /* --- Only the cluster thread may call the following functions. --- */
 
-/* Passes this node's current state to the gossip protocol, and schedules a request to each neighbour. Call it once
- * per second. */
+/* Passes this node's current observations, such as its health and the shard leaders that it knows, to the gossip
+ * protocol, and schedules a gossip request to each neighbour. Call it once per second. */
 void maps_tick(struct maps *m);
-/* Processes the replies that have arrived, and sends the requests that are due. */
+/* Processes the gossip replies that have arrived, and sends the gossip requests that are due. */
 void maps_run(struct maps *m);
-/* Blocks until a reply arrives for maps_run, maps_wake is called, or `ms` milliseconds have passed. */
+/* Blocks until a gossip reply has arrived for maps_run to process, maps_wake is called, or `ms` milliseconds have
+ * passed. */
 void maps_wait(struct maps *m, uint64_t ms);
 
 /* --- Any thread may call the following functions. --- */
 
 void maps_wake(struct maps *m);
-/* Schedules a fetch of the cluster's tables from the node `from`. Call it when that node has just changed the
- * directory shard at this node's request, so that its tables may be newer. */
+/* Schedules a fetch of the cluster's node and shard tables from the node `from`. Call it when that node has just
+ * changed the directory shard at this node's request, because its tables may then be newer than this node's. */
 void maps_expect_tables(struct maps *m, struct node_id from);
 /* Fills `out` with the reply to another node's gossip request, by calling gossip_answer with the necessary locks
  * held. */
 MUST_CHECK enum err maps_answer(struct maps *m, const Pb__MapSince *since, struct arena *arena, Pb__ReadMapResult *out);
-/* Adds the payload sizes of an incoming MAP request and of its reply to the traffic metrics. */
+/* Adds the payload sizes of an incoming gossip request (the MAP method) and of its reply to the traffic metrics. */
 void maps_count_answered(size_t request_bytes, size_t answer_bytes);
-/* Returns whether a node that runs an older program has reported in its MAP reply that this node was removed from
- * the cluster. */
+/* Returns whether a node that runs an older version of Pillarbox has reported, in a gossip reply, that this node was
+ * removed from the cluster. */
 bool maps_say_removed(const struct maps *m);
 
 /* Locks the gossip state, and returns it for a brief read. The caller must take no other lock until it calls

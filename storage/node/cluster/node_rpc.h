@@ -28,14 +28,15 @@ void node_rpc_close(struct node_rpc *o);
 
 /* --- Only the cluster thread may call the following functions. --- */
 
-/* Updates the clients' addresses from the node table. Outstanding calls fail if their node was removed or its
- * address has changed. */
+/* Updates the addresses of the RPC clients from the node table. An outstanding call fails if its target node was
+ * removed or has a new address. */
 void node_rpc_follow_table(struct node_rpc *o);
 /* Sets the RPC address of the node `id` to `url`, which that node has reported itself. The address is used until the
  * node table changes. */
 void node_rpc_learn(struct node_rpc *o, struct node_id id, const char *url);
-/* Makes the next node_rpc_follow_table reconnect to the node `to` by name. Call it when a different node has
- * answered in its place, which means that the name has moved to another IP address. */
+/* Makes the next call to node_rpc_follow_table reconnect to the node `to` by its host name. Call it when a different
+ * node has answered a call that was meant for `to`, which means that the host name now resolves to another IP
+ * address. */
 void node_rpc_dial_again(struct node_rpc *o, struct node_id to);
 
 /* --- Any thread may call the following functions. --- */

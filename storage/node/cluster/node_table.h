@@ -18,33 +18,36 @@
 
 struct node_table;
 
-/* Loads the tables from `node.tables` and from the directory shard's replica. `level` is the feature level that
- * node.id records, and node_table_level never returns less. Returns ERR_NOMEM if memory is exhausted. */
+/* Loads the cluster's node and shard tables from the file `node.tables` and from the local replica of the directory
+ * shard. `level` is the feature level that the file `node.id` records, and node_table_level never returns a lower
+ * one. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err node_table_new(const struct node_common *n, uint8_t level, struct node_table **out);
 void node_table_free(struct node_table *t);
 
 /* --- Only the writer thread may call the following functions, between calls to volume_turn. --- */
 
-/* Updates the tables after the directory shard's replica has changed. Set rows_too if node or shard rows may have
- * changed (dir_tables_may_change). Otherwise only a few rows are read, unless those differ. A failure is logged, and
- * leaves the tables unchanged. */
+/* Updates the in-memory node and shard tables after the local replica of the directory shard has changed. Pass true
+ * for rows_too if node or shard rows may have changed (dir_tables_may_change). If it is false, the function reads
+ * only a few rows, and reloads the rest only if those few have changed. A failure is logged, and leaves the tables
+ * unchanged. */
 void node_table_refresh(struct node_table *t, bool rows_too);
 /* Returns whether the last node_table_refresh failed at least a second ago, and should be repeated. */
 bool node_table_retry_is_due(const struct node_table *t, uint64_t now_ms);
 
 /* --- Only the cluster thread may call the following functions. --- */
 
-/* Installs tables that were fetched from another node, if they are newer than the current ones. It first tries to
- * flush them to `node.tables`. The contents of `fresh` are freed in every case. */
+/* Installs the node and shard tables `fresh`, which were fetched from another node, if they are newer than the
+ * current tables. It first tries to write them durably to the file `node.tables`. The contents of `fresh` are freed
+ * in every case. */
 void node_table_take(struct node_table *t, struct tables *fresh, uint64_t version);
-/* Writes `node.tables` if the file is older than the tables in memory. A single node and a cluster below
- * LEVEL_MANY_NODES need no file. */
+/* Writes the in-memory node and shard tables to the file `node.tables` if they are newer than the file. A
+ * single-node cluster needs no such file, and neither does a cluster whose feature level is below LEVEL_MANY_NODES. */
 void node_table_save(struct node_table *t);
 
 /* --- Any thread may call the following functions. --- */
 
-/* Locks the tables, and returns their rows in the encoded form that nodes exchange. The caller must not wait for the
- * writer thread until it has called node_table_unlock. */
+/* Locks the node and shard tables, and returns their rows in the encoded form that nodes exchange. The caller must
+ * not wait for the writer thread until it has called node_table_unlock. */
 struct tables *node_table_lock(struct node_table *t);
 void node_table_unlock(struct node_table *t);
 
@@ -74,14 +77,16 @@ bool node_table_restoring(struct node_table *t);
 /* Returns whether the cluster is a standby site in a failover drill, during which it sends no mail. It takes no
  * lock. */
 bool node_table_is_drill(struct node_table *t);
-/* Copies the pin of every shard, including the directory shard, to `out`, which is indexed by shard and must have
- * SHARDS_MAX + 1 elements. */
+/* Copies each shard's pin (the nodes and the leader that an operator has fixed for the shard) to `out`, including
+ * the directory shard's. `out` is indexed by shard and must have SHARDS_MAX + 1 elements. */
 void node_table_pins(struct node_table *t, struct node_table_pin *out);
-/* Copies the plan of every shard, including the directory shard, to `out`, which is indexed by shard and must have
- * SHARDS_MAX + 1 elements. Copies the list of the directory shard's standbys to *out_standbys. */
+/* Copies each shard's placement plan (the nodes and the leader that it should have) to `out`, including the
+ * directory shard's. `out` is indexed by shard and must have SHARDS_MAX + 1 elements. Copies the list of nodes for
+ * the directory shard's non-voting replicas to *out_standbys. */
 void node_table_plans(struct node_table *t, struct node_table_plan *out, struct node_table_standbys *out_standbys);
-/* Stores in `out` the ids of the other nodes that share at least one shard's plan with this node, and returns their
- * number. */
+/* Stores in `out` the ids of the other nodes that are planned to hold a replica of at least one of this node's
+ * shards, and returns their number. */
 size_t node_table_partners(struct node_table *t, uint64_t out[DIR_NODES_ROWS_MAX]);
-/* Returns a counter that increases whenever the nodes, pins, plans or cluster settings change. */
+/* Returns a counter that increases whenever the nodes, the shards' pinned or planned placement, or the cluster's
+ * settings change. */
 uint64_t node_table_generation(struct node_table *t);

@@ -14,8 +14,8 @@
 
 /* Returns the health of this node's replica of `shard`. */
 Pb__ReplicaHealth own_damage_of(const struct node_common *n, struct shard_id shard);
-/* Returns the health of this node's worst replica. Unrepaired damage outside all replicas counts as a damaged
- * replica. */
+/* Returns the health of this node's most badly damaged replica. Unrepaired damage in a part of the store that
+ * belongs to no replica counts as a damaged replica. */
 Pb__ReplicaHealth own_damage_worst(const struct node_common *n);
 void own_damage_metrics_update(const struct node_common *n);
 /* Appends to `out` one line for each kind of damage that the store currently has. */

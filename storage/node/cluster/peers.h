@@ -22,14 +22,17 @@ struct peers;
 /* Callbacks for incoming frames. They run on the links' threads. */
 struct peers_receiver {
     void *ctx;
-    /* Receives messages for the volume. The receiver must call r->release before peers_free is called. */
+    /* Receives Raft messages, which are to be passed to the replication layer (struct volume). The callee must call
+     * r->release before peers_free is called. */
     void (*message)(void *ctx, struct repl_received *r);
-    /* Receives a leadership ping or the reply to one. `frame` is valid only during the call. */
+    /* Receives a ping with which a leader confirms its leadership for linearizable reads, or the reply to such a
+     * ping. `frame` is valid only during the call. */
     void (*read_frame)(void *ctx, struct node_id from, struct slice frame);
 };
 
-/* Creates the object without opening any link. Creating, opening, stopping and freeing are separate steps, because
- * the volume sends through this object and releases received frames only when it is closed. */
+/* Creates the transport for Raft traffic without opening any connection. Creating, opening, stopping and freeing are
+ * separate steps, because this object must outlive the replication layer (struct volume). That layer sends its
+ * messages through this object, and may keep received frames until volume_close. */
 MUST_CHECK enum err peers_new(const struct node_common *n, struct peers **out);
 /* Starts listening on cfg->peer_listen, and opens the links to other nodes. If cfg->peer_listen is not set, the node
  * runs alone: no link is opened, and everything that is sent is dropped. */
@@ -39,32 +42,35 @@ MUST_CHECK enum err peers_open(struct peers *p, const struct node_config *cfg, s
 void peers_stop(struct peers *p);
 void peers_free(struct peers *p);
 
-/* These are the volume's send and flush callbacks, and run on the writer thread. peers_send adds a message to the
- * bundle for the node `to`, and peers_flush sends all bundles. `peers` points to a struct peers. */
+/* These are the send and flush callbacks of the replication layer (struct volume), and run on the writer thread.
+ * peers_send adds a Raft message to the outgoing batch for the node `to`, and peers_flush sends all batches. `peers`
+ * points to a struct peers. */
 void peers_send(void *peers, struct node_id to, bool bulk, struct slice message);
 void peers_flush(void *peers);
 
-/* Saves a new rollback stamp (stamps.h) and sends it to the peers, at intervals that grow to 10 s. The cluster
- * thread calls it once per second. */
+/* Saves a new stamp and sends it to the peers, at intervals that grow to 10 s. The stamp is an increasing number by
+ * which a node detects that its data directory was rolled back (stamps.h). The cluster thread calls this function
+ * once per second. */
 void peers_stamp(struct peers *p, uint64_t now_ms);
 
 /* --- Any thread may call the following functions. --- */
 
-/* Sends a leadership ping or its reply immediately. The frame is either copied or dropped, and the call never
- * blocks. */
+/* Immediately sends a ping that confirms leadership for linearizable reads, or the reply to such a ping. The frame
+ * is either copied or dropped, and the call never blocks. */
 void peers_send_read_frame(struct peers *p, struct node_id to, struct slice frame);
-/* Updates the links' addresses from the node table, if the table has changed. */
+/* Updates the addresses of the connections to other nodes from the node table, if the table has changed. */
 void peers_follow_table(struct peers *p);
-/* Returns whether this node's connection to the node `id` is up. Asking opens the connection if it is not in use. */
+/* Returns whether this node's connection to the node `id` is up. As a side effect, the call starts connecting to
+ * that node if the connection is not currently in use. */
 bool peers_is_up(struct peers *p, struct node_id id);
-/* Returns whether the connection to the node `id` is in use and has failed, or this node has no links at all. Asking
- * does not open a connection. */
+/* Returns true if this node needs a connection to the node `id` and that connection has failed, or if this node runs
+ * without any peer connections. Unlike peers_is_up, the call never opens a connection. */
 bool peers_is_down(struct peers *p, struct node_id id);
 /* Returns the IP address from which the node `id` is connected to this node, or an empty address if it is not
  * connected. */
 struct rpc_ip peers_heard_ip(struct peers *p, struct node_id id);
-/* Suggests an IP address at which a third node sees the node `id`. The address is tried unless that node is
- * connected to this one. */
+/* Suggests `ip`, an address at which a third node sees the node `id`, for connecting to the node `id`. The
+ * suggestion is ignored while the node `id` has its own connection to this node. */
 void peers_suggest_ip(struct peers *p, struct node_id id, const struct rpc_ip *ip);
 /* Returns the IP address at which the node `id` accepted this node's connection. The address is empty if the
  * connection is down or was made by host name. */

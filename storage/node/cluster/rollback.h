@@ -18,17 +18,19 @@
 
 struct rollback;
 
-/* Creates the detector, and loads `node.stamps`. A damaged file is logged and treated as missing. Returns ERR_NOMEM
- * if memory is exhausted. */
+/* Creates the detector for a rollback of the data directory to an older copy, and loads the file `node.stamps`. A
+ * damaged file is logged and treated as missing. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err rollback_new(const struct node_common *n, struct rollback **out);
 void rollback_free(struct rollback *r);
 
-/* Writes the stamp header for a bundle of Raft messages to the node `to`. Any thread may call it. */
+/* Writes the rollback-detection header (stamps.h) for a batch of Raft messages to the node `to`. Any thread may call
+ * it. */
 void rollback_head_put(struct rollback *r, struct node_id to, uint8_t out[STAMPS_HEAD_BYTES]);
-/* Processes the stamp header of a bundle from the node `from`, and makes the volume abstain if it reveals a
- * rollback. Call it before the volume receives the bundle's messages. Any thread may call it. */
+/* Processes the rollback-detection header (stamps.h) of a batch of Raft messages from the node `from`. If the header
+ * shows that this node's data directory was rolled back to an older copy, this node's replicas abstain from
+ * elections. Call it before the batch's messages are processed. Any thread may call it. */
 void rollback_head_take(struct rollback *r, struct node_id from, const uint8_t head[STAMPS_HEAD_BYTES]);
 
-/* Writes the next stamp to `node.stamps`, unless no peer has ever been heard from. Only one thread at a time may
- * call it. */
+/* Writes this node's next stamp (the increasing number that reveals a rollback of the data directory) to the file
+ * `node.stamps`. Does nothing if no peer has ever been heard from. Only one thread at a time may call it. */
 void rollback_save(struct rollback *r);

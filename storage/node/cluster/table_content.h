@@ -16,11 +16,11 @@
 struct node_table_row {
     struct node_id id;
     bool removed;
-    bool claimed; /* True if a data directory has claimed this node id. Always true for node 1. */
+    bool claimed; /* True if a node has joined the cluster under this id. Always true for node 1. */
     bool draining;
     bool away;
     /* `zone`, `reported_zone` and `host` are hashes of names, computed by node_table_name_hash. */
-    uint64_t zone; /* The zone that placement uses for the node. */
+    uint64_t zone; /* The node's zone, as used for placing replicas. */
     uint64_t reported_zone;
     uint64_t host;
     char peer[DIR_NODE_ADDRESS_BYTES_MAX + 1];
@@ -40,12 +40,12 @@ struct node_table_pin {
 struct node_table_plan {
     uint64_t nodes[DIR_REPLICAS_MAX];
     uint32_t n;
-    uint32_t reason; /* Why the plan last changed, as a MoveReason value. */
+    uint32_t reason; /* Why the placement plan last changed, as a MoveReason value. */
     uint64_t leader;
     uint64_t load_moved_ms;
 };
 
-/* The nodes that the directory shard's plan names for additional, non-voting replicas. */
+/* The nodes that are planned to hold the directory shard's additional, non-voting replicas. */
 struct node_table_standbys {
     uint64_t nodes[DIR_DIRECTORY_REPLICAS_MAX];
     size_t n;

@@ -27,7 +27,7 @@ struct changes {
     uint64_t seq;
 };
 
-/* Removes the item from the list, if it is there. */
+/* Removes the gossiped item from the list of changes, if it is there. */
 static inline void change_forget(struct change *c)
 {
     if (c->seq != 0) {
@@ -36,7 +36,7 @@ static inline void change_forget(struct change *c)
     }
 }
 
-/* Gives the item the next sequence number, and moves it to the end of the list. */
+/* Assigns the next sequence number to the gossiped item, and moves the item to the end of the list of changes. */
 static inline void change_append(struct changes *changes, struct change *c, enum change_kind kind)
 {
     change_forget(c);

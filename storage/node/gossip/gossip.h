@@ -22,7 +22,8 @@
 /* Number of responsive neighbours that a node polls. Neighbours that do not answer are polled in addition to these. */
 #define GOSSIP_NEIGHBOURS 6
 #define GOSSIP_ADDRESS_BYTES 256
-/* A clock that differs from the cluster's time by more than this counts as wrong. */
+/* A node's clock counts as wrong if it differs by more than this from the cluster's time, which is the median of the
+ * members' clocks. */
 #define CONDITION_CLOCK_MS 5000
 
 struct gossip;
@@ -30,13 +31,13 @@ struct gossip;
 struct gossip_config {
     struct node_id self;
     uint64_t run; /* A random, nonzero number that distinguishes this process from earlier runs of the node. */
-    /* Sequence number of the first health record. It should be higher than those of earlier runs, but the protocol
-     * recovers if it is not. */
+    /* Sequence number of the first health record that this process gossips about its node. It should be higher than
+     * the numbers that the node used before its restart, but the protocol recovers if it is not. */
     uint64_t sequence;
     uint8_t level; /* The highest feature level that this program supports. */
     uint32_t shards_max;
-    /* Size limit for the changes in one reply, and separately for the table rows. 0 selects a size that fits into an
-     * RPC frame. */
+    /* Size limit for the gossiped changes in one reply. It also applies, separately, to the rows of the node and
+     * shard tables in one reply. 0 selects a size that fits into an RPC frame. */
     size_t page_bytes;
 };
 
@@ -55,7 +56,7 @@ struct gossip_row {
 struct gossip_table {
     const struct gossip_row *rows; /* The array is sorted by node id, in ascending order. */
     size_t n;
-    /* True if some members may run an older program. Every node then polls every other node. */
+    /* True if some members may run an older version of Pillarbox. Every node then polls every other node. */
     bool older_programs;
     const char *own_rpc;
 };
@@ -66,17 +67,16 @@ MUST_CHECK enum err gossip_set_table(struct gossip *x, const struct gossip_table
 void gossip_see_leader(struct gossip *x, struct shard_id shard, struct node_id leader, uint64_t term);
 
 struct gossip_view {
-    /* True if the node's disk is full. */
     bool full;                /* True if this node's disk is full. */
-    Pb__ReplicaHealth damage; /* The health of this node's worst replica. */
+    Pb__ReplicaHealth damage; /* The health of this node's most badly damaged replica. */
     /* Called for each neighbour. Returns whether this node's link to `node` is up, and sets *out_ip to the address
      * from which that node connects. */
     bool (*link)(void *ctx, struct node_id node, struct rpc_ip *out_ip);
     void *ctx;
 };
 
-/* Re-evaluates the members' health, chooses the neighbours, and schedules a request to each of them. Call it once
- * per second. */
+/* Re-evaluates the members' health, chooses the neighbours (the nodes that this node polls), and schedules a gossip
+ * request to each of them. Call it once per second. */
 void gossip_tick(struct gossip *x, const struct gossip_view *view, uint64_t now_ms);
 
 /* --- Sending requests --- */
@@ -107,10 +107,11 @@ struct gossip_reply {
 
 /* Processes the reply to a request from gossip_next, or its failure. More requests may be due afterwards. */
 void gossip_take(struct gossip *x, struct tables *have, const struct gossip_reply *reply);
-/* Transfers newer tables that have been fetched completely to the caller, who passes them to tables_advance. Returns
- * false if there are none. */
+/* If newer node and shard tables have been fetched completely from another node, moves them to *out and returns
+ * true. The caller then passes them to tables_advance. Returns false if there are no such tables. */
 bool gossip_fetched(struct gossip *x, struct tables *out, uint64_t *out_version);
-/* Schedules an immediate request for the tables of the node `from`, which probably has newer ones. */
+/* Schedules an immediate request for the node and shard tables of the node `from`, whose copy is probably newer than
+ * this node's. */
 void gossip_expect_tables(struct gossip *x, struct node_id from);
 
 /* --- Answering requests --- */
@@ -128,17 +129,18 @@ MUST_CHECK enum err gossip_states(const struct gossip *x, struct arena *arena, P
 /* The health of one cluster member, as this node sees it. */
 struct condition {
     struct node_id node;
-    /* True if the node is a neighbour that does not answer this node, or is any other member that no reachable node
-     * hears from. */
+    /* True if the node counts as down. A node that this node polls directly is down if it does not answer. Any other
+     * node is down if no reachable node gets answers from it. */
     bool down;
-    bool reached;   /* True if the node answers this node, or answers another node that is reached. */
-    bool misses_us; /* True if the node is a neighbour and reports that this node is down. */
+    /* True if the node is reachable: it answers this node's polls, or those of another reachable node. */
+    bool reached;
+    bool misses_us; /* True if this node polls the member directly, and the member reports this node as down. */
     bool full;
     bool clock_compared; /* True if this node has itself compared the member's clock with the cluster's time. */
     bool clock_off;      /* True if the node's clock is wrong. */
-    /* True if the node should not lead, because its disk is full or its clock is wrong, or was so recently. */
+    /* True if the node should not lead shards, because it has or recently had a full disk or a wrong clock. */
     bool ailing;
-    Pb__ReplicaHealth damage; /* The health of the node's worst replica. */
+    Pb__ReplicaHealth damage; /* The health of the node's most badly damaged replica. */
     int64_t clock_ms;         /* How far the node's clock is ahead of the cluster's time, or 0 if that is unknown. */
     struct rpc_ip ip;         /* The IP address from which the node connects, as seen by this node or by another one. */
 };

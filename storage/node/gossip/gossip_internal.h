@@ -14,9 +14,11 @@
 #include "storage/node/gossip/changes.h"
 #include "storage/node/gossip/gossip.h"
 
-/* Capacity of the member list: the rows of the node table, plus nodes that are newer than the table. */
+/* Capacity of the member list: one entry for each row of the node table, plus entries for nodes that have joined but
+ * are not in this node's copy of the table yet. */
 #define GOSSIP_MEMBERS_MAX (DIR_NODES_ROWS_MAX + DIR_NODES_LIVE_MAX)
-#define GOSSIP_WALK_MAX 6 /* Number of candidates for one neighbour position, including the first choice. */
+/* Number of candidate nodes for each of the GOSSIP_NEIGHBOURS neighbour slots, including the first choice. */
+#define GOSSIP_WALK_MAX 6
 #define GOSSIP_HEARS_MAX (GOSSIP_NEIGHBOURS * GOSSIP_WALK_MAX)
 #define GOSSIP_ANSWER_MS 5000    /* A neighbour whose link is up counts as down after this long without a reply. */
 #define GOSSIP_CUT_MS 2000       /* A neighbour whose link is down counts as down after this long without a reply. */
@@ -26,11 +28,12 @@ struct leader {
     struct change change;
     struct node_id node; /* The shard's leader, or 0 if the leader of this term has stepped down. */
     uint64_t term;
-    /* Increases within a term whenever a node corrects what gossip says about its own leadership. */
+    /* Orders gossip entries that have the same term. A node increments it when gossip wrongly says that the node
+     * does, or does not, lead the shard. */
     uint32_t round;
 };
 
-/* An entry of a health record: a neighbour that answers the record's author. */
+/* An entry in a node's gossiped health record. It describes one neighbour that answers that node's polls. */
 struct heard {
     struct node_id node;
     bool has_clock;
@@ -40,7 +43,7 @@ struct heard {
 
 /* A node's health record, which only that node writes and all others pass on (NodeHealth on the wire). */
 struct health {
-    uint64_t sequence; /* The record's version. 0 means that no record has been received. */
+    uint64_t sequence; /* The health record's version. 0 means that no record has been received. */
     uint8_t level;
     bool full;
     bool clock_off;
@@ -50,9 +53,9 @@ struct health {
     struct heard *hears;
 };
 
-/* This node's direct observations of one neighbour. */
+/* This node's direct observations of one neighbour, which is a member that this node polls. */
 struct watch {
-    bool on;            /* True while the member is a neighbour of this node. */
+    bool on;            /* True while the member is a neighbour, which means that this node polls it. */
     bool stays;         /* Temporary mark that neighbours_choose sets on the members that it selects. */
     uint64_t since_ms;  /* When the member became a neighbour. */
     uint64_t chosen_ms; /* When the member was last selected as a neighbour. */
@@ -65,8 +68,8 @@ struct watch {
     int64_t ahead_ms; /* How far the neighbour's clock is ahead of this node's clock. */
     bool misses_us;
     uint8_t level;
-    bool older; /* True if the neighbour runs an older program that writes no health records. */
-    bool full;  /* True if a neighbour that runs an older program reports a full disk. */
+    bool older; /* True if the neighbour runs an older version of Pillarbox that gossips no health records. */
+    bool full;  /* True if the neighbour runs an older version of Pillarbox and reports a full disk. */
 };
 
 /* The state of this node's gossip requests to one member. */
@@ -80,7 +83,8 @@ struct pending_request {
 
 struct member {
     struct node_id id;
-    /* The member's row of the node table. All flags are false if the node is newer than the table. */
+    /* The member's row of the node table. All flags are false if the node is not in this node's copy of the table
+     * yet. */
     struct gossip_row row;
     uint64_t listed_ms; /* When the node table first listed the node as a member. */
     struct health health;
@@ -93,13 +97,13 @@ struct member {
     struct change state_change;
     int64_t told_clock_ms;
     bool was_reached; /* True if the member has ever been reachable. */
-    /* True if the member is unreachable, and either was reachable before or has used up the grace period for new
-     * members. */
+    /* True if the member is unreachable now. A new member that has never been reachable counts only after a grace
+     * period. */
     bool lost;
     bool has_clock;
     int64_t ahead_ms;          /* How far the member's clock is ahead of this node's clock. */
     struct rpc_ip gossiped_ip; /* The IP address from which other nodes see the member connect. */
-    /* Since when the member's disk has been full or its clock wrong. 0 means that it is healthy. */
+    /* When the member's disk became full or its clock became wrong. 0 means that the member is healthy. */
     uint64_t ailing_ms;
     uint64_t ailing_last_ms; /* When the member's disk was last full or its clock last wrong. 0 means never. */
     struct member *next;     /* The next entry in the queue of the breadth-first search for reachable members. */
@@ -118,18 +122,23 @@ struct gossip {
     bool older_programs;
     bool asks_all;
     char own_rpc[GOSSIP_ADDRESS_BYTES];
-    /* The candidates for each neighbour position, in the order in which they are tried. Unused elements are NULL. */
+    /* The candidate nodes for each of this node's neighbour slots, in the order in which they are tried. Unused
+     * elements are NULL. */
     struct member *walks[GOSSIP_NEIGHBOURS][GOSSIP_WALK_MAX];
     size_t n_answering; /* Number of neighbours that currently answer. */
     bool has_time;
     int64_t *clocks; /* Scratch array with space for one clock offset per member. */
 
-    /* The state of the current fetch of the cluster's tables, which uses one node at a time. */
+    /* The state of the current download of the cluster's node and shard tables. They are fetched from one node at a
+     * time. */
     struct tables_fetch fetch;
-    struct node_id source; /* The node to ask for tables next, or 0 if there is none. */
+    /* The node from which to fetch the node and shard tables next, or 0 if there is none. */
+    struct node_id source;
     char source_rpc[GOSSIP_ADDRESS_BYTES];
-    struct node_id fetching; /* The node to which a request for tables is outstanding, or 0. */
-    uint64_t fetched;        /* The version of fetch.draft once that is complete, and 0 before. */
+    /* The node to which a request for the node and shard tables is outstanding, or 0. */
+    struct node_id fetching;
+    /* The version of the tables in fetch.draft once they have been fetched completely, and 0 until then. */
+    uint64_t fetched;
 };
 
 static inline bool member_is_listed(const struct member *m)
@@ -150,15 +159,17 @@ static inline bool clocks_are_near(int64_t a, int64_t b, int64_t ms)
 
 /* --- Defined in members.c --- */
 struct member *member_find(const struct gossip *x, struct node_id id);
-/* Stores in *out the member with this id, which is added first if it is newer than the node table. Returns
- * ERR_NOTFOUND if the node's row was deleted from the table long ago, ERR_LIMIT if the member list is full, and
- * ERR_NOMEM if memory is exhausted. */
+/* Stores in *out the member with this id. A node that joined too recently to be in the node table is first added to
+ * the member list. Returns ERR_NOTFOUND if the node's row was deleted from the table long ago, ERR_LIMIT if the
+ * member list is full, and ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err member_get(struct gossip *x, struct node_id id, struct member **out);
 
 /* --- Defined in neighbours.c --- */
-/* Recomputes the candidates for each neighbour position. Call it after the node table has changed. */
+/* Recomputes the candidate nodes for each of this node's gossip neighbour slots. Call it after the node table has
+ * changed. */
 void neighbours_plan(struct gossip *x);
-/* Chooses the current neighbours from the candidates, and sets watch.on for exactly those members. */
+/* Chooses the neighbours (the members that this node polls) from the candidates that neighbours_plan computed, and
+ * sets watch.on for exactly those members. */
 void neighbours_choose(struct gossip *x, uint64_t now_ms);
 bool neighbour_answers(const struct member *m, uint64_t now_ms);
 
@@ -176,7 +187,7 @@ MUST_CHECK enum err health_fill(const struct member *m, struct arena *arena, Pb_
 
 /* --- Defined in leader_map.c --- */
 /* Records the leader and term of `shard` as the node `observer` sees them. The observer is either this node or a
- * neighbour that runs an older program. */
+ * neighbour that runs an older version of Pillarbox. */
 void leader_see(struct gossip *x, struct node_id observer, uint32_t shard, struct node_id leader, uint64_t term);
 /* Merges the leaders in a neighbour's reply into this node's map, keeping the newer entry for each shard. */
 void leaders_take(struct gossip *x, const Pb__MapChanges *from);

@@ -18,7 +18,8 @@
 
 #define TABLES_FILE_BYTES_MAX ((size_t)16 << 20)
 
-/* Encodes the tables into `out`, which must be empty. Returns the buffer's error if they do not fit. */
+/* Encodes the cluster's node and shard tables as the contents of the file `node.tables`. `out` must be empty.
+ * Returns the buffer's error if they do not fit. */
 MUST_CHECK enum err tables_file_encode(const struct tables *t, uint64_t version, const struct u128 *cluster,
                                        struct buf *out);
 /* Decodes `bytes` into `out`, which must be empty and can then be passed to tables_advance. The caller must free

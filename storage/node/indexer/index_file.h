@@ -18,8 +18,8 @@
 struct index_file {
     const struct index_host *host;
     char path[1100];
-    /* The wall-clock time at which the last daily sweep for deleted mail began, or else at which the file was
-     * created. */
+    /* The wall-clock time at which the last daily sweep began, which removes deleted mail from the index. Before the
+     * first sweep, the time at which the index file was created. */
     uint64_t swept_ms;
     struct kv *kv; /* The open index, or NULL while it is closed. It is changed only with `lock` held. */
     uint32_t borrowed;
@@ -28,18 +28,19 @@ struct index_file {
 };
 
 void index_file_init(struct index_file *f, const struct index_host *host);
-/* Waits until all borrowers have returned the index, closes it, and destroys the lock. */
+/* Waits until every index_file_borrow has been matched by index_file_return, closes the index, and destroys the
+ * lock. */
 void index_file_fini(struct index_file *f);
-/* Opens the index, and creates it if it is missing. A file that is damaged, belongs to another node or has another
- * version is logged and replaced by an empty one. Returns an error of kv_cache_open if no new file can be created or
- * if *stop was set. */
+/* Opens the full-text index, and creates its file if that is missing. A file that is damaged, belongs to another
+ * node or has another format version is logged and replaced by an empty one. Returns an error from kv_cache_open if
+ * no new file can be created or if the flag *stop was set. */
 MUST_CHECK enum err index_file_open(struct index_file *f, const bool *stop, struct buf *why);
 /* Returns the size of the index file on disk, whether or not it is open, or 0 if there is no file. */
 uint64_t index_file_bytes(const struct index_file *f);
-/* Waits until all borrowers have returned the index, and then closes and deletes the file. Logs `reason` if there
- * was a file. */
+/* Waits until every index_file_borrow has been matched by index_file_return, and then closes and deletes the index
+ * file. Logs `reason` if there was a file. */
 void index_file_delete(struct index_file *f, const char *reason);
-/* Writes swept_ms to the file's header row, so that it survives a restart. The file must be open. */
+/* Writes f->swept_ms to the index file's header row, so that it survives a restart. The file must be open. */
 MUST_CHECK enum err index_file_save(struct index_file *f);
 
 /* Returns the open index, which the caller must give back with index_file_return. Returns NULL if there is no index

@@ -19,7 +19,7 @@ struct index_facts {
     struct throttle_load load;
     uint64_t disk_free_bytes;
     uint64_t store_free_bytes; /* Size of the free pages inside the store's file. */
-    bool above_watermark;      /* True if the volume refuses new mail because the disk is nearly full. */
+    bool above_watermark;      /* True if the node refuses new mail because its disk is nearly full. */
 };
 
 struct index_host {
@@ -29,14 +29,15 @@ struct index_host {
     const uint32_t *n_shards; /* Number of shards. Read it with index_host_shards. */
     const char *data_dir;
     uint64_t map_bytes;     /* Maximum size of the index file. */
-    uint64_t reserve_bytes; /* The volume refuses new mail when less than this many bytes are free. */
+    uint64_t reserve_bytes; /* The node refuses new mail when less than this many bytes are free. */
     struct kv *volume;
     struct clock *clock;
     /* The first argument of the two callbacks below, which run on the indexer thread. */
     const void *ctx;
     void (*facts)(const void *ctx, struct index_facts *out);
-    /* Returns in `out` the key prefix of the shard's replica. The prefix changes when the replica is replaced by a
-     * copy or is emptied. Returns ERR_NOTFOUND if the node has no replica of the shard. */
+    /* Returns in `out` the key prefix under which the shard's replica is stored. The prefix changes when the replica
+     * is emptied, or is replaced by a full copy from another node. Returns ERR_NOTFOUND if the node has no replica
+     * of the shard. */
     enum err (*prefix)(const void *ctx, struct shard_id shard, uint8_t out[STORE_PREFIX_BYTES]);
 };
 

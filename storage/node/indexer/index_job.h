@@ -14,7 +14,7 @@
 #include "storage/node/indexer/job_queue.h"
 #include "storage/text/indexing/text_index.h"
 
-/* The context that is shared by all steps that use the same snapshot. */
+/* The context that is shared by all indexing steps that read one snapshot of the mail store. */
 struct index_round {
     const struct index_host *host;
     struct job_queue *job_queue;
@@ -27,7 +27,7 @@ struct index_round {
     bool room; /* True if there is enough free space for the index to grow. */
 };
 
-/* A change to the index that a step has prepared. All zeros means that there is nothing to write. */
+/* A change to the full-text index that index_job_step has prepared. All zeros means that there is nothing to write. */
 struct index_write {
     enum { INDEX_WRITE_NOTHING, INDEX_WRITE_CHANGE, INDEX_WRITE_DROP_ACCOUNT, INDEX_WRITE_DROP_REPLICA } what;
     struct text_change *change;

@@ -17,14 +17,15 @@
 #include "storage/text/indexing/text_index.h"
 #include "storage/text/text_query.h"
 
-/* The index stops growing when less than this much space is free beyond the volume's reserve, and it is deleted when
- * less than half of this is free. Free pages in the store's file count as free space. */
+/* The index stops growing when the node's free space exceeds its reserve (index_host.reserve_bytes) by less than
+ * this margin. The index is deleted when less than half of the margin is left. Free pages in the store's file count
+ * as free space. */
 #define INDEXER_MARGIN_BYTES ((uint64_t)64 << 20)
-/* The space that must be available for a new segment, on the disk or in the index's own free pages, before the index
- * may grow. */
+/* The full-text index may grow only if this much space is available for a new index segment, on the disk or in the
+ * index file's free pages. */
 #define INDEXER_SEGMENT_BYTES ((uint64_t)8 << 20)
 #define INDEXER_RETRY_MS 10000 /* Interval between attempts to open the index file. */
-/* How long the index waits before it tries to grow again after it has run out of space. */
+/* How long the indexer waits before it tries to grow the index again after it has run out of space. */
 #define INDEXER_NO_ROOM_MS (10 * 60 * 1000)
 /* Interval between the sweeps that erase the words of deleted mail from the index. */
 #define INDEXER_SWEEP_MS (24u * 3600 * 1000)
@@ -44,14 +45,14 @@ uint64_t indexer_turn(struct indexer *x);
 /* --- Any thread may call the following functions, and none of them blocks. --- */
 
 /* Notifies the indexer that a log entry which affects `account` is being applied. deleted_email is the number of an
- * email that the entry deletes, or 0. Account 0 with a nonzero deleted_email means that any account in the shard may
- * lose mail. */
+ * email that the entry deletes, or 0. If `account` is 0 and deleted_email is not, the entry may delete mail from any
+ * account in the shard. */
 void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account,
                              uint64_t deleted_email);
 /* Lends the index to a read request until indexer_use_end is called. out->index is NULL if there is no index now. */
 void indexer_use_begin(struct indexer *x, struct text_use *out);
-/* Gives back the index that indexer_use_begin lent. Queues an urgent job for the account if the search met much
- * unindexed mail or a damaged segment. */
+/* Releases the index that indexer_use_begin lent to a search. Queues an urgent indexing job for the account if the
+ * search found much unindexed mail or a damaged index segment. */
 void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id account, const struct text_use *use);
 /* Queues an operator's request to verify and complete the index of `account`, or of all accounts on the node if
  * `account` is 0. Returns ERR_NOMEM if memory is exhausted. */

@@ -16,41 +16,48 @@
 #include "proto/base/id.h"
 #include "proto/base/list.h"
 
-/* How long the job for a changed account is delayed, so that one run covers many changes. */
+/* How long the indexing job for a changed account is delayed, so that one run covers many changes. */
 #define JOB_QUEUE_SETTLE_MS 10000
-/* A change is reported to the queue before it is committed. If the account's job is taken within this time of the
- * report, the job is queued again, because the snapshot may not have shown the change. */
+/* The job queue is notified of a change to an account before the change is committed. If the account's indexing job
+ * starts within this time of the notification, the job's snapshot may not include the change yet. The job is
+ * therefore queued again. */
 #define JOB_QUEUE_COMMIT_MS 5000
-/* job_queue_move also keeps a job in the source queue if its change was reported within this time, because the
- * change may not be committed yet. The value allows for a stalled writer, since nothing else would find a deletion
- * that the job missed. */
+/* If an account's change was reported to the queue within this time, job_queue_move leaves the account's job in the
+ * source queue as well, because the change may not be committed yet. The time is long enough to cover a stalled
+ * writer thread. If the job ran before a deletion was committed, nothing else would remove the deleted mail from the
+ * index. */
 #define JOB_QUEUE_RECENT_MS 120000
 
-/* The priority of a job, with the most urgent first. Jobs of the same rank are served round robin. */
+/* The priority of an indexing job, with the most urgent first. Jobs of equal priority are served round robin. */
 enum job_rank {
-    JOB_SEARCHED, /* A search found much of the account's mail unindexed, or a damaged segment. */
+    JOB_SEARCHED, /* A search found much of the account's mail unindexed, or found a damaged index segment. */
     JOB_ASKED,    /* An operator requested the job. */
-    /* Background work. It alternates with JOB_CHANGED, and both are throttled while the node is busy. */
+    /* Background indexing. Jobs of this rank and of JOB_CHANGED are served alternately, and both ranks are throttled
+     * while the node is busy. */
     JOB_BACKLOG,
     JOB_CHANGED, /* The account has changed. The job becomes due after JOB_QUEUE_SETTLE_MS. */
     JOB_RANKS,
 };
 
 struct index_job {
-    /* The shard to index. Shard 0 denotes the job that drops the index data of replicas that are no longer on this
-     * node. */
+    /* The shard to index. The value 0 marks a special job, which deletes the index data of replicas that are no
+     * longer on this node. */
     struct shard_id shard;
-    /* The account to index. Account 0 denotes a scan of the shard, which creates jobs for its accounts. */
+    /* The account to index. The value 0 marks a job that scans the whole shard and creates a job for each account
+     * that needs one. */
     struct account_id account;
     enum job_rank rank;
-    bool asked;  /* True if an operator is waiting for the job. Even the last few emails are then indexed. */
-    bool erase;  /* In a scan of a shard, true if the accounts' segments must be checked for deleted mail. */
-    bool verify; /* True if each segment that is checked must also be read in full, to detect damage. */
-    /* In a scan of a shard, the next account to visit. In an account's job, the email number from which segments
-     * remain to be checked, or 0 if none remain. */
+    /* True if an operator is waiting for the job. The job then indexes all of the account's emails, even if only a
+     * few are unindexed. */
+    bool asked;
+    /* For a job that scans a shard, true if the accounts' index segments must be checked for deleted mail. */
+    bool erase;
+    bool verify; /* True if the job must read the account's index segments in full, to detect damage. */
+    /* For a job that scans a shard, the next account to visit. For a job on one account, the email number at which
+     * the check of the index segments (for deleted mail or damage) continues, or 0 if nothing remains to be checked. */
     uint64_t from;
-    /* In an urgent job for an account, the requester waits for the emails below this number. 0 means that the number
-     * has not been determined yet. */
+    /* For an urgent job on one account, the emails with a number below this value are the ones that the search or
+     * the operator needs indexed. 0 means that the value has not been determined yet. */
     uint64_t goal;
 };
 
@@ -71,8 +78,8 @@ struct job_queue {
 
 void job_queue_init(struct job_queue *a);
 void job_queue_fini(struct job_queue *a);
-/* Adds a copy of `job`. If a job for the same shard and account is already queued, the two are merged into one that
- * does the work of both. Returns ERR_NOMEM if memory is exhausted. */
+/* Adds a copy of `job` to the queue. If a job for that shard and account is already queued, the two are merged into
+ * one that does the work of both. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err job_queue_add(struct job_queue *a, const struct index_job *job, uint64_t now_ms);
 /* Takes the next job of rank JOB_SEARCHED or JOB_ASKED, or returns false if there is none. The caller must run the
  * job on a snapshot that began at now_ms or later. */
@@ -80,9 +87,9 @@ bool job_queue_take_urgent(struct job_queue *a, uint64_t now_ms, struct index_jo
 /* Takes the next job of rank JOB_BACKLOG or JOB_CHANGED, or returns false if none is due. The caller must run the
  * job on a snapshot that began at now_ms or later. */
 bool job_queue_take_background(struct job_queue *a, uint64_t now_ms, struct index_job *out);
-/* Moves the jobs of `a`, which must all have the rank JOB_CHANGED, into `to` with the rank JOB_BACKLOG. A job whose
- * change was reported within JOB_QUEUE_RECENT_MS also stays in `a`. Returns ERR_NOMEM if memory is exhausted, and
- * the remaining jobs then stay in `a`. */
+/* Moves the jobs of the queue `a`, which must all have the rank JOB_CHANGED, into the queue `to` with the rank
+ * JOB_BACKLOG. If an account's change was reported within the last JOB_QUEUE_RECENT_MS, its job is copied instead of
+ * moved. Returns ERR_NOMEM if memory is exhausted, and the remaining jobs then stay in `a`. */
 MUST_CHECK enum err job_queue_move(struct job_queue *a, struct job_queue *to, uint64_t now_ms);
 /* Records that work on the job that was last taken has ended. If the job is unfinished, the caller must add it again
  * before this call. */

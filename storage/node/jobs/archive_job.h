@@ -18,8 +18,9 @@
 
 struct archive_job;
 
-/* Creates the job without starting its thread. `cfg` is NULL if there is no archive, and *out_orders is then left
- * unchanged. Otherwise *out_orders is valid until the job is freed. The caller must free *out even after an error. */
+/* Creates the archiver's background job without starting its thread. *out_orders receives the object through which
+ * other threads send requests to the archiver, and is valid until the job is freed. If there is no archive, pass
+ * NULL as `cfg`, and *out_orders is left unchanged. The caller must free *out even after an error. */
 MUST_CHECK enum err archive_job_new(const struct node_archive *cfg, struct archive_job **out,
                                     struct archive_orders **out_orders);
 MUST_CHECK enum err archive_job_start(struct archive_job *j, const struct worker *by);

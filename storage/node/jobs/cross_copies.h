@@ -20,5 +20,5 @@ MUST_CHECK enum err cross_copies_start(struct cross_copies *c);
 void cross_copies_stop(struct cross_copies *c);
 void cross_copies_free(struct cross_copies *c);
 
-/* Tells the thread that a new copy between accounts has been started. Any thread may call it. */
+/* Wakes the thread because a COPY or MOVE from one account to another has been started. Any thread may call it. */
 void cross_copies_wake(struct cross_copies *c);

@@ -11,13 +11,17 @@
 #include "storage/node/balance/round.h"
 
 struct balance_log {
-    unsigned obstacles; /* A bit for each kind of obstacle that has been logged and still exists. */
-    bool moves;         /* True if there have been moves since the end of balancing was last logged. */
+    /* A bit for each kind of obstacle to balancing that has been logged and still exists. */
+    unsigned obstacles;
+    /* True if replica moves have been planned or in progress since the last `balance.done` log event. */
+    bool moves;
 };
 
-/* Resets the state and the gauges. Call it when this node starts a new planner or stops running one. */
+/* Resets `l` and the planner's gauges. Call it when this node starts a new planner or stops running one. */
 void balance_log_reset(struct balance_log *l);
-/* Logs and counts the moves that the round `r` has begun. Call it after the round's change has been committed. */
+/* Logs and counts the replica moves that the planning round `r` has begun. Call it after r->change has been
+ * committed. */
 void balance_log_moves(const struct round *r);
-/* Logs new obstacles and the end of balancing, and updates the gauges. Call it after each round. */
+/* Logs any new obstacles to balancing, logs `balance.done` when the last replica move has finished, and updates the
+ * gauges. Call it after each planning round. */
 void balance_log_state(struct balance_log *l, const Pb__ReadBalanceResult *overview);

@@ -20,6 +20,7 @@ struct load_sender;
 MUST_CHECK enum err load_sender_new(const struct worker *by, struct writer *writer, const uint32_t *requests,
                                     struct load_sender **out);
 void load_sender_free(struct load_sender *l);
-/* Sends the statistics if they are due, and waits for the reply. If they are due and this node leads the directory
- * shard itself, returns them instead, valid until the next call. Returns NULL in all other cases. */
+/* Sends this node's load statistics to the leader of the directory shard if they are due, and waits for the reply.
+ * If they are due and this node is that leader, returns the statistics instead of sending them. They are valid until
+ * the next call. Returns NULL in all other cases. */
 const Pb__ReadLoadReport *load_sender_tick(struct load_sender *l);

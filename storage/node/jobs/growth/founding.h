@@ -16,6 +16,7 @@
 
 struct balancer;
 
-/* Chooses voters for added shards if this node leads the directory shard, and reports the new groups that this node
- * leads. */
+/* Advances the creation of Raft groups for newly added shards. If this node leads the directory shard, it chooses
+ * each group's initial voters. If this node has been elected leader of a new group, it records that in the directory
+ * shard. */
 void founding_tick(const struct worker *by, struct balancer *balancer, const struct dir_cluster *c);

@@ -15,17 +15,19 @@
 #include "storage/directory/cluster.h"
 #include "storage/node/jobs/worker.h"
 
-/* The state that is kept for one shard between checks. Initialize it to all zeros. */
+/* The state that is kept for one shard between checks of its size. Initialize it to all zeros. */
 struct large_shard {
     uint64_t next_ms; /* The shard's accounts are not read again before this monotonic time. */
     /* The replica's size in bytes at the last check, or 0 if the shard was being split then. */
     uint64_t stored;
-    /* When this node started a split of the shard that its tables do not show yet, or 0 if there is no such split. */
+    /* When this node started a split of the shard. It is set only while the split is not yet visible in this node's
+     * copy of the cluster's tables, and is 0 otherwise. */
     uint64_t begun_ms;
-    bool over; /* True if the shard exceeded the split size at the last check. */
+    bool over; /* True if, at the last check, the shard exceeded the size at which shards are split. */
     bool told; /* True once a warning has been logged that the shard cannot be split. */
 };
 
-/* Checks the size of each shard that this node leads, and marks or splits it if necessary. by_shard is indexed by
- * shard, and must have SHARDS_MAX + 1 elements. */
+/* Checks the size of each shard that this node leads. A large shard is marked so that new accounts avoid it, and a
+ * shard that exceeds the cluster's size limit is split. by_shard is indexed by shard, and must have SHARDS_MAX + 1
+ * elements. */
 void large_shards_tick(struct large_shard *by_shard, const struct worker *by, const struct dir_cluster *c);

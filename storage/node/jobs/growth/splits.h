@@ -14,18 +14,19 @@
 #include "storage/driver/splitter.h"
 #include "storage/node/jobs/worker.h"
 
-/* The splits that this node is carrying out. Initialize it to all zeros. */
+/* The shard splits that this node is carrying out. Initialize it to all zeros. */
 struct splits {
     size_t n;
     struct split_run {
         struct splitter splitter;
         bool queue_checked;
-        bool told; /* True once the accounts that stay in the source shard have been logged. */
-        /* True once the split's end is committed in the directory shard, even if this node's tables do not show that
-         * yet. */
+        /* True once this node has logged the accounts that could not be moved out of the source shard. */
+        bool told;
+        /* True once the completion of the shard split has been committed in the directory shard, even if this node's
+         * copy of the cluster's tables does not show that yet. */
         bool over;
     } at[DIR_SPLITS_MAX];
 };
 
-/* Advances each split in `c` whose source shard this node leads. */
+/* Advances each shard split that is listed in `c` and whose source shard this node leads. */
 void splits_tick(struct splits *s, const struct worker *by, const struct dir_cluster *c);
