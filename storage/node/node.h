@@ -1,6 +1,7 @@
 /* This module starts and stops a storage node. A node supplies the threads, RPC and queues around the deterministic
- * code (the volume, apply and the read methods). It receives RPC requests, and sends replies and change hints. Write
- * requests (method <= METHOD_WRITE_MAX) become Raft proposals, and read requests are answered from LMDB snapshots.
+ * code, which consists of replication, the state machine that applies log entries, and the read methods. It receives
+ * RPC requests, sends replies, and notifies frontends of changed accounts. Write requests (method <=
+ * METHOD_WRITE_MAX) become Raft proposals, and read requests are answered from LMDB snapshots.
  *
  * Guarantees: Components start in dependency order and stop in reverse order. The RPC server accepts requests only
  * after every component that a request can reach has been created.
@@ -10,7 +11,7 @@
  * node_stop block. Any thread may call the other functions between those two.
  *
  * Failures: If node_start fails, it stops the components that it had started, and the caller has nothing to free. It
- * refuses a data directory that belongs to another node, needs a newer program, or has lost its store. */
+ * refuses a data directory that belongs to another node, needs a newer version of Pillarbox, or has lost its store. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -20,12 +21,13 @@
 struct node;
 struct node_table;
 
-/* Opens or creates the data directory, and starts serving. Node 1 creates any missing Raft groups, with itself as
- * the only voter, until it has created all of them once. Any other node opens empty replicas, which wait for the
- * groups' leaders. Returns an error, and describes it in `why`, if the directory holds another node's store, needs a
- * newer program or has lost its store, or if a component cannot start. */
+/* Opens or creates the data directory, and starts serving. Node 1 creates the shards' Raft groups, with itself as
+ * the only voter. It creates missing groups at each start only until all of them have existed once. Any other node
+ * opens empty replicas, which wait for the groups' leaders. Returns an error, and describes it in `why`, if the
+ * directory holds another node's store, needs a newer version of Pillarbox or has lost its store, or if a component
+ * cannot start. */
 MUST_CHECK enum err node_start(const struct node_config *cfg, struct node **out, struct buf *why);
-/* Transfers leadership to other nodes, completes and commits the requests in flight, closes the store, and frees the
+/* Transfers leadership to other nodes, completes and commits the pending requests, closes the store, and frees the
  * node. Blocks until all of that is done. */
 void node_stop(struct node *n);
 /* Returns true while every shard has a leader: either this node, ready to serve, or another node that this node
@@ -39,8 +41,8 @@ bool node_sees_down(const struct node *n, struct node_id member);
 /* Records whether any cluster member no longer has a Kubernetes pod. See readiness_set_scaled_away. */
 void node_set_scaled_away(struct node *n, bool any);
 /* Sets the zone that the node reports from now on, if node_config.zone_follows is set. `zone` is copied, and must
- * pass dir_node_address_check. NULL means that the zone could not be determined, and leaves it unchanged. Any thread
- * may call it. */
+ * pass dir_node_address_check. Pass NULL if the zone could not be determined, which leaves the current zone
+ * unchanged. Any thread may call it. */
 void node_set_zone(struct node *n, const char *zone);
 /* Appends to `out` one line for each problem that needs an operator's attention even though the node may be ready: a
  * full disk, a wrong clock, members that are down, or damage in the store. */

@@ -17,16 +17,18 @@
 struct cluster;
 struct node_config;
 
-/* Opens volume.mdb, and returns it in *out as a kv_checked store. The cluster id, node id, data directory, clock and
- * random source in `n` must be set. `level` is the feature level that node.id records. Returns ERR_CORRUPT if the
- * store belongs to another node or is damaged beyond repair. Other errors are those of kv_lmdb_open. */
+/* Opens the LMDB file volume.mdb, and returns it in *out, wrapped in the checksumming layer kv_checked. The cluster
+ * id, node id, data directory, clock and random source in `n` must be set. `level` is the feature level that the
+ * file `node.id` records. Returns ERR_CORRUPT if the store belongs to another node or is damaged beyond repair.
+ * Other errors are those of kv_lmdb_open. */
 MUST_CHECK enum err node_store_open(const struct node_common *n, const struct node_config *cfg, uint8_t level,
                                     struct kv **out, struct buf *why);
-/* Opens the volume on n->kv, which must be set. The volume sends its messages through c->peers, which must outlive
- * it. c->table must be set before the first call to volume_turn. */
+/* Opens the volume, the replication layer that runs all of this node's replicas, on the store n->kv, which must be
+ * set. The volume sends its messages through c->peers, which must outlive it. c->table must be set before the first
+ * call to volume_turn. */
 MUST_CHECK enum err node_store_volume(const struct node_common *n, const struct node_config *cfg, struct cluster *c,
                                       struct volume **out);
-/* Checks that the store still contains the replicas that the node always keeps. Call it only for a node that once
- * had all of them. Returns ERR_CORRUPT if replicas are missing, because the Raft votes that this node cast were lost
- * with them. */
+/* Checks that the store still contains the replicas that the node always keeps (node_common.replicas_always). Call
+ * it only for a node that once had all of them. Returns ERR_CORRUPT if replicas are missing, because the Raft votes
+ * that this node cast were lost with them. */
 MUST_CHECK enum err node_store_whole(const struct node_common *n, struct buf *why);

@@ -29,7 +29,8 @@ void readiness_close(struct readiness *r);
 /* Returns whether every shard has a leader: either this node, or another node that this node knows of. */
 bool readiness_has_leaders(const struct cluster *c);
 /* Records whether any cluster member no longer has a Kubernetes pod. A pod disruption budget does not count such a
- * member as missing, so this node must report itself as unready if a shard needs it for a majority. */
+ * member as missing, and so might allow this node to be stopped too. To prevent that, this node then reports itself
+ * as not ready if a shard needs it for a majority. */
 void readiness_set_scaled_away(struct readiness *r, bool any);
 /* Returns whether the node is ready. If it is not, appends one line for each reason to `why`. */
 bool readiness_is_ready(struct readiness *r, struct buf *why);

@@ -23,9 +23,10 @@ enum ready_fault {
     READY_FAULTS
 };
 
-/* Tracks one replica's progress across the leader's reports. The number of missing entries is a poor measure: a busy
- * replica is always a few entries behind, while a few missing entries can require a full copy that takes hours. So a
- * replica counts as caught up if it has every entry that the leader had a few seconds ago. */
+/* Tracks whether one replica has caught up, across successive status reports from its leader. The number of missing
+ * entries is a poor measure for that: a busy replica is always a few entries behind, while a replica that lacks only
+ * a few entries may need a full copy that takes hours. So a replica counts as caught up if it has every entry that
+ * the leader had a few seconds ago. */
 struct ready_progress {
     uint64_t goal;    /* The leader's last log index at the time goal_ms. */
     uint64_t goal_ms; /* When `goal` was recorded. 0 means that there is no goal yet. */
@@ -45,12 +46,12 @@ struct ready_shard {
     bool hears_leader;    /* True if this node's replica knows a current leader. */
     bool caught_up;
     bool was_ready; /* True if the node has been ready at any time since it started. */
-    /* Element i is true if group->servers[i] is a voter, and it and this node can reach each other. */
+    /* Element i is true if group->servers[i] is a voter that can reach this node and that this node can reach. */
     bool linked[NODE_GROUP_SERVERS_MAX];
 };
 
-/* Returns the reason why the node does not do its part in the shard, or READY_FINE. For READY_NO_LINK, sets
- * *out_other to the voter that cannot be reached. */
+/* Returns the reason why this node is not a fully working member of the shard's Raft group, or READY_FINE if it is
+ * one. For READY_NO_LINK, sets *out_other to the voter that cannot be reached. */
 enum ready_fault ready_evaluate(const struct ready_shard *s, struct node_id *out_other);
 /* Returns whether some voter of the group is down and the group would lose its majority if the node `self` stopped
  * too. */

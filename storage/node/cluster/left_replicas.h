@@ -2,10 +2,10 @@
  * removed from a group receives no further messages, so it cannot know that it was removed. Therefore, when a
  * replica has not heard from a leader for 3 s, this node asks the shard's leader for the group's members.
  *
- * Guarantees: A replica is deleted only if the leader reported, within the last 4 s, that the group is settled and
- * does not include this node, and if the replica has heard from no leader since well before the question. The
- * comment of volume_replica_empty explains why that is safe. Below LEVEL_MANY_NODES, the directory shard's replica
- * is never deleted.
+ * Guarantees: A replica is deleted only if two conditions hold. First, the leader has reported within the last 4 s
+ * that the group has reached its intended membership, which does not include this node. Second, the replica has
+ * heard from no leader since well before this node asked. The comment of volume_replica_empty explains why that is
+ * safe. While the cluster's feature level is below LEVEL_MANY_NODES, the directory shard's replica is never deleted.
  *
  * Threads: The cluster thread sends the queries, and the writer thread deletes the replicas. A mutex protects the
  * state that they share.

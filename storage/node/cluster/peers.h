@@ -1,9 +1,10 @@
-/* This module carries Raft traffic between nodes. It collects the volume's outgoing messages into one bundle per
- * node and lane, and sends the bundles over the peer links (deploy/docs/CLUSTER.md, Links). It also carries the
- * pings and replies that confirm leadership for reads, which bypass the volume (deploy/docs/CLUSTER.md, Reads).
+/* This module carries Raft traffic between nodes. It collects the outgoing messages of all local replicas into one
+ * batch (a bundle) per node and lane, so that bulk traffic is kept apart, and sends the bundles over the peer links
+ * (deploy/docs/CLUSTER.md, Links). It also carries the pings and replies that confirm leadership for reads, which
+ * bypass the writer thread (deploy/docs/CLUSTER.md, Reads).
  *
- * Guarantees: Outgoing messages are copied, and sending never waits for the other node. A bundle's rollback stamps
- * (stamps.h) are checked before the volume receives its messages.
+ * Guarantees: Outgoing messages are copied, and sending never waits for the other node. A bundle's
+ * rollback-detection header (stamps.h) is checked before the replicas receive its messages.
  *
  * Threads: Only the writer thread may call peers_send and peers_flush. Incoming frames are delivered on the links'
  * threads.

@@ -1,16 +1,16 @@
 /* This module detects that the node is running on an older copy of its data directory, such as a restored disk
- * snapshot. Such a node has forgotten votes and log entries, so the module makes the volume abstain from elections
- * until it has caught up. It keeps the stamps that reveal a rollback (stamps.h) in memory and in the file
- * `node.stamps`.
+ * snapshot. Such a node has forgotten votes and log entries, so the module makes its replicas abstain from elections
+ * until they have caught up. A rollback is revealed by stamps, which are increasing numbers that nodes save and send
+ * to each other (stamps.h). The module keeps them in memory and in the file `node.stamps`.
  *
- * Guarantees: A new stamp is sent to peers only after it has been flushed to the file. When a rollback is detected,
- * the volume abstains before it receives the messages of the bundle that revealed it.
+ * Guarantees: A new stamp is sent to peers only after it has been flushed to the file. When the header of a batch of
+ * Raft messages reveals a rollback, the replicas begin to abstain before they receive those messages.
  *
- * Threads: A mutex protects the stamps, so any thread may write or process a bundle's header. Only one thread at a
+ * Threads: A mutex protects the stamps, so any thread may write or process a batch's header. Only one thread at a
  * time may call rollback_save, which blocks on disk I/O.
  *
  * Failures: A failure to write the file is logged, and the old stamp stays in use. If the file is missing or
- * damaged, a rollback that happened before this start cannot be detected. */
+ * damaged, a rollback that happened before the node's current start cannot be detected. */
 #pragma once
 
 #include "storage/node/cluster/stamps.h"

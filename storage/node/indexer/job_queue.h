@@ -47,8 +47,7 @@ struct index_job {
      * that needs one. */
     struct account_id account;
     enum job_rank rank;
-    /* True if an operator is waiting for the job. The job then indexes all of the account's emails, even if only a
-     * few are unindexed. */
+    /* True if an operator is waiting for the job. The job then does not wait for a full batch of unindexed emails. */
     bool asked;
     /* For a job that scans a shard, true if the accounts' index segments must be checked for deleted mail. */
     bool erase;

@@ -1,15 +1,15 @@
 /* This module runs the archiver (storage/archive/README.md) for the shards that this node leads, and exports the
  * archive's metrics. If no bucket is configured, it only exports the metrics.
  *
- * Guarantees: Before a local read on which the deletion of archived data depends, a no-op entry confirms that this
- * node is still the leader. The archiver only reads while the cluster is a test copy, is in a failover drill, is
- * being restored, or is below LEVEL_ARCHIVE.
+ * Guarantees: If a local read decides whether archived data is deleted, the module first commits a no-op entry to
+ * confirm that this node is still the leader. The archiver is read-only while the cluster is a test copy, is in a
+ * failover drill, is being restored, or has a feature level below LEVEL_ARCHIVE.
  *
  * Threads: The pb-archive thread does the work, and blocks on the buckets and on its proposals. Other threads reach
  * it through struct archive_orders.
  *
- * Failures: Failures are logged and counted in the metrics, and do not stop the thread. The archiver gets no
- * snapshot of a shard while this node does not lead it or distrusts its own clock. */
+ * Failures: Failures are logged and counted in the metrics, and do not stop the thread. The archiver cannot read a
+ * shard while this node does not lead that shard, or while this node's wall clock may be far ahead. */
 #pragma once
 
 #include "storage/archive/archive_orders.h"

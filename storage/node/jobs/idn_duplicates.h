@@ -11,6 +11,6 @@
 
 #include "storage/node/local/node_common.h"
 
-/* Logs a warning for each domain that exists in both spellings. Call it at startup, after the replicas have been
- * opened. */
+/* Logs a warning for each internationalised domain that is stored in both its Unicode and its ASCII spelling. Call
+ * it at startup, after the replicas have been opened. */
 void idn_duplicates_log(const struct node_common *n);

@@ -14,19 +14,20 @@
 
 struct own_location;
 
-/* Creates the location from cfg->zone and cfg->host. Even an empty name replaces the one in the node's row, because
- * the node may have moved, unless cfg->zone_follows defers the zone. Returns ERR_LIMIT if a name is too long, and
- * ERR_NOMEM if memory is exhausted. */
+/* Creates the object that holds this node's zone and host, from cfg->zone and cfg->host. These names replace those
+ * in the node's row of the node table even if they are empty, because the node may have moved. If cfg->zone_follows
+ * is set, the row keeps its zone until own_location_set_zone supplies one. Returns ERR_LIMIT if a name is too long,
+ * and ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err own_location_new(const struct node_config *cfg, struct own_location **out);
 void own_location_free(struct own_location *l);
 
-/* Sets the zone that the node reports from now on. `zone` is copied. NULL means that the zone could not be
- * determined, and leaves it unchanged. */
+/* Sets the zone that the node reports from now on. `zone` is copied. Pass NULL if the zone could not be determined,
+ * which leaves the current zone unchanged. */
 void own_location_set_zone(struct own_location *l, const char *zone);
-/* Proposes an update of the node's row if its zone or host is out of date. It waits at most one second for another
- * node. The maintenance thread calls it once per second. */
+/* Proposes an update of this node's row of the node table if the row's zone or host is out of date. If another node
+ * leads the directory shard, it waits at most one second for the answer. The maintenance thread calls it once per
+ * second. */
 void own_location_tick(struct own_location *l, const struct worker *by);
-/* Returns whether the node has just started and its row does not show its current zone and host yet. Replicas that
- * were placed on it during that time might have to move again. Always returns false from ten seconds after the
- * start. */
+/* Returns true if this node started less than ten seconds ago and its row of the node table does not show its
+ * current zone and host yet. Replicas that are placed on the node during that time might have to move again. */
 bool own_location_is_pending(struct own_location *l, const struct worker *by);

@@ -15,8 +15,8 @@
 
 struct usage_job;
 
-/* Starts the thread. interval_ms is the time between two measurements. If it is 0, no thread is started and *out is
- * left unchanged. */
+/* Starts the thread that updates the tenants' usage records. interval_ms is the time between two measurements of the
+ * tenants' usage. If it is 0, no thread is started and *out is left unchanged. */
 MUST_CHECK enum err usage_job_open(const struct worker *by, uint64_t interval_ms, struct usage_job **out);
 /* Stops the thread, and frees `j`, which may be NULL. */
 void usage_job_close(struct usage_job *j);

@@ -29,11 +29,12 @@ struct worker {
 /* Returns the Raft term in which this node leads `shard`, if it should run the shard's background jobs. Returns 0 if
  * this node is not the leader or a restore is in progress. */
 uint64_t worker_term(const struct worker *w, struct shard_id shard);
-/* Stores in out_prefix the key prefix of the shard's state. Returns ERR_UNAVAILABLE if this node should not run the
- * shard's background jobs (worker_term). */
+/* Stores in out_prefix the key prefix under which the shard's rows are stored. Returns ERR_UNAVAILABLE if this node
+ * should not run the shard's background jobs, because it is not the leader or a restore is in progress. */
 MUST_CHECK enum err worker_led_prefix(const struct worker *w, struct shard_id shard, uint8_t out_prefix[5]);
-/* Calls a read method at the shard's leader, which may be this node, and decodes the reply into `arena`. The method
- * must need only a snapshot or the status of the shard's Raft group. A call to another node times out after 2 s.
- * Returns ERR_NOT_LEADER if no leader is known, and ERR_UNAVAILABLE if this node does not know the shard yet. */
+/* Calls a read method at the shard's leader, which may be this node, and decodes the reply into `arena`. Use it only
+ * for methods that need nothing but a snapshot of the store or the status of the shard's Raft group. A call to
+ * another node times out after 2 s. Returns ERR_NOT_LEADER if no leader is known, and ERR_UNAVAILABLE if this node
+ * does not know the shard yet. */
 MUST_CHECK enum err worker_read(const struct worker *w, struct shard_id shard, struct method_call call,
                                 struct arena *arena);

@@ -13,5 +13,6 @@
 
 #include "storage/node/local/node_common.h"
 
-/* Returns how many of the file system's free bytes the store may still use. Any thread may call it. */
+/* Returns how many of the file system's free bytes the store may still use, after subtracting the space that is
+ * reserved for the full-text index. Any thread may call it. */
 uint64_t index_share_disk_left(const struct node_common *n);

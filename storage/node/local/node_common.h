@@ -27,21 +27,24 @@ struct node_common {
     struct u128 cluster; /* The cluster's id. */
     struct node_id self;
     uint32_t *shard_count; /* Number of shards. Read it with node_n_shards. */
-    /* Shards with a number below this value always have an open replica, even if they are not placed on this node.
-     * Below LEVEL_GROWTH that covers every shard, because older programs expect all of them in the store. */
+    /* This node always has an open replica of each shard whose number is below this value, even if the shard is not
+     * placed on this node. While the cluster's feature level is below LEVEL_GROWTH, that covers every shard, because
+     * older versions of Pillarbox expect all shards in the store. */
     uint32_t replicas_always;
     struct clock *clock;
     struct rng *rng;
     struct kv *kv;
     struct volume *volume;
     struct process_table *processes;
-    /* The leases of proxied sessions that this node has granted (storage/method/proxy_table.h). */
+    /* The leases that this node has granted for sessions which frontends proxy to an account's old server
+     * (storage/method/proxy_table.h). */
     struct proxy_table *proxies;
     /* The cache and downloader for archived attachments. NULL if no archive is configured. */
     struct cold_reads *cold_reads;
     struct archive_orders *archive_orders; /* Requests to the archiver. NULL if no archive is configured. */
     struct node_origin *origin;
-    uint64_t start_stamp_ms; /* This start's timestamp, as node_dir_start returned it. */
+    /* The timestamp that identifies this start of the node, as node_dir_start returned it. */
+    uint64_t start_stamp_ms;
     char *data_dir;
     uint64_t started_ms; /* When the node started, on the monotonic clock. */
     /* How long expunged messages can be restored. 0 means that they are not kept. */
@@ -54,7 +57,7 @@ struct node_common {
     struct activity *activity; /* Statistics of the last hour's reads, writes and mail. */
     uint64_t reserve_bytes;
     bool text_index;     /* True if the node keeps a full-text index. */
-    uint8_t level_known; /* The highest cluster feature level that this node may be asked to support. */
+    uint8_t level_known; /* The highest cluster feature level that this node agrees to support. */
     /* True if the cluster was created automatically rather than by an operator (node_config.self_started). */
     bool self_started;
 };

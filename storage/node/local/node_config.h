@@ -27,7 +27,8 @@ struct node_pods {
     bool (*is_dead)(const void *ctx, const char *pod_namespace, const char *name, const char *uid, const bool *stopped);
 };
 
-/* The host names and the rate limits of MX frontends. The limits come from the configuration keys limits.mx_*. */
+/* The host names and the rate limits of MX frontends, which only receive mail from other servers. The limits come
+ * from the configuration keys limits.mx_*. */
 struct mx_config {
     const char *hosts; /* The value of the key cluster.mx_hosts, or NULL. The string must outlive the node. */
     uint32_t user_recipients_hour, recipients_hour, forwards_hour;
@@ -37,12 +38,13 @@ struct node_config {
     /* The data directory, which holds node.id, volume.mdb, text.mdb and ctl.sock. It is created with mode 0700 if it
      * is missing. */
     const char *data_dir;
-    /* Number of account shards at the first start. Later starts use the number stored in the directory shard. */
+    /* Number of account shards to create at the node's first start. Later starts use the number stored in the
+     * directory shard. */
     uint32_t shards;
     /* URLs on which to listen for RPC, in addition to ipc://<data_dir>/ctl.sock, which is always served. */
     const char *const *rpc_urls;
     size_t n_rpc_urls;
-    const char *const *pub_urls; /* URLs on which change hints are published. */
+    const char *const *pub_urls; /* URLs on which the node notifies frontends of changes to accounts. */
     size_t n_pub_urls;
     uint32_t readers;       /* Number of reader threads. 0 selects the default of 2. */
     uint64_t map_bytes;     /* Maximum size of the store. 0 means the size of the file system. */
@@ -58,16 +60,17 @@ struct node_config {
     uint64_t audit_bytes; /* Maximum size of the audit lines kept for each tenant. 0 means unlimited. */
     /* Limit on the total rate at which the node sends full copies of replicas. 0 means unlimited. */
     uint64_t copy_bytes_per_s;
-    /* The scrub's read rate. If it is 0, the rate is derived from the scrub interval and the size of the store. */
+    /* Read rate of the scrub, the background pass that verifies all stored data. If it is 0, the rate is derived
+     * from scrub_interval_ms and the size of the store. */
     uint64_t scrub_bytes_per_s;
-    /* Interval between scrub passes. 0 means that only an operator starts a pass. */
+    /* Interval between scrub passes, which verify all stored data. 0 means that only an operator starts a pass. */
     uint64_t scrub_interval_ms;
     uint64_t log_ms;    /* How long the entries of a shard's Raft log are kept. */
     uint64_t log_bytes; /* Maximum size of a shard's Raft log. 0 means unlimited. */
     /* Maximum number of entries in a shard's Raft log. 0 selects the highest supported number. */
     uint64_t log_entries;
-    /* Maximum size of the Raft log of a shard whose only replica is on this node. 0 means 4 MiB until the shard's
-     * first backup. */
+    /* Maximum size of the Raft log of a shard whose only replica is on this node. 0 selects a limit of 4 MiB that
+     * applies only until the shard's first backup. */
     uint64_t sole_log_bytes;
     bool text_index;         /* True if the node keeps a full-text index, in <data_dir>/text.mdb. */
     uint64_t checkpoint_ms;  /* Longest interval between checkpoints of the store. 0 selects the default. */
@@ -85,7 +88,8 @@ struct node_config {
     /* The zone and the host on which the node runs. Each is copied, and may be NULL or empty. */
     const char *zone;
     const char *host;
-    /* True if node_set_zone supplies the zone later. Until then, the node's row keeps its current zone. */
+    /* True if the zone is supplied later by a call to node_set_zone. Until that call, the node's row of the node
+     * table keeps its current zone. */
     bool zone_follows;
     /* A node that is unreachable for this long has its replicas taken over by other nodes, where possible. 0 means
      * never. */
@@ -98,12 +102,13 @@ struct node_config {
     bool is_copy; /* True if the cluster is a test copy of another cluster (the key cluster.copy). */
     /* The URL on which the node accepts connections from other nodes. If it is NULL or empty, the node runs alone. */
     const char *peer_listen;
-    /* True if rpc_tls has a separate CA for operators. Frontends may then call only the methods that they need. */
+    /* True if rpc_tls has a separate CA for operators' certificates. Frontends are then restricted to the RPC
+     * methods that they need. */
     bool operators;
     /* True if this process also runs a frontend. Calls from within the process then have only a frontend's rights. */
     bool frontend_here;
-    /* True if the cluster was created automatically rather than by an operator. While such a cluster has no domain,
-     * it may be an empty replacement for a cluster that was lost. */
+    /* True if the cluster was created automatically rather than by an operator. As long as such a cluster has no
+     * mail domain, it may be an empty cluster that was created because the real cluster's data was lost. */
     bool self_started;
     struct node_pods pods;
     /* Folders in which to create the sockets for MX frontends and relays (the keys storage.mx_sockets and
@@ -112,7 +117,8 @@ struct node_config {
     struct mx_config mx;
     /* The archive's buckets and settings, or NULL if the archive is disabled. */
     const struct node_archive *archive;
-    /* The TLS settings for TCP connections must outlive the node. NULL means that the connections are not encrypted. */
-    const struct rpc_tls *rpc_tls;  /* TLS settings for RPC and change hints. */
+    /* The following TLS settings apply to TCP connections, and must outlive the node. NULL means that the
+     * connections are not encrypted. */
+    const struct rpc_tls *rpc_tls;  /* TLS settings for RPC and for change notifications to frontends. */
     const struct rpc_tls *peer_tls; /* TLS settings for replication between nodes. */
 };

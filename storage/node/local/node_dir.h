@@ -32,29 +32,31 @@
 #include "proto/base/id.h"
 
 #define NODE_DIR_FORMAT 1
-#define NODE_DIR_FORMAT_LEVEL 2 /* The format of a `node.id` that has a `level` line. */
+/* Format version in the first line of the file `node.id` if the file records the cluster's feature level. */
+#define NODE_DIR_FORMAT_LEVEL 2
 
 struct node_identity {
     struct u128 cluster;
     struct node_id node;
     uint32_t shards;
-    bool made;     /* True once the store has had all its initial replicas. */
+    bool made;     /* True once the node has created all its initial replicas in the store. */
     uint8_t level; /* The highest feature level of the cluster that this node has seen. */
 };
 
-/* Reads the identity from `node.id`. If there is none, creates the directory and a new identity: node 1 of a new
- * cluster with `shards` shards. Returns ERR_CORRUPT if `node.id` is damaged, if there is a store without an
- * identity, or if the identity's store is missing. Returns ERR_UNSUPPORTED if the directory needs a newer program,
- * ERR_LIMIT if `shards` is too high for a new cluster, and ERR_IO if a system call fails. */
+/* Reads the node's identity from the file `node.id`. If there is none, creates the data directory and a new
+ * identity: node 1 of a new cluster with `shards` shards. Returns ERR_CORRUPT if `node.id` is damaged, if there is a
+ * store but no `node.id`, or if `node.id` says that there should be a store and it is missing. Returns
+ * ERR_UNSUPPORTED if the directory needs a newer version of Pillarbox, ERR_LIMIT if `shards` is too high for a new
+ * cluster, and ERR_IO if a system call fails. */
 MUST_CHECK enum err node_dir_open(const char *path, uint32_t shards, struct node_identity *out, struct buf *why);
 /* Reads the identity from `node.id` without creating anything. Returns ERR_NOTFOUND if the file does not exist. */
 MUST_CHECK enum err node_dir_read(const char *path, struct node_identity *out, struct buf *why);
 /* Creates the directory and the identity of node 1 of a new cluster, at an operator's request. Returns ERR_EXISTS if
  * the directory already has an identity. */
 MUST_CHECK enum err node_dir_found(const char *path, uint32_t shards, struct node_identity *out, struct buf *why);
-/* Stores in *out the token with which the directory claims its row of the node table when it joins a cluster. The
- * first call creates the directory and the token, and flushes them. Returns ERR_CORRUPT if `node.claim` is damaged,
- * and ERR_IO if a system call fails. */
+/* Stores in *out the token with which this node claims its row of the node table when it joins a cluster. The first
+ * call creates the data directory and the token, and flushes them to disk. Returns ERR_CORRUPT if the token's file
+ * `node.claim` is damaged, and ERR_IO if a system call fails. */
 MUST_CHECK enum err node_dir_claim_token(const char *path, struct u128 *out, struct buf *why);
 /* Writes the identity `id` into a directory whose store was restored from a backup (storage/backup). Returns
  * ERR_EXISTS if the directory already has an identity. */
@@ -62,10 +64,11 @@ MUST_CHECK enum err node_dir_restored(const char *path, const struct node_identi
 /* Replaces the directory's identity with `id`. `ctl cluster recover` uses it to create a new cluster from the data
  * in this directory. */
 MUST_CHECK enum err node_dir_recovered(const char *path, const struct node_identity *id, struct buf *why);
-/* Records that the directory has joined a cluster as the node `id`. Succeeds if it already has that identity.
- * Returns ERR_EXISTS if it has a different one. */
+/* Records in the data directory that the node has joined a cluster with the identity `id`. Succeeds if the directory
+ * already has that identity. Returns ERR_EXISTS if it has a different one. */
 MUST_CHECK enum err node_dir_adopt(const char *path, const struct node_identity *id, struct buf *why);
-/* Adds the line `made yes` to `node.id`, and sets io_id->made on success. */
+/* Records in the file `node.id` that the node has created all its initial replicas (the line `made yes`), and sets
+ * io_id->made on success. */
 MUST_CHECK enum err node_dir_made(const char *path, struct node_identity *io_id, struct buf *why);
 /* Saves the cluster's feature level in `node.id`, and sets io_id->level on success. */
 MUST_CHECK enum err node_dir_level(const char *path, uint8_t level, struct node_identity *io_id, struct buf *why);
@@ -94,7 +97,8 @@ MUST_CHECK enum err node_dir_relays_put(const char *path, struct slice bytes);
 /* Returns whether the empty file `node.hold` exists, which means that a backup was keeping the Raft logs from being
  * trimmed when the node last ran. */
 bool node_dir_log_pin_get(const char *path);
-/* Creates `node.hold` if `pinned` is true, and deletes it otherwise. Failures are ignored. */
+/* Creates the marker file `node.hold` if `pinned` is true, and deletes it otherwise. The file records that a backup
+ * is keeping the Raft logs from being trimmed. Failures are ignored. */
 void node_dir_log_pin_put(const char *path, bool pinned);
 /* Atomically and durably replaces the file `name` in the directory `path` with `text`. Returns ERR_IO if a system
  * call fails, and ERR_LIMIT if the path is too long. */
@@ -112,9 +116,9 @@ MUST_CHECK enum err node_dir_set_aside(const char *path, uint64_t wall_ms, char 
                                        struct buf *why);
 /* Returns whether a call to node_dir_set_aside was interrupted and must be repeated. */
 bool node_dir_aside_is_unfinished(const char *path);
-/* Saves a timestamp for this start in `node.started`, and returns it. The timestamp is wall_ms, or the previous
- * start's timestamp plus 1 if the clock has been set back since then. A failure to save it is ignored, and matters
- * only if the clock is set back before the next start. */
+/* Saves a timestamp for this start of the node in the file `node.started`, and returns it. The timestamp is wall_ms,
+ * or the previous start's timestamp plus 1 if the clock has been set back since that start. A failure to save the
+ * timestamp is ignored, and matters only if the clock is set back before the next start. */
 uint64_t node_dir_start(const char *path, uint64_t wall_ms);
 /* Returns the last result of node_dir_start, or 0 if none is stored. */
 uint64_t node_dir_last_start(const char *path);
@@ -123,10 +127,12 @@ uint64_t node_dir_last_start(const char *path);
  * a copy between file systems without creation times, unless the operator creates the file `node.snapshot`. Call it
  * before the store is opened. */
 bool node_dir_was_copied(const char *path);
-/* Returns the time since the last write to a copied store, or since the last start if the copy has lost its
- * modification times. Call it before node_dir_start. */
+/* Returns the age of a copied data directory, which is the time since the last write to its store. If copying did
+ * not preserve the files' modification times, returns the time since the node's last start instead. Call it before
+ * node_dir_start. */
 uint64_t node_dir_age_ms(const char *path, uint64_t wall_ms);
-/* Records that the cluster has dealt with the copy, so that node_dir_was_copied returns false from now on. */
+/* Records that the cluster has finished handling the fact that this data directory was copied, so that
+ * node_dir_was_copied returns false from now on. */
 void node_dir_copy_settle(const char *path);
 /* Returns the number of bytes that unprivileged users can still allocate on the directory's file system, or
  * UINT64_MAX if that cannot be determined. */

@@ -16,20 +16,24 @@
 /* --- The prestop hook calls the following functions. --- */
 
 struct stop_mark {
-    int fd; /* The open file, or -1 if it could not be created. In that case the node is not notified. */
+    /* The open file `node.stopping`, or -1 if it could not be created. In that case the node is not told that its
+     * pod is stopping. */
+    int fd;
 };
 
 /* Creates `node.stopping` if necessary, and marks the node as stopping. */
 struct stop_mark stop_mark_open(const char *data_dir);
-/* Reports whether the hook is keeping the pod running because a shard needs this node for its majority. */
+/* Tells the node whether the Kubernetes prestop hook is keeping the pod running because a shard needs this node for
+ * its majority. */
 void stop_mark_set_delayed(const struct stop_mark *m, bool delayed);
-/* Releases the locks, and records the current time as the end of the hook. */
+/* Releases the locks on the file `node.stopping`, and sets the file's modification time to record when the prestop
+ * hook ended. */
 void stop_mark_close(struct stop_mark *m);
 
 /* --- The node calls the following functions, from any thread. --- */
 
-/* Clears the end time that the previous pod's hook left in the file, so that the new pod does not appear to be
- * stopping. */
+/* Clears the time at which the previous pod's prestop hook ended from the file `node.stopping`, so that the new pod
+ * does not appear to be stopping. */
 void stop_mark_reset(const char *data_dir);
 /* Returns whether a prestop hook is running, or has ended within the last 15 s. */
 bool stop_mark_is_set(const char *data_dir);

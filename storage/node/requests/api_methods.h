@@ -11,6 +11,6 @@
 
 #include "proto/base/slice.h"
 
-/* Returns whether the API may call `method` with this request. `request` is the encoded message, with or without an
- * audit description in front of it. */
+/* Returns whether the HTTP API may call the RPC method `method` with this request. `request` is the encoded message,
+ * which may be preceded by an Audit message that describes the change. */
 bool api_may_call(unsigned method, struct slice request);

@@ -21,9 +21,13 @@ MUST_CHECK enum err audit_new(const struct cluster *c, struct audit **out);
 /* Frees `a`, which may be NULL. All audited requests must have been answered. */
 void audit_free(struct audit *a);
 
-/* Prepares the auditing of a request whose method is known. It removes the audit description from the front of the
- * request, adds the audit prefix if the lines are to be stored, and arranges for them to be logged with the reply.
- * The caller must reply with any error that it returns. Returns ERR_INVAL if the description cannot be decoded or
- * lists too many changes, ERR_PERM if a caller other than a node supplied a prefix, ERR_LIMIT if the prefix does not
- * fit into the frame, ERR_OVERLOAD if the log cannot buffer the lines now, and ERR_NOMEM if memory is exhausted. */
+/* Prepares the audit logging of a request. The request's method must be a valid one. The function removes the Audit
+ * message, which describes the change, from the front of the request, and arranges for the audit lines to be logged
+ * when the reply is sent. If the lines must also be stored in the shard, it adds an audit prefix to the request,
+ * from which they are stored when the log entry is applied.
+ *
+ * The caller must reply with any error that is returned. Returns ERR_INVAL if the Audit message cannot be decoded or
+ * lists too many changes, ERR_PERM if a client other than a node supplied an audit prefix, ERR_LIMIT if the prefix
+ * does not fit into the RPC frame, ERR_OVERLOAD if the log cannot buffer the lines now, and ERR_NOMEM if memory is
+ * exhausted. */
 MUST_CHECK enum err audit_take(struct audit *a, struct rpc_request *r);

@@ -13,6 +13,6 @@
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/writer/writer.h"
 
-/* Takes ownership of a ReadBackupRows request, and answers it when the volume has the next batch of rows. A
- * malformed request is refused at once. Any thread may call it. */
+/* Takes ownership of a ReadBackupRows request, and answers it when the writer thread has read the next batch of the
+ * shard's rows. A malformed request is refused at once. Any thread may call it. */
 void backup_pulls_request(const struct cluster *c, struct writer *w, struct rpc_request *r);

@@ -22,17 +22,18 @@ struct callers {
     bool operators;
     bool frontend_here; /* True if calls from within this process have only a frontend's rights. */
     const char *mx_hosts;
-    uint64_t refused_ms; /* When a refusal was last logged. Accessed atomically. */
+    uint64_t refused_ms; /* When a forbidden request was last logged. Accessed atomically. */
 };
 
 /* Returns whether the request comes from an MX frontend, from a relay with restricted rights, or from neither. */
 enum restricted callers_restricted(const struct rpc_request *r);
-/* Checks whether the request's caller may send it. Returns ERR_PERM if not, or a decoding error if a restricted
- * caller's request is malformed. Sets *out_mx_mail to true if the request would queue mail for an MX frontend, in
- * which case it must be passed to mx_mail_take. */
+/* Checks whether the client that sent the request has the right to do so. Returns ERR_PERM if not, or a decoding
+ * error if the request is malformed and comes from an MX frontend or a relay with restricted rights. Sets
+ * *out_mx_mail to true if the request is from an MX frontend and would queue outgoing mail, in which case it must be
+ * passed to mx_mail_take. */
 MUST_CHECK enum err callers_allow(struct callers *c, struct rpc_request *r, bool *out_mx_mail);
-/* Returns whether the caller's permission also depends on stored data, so that callers_check must be called before
- * the request is proposed. */
+/* Returns whether the client's right to send this request also depends on stored data. If so, callers_check must be
+ * called before the request is proposed. */
 bool callers_needs_check(const struct callers *c, const struct rpc_request *r);
 /* Checks a frontend's CREDENTIALS_SET request against the snapshot `t`. A frontend may replace credentials only
  * after it has verified the password against an imported hash or at the account's old server. Returns ERR_PERM if

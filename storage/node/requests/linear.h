@@ -20,21 +20,24 @@ struct linear;
 struct readers;
 
 MUST_CHECK enum err linear_new(const struct cluster *c, struct readers *readers, struct linear **out);
-/* Fails all waiting requests with ERR_UNAVAILABLE, as well as any later request that would have to wait. `l` may be
- * NULL. */
+/* Fails all reads that are waiting for leadership to be confirmed with ERR_UNAVAILABLE, as well as any later read
+ * that would have to wait. `l` may be NULL. */
 void linear_stop(struct linear *l);
 void linear_free(struct linear *l);
-/* Takes ownership of a request, and passes it to the reader threads once this node's leadership is confirmed. If
- * another node leads the shard, the request is forwarded, or refused with that leader as the hint. */
+/* Takes ownership of a request, and passes it to the reader threads once this node has confirmed that it still leads
+ * the shard. If another node leads the shard, the request is forwarded, or refused with an error that names that
+ * leader. */
 void linear_submit(struct linear *l, struct rpc_request *r);
-/* Passes a write request to the reader threads for its preliminary check without confirming leadership. Use it only
- * if apply repeats that check (propose_is_checked_again). Leadership is confirmed only if the check would answer the
- * request instead of proposing it. */
+/* Passes a write request to the reader threads, which check it against a snapshot before it is proposed. Unlike
+ * linear_submit, it does not first confirm that this node is still the leader. Use it only if the check is repeated
+ * when the log entry is applied (propose_is_checked_again). If the check would answer the request from the snapshot
+ * instead of proposing it, leadership is confirmed before that answer is sent. */
 void linear_submit_unconfirmed(struct linear *l, struct rpc_request *r);
-/* Processes a leadership ping, or the reply to one, from the node `from`. */
+/* Processes a frame from the node `from` that is either a ping with which a leader confirms its leadership for
+ * reads, or the reply to such a ping. */
 void linear_frame(struct linear *l, struct node_id from, struct slice frame);
 /* Continues the reads that were waiting for entries to be applied or for a timer. The writer thread calls it after
  * each volume_turn. Returns the number of milliseconds until it should be called again. */
 uint64_t linear_tick(struct linear *l, uint64_t now_ms);
-/* Returns the number of reads that are waiting for leadership to be confirmed. */
+/* Returns the number of reads that are waiting for this node to confirm that it is still the leader. */
 uint32_t linear_waiting(const struct linear *l);

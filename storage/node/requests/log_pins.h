@@ -20,7 +20,8 @@
 
 struct log_pin {
     uint64_t run;
-    uint64_t until_ms; /* When the pin expires, on the monotonic clock. */
+    /* When this pin, which keeps the Raft logs from being trimmed, expires on the monotonic clock. */
+    uint64_t until_ms;
 };
 
 struct log_pins {
@@ -30,10 +31,11 @@ struct log_pins {
     struct log_pin pins[LOG_PINS_MAX];
 };
 
-/* Initializes `h`, and pins the logs again if they were pinned when the node last ran. Call it before the first
- * volume_turn. */
+/* Initializes `h`. If a backup was keeping the Raft logs from being trimmed when the node last ran, restores that
+ * protection. Call it before the first call to volume_turn. */
 void log_pins_init(struct log_pins *h, const struct node_common *n);
 void log_pins_fini(struct log_pins *h);
-/* Pins the logs for the backup run `run` for pin_ms from now, or releases that run's pin if pin_ms is 0. Returns
- * ERR_INVAL if pin_ms exceeds LOG_PIN_MS_MAX, and ERR_LIMIT if LOG_PINS_MAX other runs already hold pins. */
+/* Pins the Raft logs, which keeps them from being trimmed, for the next pin_ms on behalf of the backup run `run`. If
+ * pin_ms is 0, releases that run's pin. Returns ERR_INVAL if pin_ms exceeds LOG_PIN_MS_MAX, and ERR_LIMIT if
+ * LOG_PINS_MAX other runs already hold pins. */
 MUST_CHECK enum err log_pins_set(struct log_pins *h, uint64_t run, uint32_t pin_ms);

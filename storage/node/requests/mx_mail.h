@@ -24,8 +24,9 @@ MUST_CHECK enum err mx_mail_open(const struct cluster *c, const struct mx_config
 /* Processes the requests that are still waiting, joins the threads, and frees `x`, which may be NULL. */
 void mx_mail_close(struct mx_mail *x);
 
-/* Takes ownership of an MX frontend's request that would queue mail and that callers_allow has accepted. The request
- * is then either proposed or refused. Any thread may call it. */
+/* Takes ownership of a request with which an MX frontend wants to queue outgoing mail. callers_allow must already
+ * have accepted the request. It is proposed if a forward or a user's rule justifies the mail and the rate limits
+ * allow it, and is refused otherwise. Any thread may call it. */
 void mx_mail_take(struct mx_mail *x, struct rpc_request *r);
 /* Counts the request against the DSN limit if it would queue a DSN about mail from an MX frontend, and ignores all
  * other requests. Returns ERR_THROTTLED if the limit is exceeded. Any thread may call it. */

@@ -14,13 +14,14 @@
 
 /* Identifies the rate limit against which an accepted message is counted. */
 struct mx_charge {
-    /* The stored name of the user or domain to charge. If it is NULL, the recipients come from the directory shard,
-     * and each recipient is counted separately. */
+    /* The stored name of the user or domain against whose rate limit the message counts. NULL means that the
+     * message's recipients are configured in the directory shard, and that each recipient is counted separately. */
     const char *name;
 };
 
-/* Checks that a forward or a rule justifies the message `m`, and sets *out to the rate limit to charge, allocating
- * from `arena`. Blocks until deadline_ms at the latest. Returns ERR_STALE if nothing justifies the message, for
- * example because the rule was removed, and ERR_UNAVAILABLE if a shard could not be read. */
+/* Checks that a configured forward or a user's rule justifies sending the message `m`, which an MX frontend wants to
+ * queue. Sets *out to the rate limit against which the message counts, allocating from `arena`. Blocks until
+ * deadline_ms at the latest. Returns ERR_STALE if nothing justifies the message, for example because the rule was
+ * removed, and ERR_UNAVAILABLE if a shard could not be read. */
 MUST_CHECK enum err mx_rules_check(const struct cluster *c, const struct grant_mail *m, uint64_t deadline_ms,
                                    struct arena *arena, struct mx_charge *out);

@@ -20,8 +20,8 @@
 
 struct readers;
 
-/* Starts `threads` reader threads. `own` is copied, and the copy's log_pins member is replaced by a table that the
- * readers own. */
+/* Starts `threads` reader threads. The structure `own` is copied. In the copy, the log_pins pointer is replaced with
+ * a pointer to a struct log_pins that the reader threads own. */
 MUST_CHECK enum err readers_open(const struct facts *own, struct proposer *p, uint32_t threads, struct readers **out);
 /* Processes the requests that are still queued, joins the threads, and frees `r`, which may be NULL. */
 void readers_close(struct readers *r);

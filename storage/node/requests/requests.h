@@ -50,7 +50,9 @@ struct requests_config {
     struct maintenance_calls relays;
     struct maintenance_calls balancer; /* Receives LOAD_REPORT and BALANCE requests. */
     uint32_t readers;                  /* Number of reader threads. */
-    bool operators;                    /* `operators` and `frontend_here` have the same meaning as in struct callers. */
+    /* `operators` and `frontend_here` set the struct callers fields of those names, which limit the rights of
+     * frontends. */
+    bool operators;
     bool frontend_here;
     struct mx_config mx;
 };
@@ -64,5 +66,6 @@ void requests_take(void *requests, struct rpc_request *r);
 /* Answers or proposes all requests that are still queued, and stops the reader threads. No new requests may arrive,
  * and the writer thread must still be running. */
 void requests_stop(struct requests *r);
-/* Frees the remaining components. The writer thread must have ended, and no more frames may arrive from other nodes. */
+/* Frees the request-handling components that requests_stop has left. The writer thread must have ended, and no more
+ * frames may arrive from other nodes. */
 void requests_close(struct requests *r);

@@ -17,8 +17,9 @@
 
 struct frozen_view;
 
-/* Opens a view of `replica` in the kv_checked store `kv`. The old row values may use up to bytes_max of memory. The
- * view starts suspended, so call frozen_view_resume before reading. Returns ERR_NOMEM if memory is exhausted. */
+/* Opens a read view that keeps showing `replica` as it is now, while the writer thread continues to change it. `kv`
+ * must be a kv_checked store. The view saves the old values of changed rows, in at most bytes_max of memory. It
+ * starts suspended, so call frozen_view_resume before reading. Returns ERR_NOMEM if memory is exhausted. */
 MUST_CHECK enum err frozen_view_open(struct kv *kv, uint32_t replica, size_t bytes_max, struct frozen_view **out);
 /* Closes the view, which may be NULL. All its cursors must have been closed. */
 void frozen_view_close(struct frozen_view *f);
@@ -29,10 +30,11 @@ struct kv_txn *frozen_view_txn(struct frozen_view *f);
 /* Ends the underlying LMDB transaction, which invalidates all slices that were read through the view. Cursors keep
  * their positions. */
 void frozen_view_suspend(struct frozen_view *f);
-/* Begins a new underlying LMDB transaction. Returns ERR_LOCKED if the writer is still in the transaction that was
- * open at frozen_view_open. That happens only before the first success, and the caller should retry. Returns
- * ERR_LIMIT if the old values need more than bytes_max, which makes the view unusable. Other errors are ERR_NOMEM
- * and those of kv_begin. */
+/* Begins a new underlying LMDB read transaction, so that the view can be read. Returns ERR_LOCKED if the writer
+ * thread is still in the transaction that was open when frozen_view_open was called. That can happen only until this
+ * function has succeeded once, and the caller should retry. Returns ERR_LIMIT if the saved old values of changed
+ * rows need more memory than the view's bytes_max, which makes the view unusable. Other errors are ERR_NOMEM and
+ * those of kv_begin. */
 MUST_CHECK enum err frozen_view_resume(struct frozen_view *f);
 /* Returns whether a read through the view has found a row with a wrong checksum. The store has then already recorded
  * that row for repair. */

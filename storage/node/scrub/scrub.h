@@ -21,21 +21,23 @@
 struct node_config;
 struct scrub;
 
-/* Creates the scrub, and loads its state from `node.scrub`. If the file is missing, the first pass is due after one
- * interval. If it is damaged, a pass begins as soon as the thread starts. */
+/* Creates the scrub, the background job that verifies all stored data, and loads its state from the file
+ * `node.scrub`. If the file is missing, the first pass is due after one scrub interval. If the file is damaged, a
+ * pass begins as soon as the thread starts. */
 MUST_CHECK enum err scrub_new(const struct node_common *n, const struct node_config *cfg, struct scrub **out);
-/* Starts the threads of the scrub and the online check. The writer thread must be running until scrub_stop has
- * returned. */
+/* Starts the scrub thread, which verifies all stored data, and the thread that runs consistency checks for `ctl
+ * shard check`. The writer thread must be running until scrub_stop has returned. */
 MUST_CHECK enum err scrub_start(struct scrub *s);
-/* Stops both threads, and saves the scrub's position. `s` may be NULL, here and in scrub_free. */
+/* Stops the scrub thread and the consistency check's thread, and saves the scrub's position. `s` may be NULL, here
+ * and in scrub_free. */
 void scrub_stop(struct scrub *s);
 void scrub_free(struct scrub *s);
 
 /* --- Any thread may call the following functions. --- */
 
-/* Starts a new pass from the first replica, abandoning any pass that is in progress. */
+/* Starts a new scrub pass from the first replica, abandoning any pass that is in progress. */
 void scrub_pass_begin(struct scrub *s);
-/* Aborts the pass that is in progress, if there is one. The next pass is then due one interval later. */
+/* Aborts the scrub pass that is in progress, if there is one. The next pass is then due one scrub interval later. */
 void scrub_pass_abort(struct scrub *s);
 /* Returns a copy of the scrub's state. Sets *out_next_ms to the Unix time at which the next pass is due, or to 0 if
  * passes are only started by an operator. */
@@ -43,5 +45,6 @@ struct scrub_state scrub_state(struct scrub *s, uint64_t *out_next_ms);
 /* Returns the scrub's read rate for the current size of the store. */
 struct scrub_rate scrub_rate(const struct scrub *s);
 struct shard_check *scrub_shard_check(const struct scrub *s);
-/* Returns whether the replica of `shard` was damaged when the node last ran, and has not been read again since. */
+/* Returns whether the replica of `shard` was damaged when the node last ran, and the scrub has not verified it again
+ * since. */
 bool scrub_was_damaged(struct scrub *s, struct shard_id shard);

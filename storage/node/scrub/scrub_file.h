@@ -34,20 +34,21 @@ struct scrub_pass {
     uint64_t started_ms; /* When the pass began. 0 means that there is no such pass. */
     uint64_t ended_ms;
     uint64_t bytes;
-    /* Number of damaged rows and bodies found, plus replicas whose state differs from what was written or could not
-     * be read. */
+    /* Number of problems that the pass found: damaged rows, damaged mail bodies, and replicas whose contents differ
+     * from what was written or could not be read. */
     uint64_t found;
 };
 
 struct scrub_state {
-    /* When the last pass that skipped nothing ended. Before the first such pass, when the node first started with a
-     * scrub. */
+    /* When the last complete scrub pass ended, that is, the last one that skipped no data. If there has been no such
+     * pass, when the node first started with a scrub. */
     uint64_t complete_ms;
-    uint64_t since_ms; /* The time from which the interval until the next pass is measured. */
+    uint64_t since_ms; /* The time from which the interval until the next scrub pass is measured. */
     struct scrub_pass last;
-    struct scrub_pass pass; /* The pass that is in progress. */
-    struct shard_id shard;  /* The shard that the current pass is reading. It has finished all lower shards. */
-    bool skipped;           /* True if the current pass could not read some replica to its end. */
+    struct scrub_pass pass; /* The scrub pass that is in progress. */
+    /* The shard that the current scrub pass is reading. The pass has finished all shards with a lower number. */
+    struct shard_id shard;
+    bool skipped; /* True if the current pass could not read some replica to its end. */
 };
 
 /* Appends the text of `node.scrub` to `out`. `damaged` is indexed by shard, and has SHARDS_MAX + 1 elements. */
@@ -57,7 +58,7 @@ MUST_CHECK enum err scrub_file_encode(const struct scrub_state *state, const boo
  * may have been set. */
 MUST_CHECK enum err scrub_file_decode(struct slice text, struct scrub_state *out, bool *out_damaged);
 
-/* How far the pass that began at started_ms has read the replica of `shard`. */
+/* The position that the scrub has reached in the replica of `shard`, during the pass that began at started_ms. */
 struct scrub_position {
     uint64_t started_ms;
     struct shard_id shard;

@@ -11,9 +11,8 @@
 
 struct scrub_rate {
     uint64_t bytes_per_s;
-    uint64_t
-        /* The rate that is needed to finish a pass within the scrub interval, or 0 if bytes_per_s is sufficient. */
-        needed_bytes_per_s;
+    /* The rate that is needed to finish a pass within the scrub interval, or 0 if bytes_per_s is sufficient. */
+    uint64_t needed_bytes_per_s;
 };
 
 /* Returns the scrub's read rate. A nonzero configured_bytes_per_s is used unchanged. Otherwise the rate is chosen so

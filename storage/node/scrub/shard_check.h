@@ -18,7 +18,8 @@
 struct shard_check;
 
 MUST_CHECK enum err shard_check_new(const struct node_common *n, struct shard_check **out);
-/* Starts the thread that runs checks. The writer thread must be running until shard_check_stop has returned. */
+/* Starts the thread that runs consistency checks of shards. The writer thread must be running until shard_check_stop
+ * has returned. */
 MUST_CHECK enum err shard_check_start(struct shard_check *c);
 /* Cancels any running check, and joins the thread. `c` may be NULL, here and in shard_check_free. */
 void shard_check_stop(struct shard_check *c);
@@ -26,9 +27,9 @@ void shard_check_free(struct shard_check *c);
 
 /* --- Any thread may call the following functions. --- */
 
-/* Starts a check of `shard`, or returns OK if one is already running for it. If bytes_per_s is 0, the default rate
- * is used. Returns ERR_NOTFOUND if this node has no replica of the shard, and ERR_LOCKED if another shard is being
- * checked. */
+/* Starts a consistency check of this node's replica of `shard`, or returns OK if one is already running for it. If
+ * bytes_per_s is 0, the default read rate is used. Returns ERR_NOTFOUND if this node has no replica of the shard,
+ * and ERR_LOCKED if another shard is being checked. */
 MUST_CHECK enum err shard_check_begin(struct shard_check *c, struct shard_id shard, uint64_t bytes_per_s);
 /* Asks the running check to stop if it is checking `shard`. Does not wait for the check to end. */
 void shard_check_cancel(struct shard_check *c, struct shard_id shard);

@@ -17,17 +17,21 @@ struct groups;
 
 MUST_CHECK enum err groups_new(const struct node_common *n, const struct cluster *c, struct groups **out);
 void groups_free(struct groups *g);
-/* Starts the next step of each group if a run is due. Call it between calls to volume_turn. Returns the number of
- * milliseconds until it should be called again. */
+/* For each Raft group that this node leads, starts the next membership change or leadership transfer that the
+ * shard's placement requires. It does this work twice per second. Call it between calls to volume_turn. Returns the
+ * number of milliseconds until it should be called again. */
 uint64_t groups_run(struct groups *g, uint64_t now_ms);
 /* Starts transferring the leadership of every shard to another node, so that no election is needed when this node
  * stops. Returns true if no shard is left that another node could take over. Otherwise the caller should call it
  * again. */
 bool groups_hand_over(struct groups *g, uint64_t now_ms);
-/* Stores in *out the shard's Raft status as of the last run, and sets *out_settled to whether the group matched its
- * placement and had caught up. Returns false if this node did not lead the shard then. Any thread may call it. */
+/* Stores in *out the shard's Raft status as groups_run last saw it. Sets *out_settled to whether the Raft group had
+ * its intended members and all of them had caught up. Returns false if this node did not lead the shard at that
+ * time. Any thread may call it. */
 bool groups_seen(struct groups *g, struct shard_id shard, struct volume_status *out, bool *out_settled);
-/* Records that the planner has no moves to make for the node table with this generation. Any thread may call it. */
+/* Records that the planner has no replica moves to make for the version `generation` of the node table
+ * (node_table_generation). Any thread may call it. */
 void groups_planner_rests(struct groups *g, uint64_t generation);
-/* Returns true until the planner reports that the current node table needs no moves. Any thread may call it. */
+/* Returns true until the planner has reported that the current version of the node table requires no replica moves.
+ * Any thread may call it. */
 bool groups_planning(struct groups *g);

@@ -16,13 +16,14 @@
 
 struct hints;
 
-/* Creates the hint publisher. It calls leads(ctx, shard) whenever this node has become the leader of a shard. */
+/* Creates the publisher of hints, which notify frontends that an account has changed. The publisher also calls
+ * leads(ctx, shard) whenever this node has become the leader of a shard. */
 MUST_CHECK enum err hints_new(const struct node_common *n, struct shards *shards,
                               void (*leads)(void *ctx, struct shard_id shard), void *ctx, struct hints **out);
 void hints_free(struct hints *h);
 
-/* Publishes the pending hints to the subscribers of `to`, and a heartbeat once per second. Call it after each
- * volume_turn. */
+/* Sends the pending notifications of changed accounts to the subscribers of the server `to`, and a heartbeat once
+ * per second. Call it after each volume_turn. */
 void hints_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms);
 /* Returns the number of milliseconds until hints_publish has something to send. */
 uint64_t hints_wait_ms(const struct hints *h, uint64_t now_ms);

@@ -13,7 +13,8 @@
 /* A copy of the cluster's tables. It must start as all zeros. It is large and mostly unused, so allocate it with
  * mem_sparse. */
 struct placement_source {
-    struct placement_table table; /* Its pointers refer to the arrays in this structure. */
+    /* The tables as placement.h needs them. The pointers in it refer to the arrays below. */
+    struct placement_table table;
     struct dir_cluster settings;
     uint64_t generation;
     /* The owner of the copy must set each node's up, steady and ailing fields. */
@@ -23,5 +24,6 @@ struct placement_source {
     struct node_table_plan plans[SHARDS_MAX + 1];
 };
 
-/* Copies the tables from `from` if they have changed since the last call, and returns whether it did. */
+/* Copies the cluster's node and shard tables from `from` into `s` if they have changed since the last call. Returns
+ * true if it copied them. */
 bool placement_source_refresh(struct placement_source *s, struct node_table *from);

@@ -20,7 +20,8 @@
 
 struct prefetcher;
 
-/* Callbacks that receive a write or a job whose dry run has finished or was not needed. They may run on any thread. */
+/* Callbacks that receive a write or a prefetch job once the store pages that it needs have been loaded into memory,
+ * or if no loading was needed. They may run on any thread. */
 struct prefetcher_events {
     void *ctx;
     void (*write_ready)(void *ctx, struct proposal *p);
@@ -32,9 +33,10 @@ MUST_CHECK enum err prefetcher_new(const struct node_common *n, uint64_t dedupe_
 /* Passes all queued writes and jobs to their callbacks, joins the threads, and frees `p`, which may be NULL. */
 void prefetcher_free(struct prefetcher *p);
 
-/* Queues the write for a dry run. If dry runs are disabled and no write is queued, calls write_ready at once. Any
- * thread may call it. */
+/* Queues the write for prefetching, in which a thread applies it to a snapshot and discards the result, so that the
+ * pages it needs are loaded. If prefetching is currently off and no other write is queued, calls the write_ready
+ * callback at once. Any thread may call it. */
 void prefetcher_submit(struct prefetcher *p, struct account_write *w);
-/* Counts the writer thread's page cache misses, and returns the interface through which the volume submits prefetch
- * jobs. The writer thread calls it before each volume_turn. */
+/* Counts the writer thread's page cache misses, and returns the interface through which the replication layer
+ * submits prefetch jobs. The writer thread calls it before each call to volume_turn. */
 struct repl_prefetcher prefetcher_for_turn(struct prefetcher *p);

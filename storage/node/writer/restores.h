@@ -1,6 +1,6 @@
 /* This module does the writer thread's work while a backup is restored into the running cluster
- * (deploy/docs/adr/0008). It tells the volume that a restore is in progress, and advances each shard's Raft log past
- * the indexes that the backup contains.
+ * (deploy/docs/adr/0008). It tells the replication layer that a restore is in progress, and advances each shard's
+ * Raft log past the log indexes that the backup contains.
  *
  * Guarantees: A shard's log is advanced only while the restore is wiping that shard, and by at most one step per
  * call.
@@ -14,10 +14,11 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/local/node_common.h"
 
-/* Passes the cluster's restore state to the volume, and exports it as metrics. While a backup is being loaded, the
- * volume keeps the Raft logs short, because their entries only duplicate the state. */
+/* Tells the replication layer whether a backup is being restored into the cluster, and exports that as metrics.
+ * While a backup is being loaded, the Raft logs are kept short. Their entries would only hold a second copy of the
+ * rows that are being loaded into the store. */
 void restores_set(const struct node_common *n, struct node_table *table);
-/* Performs one step towards the log index that the restore requires for `shard`, which this node must lead. Returns
- * true if the log has not reached that index yet or the step failed. The caller must then leave the group's
- * membership unchanged. */
+/* During a restore, the Raft log of each shard must be advanced past the log indexes that the backup contains. This
+ * function performs one step of that for `shard`, which this node must lead. Returns true if the log has not reached
+ * the required index yet or the step failed. The caller must then leave the Raft group's membership unchanged. */
 bool restores_skip(const struct node_common *n, struct shard_id shard);

@@ -17,9 +17,10 @@
 struct node_table;
 struct shards;
 
-/* Opens every replica that holds data, and those below node_common.replicas_always. If one of the latter is missing,
- * node 1 creates its Raft group with itself as the only voter, and any other node opens an empty replica that waits
- * for the group's leader. `each` configures every state machine, except for the shard number. */
+/* Opens every replica that holds data, and the replicas of all shards whose number is below n->replicas_always. If
+ * one of those shards has no replica yet, node 1 creates its Raft group with itself as the only voter, and any other
+ * node opens an empty replica that waits for the group's leader. `each` is the configuration for every shard's state
+ * machine, apart from the shard number. */
 MUST_CHECK enum err shards_open(const struct node_common *n, const struct storage_fsm_config *each,
                                 struct shards **out);
 /* Opens the replicas of newly added shards that have this node among their initial voters, and the replicas for

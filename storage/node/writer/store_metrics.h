@@ -21,9 +21,9 @@ struct store_metrics {
 /* Updates the metrics. Call it after each volume_turn. The sizes are refreshed every five seconds, and whenever the
  * store becomes full or stops being full. */
 void store_metrics_update(const struct node_common *n, uint64_t now_ms, struct store_metrics *m);
-/* Measures the CPU time that the writer thread has used since the last call, and exports the highest such value as
- * the longest turn. */
+/* Measures the CPU time that the writer thread has used since the last call, which is one iteration of its loop. The
+ * highest value so far is exported as a metric. */
 void store_metrics_count_turn(struct store_metrics *m);
-/* Returns how many more bytes the store can hold, including its reserve, if its file may grow by at most disk_bytes.
- * Any thread may call it. */
+/* Returns how many more bytes the store can hold if its file may grow by at most disk_bytes. The result includes the
+ * space that is held in reserve. Any thread may call it. */
 uint64_t store_free_bytes(const struct kv_stat *st, uint64_t disk_bytes);

@@ -29,7 +29,8 @@ struct write_queue {
 };
 
 void write_queue_init(struct write_queue *q);
-/* Adds the write to the queue. Returns true if it can be taken at once. */
+/* Adds the write to the queue. Returns true if it waits for no earlier write, so that write_queue_take can return it
+ * at once. */
 bool write_queue_add(struct write_queue *q, struct account_write *w);
 /* Removes a write that write_queue_take returned. Returns true if a later write of its account can now be taken. */
 bool write_queue_done(struct write_queue *q, struct account_write *taken);

@@ -38,7 +38,8 @@ struct writer_events {
  * are separate steps, because other components use the writer before its thread runs and after it has ended. */
 MUST_CHECK enum err writer_new(const struct node_common *n, const struct cluster *c, uint64_t dedupe_ms,
                                const struct writer_events *on, struct writer **out);
-/* Starts the writer thread. Change hints are published to the subscribers of hints_to. */
+/* Starts the writer thread. It publishes notifications of changed accounts to the subscribers of the server
+ * hints_to. */
 MUST_CHECK enum err writer_start(struct writer *w, struct rpc_server *hints_to);
 /* Transfers the leadership of all shards to other nodes, and waits at most 2 s for that. The writer also gives up
  * any leadership that it gains later. */
@@ -51,8 +52,9 @@ void writer_free(struct writer *w);
 
 /* --- Any thread may call the following functions. --- */
 
-/* Queues a write. The proposal's `done` callback must call writer_answered. Writes of the same account and shard
- * keep their order, except that bulk writes and other writes may overtake each other (write_queue.h). */
+/* Queues a write. The proposal's `done` callback must call writer_answered. Writes for one account in one shard keep
+ * their order, except that bulk writes (such as STORE, EXPUNGE and COPY) and other writes may overtake each other
+ * (write_queue.h). */
 void writer_submit(struct writer *w, struct account_write *write);
 /* Records that one submitted write has completed. writer_stop waits until this was called for every write. */
 void writer_answered(struct writer *w);
@@ -61,13 +63,16 @@ void writer_receive(struct writer *w, struct repl_received *r);
 /* Queues a backup's request for the next batch of a shard's rows. Returns ERR_SHUTDOWN if the writer has stopped, in
  * which case p->done is not called. */
 MUST_CHECK enum err writer_pull(struct writer *w, struct volume_pull *p);
-/* Stores in *out the shard's Raft status as of at most a second ago. Sets *out_settled to whether the group matches
- * the node table and has caught up. Returns false if this node does not lead the shard. */
+/* Stores in *out the shard's Raft status as of at most a second ago. Sets *out_settled to whether the Raft group is
+ * placed as the node table specifies and all its servers have caught up. Returns false if this node does not lead
+ * the shard. */
 bool writer_group(struct writer *w, struct shard_id shard, struct volume_status *out, bool *out_settled);
-/* Passed to writer_planner_rests instead of a generation while the planner still has moves to make. */
+/* Passed as the `generation` argument of writer_planner_rests while the planner still has replica moves to make. */
 #define WRITER_PLANNER_BUSY UINT64_MAX
-/* Records that this node's planner has no moves to make for the node table with this generation. */
+/* Records that this node's planner has no replica moves to make for the version `generation` of the node table
+ * (node_table_generation). */
 void writer_planner_rests(struct writer *w, uint64_t generation);
-/* Returns true until the planner reports that the current node table needs no moves. Until then, the directory
- * shard's group does not count as settled. Always returns false on a single node and below LEVEL_PLANS. */
+/* Returns true until the planner has reported that the current version of the node table requires no replica moves.
+ * While it returns true, the directory shard's Raft group is not reported as having reached its intended placement.
+ * Always returns false on a single node, and if the cluster's feature level is below LEVEL_PLANS. */
 bool writer_planning(struct writer *w);

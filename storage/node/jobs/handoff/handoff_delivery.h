@@ -25,29 +25,35 @@ struct handoff_delivery {
     struct buf body;
     struct buf result;
     struct propose_step step;
-    /* Index of the body that was staged in the target shard under account 0, or 0 if there is none. */
+    /* Identifies the mail body that was uploaded to the target shard ahead of the delivery, if the upload belongs to
+     * the shard itself (account 0) rather than to a recipient. It is 0 if there is no such upload. */
     uint64_t staged_index;
-    /* True once the delivery was proposed or its result was already known, so that `step` will have a status. */
+    /* True once the delivery has been proposed, or its result was found to be known from an earlier attempt. The
+     * `step` field then receives the delivery's status. */
     bool tried;
-    /* True if the handoff was delivered or permanently refused, so that its row may be removed. */
+    /* True if the handoff (mail for another shard) was delivered or permanently refused, so that its row may be
+     * removed from the source shard. */
     bool settled;
-    /* True if an earlier attempt may have delivered the handoff without leaving a record, so that it may arrive
-     * twice. */
+    /* True if an earlier attempt may have delivered this mail without leaving a record, so that the recipient may
+     * get it twice. */
     bool unverified;
 };
 
 void handoff_delivery_init(struct handoff_delivery *d, const struct worker *by, struct shard_id from,
                            const uint8_t prefix[5]);
 void handoff_delivery_fini(struct handoff_delivery *d);
-/* Clears `d` so that it can be used for another handoff. */
+/* Clears `d` so that it can be used to deliver another handoff (mail that one shard must pass to another). */
 void handoff_delivery_reset(struct handoff_delivery *d);
 
-/* Prepares d->op and d->body for the proposal, and uploads a large body to the target shard first. Sets *out_known
- * to true if the outcome is already known, from an earlier attempt or a permanent refusal. d->step then has the
- * status, and nothing must be proposed. The caller must initialize *out_known to false. */
+/* Prepares d->op and d->body for proposing the delivery to the target shard. A large mail body is first uploaded to
+ * that shard. Sets *out_known to true if the delivery's outcome is already known, from an earlier attempt or a
+ * permanent refusal. d->step then holds the status, and the caller must not propose the delivery. The caller must
+ * initialize *out_known to false. */
 MUST_CHECK enum err handoff_delivery_prepare(struct handoff_delivery *d, bool *out_known);
-/* Releases the body that was staged in the target shard, after a failed attempt. Otherwise repeated attempts for one
- * full mailbox would use up that shard's budget for uploads. */
+/* After a failed delivery attempt, releases the mail body that was uploaded to the target shard for it
+ * (d->staged_index). Otherwise repeated attempts to deliver to one full mailbox would use up the space that the
+ * target shard allows for uploads. */
 void handoff_delivery_unstage(struct handoff_delivery *d);
-/* Returns whether the handoff should be retried after an attempt that ended with the status `e`. */
+/* Returns whether the delivery to the target shard should be retried after an attempt that ended with the status
+ * `e`. */
 bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e);

@@ -15,7 +15,8 @@
 #include "storage/apply/delivery/handoff_due.h"
 #include "storage/node/jobs/worker.h"
 
-/* Restores any missing forwarding rows for the accounts in a handoff. `op` is the handoff's encoded request. After
- * an error, the handoff must not be delivered yet. Returns ERR_UNSUPPORTED if a row is missing and the cluster's
+/* Recreates any missing forwarding rows for the recipients of a handoff (mail that one shard must pass to another).
+ * A forwarding row records the shard to which an account has moved. `op` is the handoff's encoded request. After an
+ * error, the handoff must not be delivered yet. Returns ERR_UNSUPPORTED if a row is missing and the cluster's
  * feature level is too low to write it. */
 MUST_CHECK enum err handoff_forwarding_repair(const struct worker *by, const struct handoff_due *due, struct slice op);

@@ -15,18 +15,22 @@
 #include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/node/jobs/worker.h"
 
-/* The state of a scan over one shard's receipts. Initialize it to all zeros. */
+/* The state of a scan over one shard's receipts, the rows by which it recognizes mail that another shard has already
+ * passed to it. Initialize it to all zeros. */
 struct handoff_receipts_walk {
     struct handoff_receipt_place at;
     uint64_t ended_wall_ms; /* When the last scan ended. 0 means that a scan is due or in progress. */
-    /* Batches of ended handoffs that are waiting for all replicas of their source shard to catch up. */
+    /* Batches of handoffs (mail passed here from another shard) that their source shard has finished. The rows that
+     * detect a repeat of these handoffs can be deleted once all replicas of the source shard have caught up. */
     struct ended_page *waiting;
-    /* The monotonic time at which the source shards were asked about the batches in `waiting`. */
+    /* The monotonic time at which this node asked the source shards which of their handoffs (mail passed to this
+     * shard) are finished. The answers are kept in the `waiting` list. */
     uint64_t asked_ms;
 };
 
-/* Continues the scan of the shard's receipts for at most 20 batches, and deletes the receipts that can be released.
- * If a source shard does not answer or one of its replicas is behind, its receipts stay until the next scan. Returns
+/* Deletes the shard's receipts that are no longer needed, scanning at most 20 batches per call. A receipt is the row
+ * by which the shard recognizes mail that another shard, the source, has already passed to it. If a source shard
+ * does not answer or one of its replicas is behind, the receipts for that source stay until the next scan. Returns
  * ERR_UNAVAILABLE if this node does not lead the shard. */
 MUST_CHECK enum err handoff_receipts_run(const struct worker *by, struct shard_id shard,
                                          struct handoff_receipts_walk *walk);

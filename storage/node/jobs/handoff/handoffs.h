@@ -16,28 +16,35 @@
 #include "storage/apply/delivery/handoff_due.h"
 #include "storage/node/jobs/worker.h"
 
-/* The state of the scan over one shard's handoffs, which is kept between calls. */
+/* The state of the scan over one shard's handoffs (mail that the shard has accepted but not yet delivered). It is
+ * kept between calls to handoffs_deliver. */
 struct handoffs_walk {
     struct shard_id from;
-    /* Only handoffs from log entries after this index are visited, and 0 means all of them. It is advanced to the
-     * last index seen. */
+    /* The scan visits only the undelivered mail that was created by log entries after this index. 0 means that it
+     * visits all of it. The scan advances this field to the last index that it has seen. */
     uint64_t after;
-    /* The wall-clock time at which the copies that wait for a full mailbox were last considered. 0 means never. */
+    /* The wall-clock time at which the scan last checked whether to retry the messages that are waiting for space in
+     * a full mailbox. 0 means never. */
     uint64_t last_ms;
-    /* True if some handoff failed or is waiting for mailbox space, so that all handoffs must be scanned again. */
+    /* True if some delivery failed or is waiting for mailbox space, so that all of the shard's undelivered mail must
+     * be scanned again. */
     bool left;
-    /* The wall-clock time at which all handoffs must be scanned again, because a scheduled or held one may be due. */
+    /* The wall-clock time at which all of the shard's undelivered mail must be scanned again, because a message that
+     * is scheduled for later or is on hold may then be due. */
     uint64_t release_ms;
 };
 
-/* Delivers every handoff of the shard walk->from that is due. Each batch takes two rounds of commits, one to deliver
- * and one to remove the rows. Returns an error if some handoff must be retried, and ERR_UNAVAILABLE if this node
- * does not lead the shard or distrusts its clock. Returns early, between batches, if the atomic flag *stop is set. */
+/* Delivers every due handoff (mail that was accepted but not yet delivered) of the shard walk->from. Each batch
+ * needs two rounds of commits, one to deliver the mail and one to remove the handoffs' rows. Returns an error if
+ * some handoff must be retried, and ERR_UNAVAILABLE if this node does not lead the shard or its wall clock may be
+ * far ahead. Returns early, between batches, if the atomic flag *stop is set. */
 MUST_CHECK enum err handoffs_deliver(const struct worker *by, struct handoffs_walk *walk, const bool *stop);
-/* Returns whether the handoff must wait because it is scheduled for later, is on hold, or is not yet due for another
- * attempt at a full mailbox. If so, records in `walk` that another scan is needed. */
+/* Returns whether delivery of the stored mail `due` must wait because it is scheduled for later, is on hold, or is
+ * not yet due for another attempt to deliver to a full mailbox. If so, records in `walk` that another scan is
+ * needed. */
 bool handoffs_put_off(struct handoffs_walk *walk, const struct handoff_due *due, uint64_t now_ms);
-/* Returns whether a copy that is waiting for space in a full mailbox should be attempted now. Each attempt writes a
- * log entry with the body, so the pauses grow with the copy's age, up to an eighth of that age. made_ms is when the
- * copy was created, and last_ms is when it was last considered, or 0 for never. All times are wall-clock times. */
+/* Returns whether delivery of a message that is waiting for space in a full mailbox should be retried now. Each
+ * attempt writes a log entry that contains the mail body, so the pause between attempts grows with the waiting time,
+ * up to an eighth of that time. made_ms is when the message began to wait, and last_ms is when a retry was last
+ * considered, or 0 for never. All times are wall-clock times. */
 bool handoffs_is_due(uint64_t made_ms, uint64_t last_ms, uint64_t now_ms);

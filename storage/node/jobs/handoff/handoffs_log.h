@@ -15,12 +15,14 @@
 struct handoff_outcome {
     struct shard_id from;
     const struct handoff_due *due;
-    struct slice op;     /* The handoff's encoded request. */
-    struct slice result; /* The encoded result. It is empty if `status` applies to all recipients. */
+    struct slice op;     /* The encoded delivery request. */
+    struct slice result; /* The delivery's encoded result. It is empty if `status` applies to all recipients. */
     enum err status;
-    bool unverified; /* True if an earlier attempt may have delivered the handoff without leaving a record. */
+    bool unverified; /* True if an earlier attempt may have delivered this mail without leaving a record. */
 };
 
-/* Logs each recipient that was permanently refused, whose copy was delivered after waiting for mailbox space, whose
- * copy was queued for a remote or frozen account, or who may have received the message twice. */
+/* Logs the unusual outcomes of a finished handoff (mail passed from one shard to another). It logs each recipient
+ * who was permanently refused, whose message was delivered after waiting for mailbox space, or who may have received
+ * the message twice. It also logs each message that was queued because its account is still served by an old server
+ * or is frozen. */
 void handoffs_log(const struct handoff_outcome *c);

@@ -13,6 +13,7 @@
 
 #include "storage/node/jobs/worker.h"
 
-/* Completes the shard's interrupted COPY commands that a purge would undo. Call it before each OpPurge, and postpone
- * the purge if it fails. Does nothing from LEVEL_COPY_STEPS on. */
+/* Completes the shard's interrupted IMAP COPY commands, which an OpPurge would otherwise undo. Call it before each
+ * OpPurge, and postpone the purge if it fails. Does nothing if the cluster's feature level is LEVEL_COPY_STEPS or
+ * higher. */
 MUST_CHECK enum err idle_copies_complete(const struct worker *by, struct shard_id shard);

@@ -14,12 +14,13 @@
 #include "storage/node/jobs/worker.h"
 #include "storage/outbox/outbox.h"
 
-/* Records how much of one shard's outboxes has been sent in the current term. Initialize it to all zeros. */
+/* Records how much of one shard's outboxes has been sent in the current Raft term. An outbox holds rows, such as
+ * audit lines, that the shard must send to the directory shard. Initialize it to all zeros. */
 struct outbox_sent {
     uint64_t term;
     uint64_t positions[OUTBOX_KINDS]; /* The position of the next row to send, for each kind of outbox. */
 };
 
-/* Sends new outbox rows to the directory shard, and deletes old ones. `sent` is an array indexed by shard. Returns
- * early if the atomic flag *stop is set. */
+/* Sends the new rows in each shard's outboxes (rows for the directory shard, such as audit lines) to the directory
+ * shard, and deletes old rows. `sent` is an array indexed by shard. Returns early if the atomic flag *stop is set. */
 void outbox_collect_tick(const struct worker *by, struct outbox_sent *sent, const bool *stop);

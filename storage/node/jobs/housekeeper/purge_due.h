@@ -13,20 +13,23 @@
 #include "storage/driver/housekeeping.h"
 #include "storage/node/jobs/worker.h"
 
-/* The state of the scan over one shard's accounts. Initialize it to all zeros. */
+/* The state of the scan of one shard's accounts for obsolete data. Initialize it to all zeros. */
 struct purge_walk {
     struct housekeeping at;
-    /* How often this scan has returned to the accounts of a step, which may have left rows for another step. */
+    /* Number of times that this scan has gone back to revisit accounts. It does so after each purge step that names
+     * accounts, because one step may not remove all of their obsolete rows. */
     uint32_t repeats;
     uint64_t ended_wall_ms; /* The wall-clock time at which the last scan ended. */
     uint64_t rest_ms;       /* The pause between the end of the last scan and the start of the next. */
 };
 
-/* Finds the shard's next purge step by calling housekeeping_purge_due, and advances the scan. During the pause
- * between scans, it looks only for work that needs no scan of the accounts. */
+/* Finds the next step that removes obsolete data from the shard, by calling housekeeping_purge_due, and advances the
+ * scan of the shard's accounts. During the pause between two scans, it looks only for work that can be found without
+ * scanning the accounts. */
 MUST_CHECK enum err purge_walk_next(struct purge_walk *walk, struct kv_txn *t, const uint8_t prefix[5],
                                     uint64_t wall_ms, uint8_t level, struct housekeeping_purge *out);
 
-/* Proposes the purge steps that are due in `shard`, at most 100. *io_walk keeps the scan's state between calls, and
- * must start as all zeros. Returns ERR_UNAVAILABLE if this node does not lead the shard. */
+/* Proposes up to 100 log entries that remove obsolete data from `shard`, such as the remains of deleted mailboxes.
+ * *io_walk keeps the position of the scan between calls, and must start as all zeros. Returns ERR_UNAVAILABLE if
+ * this node does not lead the shard. */
 MUST_CHECK enum err purge_due_run(const struct worker *by, struct shard_id shard, struct purge_walk *io_walk);

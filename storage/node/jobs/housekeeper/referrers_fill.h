@@ -13,6 +13,7 @@
 
 #include "storage/node/jobs/worker.h"
 
-/* Proposes indexing steps for about 100 ms, if this node leads the directory shard and the index is incomplete. It
- * blocks until they are committed. */
+/* Builds the directory's reverse index from addresses to the aliases and grants that name them. If this node leads
+ * the directory shard and the index is incomplete, it proposes indexing steps for about 100 ms, and blocks until
+ * they are committed. */
 void referrers_fill_tick(const struct worker *by);

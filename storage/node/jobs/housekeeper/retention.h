@@ -12,7 +12,7 @@
 
 #include "storage/node/jobs/worker.h"
 
-/* Deletes the expunged messages that are due in the shards that this node leads. If the disk is nearly full, it
- * instead deletes a few of the oldest ones, whether or not they are due. Returns early if the atomic flag *stop is
- * set. The housekeeper thread calls it once per second. */
+/* Permanently deletes the expunged messages whose retention time has passed, in the shards that this node leads. If
+ * the disk is nearly full, it instead deletes a few of the oldest expunged messages, regardless of their retention
+ * time. Returns early if the atomic flag *stop is set. The housekeeper thread calls it once per second. */
 void retention_tick(const struct worker *by, const bool *stop);

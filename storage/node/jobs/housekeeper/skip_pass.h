@@ -14,9 +14,10 @@
 
 #define SKIP_PASS_SHARDS 64 /* The number of shards that are processed in parallel. */
 
-/* The progress of the UID advance across all shards. Initialize it to all zeros. */
+/* The progress of a pass that advances the next UIDs and MODSEQs of all accounts, so that a cluster which was
+ * started on copied data does not reuse any. Initialize it to all zeros. */
 struct skip_pass {
-    uint32_t last_shard; /* The highest shard number that has been assigned to a cursor. */
+    uint32_t last_shard; /* The highest shard number that has been assigned to an element of `cursors`. */
     struct skip_cursor {
         struct shard_id shard;
         /* The account at which the shard's next step begins, or 0 if the cursor is unused. */
@@ -24,7 +25,8 @@ struct skip_pass {
     } cursors[SKIP_PASS_SHARDS];
 };
 
-/* Proposes one step of the UID advance in each of several shards, and blocks until all have answered. Returns
- * ERR_NOTFOUND when the pass is complete, and ERR_UNAVAILABLE if no shard made progress. A shard with damaged rows
- * is abandoned with an error in the log. If is_overdue is true, so is a shard that fails for any other reason. */
+/* Proposes, in each of several shards, one log entry that advances the next UIDs and MODSEQs of some accounts, and
+ * blocks until all of those shards have answered. Returns ERR_NOTFOUND when all shards are finished, and
+ * ERR_UNAVAILABLE if no shard made progress. A shard with damaged rows is skipped, and an error is logged. If
+ * is_overdue is true, a shard that fails for any other reason is skipped too. */
 MUST_CHECK enum err skip_pass_step(const struct worker *by, struct skip_pass *pass, bool is_overdue);

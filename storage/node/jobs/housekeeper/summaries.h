@@ -13,13 +13,15 @@
 #include "storage/apply/account/summarizing.h"
 #include "storage/node/jobs/worker.h"
 
-/* The state of the scan of one shard for mailboxes without summaries. Initialize it to all zeros. */
+/* The state of the scan of one shard for mailboxes that lack a summary (their UIDs, and their unseen and deleted
+ * messages, stored as ranges). Initialize it to all zeros. */
 struct summaries_pass {
     uint64_t term;    /* The Raft term in which this node leads the shard. */
     uint64_t rest_ms; /* The monotonic time before which the scan does not begin. */
-    uint64_t steps;   /* Number of steps that this scan has committed so far. */
+    uint64_t steps;   /* Number of log entries that this scan has committed so far. */
     struct summarizing_place at;
 };
 
-/* Proposes steps that build mailbox summaries, for about 100 ms. `passes` is an array indexed by shard. */
+/* For about 100 ms, proposes log entries that build missing mailbox summaries. A summary stores a mailbox's UIDs,
+ * and its unseen and deleted messages, as ranges. `passes` is an array indexed by shard. */
 void summaries_tick(const struct worker *by, struct summaries_pass *passes);

@@ -10,6 +10,6 @@
 
 #include "storage/node/jobs/worker.h"
 
-/* Deletes the traces that exceed the age or size limit. Returns early if the atomic flag *stop is set. The
- * housekeeper thread calls it once per second. */
+/* Deletes the mail trace records that exceed the age or size limit. Returns early if the atomic flag *stop is set.
+ * The housekeeper thread calls it once per second. */
 void trace_prune_tick(const struct worker *by, const bool *stop);

@@ -14,9 +14,11 @@
 
 struct dead_nodes;
 
-/* Creates the state. If replace_after_ms is 0, no node is ever marked as away. */
+/* Creates the tracker of unreachable nodes. A node that is unreachable for replace_after_ms is marked as away, so
+ * that other nodes take over its replicas. If replace_after_ms is 0, no node is ever marked. */
 MUST_CHECK enum err dead_nodes_new(uint64_t replace_after_ms, struct dead_nodes **out);
 void dead_nodes_free(struct dead_nodes *d);
-/* Sets or clears the away mark of each node whose time has come, if this node leads the directory shard. The
- * maintenance thread calls it once per second. */
+/* Marks each node that has been unreachable for replace_after_ms as away, so that other nodes take over its
+ * replicas. Clears the mark once the node has been reachable for 10 s. Does nothing unless this node leads the
+ * directory shard. The maintenance thread calls it once per second. */
 void dead_nodes_tick(struct dead_nodes *d, const struct worker *by);

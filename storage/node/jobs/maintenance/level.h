@@ -11,7 +11,7 @@
 
 #include "storage/node/jobs/worker.h"
 
-/* Raises the cluster's feature level if this node leads the directory shard and all members support a higher one.
- * Only a new cluster is at the first level, so the first rise also sets the number of replicas per shard to
- * first_replicas. The maintenance thread calls it once per second. */
+/* Raises the cluster's feature level if this node leads the directory shard and all members support a higher level.
+ * A cluster is at LEVEL_FIRST only when it is new, so the raise from that level also sets the number of replicas per
+ * shard to first_replicas. The maintenance thread calls it once per second. */
 void level_tick(const struct worker *by, uint32_t first_replicas);

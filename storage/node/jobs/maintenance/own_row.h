@@ -12,15 +12,16 @@
 #include "storage/node/jobs/worker.h"
 
 struct own_row {
-    /* The node's three configured addresses. An empty string means that the address is not configured. */
+    /* The node's configured addresses for replication, RPC and change notifications. An empty string means that the
+     * address is not configured. */
     char *peer;
     char *rpc;
     char *events;
-    /* True once a refusal has been logged. It is logged only once, because the configuration does not change while
-     * the node runs. */
+    /* True once this node has logged that the update of its addresses in the node table was refused. The refusal is
+     * logged only once, because the configuration does not change while the node runs. */
     bool refused;
 };
 
-/* Proposes an update of this node's row if its addresses differ from the configured ones and this node leads the
- * directory shard. Call it once per second. */
+/* Proposes an update of this node's row of the node table if the row's addresses differ from the configured ones and
+ * this node leads the directory shard. Call it once per second. */
 void own_row_tick(struct own_row *r, const struct worker *by);

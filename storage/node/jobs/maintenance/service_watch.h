@@ -12,6 +12,7 @@
 
 #include "storage/node/jobs/worker.h"
 
-/* Updates the service metrics, and the directory's record of services if this node leads the directory shard. It
- * blocks while the record is written. Call it once per second. */
+/* Updates the metrics that show which services, such as IMAP, the frontends are serving. If this node leads the
+ * directory shard, it also adds newly seen services to the list that is stored there, and blocks while that list is
+ * written. Call it once per second. */
 void service_watch_tick(const struct worker *by);

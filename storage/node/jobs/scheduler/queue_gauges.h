@@ -10,5 +10,6 @@
 
 #include "storage/scheduler/queue_stats.h"
 
-/* Sets the queue's metrics from `c`. *io_stopped records between calls whether any shard's queue was stopped. */
+/* Sets the metrics of the outgoing mail queue from `c`. *io_stopped records between calls whether any shard's queue
+ * was stopped. */
 void queue_gauges_set(const struct queue_stats *c, uint64_t wall_ms, bool *io_stopped);

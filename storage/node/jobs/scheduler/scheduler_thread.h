@@ -20,12 +20,14 @@ struct scheduler_thread;
 struct queue_event;
 struct rpc_request;
 
-/* Creates the scheduler without starting its thread. That is a separate step because other threads can pass it
- * requests and events before the thread runs and after it has ended. */
+/* Creates the scheduler of the outgoing mail queue without starting its thread. Starting is a separate step, because
+ * other threads can pass requests and events to the scheduler before its thread runs and after that thread has
+ * ended. */
 MUST_CHECK enum err scheduler_thread_new(const struct worker *w, struct node_pods pods, struct scheduler_thread **out);
 MUST_CHECK enum err scheduler_thread_start(struct scheduler_thread *t);
-/* Stops the thread, which first spends up to a second releasing the leases that no relay has received. No more
- * requests may arrive, and the writer thread must still be running. */
+/* Stops the scheduler thread. The thread first spends up to a second releasing queued mail that it has leased
+ * (reserved for sending) but not yet handed to a relay. No more requests may arrive, and the writer thread must
+ * still be running. */
 void scheduler_thread_stop(struct scheduler_thread *t);
 /* Frees `t`, which may be NULL. The writer thread must have ended, and scheduler_thread_stop must have been called. */
 void scheduler_thread_free(struct scheduler_thread *t);
@@ -33,10 +35,10 @@ void scheduler_thread_free(struct scheduler_thread *t);
 /* Takes ownership of a QUEUE_TAKE or QUEUE_RELAYS request, and queues it for the scheduler thread. Any thread may
  * call it. */
 void scheduler_thread_take(struct scheduler_thread *t, struct rpc_request *r);
-/* Copies the changes that committed entries have made to a shard's queue, and queues them for the scheduler. The
- * writer thread calls it after volume_turn. */
+/* Copies the changes that committed entries have made to a shard's outgoing mail queue, and passes them to the
+ * scheduler thread. The writer thread calls it after volume_turn. */
 void scheduler_thread_events(struct scheduler_thread *t, struct shard_id shard, const struct queue_event *events,
                              size_t n);
-/* Wakes the scheduler thread if the last volume_turn produced events or completed its proposals. The writer thread
- * calls it after scheduler_thread_events. */
+/* Wakes the scheduler thread if the last call to volume_turn changed an outgoing mail queue or completed any of the
+ * scheduler's proposals. The writer thread calls it after scheduler_thread_events. */
 void scheduler_thread_turned(struct scheduler_thread *t);
