@@ -40,28 +40,32 @@
 struct volume;
 
 struct volume_config {
-    /* The store. The caller owns it, and must keep it open until volume_close. Damage is repaired only if it is a
-     * checked store (log/kv_checked.h). */
+    /* The store. The caller owns it, and must keep it open until volume_close. Damage is repaired only if the store
+     * comes from kv_checked_open (log/kv_checked.h). */
     struct kv *kv;
     struct clock *clock;
     struct rng *rng;
     uint64_t log_entries_max; /* Number of log entries to keep per replica. 0 selects 1,000. */
-    /* Bytes of log to keep per replica, including the entries' bodies. 0 selects 64 MiB. */
+    /* Bytes of log to keep per replica, including the entries' mail bodies. 0 selects 64 MiB. */
     uint64_t log_bytes_max;
-    /* How long a dead body is kept, so that it can be undeleted. 0 deletes it as soon as its entry has left the log. */
+    /* How long a mail body is kept after nothing references it any more, so that the mail can be undeleted. 0
+     * deletes the body as soon as its entry has left the log. */
     uint64_t dead_retention_ms;
-    /* Free space below which proposals with `grows` are refused (the watermark). 0 means no reserve. */
+    /* Free space below which proposals that make the store grow (proposal.grows) are refused. This threshold is
+     * called the watermark. 0 means no reserve. */
     uint64_t reserve_bytes;
     /* Age at which log entries are trimmed, even if the other limits are not reached. 0 means unlimited. */
     uint64_t log_age_ms;
-    /* These two replace log_entries_max and log_bytes_max for a group of one server, whose log only backups need. 0
-     * selects the general limit. Unless `sole_until_backup` is set, log_age_ms does not apply to such a group. */
+    /* These two replace log_entries_max and log_bytes_max for a group of one server, where only backups need the
+     * log. 0 selects log_entries_max or log_bytes_max. Unless `sole_until_backup` is set, log_age_ms does not apply
+     * to such a group. */
     uint64_t sole_entries_max;
     uint64_t sole_bytes_max;
-    /* If true, the two `sole_` limits apply only until a backup has copied the replica, and log_age_ms applies too. */
+    /* If true, sole_entries_max and sole_bytes_max apply to a group of one server only until a backup has copied its
+     * replica, and log_age_ms applies to such a group too. */
     bool sole_until_backup;
-    /* If true, the outdated replica of shard 0 is kept during a replica copy even if the disk lacks space for both,
-     * because the node needs it. */
+    /* If true, the outdated replica of shard 0 is never deleted to free space for the incoming copy that will
+     * replace it, because the node needs that shard in order to run. */
     bool keeps_shard_0;
     /* Election timeout. Each actual timeout is between this value and twice as much. 0 selects 1,000. */
     unsigned election_ms;
@@ -76,23 +80,24 @@ struct volume_config {
      * all groups have only one server. */
     void (*send)(void *ctx, struct node_id to, bool bulk, struct slice message);
     void *send_ctx;
-    /* Tells the transport that the messages sent so far can now be transmitted together. It is called with
-     * `send_ctx` before a turn's transaction and at the end of the turn. May be NULL. */
+    /* Tells the transport that the messages sent so far can now be transmitted together. volume_turn calls it with
+     * `send_ctx` before its write transaction and again before it returns. May be NULL. */
     void (*flush)(void *ctx);
     /* Returns the free bytes of the file system that holds the store. NULL for a store in memory. */
     uint64_t (*disk_free)(void *ctx);
     void *disk_ctx;
     /* Called if the store's own structure is damaged, which no repair of rows can fix. It runs on the volume's
-     * thread, at most once per minute. If it returns, the volume keeps running. May be NULL. */
+     * thread, at most once per minute. If the callback returns, replication continues. May be NULL. */
     void (*broken)(void *ctx);
     void *broken_ctx;
 };
 
-/* Opens a volume on the store cfg->kv, without opening its replicas. Returns ERR_CORRUPT if the volume's own rows
- * are damaged, and ERR_UNSUPPORTED if they have another format version. The reason is logged. */
+/* Opens a volume (the set of this node's Raft replicas) on the store cfg->kv, without opening the replicas
+ * themselves. Returns ERR_CORRUPT if the bookkeeping rows that list the replicas are damaged, and ERR_UNSUPPORTED if
+ * those rows have another format version. The reason is logged. */
 MUST_CHECK enum err volume_open(const struct volume_config *cfg, struct volume **out);
-/* Frees the volume, but does not close its store. Waiting proposals are not answered, so the caller must first run
- * turns until none is left. */
+/* Frees the volume, but does not close its store. Waiting proposals are not answered, so the caller must first call
+ * volume_turn until no proposal is left. */
 void volume_close(struct volume *v);
 
 /* A replica that was in the store when the volume was opened. */
@@ -108,10 +113,11 @@ struct volume_found {
 const struct volume_found *volume_found(const struct volume *v, size_t *out_n);
 
 /* Loads the replica of `shard`, or creates it with `node` as the sole voter if the store has none. A sole voter
- * leads after the next turn. `fsm` is copied. Call this before the first turn, or on the volume's thread. Returns
- * ERR_EXISTS if the replica is already open, and ERR_INVAL if an id is invalid or the rows belong to another node.
- * If the rows are damaged, a checked store opens the replica as stopped until it is repaired, and any other store
- * returns ERR_CORRUPT. The reason why rows cannot be loaded is logged. */
+ * leads after the next volume_turn. `fsm` is copied. Call this before the first volume_turn, or on the volume's
+ * thread. Returns ERR_EXISTS if the replica is already open, and ERR_INVAL if an id is invalid or the rows belong to
+ * another node. If the rows are damaged and the store comes from kv_checked_open, the replica is opened but stays
+ * stopped until it is repaired. With any other store, the call returns ERR_CORRUPT. The reason why rows cannot be
+ * loaded is logged. */
 MUST_CHECK enum err volume_replica_open(struct volume *v, struct shard_id shard, struct node_id node,
                                         const struct repl_fsm *fsm);
 
@@ -126,18 +132,18 @@ MUST_CHECK enum err volume_replica_join(struct volume *v, struct shard_id shard,
 MUST_CHECK enum err volume_replica_found(struct volume *v, struct shard_id shard, struct node_id node,
                                          const uint64_t *voters, size_t n_voters, const struct repl_fsm *fsm);
 /* Sets *out to a shard for which a message has arrived although its replica is not open, and removes the shard from
- * that list. The message was dropped, and its sender will repeat it. Returns false if there is no such shard. Call
- * it on the volume's thread. */
+ * the list of such shards. The message was dropped, and its sender will repeat it. Returns false if there is no such
+ * shard. Call it on the volume's thread. */
 bool volume_take_missing(struct volume *v, struct shard_id *out);
 
-/* Runs one turn: processes the proposals in `list` and the messages in `received`, runs timers and maintenance, and
- * commits. Both are linked lists, oldest first, and may be NULL. Returns the milliseconds until the next turn is due
- * if nothing new arrives. Work that does not fit into this turn's transaction (8 MiB) is kept for the next turn, and
- * 0 is returned. Log entries that the turn has written are durable on return, but the store may not have published
- * the commit yet (kv_publish). */
+/* Runs one turn, which is one iteration of the replication loop: processes the proposals in `list` and the messages
+ * in `received`, runs timers and maintenance, and commits. Both are linked lists, oldest first, and may be NULL.
+ * Returns the milliseconds until the next turn is due if nothing new arrives. Work that does not fit into this
+ * turn's transaction (8 MiB) is kept for the next turn, and 0 is returned. Log entries that the turn has written are
+ * durable on return, but LMDB itself may commit them later (kv_publish). */
 uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_received *received);
 
-/* --- on the volume's thread, between turns --- */
+/* --- on the volume's thread, between calls of volume_turn --- */
 
 /* Starts to transfer the shard's leadership to the voter `to`, or, if `to` is 0, to the most up-to-date voter.
  * Returns ERR_NOT_LEADER if this node does not lead the shard, and ERR_NOTFOUND if there is no such voter. */
@@ -170,13 +176,14 @@ MUST_CHECK enum err volume_replica_empty(struct volume *v, struct shard_id shard
  * this node does not lead the shard, ERR_INVAL if `index` is too large, and ERR_FULL or ERR_NOMEM if space or memory
  * is short. */
 MUST_CHECK enum err volume_skip(struct volume *v, struct shard_id shard, uint64_t index);
-/* Says whether a backup is being loaded into the volume's groups. While one is, interrupted replica copies from
- * those groups cannot be resumed. */
+/* Says whether a backup is being loaded into this node's groups. While a backup is being loaded, interrupted replica
+ * copies from those groups cannot be resumed. */
 enum volume_restore {
     VOLUME_RESTORE_NONE,
     /* A restore is running. All groups keep logs as short as a group of one server does. */
     VOLUME_RESTORE_LOADS,
-    /* Backups are loaded indefinitely, as at a standby site. Groups keep their normal logs for nodes that are down. */
+    /* Backups are loaded one after another without end, as at a standby site. Groups keep logs of the normal length,
+     * so that nodes that were down can catch up. */
     VOLUME_RESTORE_FOLLOWS,
 };
 void volume_restoring(struct volume *v, enum volume_restore restore);
@@ -184,7 +191,9 @@ struct volume_status {
     uint64_t term;
     struct node_id leader; /* The current leader, or 0 if none is known. */
     uint64_t silent_ms;    /* Time since a leader was last heard, or 0 if this node leads. */
-    bool serves; /* True if this node leads, and its commit index covers everything that was ever committed. */
+    /* True if this node leads and may serve reads, because its commit index covers everything that was ever
+     * committed. */
+    bool serves;
     uint64_t log_first, log_last, commit, applied;
     bool changing; /* True if the configuration in `servers` is not committed yet. */
     size_t n_servers;
@@ -200,17 +209,18 @@ MUST_CHECK enum err volume_status(struct volume *v, struct shard_id shard, struc
  * detect a silent server, because its connection stays open through seconds of silence. */
 uint64_t volume_answered_ms(struct volume *v, struct shard_id shard, struct node_id server);
 
-/* Makes the volume prefetch its pages on other threads through `by` (group_prefetch.h). A NULL by.submit turns
- * prefetching off. */
+/* Sets `by` as the service that reads pages into memory on other threads before replication needs them
+ * (group_prefetch.h). A NULL by.submit turns prefetching off. */
 void volume_prefetch_by(struct volume *v, struct repl_prefetcher by);
-/* Returns a prefetch job to the volume, whether or not it has run, and frees it. The next turn does the work that
- * was waiting for the job. */
+/* Reports that a prefetch job has ended, whether or not it has run, and frees the job. The next volume_turn does the
+ * work that was waiting for the job. */
 void volume_prefetched(struct volume *v, struct repl_prefetch *job);
 
 /* Requests the next batch of a backup's copy of a shard (copy/pull.h). The caller owns `p`, and must keep it valid
  * until p->done is called. */
 void volume_pull(struct volume *v, struct volume_pull *p);
-/* Ends the copies of all backups, and completes their waiting pulls with ERR_SHUTDOWN. */
+/* Ends all replica copies that are being sent to backups, and completes the backups' pending requests (volume_pull)
+ * with ERR_SHUTDOWN. */
 void volume_pulls_end(struct volume *v);
 
 /* --- for readers, any thread --- */
@@ -219,15 +229,17 @@ void volume_pulls_end(struct volume *v);
 struct volume_read {
     uint64_t term;
     uint64_t index;
-    bool alone;             /* True if this node is the group's only server, so that no confirmation is needed. */
+    /* True if this node is the group's only server, so that no other voter needs to confirm its leadership. */
+    bool alone;
     uint64_t configuration; /* Log index of the configuration in force, committed or not. */
-    /* Time on the volume's monotonic clock before which no confirmation is needed, or 0 if there is no lease. */
+    /* Monotonic time at which the leader's read lease expires, or 0 if there is no lease. Before that time, the
+     * voters need not confirm the leadership. */
     uint64_t lease_ms;
     size_t n_voters;
     struct node_id voters[RAFT_SERVERS_MAX];
 };
-/* Fills `out` with a consistent snapshot of the leader's view of `shard`. Returns false if this node does not lead
- * the shard, or may not serve reads yet. */
+/* Fills `out` with a consistent snapshot of the Raft state that a linearizable read of `shard` needs. Returns false
+ * if this node does not lead the shard, or may not serve reads yet. */
 bool volume_read_begin(struct volume *v, struct shard_id shard, struct volume_read *out);
 /* Returns the shard's applied index. The entries up to it are visible to transactions begun from now on. Returns 0
  * if this node has no open replica of the shard. */
@@ -246,12 +258,13 @@ MUST_CHECK enum err volume_snapshot(struct volume *v, struct shard_id shard, str
 /* Writes the 5-byte key prefix of the shard's state (replica number and 'S') to `out_prefix`. The functions of
  * log/body.h accept the same prefix. Returns ERR_NOTFOUND if this node has no open replica of the shard. */
 MUST_CHECK enum err volume_state_prefix(struct volume *v, struct shard_id shard, uint8_t out_prefix[5]);
-/* Returns the estimated space that this node's replica of `shard` uses, without its log and dead bodies. Returns 0
- * if there is no such replica. After a restore, a replica copy or writes by an older version, the rows are recounted
- * in the background at a few gigabytes per second, and the result is too small until then. */
+/* Returns the estimated space that this node's replica of `shard` uses, without its log and the mail bodies that
+ * await deletion. Returns 0 if there is no such replica. After a restore, a replica copy or writes by an older
+ * version, the rows are recounted in the background at a few gigabytes per second, and the result is too small until
+ * that recount ends. */
 uint64_t volume_replica_bytes(struct volume *v, struct shard_id shard);
-/* Pins all logs until the monotonic time `until_ms`: they are then trimmed only if space is short. The pin takes
- * effect at the next turn, and replaces any earlier pin. */
+/* Keeps all Raft logs from being trimmed until the monotonic time `until_ms`, unless space is short. The call takes
+ * effect at the next volume_turn, and replaces any earlier call. */
 void volume_logs_pin(struct volume *v, uint64_t until_ms);
 struct volume_stats {
     uint64_t turns, commits, entries, body_bytes, full_refusals;
@@ -261,10 +274,13 @@ struct volume_stats {
     uint64_t copy_bytes;                 /* Bytes sent in replica copies and backups. */
     uint64_t elections;                  /* Number of elections that this node began because it heard no leader. */
     uint64_t catch_up_bytes;             /* Bytes of log entries sent to followers that were behind. */
-    /* Space used by logs and their dead bodies, which is freed when the store runs short. */
+    /* Space used by the Raft logs and by mail bodies that await deletion. This space is freed when the store runs
+     * short. */
     uint64_t log_bytes;
-    /* Percentage in use of the store's capacity minus the reserve. `log_bytes` does not count as used. */
+    /* Used space as a percentage of the store's capacity, not counting the configured reserve as capacity. The space
+     * in `log_bytes` does not count as used. */
     uint32_t used_percent;
-    bool logs_cut; /* True if logs are being trimmed below their limits because space is short. */
+    /* True if the Raft logs are being trimmed to less than their configured length, because space is short. */
+    bool logs_cut;
 };
 void volume_stats(const struct volume *v, struct volume_stats *out);

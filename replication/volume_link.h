@@ -13,5 +13,5 @@
 
 enum repl_link_event {
     REPL_LINK_CLOSED = 1, /* The connection that delivered the peer's messages has closed. */
-    REPL_LINK_RESUMED,    /* The same process of the peer has connected again. */
+    REPL_LINK_RESUMED,    /* The peer has connected again without having restarted. */
 };

@@ -17,10 +17,12 @@ struct volume_owner {
     struct node_id node;
 };
 
-/* Reads the volume's owner. Returns ERR_NOTFOUND if none is recorded, and ERR_CORRUPT if the row is damaged. */
+/* Reads the ids of the cluster and node to which the store belongs. Returns ERR_NOTFOUND if none are recorded, and
+ * ERR_CORRUPT if the row is damaged. */
 MUST_CHECK enum err volume_owner_get(struct kv_txn *t, struct volume_owner *out);
 MUST_CHECK enum err volume_owner_put(struct kv_txn *t, const struct volume_owner *o);
-/* Decodes the owner row `row`. Returns ERR_CORRUPT if its length, checksum, version or node id is invalid. */
+/* Decodes `row`, which records the cluster and node to which the store belongs. Returns ERR_CORRUPT if its length,
+ * checksum, version or node id is invalid. */
 MUST_CHECK enum err volume_owner_decode(struct slice row, struct volume_owner *out);
 
 /* Sets *out to the number of shards that have a replica in the store. */

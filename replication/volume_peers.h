@@ -15,23 +15,27 @@
 #include "replication/raft/message.h"
 
 enum health_kind {
-    /* Asks for the state's digest after the entries in (first, index]. The sender has applied up to `index`. */
+    /* Asks for the state digest (a checksum over all state rows) after the log entries in (first, index]. The sender
+     * has applied the entries up to `index`. */
     HEALTH_DIGEST_ASK = 1,
-    /* Answers HEALTH_DIGEST_ASK. `digest` is the state's digest at `index`, and `change` is how the entries in
-     * (first, index] changed it. */
+    /* Answers HEALTH_DIGEST_ASK. The field `digest` is the sender's state checksum at log index `index`, and the
+     * field `change` is the amount by which the entries in (first, index] changed that checksum. */
     HEALTH_DIGEST,
-    /* Announces that a majority of the voters has `digest` at `index`. `node` is a server with that digest. */
+    /* Announces that a majority of the voters has the state checksum `digest` at log index `index`. The field `node`
+     * names a server with that checksum. */
     HEALTH_MAJORITY,
-    /* Asks for the row or body whose key is in `rows`, for the repair `id`. `index` is the sender's applied index.
-     * An `id` of 0 asks only for the receiver's status, and the answer repeats `first`. */
+    /* Asks for an intact copy of the row or mail body whose key is in the field `rows`. `id` identifies the repair,
+     * and `index` is the sender's applied index. An `id` of 0 asks only for the status of the receiver's replica,
+     * and the answer then echoes the field `first`. */
     HEALTH_ROWS_ASK,
-    /* Answers HEALTH_ROWS_ASK with the same `id`. It has the sender's applied `index`, `digest` and `last_index`,
-     * and `rows` encoded as in a replica copy. */
+    /* Answers HEALTH_ROWS_ASK with the same `id`. It carries the sender's applied index (`index`), state checksum
+     * (`digest`) and last log index (`last_index`), and the requested `rows`, encoded as in a replica copy. */
     HEALTH_ROWS,
-    /* Tells a follower that it has acknowledged entry `index` in this term, although it now says that it lacks that
-     * entry. */
+    /* Tells a follower that the follower acknowledged entry `index` earlier in this term, although it now says that
+     * it lacks that entry. */
     HEALTH_ACKNOWLEDGED,
-    /* Reports that the rows of `node` do not match its digest. `node` is the sender or the receiver. */
+    /* Reports that the state rows on the server `node` do not match that server's state checksum, so its disk has
+     * lost a write. `node` is the sender or the receiver. */
     HEALTH_LOST_WRITE,
     HEALTH_OFFER,   /* An operator's command that offers `rows` from a backup for repairs. */
     HEALTH_REBUILD, /* An operator's command to replace the replica with a copy from `node`. */
@@ -40,11 +44,13 @@ enum health_kind {
 enum health_flag {
     HEALTH_HAS_CHANGE = 1,
     HEALTH_HAS_DIGEST = 2,
-    HEALTH_COMPARED = 4, /* A comparison has shown that a majority has the sender's digest. */
-    HEALTH_SOUND = 8,    /* The sender's replica is undamaged, and can be the source of a copy. */
+    /* A comparison has shown that a majority of the voters has the same state checksum as the sender. */
+    HEALTH_COMPARED = 4,
+    HEALTH_SOUND = 8, /* The sender's replica is undamaged, and can be the source of a copy. */
     HEALTH_LEADS = 16,
     HEALTH_LAST = 32, /* This is the last message of the answer; the sender has no more rows for it. */
-    /* An offered body is accepted only if each stored chunk confirms it (volume_order_offer). */
+    /* A mail body that a backup offers for a repair is accepted only if each stored chunk has the same checksum or
+     * the same data as the offered chunk (volume_order_offer). */
     HEALTH_NEEDS_PROOF = 64,
 };
 

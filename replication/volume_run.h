@@ -44,7 +44,7 @@
 #include "replication/volume.h"
 #include "replication/volume_health_run.h"
 
-/* Maximum estimated size of a turn's transaction. Beyond it, LMDB would spill dirty pages. */
+/* Maximum estimated size of the write transaction of one volume_turn. Beyond it, LMDB would spill dirty pages. */
 #define VOLUME_TURN_BYTES_MAX ((size_t)8 << 20)
 #define VOLUME_TURN_ENTRIES_MAX 4096
 /* The timers of all groups fire together at this interval, so that their messages are sent together. */
@@ -54,14 +54,16 @@
 #define VOLUME_MISSING_MAX 256
 #define VOLUME_TABLE_PAGES 1024
 #define VOLUME_TABLE_PAGE_GROUPS 256
-#define VOLUME_DEFER_MS 20 /* Interval between two batches of entries for a voter that no commit waits for. */
+/* Interval at which entries are sent, in batches, to a voter that is not needed for the leader's majority. */
+#define VOLUME_DEFER_MS 20
 #define VOLUME_FOLLOWERS_MAX 1024
 
 /* The leader's state for a node that follows it in any group. It decides whether entries for that node are sent in
  * batches (volume_defer.c). */
 struct volume_follower {
     struct node_id node;
-    /* A higher rank means that the node more recently acknowledged an entry before it was committed. */
+    /* Orders the followers by how recently each acknowledged an entry that was not committed yet. A higher rank
+     * means more recently. */
     uint64_t rank;
     struct buf batch;     /* Messages held back for this node, each preceded by its 4-byte length. */
     uint64_t due_ms;      /* Monotonic time at which the next batch may be sent. */
@@ -79,12 +81,15 @@ struct volume {
     struct volume_health_state health;
     struct repl_prefetcher prefetcher;
     struct prefetch_gate garbage_gate;
-    uint32_t garbage_replica; /* The replica for which the last dry run at `garbage_gate` was started. */
-    size_t garbage_bytes;     /* Number of bytes that the last dry run at `garbage_gate` prefetches. */
+    /* Number of the obsolete replica whose pages were last prefetched so that its rows can be deleted. */
+    uint32_t garbage_replica;
+    /* Number of bytes that the last prefetch job for deleting an obsolete replica reads. */
+    size_t garbage_bytes;
     /* Monotonic time before which the rate limit allows no further deletion of old replicas. */
     uint64_t garbage_at_ms;
     struct prefetch_gate count_gate;
-    uint32_t count_replica; /* The replica for which the last dry run at `count_gate` was started. */
+    /* Number of the replica whose pages were last prefetched so that its size can be recounted. */
+    uint32_t count_replica;
 
     struct group **groups; /* All open groups. The volume owns them. */
     size_t n_groups;
@@ -101,19 +106,20 @@ struct volume {
     struct list submit;   /* Groups of several servers that have new proposals for Raft. */
     struct list active;   /* Groups with work for a transaction, in the order in which they are served. */
     struct list batch;    /* Groups that are part of the open transaction. */
-    struct list cleanup;  /* Groups with a log to trim or dead bodies to purge. */
+    struct list cleanup;  /* Groups that have a log to trim or unreferenced mail bodies to delete. */
     struct list starting; /* Groups that are loaded but not running yet. */
     struct list counting; /* Groups whose rows must be counted to determine their size. */
     /* Send windows of the nodes that are catching up from this node's logs (volume_catch_up.c). */
     struct list windows;
-    struct list deferred; /* The entries of `followers` that have a batch waiting. */
+    struct list deferred; /* The elements of the array `followers` for which messages are being held back. */
 
-    /* Indexed by the low bits of the node id. On a collision, one node evicts the other. */
+    /* Per-node state for batching entries to followers, indexed by the low bits of the node id. On a collision, one
+     * node evicts the other. */
     struct volume_follower followers[VOLUME_FOLLOWERS_MAX];
     uint64_t last_rank;
 
-    /* Limit on the entries in the next transaction. After ERR_FULL it is halved, until the proposal that does not
-     * fit is alone. */
+    /* Maximum number of entries in the next transaction. After ERR_FULL it is halved, until the proposal that does
+     * not fit is the only one in its transaction. */
     size_t entries_max;
     struct group_slot *slots; /* Results of the proposals in the open transaction. */
     size_t n_slots;
@@ -121,23 +127,28 @@ struct volume {
     struct buf scratch;
     struct buf message;    /* The outgoing message that is being built. */
     uint64_t message_term; /* Term of the last entry that was added to `message`. */
-    struct buf body;       /* Buffer for the body of an entry that was read from the disk. */
-    /* Read transaction that is shared outside the write transaction (volume_reader), or NULL if none is open. */
+    struct buf body;       /* Buffer for the mail body of an entry that was read from the disk. */
+    /* The read transaction that volume_reader shares among all reads outside the write transaction, or NULL if none
+     * is open. */
     struct kv_txn *reader;
     uint64_t grid_ms; /* Monotonic time at which the groups' timers are next checked. */
-    /* Monotonic time before which another message with a false sender is not logged. */
+    /* Rate limit for logging messages that name a false sender: the monotonic time before which no further such
+     * message is logged. */
     uint64_t impostor_log_ms;
     /* Monotonic time before which cleanup and the starting of groups are suspended, after a failure. */
     uint64_t pause_until_ms;
-    /* Wall-clock time of the earliest scheduled purge of dead bodies in any group, or UINT64_MAX. */
+    /* Earliest wall-clock time at which any group is scheduled to delete unreferenced mail bodies, or UINT64_MAX if
+     * none is. */
     uint64_t purge_at_ms;
-    bool above_watermark;     /* Atomic. True while less than the configured reserve is free. */
-    uint64_t count_at_ms;     /* Monotonic time of the next step of counting rows. */
-    bool count_fails;         /* True if the last step of counting rows failed. */
-    uint64_t space_at_ms;     /* Monotonic time of the next check of free space. */
-    uint64_t pinned_until_ms; /* Atomic. Monotonic time until which the logs are pinned (volume_logs_pin). */
+    bool above_watermark; /* Atomic. True while the free space is less than volume_config.reserve_bytes. */
+    uint64_t count_at_ms; /* Monotonic time of the next step of recounting the size of a replica. */
+    bool count_fails;     /* True if the last step of recounting the size of a replica failed. */
+    uint64_t space_at_ms; /* Monotonic time of the next check of free space. */
+    /* Atomic. Monotonic time until which a backup keeps the logs from being trimmed (volume_logs_pin). */
+    uint64_t pinned_until_ms;
     uint64_t bytes_since_check;
-    /* Free space at the last check, minus the bytes from peers that were not in the store at that time. */
+    /* Estimated free space: the free space at the last check, minus the size of the data from peers that had not
+     * been written to the store by that check. */
     uint64_t free_bytes;
     /* Counters, written with relaxed atomic stores so that any thread can read them. */
     struct volume_stats stats;
@@ -156,20 +167,21 @@ struct volume_step {
 struct group *volume_group(struct volume *v, struct shard_id shard);
 /* Adds `g` to the groups that the next transaction serves, if it is running and has work to do. */
 void volume_activate(struct volume *v, struct group *g);
-/* Adds `g` to the volume's cleanup list, if it has a log to trim, dead bodies to purge or statistics to write. */
+/* Adds `g` to the list v->cleanup, if the group has a log to trim, unreferenced mail bodies to delete or statistics
+ * to write. */
 void volume_cleanup(struct volume *v, struct group *g);
 /* Gives up resuming the group's unfinished replica copy, so that the copy's rows are deleted. */
 void volume_drop_partial(struct volume *v, struct group *g);
-/* Returns the wrapper of `t` that the group must use for its writes. The wrapper updates the group's usage and
- * digest, and tells its outgoing copies about changed keys. */
+/* Returns the wrapper of `t` that the group must use for its writes. The wrapper updates the replica's space usage
+ * and state checksum, and tells the group's outgoing replica copies about changed keys. */
 struct kv_txn *volume_watch(struct group *g, struct kv_tracker *tracker, struct kv_txn *t);
-/* Returns the volume's damage list. The volume must be on a checked store. */
+/* Returns the list of damaged rows that await repair. The store must come from kv_checked_open. */
 static inline struct damage_list *volume_damage(struct volume *v)
 {
     return &v->health.store->damage;
 }
 /* Schedules the group's replica to be replaced by a copy as soon as a peer has an undamaged replica. Does nothing
- * unless the volume is on a checked store. */
+ * unless the store comes from kv_checked_open. */
 void volume_want_rebuild(struct volume *v, struct group *g, uint64_t now_ms);
 /* Publishes the replica's health to other threads. Call it after g->state or g->health has changed. */
 void volume_publish_health(struct group *g);
@@ -193,21 +205,21 @@ static inline void volume_count(uint64_t *counter, uint64_t n)
 
 /* Returns true if this node should warn its leaders that it is short of disk space. */
 bool volume_floor_is_near(const struct volume *v);
-/* Returns true if the group must refuse proposals with `grows`, because this node or a follower that it needs is
- * short of disk space. */
+/* Returns true if the group must refuse proposals that make the store grow (proposal.grows), because this node, or a
+ * follower on which the group depends, is short of disk space. */
 bool volume_refuses_growth(const struct volume *v, const struct group *g, uint64_t now_ms);
 /* Decides whether there is enough disk space for the peer's message `m`. Returns false if the message must be
- * dropped. Otherwise either its size is deducted from the free space, or its entries are removed so that it serves
- * only as a heartbeat. */
+ * dropped. Otherwise either the message's size is deducted from the estimated free space, or its entries are removed
+ * so that it serves only as a heartbeat. */
 MUST_CHECK bool volume_floor_admits(struct volume *v, const struct group *g, struct repl_message *m, uint64_t now_ms);
 
 /* --- volume_defer.c --- */
 
-/* Raises the follower's rank if its APPEND_RESULT `m` acknowledges an uncommitted entry. Call it before Raft gets
- * the message. */
+/* If the APPEND_RESULT `m` acknowledges an entry that is not committed yet, records that its sender is among the
+ * fastest followers (volume_follower.rank). Call it before Raft gets the message. */
 void volume_defer_acknowledged(struct volume *v, const struct group *g, const struct repl_message *m);
-/* Adds `message`, an APPEND with new entries, to the batch for node `to`, if commits do not wait for that node.
- * Returns false if the caller must send the message now. */
+/* Holds back `message`, an APPEND with new entries, to be sent to node `to` in a later batch, if that node is not
+ * needed for the leader's majority. Returns false if the caller must send the message now. */
 MUST_CHECK bool volume_defer(const struct volume_step *s, struct node_id to, struct slice message);
 /* Sends the batch that is held back for node `to`. Call it before sending a message that must not overtake that
  * batch. */
@@ -222,16 +234,17 @@ uint64_t volume_defer_wait_ms(const struct volume *v, uint64_t now_ms);
  * volume_end_reader. */
 MUST_CHECK enum err volume_reader(struct volume *v, struct kv_txn **out);
 void volume_end_reader(struct volume *v);
-/* Sends Raft's message `wanted`, or holds it until the next commit if it depends on that commit. A message that
- * cannot be built is dropped, and Raft repeats it. */
+/* Sends the message `wanted` that Raft has produced. If the message depends on state that is not on disk yet, holds
+ * it until the next transaction has committed. A message that cannot be built is dropped, and Raft repeats it. */
 void volume_send_wanted(const struct volume_step *s, const struct repl_message *wanted);
-/* Sends the entries that the APPEND *io names, until about `bytes_max` bytes are sent, and updates *io to name the
- * remaining entries. Returns the number of bytes sent, which is 0 if the first entry cannot be read. */
+/* Sends the log entries in the range that the APPEND message *io describes, until about `bytes_max` bytes are sent,
+ * and updates *io to describe the remaining entries. Returns the number of bytes sent, which is 0 if the first entry
+ * cannot be read. */
 size_t volume_send_entries(const struct volume_step *s, struct repl_message *io, size_t bytes_max);
-/* Sends the group's messages that were held until the commit. */
+/* Sends the group's Raft messages that were held back until the store's transaction had committed. */
 void volume_send_late(struct volume *v, struct group *g);
-/* Reads entry `index` of the group's log, with its body, from memory or from the disk. The bytes are valid until the
- * next call. */
+/* Reads entry `index` of the group's log, with its mail body, from memory or from the disk. The bytes are valid
+ * until the next call. */
 MUST_CHECK enum err volume_entry_at(const struct volume_step *s, uint64_t index, struct repl_entry *out);
 
 /* --- volume_catch_up.c --- */
@@ -239,8 +252,8 @@ MUST_CHECK enum err volume_entry_at(const struct volume_step *s, uint64_t index,
 /* Sends Raft's message `wanted` like volume_send_wanted. If the message has entries for a follower that is behind,
  * queues those entries for volume_catch_up_serve, and sends only a heartbeat. */
 void volume_catch_up_send(const struct volume_step *s, const struct repl_message *wanted);
-/* Schedules the next burst of entries for the follower `from`, if it has confirmed the previous burst. Call it after
- * Raft has processed that follower's answer. */
+/* Schedules the next burst of entries for the lagging follower `from`, if that follower has acknowledged the
+ * previous burst. Call it after Raft has processed the follower's answer. */
 void volume_catch_up_answered(struct group *g, struct node_id from);
 /* Resumes the group's lagging followers that were waiting for log pages to be prefetched. */
 void volume_catch_up_prefetched(struct group *g);
@@ -266,8 +279,8 @@ void volume_fail_waiting(struct group *g, enum err status);
 void volume_stop(struct volume *v, struct group *g);
 /* Logs the error `e` from a corrupt row, stops the group, and schedules its rebuild. Other groups keep running. */
 void volume_quarantine(struct volume *v, struct group *g, enum err e);
-/* Completes the proposal in `h`, whose answer was withheld for a majority's confirmation, and frees `h`. The saved
- * result is passed only if `status` is OK. */
+/* Completes the proposal in `h`, whose answer was withheld until a majority had reported the same state checksum,
+ * and frees `h`. The saved result is passed only if `status` is OK. */
 void volume_answer_held(struct group *g, struct group_held *h, enum err status);
 /* Rolls back the in-memory state of every group in the transaction that was just aborted. */
 void volume_abort_batch(struct volume *v);
@@ -293,25 +306,28 @@ MUST_CHECK enum err volume_step_transfer(struct volume *v, struct group *g, stru
  * Sets v->dead if the store has crashed. */
 void volume_start_groups(struct volume *v, uint64_t now_ms);
 
-/* The state of the turn in progress. */
+/* The state of the call of volume_turn that is in progress. */
 struct turn {
     uint64_t now_ms;
     uint64_t wall_ms;
     size_t entries; /* Number of entries that the transaction may apply. */
     size_t bytes;
-    bool cleanup;      /* True if the transaction should also trim logs, purge bodies and delete old replicas. */
+    /* True if the transaction should also trim logs, delete unreferenced mail bodies and delete obsolete replicas. */
+    bool cleanup;
     bool changed;      /* True if the transaction has something to commit. */
     bool cleaned;      /* True if no old replica is left to delete. */
     struct group *bad; /* The group whose part of the transaction failed, or NULL. */
-    bool in_cleanup;   /* True once the transaction has reached its cleanup phase. */
-    /* The value of kv_checked.refused before the transaction, which shows whether the transaction met damage. */
+    /* True once the transaction has reached the phase in which it trims logs and deletes obsolete data. */
+    bool in_cleanup;
+    /* The value of the counter kv_checked.refused before the transaction. If the counter has increased since, the
+     * transaction has met a damaged row. */
     uint64_t refused;
 };
 /* Deletes up to `rows` rows of replicas that are marked as garbage, within the rate limit that is shared with
  * replica copies. */
 MUST_CHECK enum err volume_garbage_step(struct volume *v, struct kv_txn *t, struct turn *turn, size_t rows);
-/* Writes and commits the turn's transaction, if there is work for one. Then notifies Raft and the proposers, or
- * handles the failure. */
+/* Writes and commits the one transaction of the current volume_turn, if there is anything to write. Then notifies
+ * Raft and the proposers, or handles the failure. */
 void volume_turn_commit(struct volume *v, struct turn *turn);
 
 /* --- volume_leave.c, volume_space.c --- */
@@ -319,8 +335,9 @@ void volume_turn_commit(struct volume *v, struct turn *turn);
 /* Deletes the group's outdated replica, to free space for the incoming copy that will replace it. Does nothing if
  * that is not possible now. */
 void volume_leave_stale(struct volume *v, struct group *g);
-/* Checks free space, the logs' limits and the log pin, and counts rows, as far as these are due. Call it before a
- * turn accepts proposals. */
+/* Runs the periodic checks that are due: of free space, of the logs' size and age limits, and of whether a backup
+ * still keeps the logs from being trimmed. Also continues to recount replicas' sizes. volume_turn must call it
+ * before accepting proposals. */
 void volume_space_check(struct volume *v, const struct turn *turn);
 /* Returns the milliseconds until volume_space_check must run again even if nothing is written, or UINT64_MAX if it
  * need not. */

@@ -31,12 +31,14 @@
 #include "replication/group/group_run.h"
 #include "replication/raft/message.h"
 
-/* The services that replica copies need from the volume in which they run. */
+/* The services that a replica copy (the transfer of a shard's state to another server) needs from the struct volume
+ * in which it runs. */
 struct copy_host {
     void *ctx;
     /* Sends `m` over the connection for bulk data. Returns ERR_NOMEM if there is not enough memory. */
     enum err (*send)(void *ctx, const struct repl_message *m);
-    /* Returns the volume's shared read transaction for the current turn, and begins it if necessary. */
+    /* Returns the read transaction that is shared during the current iteration of the volume's thread, and begins
+     * that transaction if necessary. */
     enum err (*reader)(void *ctx, struct kv_txn **out);
     const struct repl_prefetcher *prefetcher;
     struct clock *clock;
@@ -55,17 +57,18 @@ enum copy_in_outcome {
     COPY_IN_LOST,
     COPY_IN_FAILED, /* The copy has failed. The caller must restart the group, which ends the copy. */
 };
-/* Handles the COPY_ROWS message `m`. If its batch is the next one expected, queues the batch for a transaction and
- * takes a reference to `received`. */
+/* Handles the COPY_ROWS message `m`, which carries a batch of rows. If that batch is the next one expected, queues
+ * it for a write transaction and takes a reference to `received`. */
 MUST_CHECK enum copy_in_outcome copy_in_received(struct group *g, const struct repl_message *m,
                                                  struct repl_received *received, uint64_t now_ms);
-/* Runs the receiver's timers: repeats a pull whose batch is overdue, and gives up on a source that makes no
- * progress. */
+/* Runs the timers of an incoming replica copy: repeats the request for a batch that is overdue, and gives up on a
+ * source node that makes no progress. */
 MUST_CHECK enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, uint64_t now_ms);
-/* Queues for the next transaction the received batches whose pages have now been prefetched. Call it after a dry run
- * has ended. */
+/* Queues for the next transaction the received batches whose pages have now been prefetched. Call it after a
+ * prefetch job has ended. */
 void copy_in_admit(struct group *g);
-/* Returns true if a pull was waiting for its pages to be prefetched, and the next copy_in_tick will send it. */
+/* Returns true if the receiver's next request for batches was waiting for pages to be prefetched, and the next
+ * copy_in_tick will send that request. */
 bool copy_in_may_pull(const struct group *g);
 /* Returns the node from which a new copy should be pulled: the leader if one is known, otherwise the current copy's
  * source. */
@@ -74,17 +77,18 @@ struct node_id copy_in_source(const struct group *g);
 bool copy_in_has_last(const struct group *g);
 /* Returns the number of bytes of rows that the current copy has received. */
 uint64_t copy_in_bytes(const struct group *g);
-/* Writes the queued batches (group.copied) in `t`. If the copy has no replica number yet, takes *next_replica and
- * increments it. With the last batch, also makes the new replica the shard's replica. */
+/* Writes in `t` the received batches that are queued (their number is g->copied). If the incoming copy has no
+ * replica number yet, assigns it *next_replica and increments *next_replica. With the last batch, also makes the new
+ * replica the shard's current replica. */
 MUST_CHECK enum err copy_in_write(struct group *g, struct kv_txn *t, uint32_t *next_replica);
-/* Returns a wrapper of `t` for further writes to the new replica in the same transaction, so that their sizes are
- * counted too. */
+/* Returns a wrapper of `t` for further writes to the replica that the incoming copy is filling. Rows written through
+ * the wrapper are included in that replica's size. */
 struct kv_txn *copy_in_counted(struct group *g, struct kv_tracker *tracker, struct kv_txn *t);
 /* Tells the receiver that the transaction of copy_in_write is durable, and pulls more batches. Returns true if the
  * copy is complete; the group then has a new replica, and the caller must restart it. */
 MUST_CHECK bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms);
-/* Returns true if the copy was refused because its rows do not match the source's digest, and then sets *out_source
- * to the source. Call it after copy_in_written. */
+/* Returns true if the incoming copy was refused because its rows do not match the state digest (a checksum over all
+ * state rows) that the source sent. Then sets *out_source to the source node. Call it after copy_in_written. */
 bool copy_in_is_refused(const struct group *g, struct node_id *out_source);
 /* Tells the receiver that the transaction of copy_in_write was aborted. The batches stay queued. */
 void copy_in_aborted(struct group *g);
@@ -101,11 +105,12 @@ struct copy_scheduler {
     struct copy_rate rate;
     struct list ready;   /* Started copies whose receiver has asked for more. The first is served next. */
     struct list waiting; /* Copies that have not started because too many others are being sent. */
-    /* Copies that wait for their pages to be prefetched, or that have met damage and will retry shortly. */
+    /* Copies that wait for their pages to be prefetched, or that have read a damaged row and will retry shortly. */
     struct list stalled;
-    struct list backups; /* All copies that backups are pulling, in any state. */
+    struct list backups; /* All copies that are being sent to backups, whether ready, waiting or stalled. */
     unsigned sending;
-    /* True if the last batch may include the state's digest, because no receiver runs an older version. */
+    /* True if a copy's last batch may include the state digest (a checksum over all state rows), because no receiver
+     * runs an older version of the program. */
     bool sends_digests;
     uint64_t sent_bytes; /* Atomic. Total bytes of rows sent. */
 };
@@ -114,12 +119,13 @@ void copy_scheduler_init(struct copy_scheduler *t, const struct copy_host *h, ui
 /* Handles the COPY_PULL message `m`: starts a copy, or records the receiver's progress and schedules its next
  * batches. */
 void copy_out_pulled(struct copy_scheduler *t, struct group *g, const struct repl_message *m, uint64_t now_ms);
-/* Ends those outgoing copies of `g` whose receiver has caught up or has gone silent, or that have too many changed
- * keys to track. */
+/* Ends each outgoing replica copy of `g` whose receiver has caught up or has stopped answering. Also ends a copy if
+ * too many of the rows that it has already sent have changed since. */
 void copy_out_tick(struct group *g, uint64_t now_ms);
 /* Sends the batches that receivers have asked for, as far as the rate limit allows. */
 void copy_out_serve(struct copy_scheduler *t, uint64_t now_ms);
-/* Returns the milliseconds until the scheduler next has work, or UINT64_MAX if it has none until a receiver pulls. */
+/* Returns the milliseconds until the scheduler can next send a batch or has other work, or UINT64_MAX if it has no
+ * work until a receiver requests more batches. */
 uint64_t copy_out_wait_ms(const struct copy_scheduler *t, uint64_t now_ms);
 /* Ends all outgoing copies of `g`. */
 void copy_out_drop(struct group *g);
@@ -127,9 +133,11 @@ void copy_out_drop(struct group *g);
  * its row again. */
 void copy_out_wrote(struct group *g, struct slice key);
 
-/* Handles a backup's request `p` for its next batch (volume_pull). p->done is called now or by a later turn. */
+/* Handles a backup's request `p` for its next batch of rows (volume_pull). p->done is called now or during a later
+ * call of volume_turn. */
 void copy_out_asked(struct copy_scheduler *t, struct group *g, struct volume_pull *p, uint64_t now_ms);
-/* Ends the copies of backups that have stopped pulling. */
+/* Ends each outgoing replica copy whose receiver is a backup that has stopped requesting batches. */
 void copy_out_backups_tick(struct copy_scheduler *t, uint64_t now_ms);
-/* Ends the copies of all backups, and completes their waiting pulls with ERR_SHUTDOWN. */
+/* Ends all replica copies that are being sent to backups, and completes the backups' pending requests with
+ * ERR_SHUTDOWN. */
 void copy_out_backups_end(struct copy_scheduler *t);

@@ -14,7 +14,8 @@
 #include "replication/copy/copy.h"
 #include "replication/copy/copy_load.h"
 
-#define COPY_BATCHES_OPEN 8 /* Maximum number of batches that are sent but not yet confirmed as durable. */
+/* Maximum number of batches that have been sent, but that the receiver has not yet reported as durable. */
+#define COPY_BATCHES_OPEN 8
 
 /* A key that was written after the copy's cursor had passed it, so that its row must be sent again. */
 struct dirty {
@@ -24,26 +25,30 @@ struct dirty {
     uint8_t key[];
 };
 
-/* The progress of an outgoing copy. A copy first walks through all rows in key order, and then sends the bodies of
- * the entries that were applied since it began. */
+/* The progress of an outgoing replica copy. A copy first walks through all rows in key order, and then sends the
+ * mail bodies of the log entries that were applied since the copy began. */
 struct copy_place {
     struct key_rest cursor; /* All rows before this key have been sent. */
-    /* True if the receiver may already have rows from `cursor` on, which must be compared (copy_ranges.h). */
+    /* True if the receiver may still have rows at or after the key `cursor` from an interrupted copy. Those rows
+     * must be compared with the source's rows (copy_ranges.h). */
     bool compares;
     bool walked;
-    /* Of the bodies applied since the copy began, those before this key have been sent. */
+    /* Position among the mail bodies of the entries that were applied since the copy began. The bodies before this
+     * key have been sent. */
     struct key_rest later;
     bool ended; /* True once the last batch has been sent. */
 };
 
-/* What is needed to rebuild a batch that may be lost: its starting position, and the changed keys that it contained. */
+/* What the source needs in order to build a batch again if the batch is lost: its starting position, and the keys of
+ * the changed rows that it contained. */
 struct batch {
     struct copy_place from;
     struct list keys;
 };
 
 struct copy_out {
-    struct group_copy copy;   /* The part of the copy that the group uses. It must be the first member. */
+    /* The part of the outgoing copy that struct group needs for log retention. It must be the first member. */
+    struct group_copy copy;
     struct list in_scheduler; /* Link in copy_scheduler.ready, .waiting or .stalled, or unlinked. */
     struct copy_scheduler *scheduler;
     struct group *group;
@@ -51,8 +56,8 @@ struct copy_out {
     struct list backup;       /* Link in copy_scheduler.backups, or unlinked if the receiver is a server. */
     struct volume_pull *pull; /* The backup's request that is waiting for its batch, or NULL. */
     uint64_t id;
-    /* True if a later copy may resume from this copy's rows. It is false during a restore, which may restart with
-     * different bodies under the same keys. */
+    /* True if a later copy may resume from this copy's rows. It is false while a backup is being restored, because
+     * the restore may start over and store different mail bodies under the same keys. */
     bool resumable;
     uint16_t attempt;
     uint64_t done;
@@ -60,11 +65,14 @@ struct copy_out {
     uint64_t upto; /* Highest sequence number that the receiver has asked for. */
     bool begun;
     bool sending; /* True if this copy is counted in copy_scheduler.sending. */
-    /* The applied index when the copy began. The walk omits the bodies of later entries. */
+    /* The source's applied index when the copy began. The initial walk through all rows omits the mail bodies of
+     * later entries. */
     uint64_t bodies_upto;
     struct copy_place at;
-    struct buf ranges;   /* The key ranges and digests from the receiver's last pull (copy_ranges.h). */
-    uint64_t ranges_for; /* Sequence number of the batch that answers `ranges`. */
+    /* The key ranges, each with a checksum of its rows, from the receiver's last request (copy_ranges.h). */
+    struct buf ranges;
+    /* Sequence number of the batch that answers the request in which the receiver sent `ranges`. */
+    uint64_t ranges_for;
     struct batch batches[COPY_BATCHES_OPEN];
     struct hmap dirty;
     struct list dirty_list;
@@ -74,19 +82,21 @@ struct copy_out {
     struct buf rows;   /* The encoded rows of the batch that is being built. */
     size_t n_rows;     /* Number of rows examined for the current batch. */
     uint32_t left_out; /* Number of rows omitted from the current batch because they are damaged. */
-    /* Time at which to retry after meeting damage that is being repaired, or 0 if none was met. */
+    /* Time at which the copy retries after it has read a damaged row that is being repaired, or 0 if it has read no
+     * such row. */
     uint64_t retry_ms;
     struct prefetch_gate gate;
-    copy_load_fn *load; /* The function of the most recent dry run. */
+    copy_load_fn *load; /* The function that this copy's most recent prefetch job runs. */
     uint64_t loaded;    /* The batches before this sequence number have their pages in memory. */
-    uint64_t loading;   /* The value that `loaded` gets when the dry run at `gate` has ended. */
+    /* The value that the member `loaded` will get when the prefetch job in progress has ended. */
+    uint64_t loading;
 };
 
 /* Returns true if batch c->next cannot be built yet, because the last batch was already sent, or because the
  * receiver has not sent the key ranges for it. */
 bool copy_rows_wait(const struct copy_out *c);
-/* Returns true if batch c->next may be built now, and false while its pages are being prefetched. Starts a dry run
- * when one is needed. */
+/* Returns true if batch c->next may be built now, and false while its pages are being prefetched. Starts a prefetch
+ * job if one is needed. */
 bool copy_rows_in_memory(struct copy_out *c);
 /* Builds batch c->next, and increments c->next even on failure. Sets m->sequence and m->rows, which is valid until
  * the next call. For the last batch, also sets m->last and the index, term and configuration. */
@@ -94,8 +104,8 @@ MUST_CHECK enum err copy_rows_build(const struct group *g, struct copy_out *c, s
                                     struct repl_message *m);
 /* Takes back batch c->next - 1, so that it is built again, possibly with different rows. */
 void copy_rows_undo(struct copy_out *c);
-/* Records that the receiver has confirmed batch `sequence`, and frees the changed keys that were kept for resending
- * it. */
+/* Records that the receiver has acknowledged batch `sequence`, and frees the list of changed keys that was kept in
+ * case that batch had to be resent. */
 void copy_rows_arrived(struct copy_out *c, uint64_t sequence);
 void copy_rows_init(struct copy_out *c);
 void copy_rows_fini(struct copy_out *c);

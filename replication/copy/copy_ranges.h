@@ -21,7 +21,8 @@
 #include "replication/copy/copy_walk.h"
 
 #define COPY_RANGES_BYTES_MAX ((size_t)160 * 1024)
-#define COPY_RANGES_ROWS_MAX 4096 /* Maximum number of rows that the ranges of one pull cover. */
+/* Maximum number of rows covered by the key ranges in one COPY_PULL message. */
+#define COPY_RANGES_ROWS_MAX 4096
 
 struct copy_range {
     uint64_t digest;
@@ -30,19 +31,20 @@ struct copy_range {
 
 /* --- the receiver --- */
 
-/* Appends to `out` the key ranges and digests of the rows of `replica`, starting at key `from`, as many as one pull
- * may carry. `copy` is the copy's id. */
+/* Divides the rows of `replica`, starting at key `from`, into key ranges, and appends each range with a checksum of
+ * its rows to `out`. Stops when the ranges fill one COPY_PULL message. `copy` is the replica copy's id. */
 MUST_CHECK enum err copy_ranges_list(struct kv_txn *t, uint32_t replica, uint64_t copy, struct slice from,
                                      struct buf *out);
 /* The control information that a batch carries in addition to its rows. */
 struct copy_marks {
-    /* The source's cursor while the rows of an earlier copy are being compared, otherwise empty. */
+    /* The key that the source has reached in comparing its rows with those left by an interrupted copy. Empty if no
+     * such comparison is in progress. */
     struct key_rest cursor;
     bool has_digest;
     uint32_t digest;
 };
-/* Writes a received batch to `replica` like copy_rows_write, but also handles the control rows: deletes the ranges
- * that the source replaces, and stores the cursor and the digest in `out`. */
+/* Writes a received batch to `replica` like copy_rows_write, but also handles the control rows: deletes the key
+ * ranges that the source replaces, and stores the source's cursor position and state checksum in `out`. */
 MUST_CHECK enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct slice rows, struct copy_marks *out);
 
 /* --- the source --- */
@@ -50,11 +52,12 @@ MUST_CHECK enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct
 /* Decodes the next key range from `r`. `from` is the key at which the range begins. Returns ERR_CORRUPT if the range
  * is truncated or does not end after `from`. */
 MUST_CHECK enum err copy_range_get(struct reader *r, struct slice from, struct copy_range *out);
-/* Sets *out_equal to whether the rows of `w`, up to the end of `range`, match the receiver's digest. Advances `w` by
- * at most 64 rows; a range with more rows counts as different. */
+/* Sets *out_equal to whether the rows from the position of `w` to the end of `range` match the receiver's checksum,
+ * range->digest. Advances `w` by at most 64 rows; a range with more rows counts as different. */
 MUST_CHECK enum err copy_range_compare(struct copy_walk *w, uint64_t copy, const struct copy_range *range,
                                        bool *out_equal);
 /* Appends a control row to the batch `rows` that makes the receiver delete its rows in [from, end). */
 MUST_CHECK enum err copy_range_put_clear(struct buf *rows, struct slice from, struct slice end);
-/* Appends a control row to the batch `rows` that tells the receiver to list its next ranges from `cursor` on. */
+/* Appends a control row to the batch `rows`. The row tells the receiver to start at the key `cursor` when it next
+ * lists key ranges for comparison. */
 MUST_CHECK enum err copy_ranges_put_cursor(struct buf *rows, struct slice cursor);

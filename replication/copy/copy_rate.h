@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Capacity of the bucket, which bounds the burst after a pause. The volume's thread reads a whole burst at once, and
- * heartbeats wait meanwhile. */
+/* Capacity of the token bucket, which bounds the burst after a pause. It is small because the thread that drives
+ * Raft reads a whole burst at once, and heartbeats wait meanwhile. */
 #define COPY_RATE_BURST_BYTES ((int64_t)1 << 20)
 
 struct copy_rate {

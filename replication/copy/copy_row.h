@@ -18,11 +18,16 @@
 
 #define COPY_ROW_HEAD_BYTES 7
 #define COPY_ROW_GONE 1
-#define COPY_ROW_CLEAR 2  /* Control row: delete the rows from this row's key up to the key in its value. */
-#define COPY_ROW_CURSOR 4 /* Control row: its key is the source's cursor. */
-/* Control row: its value is the 4-byte digest of the source's state. It is the last row of a copy to a server. */
+/* Flag of a control row that makes the receiver delete its rows from this row's key up to the key in this row's
+ * value. */
+#define COPY_ROW_CLEAR 2
+/* Flag of a control row whose key is the position that the source of the replica copy has reached. */
+#define COPY_ROW_CURSOR 4
+/* Flag of a control row whose value is the source's 4-byte state digest (a checksum over all state rows). When the
+ * receiver is a server, this is the last row of the copy. */
 #define COPY_ROW_DIGEST 8
-/* Set together with COPY_ROW_GONE in a backup: the state has this row, but it could not be read. */
+/* Flag that is set together with COPY_ROW_GONE in a backup. It means that the row exists in the shard's state, but
+ * could not be read. */
 #define COPY_ROW_DAMAGED 16
 
 static inline bool copy_row_is_damaged(struct slice row)
@@ -30,8 +35,9 @@ static inline bool copy_row_is_damaged(struct slice row)
     return (row.p[2] & COPY_ROW_DAMAGED) != 0;
 }
 
-/* Returns true if a copy includes rows with this key letter: bodies, pieces, dead-body marks and state. The receiver
- * writes its own log, terms, configurations and meta row. */
+/* Returns true if a replica copy includes the rows whose key has this type letter: mail bodies ('B'), the piece
+ * lists of large bodies ('P'), the marks of bodies that await deletion ('Q'), and the state machine's rows ('S').
+ * The receiver writes its own log, terms, configurations and meta row. */
 static inline bool copy_has_letter(uint8_t letter)
 {
     return letter == 'B' || letter == 'P' || letter == 'Q' || letter == 'S';
@@ -41,12 +47,13 @@ MUST_CHECK enum err copy_row_put(struct buf *out, struct slice key, struct slice
 /* Decodes the next row from `r`. Sets *out_gone if the row deletes its key. Returns ERR_CORRUPT if the row is
  * truncated, or if its key is not of a kind that a copy includes. */
 MUST_CHECK enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone);
-/* Decodes the next row from `r` like copy_row_get, but accepts a key with any letter. */
+/* Decodes the next row from `r` like copy_row_get, but accepts a key of any kind, even one that a replica copy does
+ * not include. */
 MUST_CHECK enum err copy_row_get_any(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone);
 /* Writes the encoded `rows` under the replica number `replica`, and sets *out_n to their number. If `t` is NULL,
  * only validates and counts them. Returns ERR_CORRUPT if a row is truncated or is not of a kind that a copy
  * includes. */
 MUST_CHECK enum err copy_rows_write(struct kv_txn *t, uint32_t replica, struct slice rows, uint64_t *out_n);
-/* Deletes the replica's bodies of entries after `index`, the index of the copied state. The source had those entries
- * in its log, but had not applied them. */
+/* Deletes the replica's mail bodies that belong to log entries after `index`, the log index of the copied state. The
+ * source had those entries in its log, but had not applied them. */
 MUST_CHECK enum err copy_drop_later_bodies(struct kv_txn *t, uint32_t replica, uint64_t index);

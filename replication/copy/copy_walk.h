@@ -15,14 +15,15 @@
 struct copy_walk {
     struct replica_rows at; /* The current row. The caller sets at.c and at.replica before the first seek. */
     struct kv_txn *t;       /* The transaction of the cursor. The caller sets it. */
-    uint64_t bodies_upto;   /* The caller sets this index. Bodies of later entries are skipped. */
-    /* True if the current row belongs to a dead body, and must not be sent. The next step skips the rest of that
-     * body. */
+    /* The walk skips the mail bodies of log entries after this index. The caller sets it. */
+    uint64_t bodies_upto;
+    /* True if the current row belongs to a mail body that nothing references any more, and so must not be sent. The
+     * next step skips the rest of that body. */
     bool dead;
-    uint64_t index; /* Entry index of the body that was examined last. */
+    uint64_t index; /* Entry index of the mail body that was examined last. */
 };
 
 MUST_CHECK enum err copy_walk_seek(struct copy_walk *w, struct slice from);
 MUST_CHECK enum err copy_walk_next(struct copy_walk *w);
-/* Sets `out` to the smallest key, without a replica number, of the bodies with entry index `index` or higher. */
+/* Sets `out` to the key, without a replica number, at which the mail bodies of log entries `index` and higher begin. */
 void copy_walk_bodies_from(uint64_t index, struct key_rest *out);

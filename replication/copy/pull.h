@@ -29,12 +29,12 @@ struct volume_pull {
     struct queue_node node; /* Queue link for the caller's own use. */
     struct shard_id shard;
     uint64_t copy; /* Random, nonzero id of the copy, chosen by the backup. */
-    /* Number of batches received so far. The reply is the batch after those. 0 begins the copy. */
+    /* Number of batches that the backup has received so far. The reply is the next batch. 0 begins the copy. */
     uint64_t arrived;
-    /* Called exactly once, from volume_pull or from a later turn. `batch` is set only if `status` is OK.
-     * ERR_NOT_LEADER means that no replica of the shard is running here. ERR_STALE means that a later pull has
+    /* Called exactly once, from volume_pull or from a later volume_turn. `batch` is set only if `status` is OK.
+     * ERR_NOT_LEADER means that no replica of the shard is running here. ERR_STALE means that a later request has
      * replaced this one, or that the copy is unknown or has ended, in which case the caller may begin a new copy.
      * ERR_LOCKED means that another backup is copying the shard. ERR_NOMEM means that memory is short, and
-     * ERR_SHUTDOWN that the volume is stopping. An error of the store, such as ERR_CORRUPT, is passed on. */
+     * ERR_SHUTDOWN that replication is stopping. An error of the store, such as ERR_CORRUPT, is passed on. */
     void (*done)(struct volume_pull *p, enum err status, const struct volume_batch *batch);
 };

@@ -16,8 +16,8 @@
 
 struct prefetch_gate;
 
-/* A job that prefetches pages for the volume's own work, such as applying a follower's entries, deleting rows, or
- * reading rows for another server. */
+/* A job that reads pages into memory on another thread, before the thread that drives Raft needs them. Such jobs
+ * precede applying a follower's entries, deleting rows, and reading rows for another server. */
 struct repl_prefetch {
     struct queue_node node; /* Queue link for the code that runs the job. */
     struct shard_id shard;
@@ -26,11 +26,14 @@ struct repl_prefetch {
     /* True if the job is one step of a scan through a whole replica. Such a job runs even if repl_prefetcher.is_warm
      * is set. */
     bool is_scan;
-    /* Performs the dry run, on any thread. `fsm` is the caller's own instance of the state machine for the job's
-     * shard and replica, not the volume's instance. */
+    /* Reads the job's pages by doing its work in `dry_run`, a transaction whose writes are discarded. It may run on
+     * any thread. `fsm` is the calling thread's own instance of the state machine for the job's shard and replica,
+     * not the instance that applies entries for real. */
     enum err (*run)(struct repl_prefetch *job, struct kv_txn *dry_run, const struct repl_fsm *fsm);
-    size_t rows; /* Number of rows that the dry run has covered, or 0 if it sets no limit. */
-    /* Private to the volume: the gate that waits for this job, or NULL if nothing waits any more. */
+    /* Number of rows whose pages the job has prefetched, or 0 if the job does not limit how many rows the next step
+     * may process. */
+    size_t rows;
+    /* Private to replication/: the gate of the task that waits for this job, or NULL if no task waits any more. */
     struct prefetch_gate *gate;
 };
 
@@ -38,29 +41,32 @@ struct repl_prefetch {
 struct repl_prefetcher {
     void (*submit)(void *ctx, struct repl_prefetch *job);
     void *ctx;
-    bool is_warm; /* True if there were no recent page cache misses. Only scans get dry runs then. */
+    /* True if there were no recent page cache misses. Prefetch jobs are then run only for scans through a whole
+     * replica. */
+    bool is_warm;
 };
 
-/* Applies proposal `p` in the transaction `dry_run`, so that its pages are in memory before it is submitted to the
- * volume. The submitter calls this, on any thread. */
+/* Applies proposal `p` in `dry_run`, a transaction whose writes are discarded, so that the pages that the proposal
+ * needs are in memory before it is submitted. The submitter calls this, on any thread. */
 MUST_CHECK enum err repl_prefetch_proposal(struct proposal *p, uint32_t replica, struct kv_txn *dry_run,
                                            const struct repl_fsm *fsm);
 
 /* --- inside replication/, on the volume's thread --- */
 
-/* Holds back each step of a multi-step task until a dry run has prefetched the step's pages. The owner zeroes it
- * before its first use. */
+/* Holds back each step of a multi-step task until a prefetch job has read the step's pages into memory. The owner
+ * zeroes the struct before its first use. */
 struct prefetch_gate {
-    struct repl_prefetch *job; /* The dry run in progress, or NULL. */
-    size_t rows;               /* If not 0, the dry run has ended, and the next step may process this many rows. */
+    struct repl_prefetch *job; /* The prefetch job in progress, or NULL. */
+    /* If not 0, the prefetch job has ended, and the task's next step may process this many rows. */
+    size_t rows;
 };
 
-/* Returns how many rows the next step may process, or SIZE_MAX if there is no limit. Returns 0 if the step must wait
- * for a dry run, which is started if necessary. `job` is the first member of a struct of `bytes` bytes, and that
- * whole struct is copied for the dry run. */
+/* Returns how many rows the next step of the task that owns `gate` may process, or SIZE_MAX if there is no limit.
+ * Returns 0 if the step must wait for a prefetch job, which is started if necessary. `job` is the first member of a
+ * struct of `bytes` bytes, and the started job gets a copy of that whole struct. */
 size_t prefetch_pass(struct prefetch_gate *gate, const struct repl_prefetcher *by, const struct repl_prefetch *job,
                      size_t bytes);
-/* Opens the gate that waits for `job`, if there still is one, and frees the job. */
+/* Lets the task that waits for the prefetch job `job` continue, if it is still waiting, and frees the job. */
 void prefetch_end(struct repl_prefetch *job);
-/* Detaches `gate` from its running job, if it has one, so that the gate can be freed. */
+/* Detaches `gate` from its running prefetch job, if it has one, so that the gate can be freed. */
 void prefetch_gate_fini(struct prefetch_gate *gate);

@@ -14,8 +14,8 @@
 struct body_part {
     uint64_t index;
     uint16_t ordinal;
-    /* For a body that may be staged, the pieces whose offsets are in [pieces_from, pieces_to) are loaded. For any
-     * other body, both members are 0. */
+    /* For a mail body that may have been uploaded in pieces, the pieces whose offsets are in [pieces_from,
+     * pieces_to) are loaded. For any other body, both members are 0. */
     uint32_t pieces_from;
     uint32_t pieces_to;
 };
@@ -27,6 +27,6 @@ static inline MUST_CHECK enum err body_parts_add(struct buf *parts, struct body_
     return buf_append(parts, &part, sizeof(part));
 }
 
-/* Reads the pages of the bodies listed in `parts` into memory. `what` selects how much of each body and of each
+/* Reads the pages of the mail bodies listed in `parts` into memory. `what` selects how much of each body and of each
  * piece is read. */
 void body_parts_load(struct kv_txn *t, uint32_t replica, const struct buf *parts, enum kv_load_what what);

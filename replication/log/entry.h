@@ -11,18 +11,20 @@
 
 #include "proto/base/slice.h"
 
-#define REPL_ENTRY_BYTES_MAX (256 * 1024) /* Maximum size of an entry's data and body together. */
-/* The highest term or index that is accepted from a peer or a backup. It is half of the highest value that a meta
- * row may hold (log.c), so later elections and entries can never produce a row that is rejected when it is read. */
+/* Maximum total size of a log entry's command data and the mail body that accompanies it. */
+#define REPL_ENTRY_BYTES_MAX (256 * 1024)
+/* The highest term or index that is accepted from a peer or a backup. It is half of the highest value that is
+ * accepted when a replica's Raft state is read from disk (log.c). Later elections and entries can therefore never
+ * raise a term or index so far that the stored state is rejected. */
 #define REPL_NUMBER_MAX (UINT64_MAX / 4)
 
 /* The types of log entries. The numbers are stored on disk, and the first three are those of the Raft library. A
- * CHUNK entry carries one piece of a staged body (replication/log/body.h), and is passed to the library as a
+ * CHUNK entry carries one piece of a large mail body (replication/log/body.h), and is passed to the library as a
  * command. */
 enum repl_entry_type { REPL_ENTRY_COMMAND = 1, REPL_ENTRY_BARRIER = 2, REPL_ENTRY_CHANGE = 3, REPL_ENTRY_CHUNK = 4 };
 #define REPL_ENTRY_TYPE_MAX REPL_ENTRY_CHUNK
 
-/* A log entry as it is stored in its log row. Its body is stored in separate rows. */
+/* A log entry as it is stored in its log row. Its mail body is stored in separate rows. */
 struct log_entry {
     uint64_t index;
     uint64_t term;
@@ -31,7 +33,7 @@ struct log_entry {
     struct slice data;
 };
 
-/* A log entry together with its body, as it is sent to peers and kept in memory until it is written. */
+/* A log entry together with its mail body, as it is sent to peers and kept in memory until it is written. */
 struct repl_entry {
     struct log_entry head;
     struct slice body;

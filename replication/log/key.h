@@ -37,9 +37,10 @@
 #include "proto/base/slice.h"
 
 #define KEY_BYTES_MAX 21
-#define KEY_HEAD_BYTES 5 /* Size of a key's replica number and letter. */
+/* Size of the start of a key: the replica number, and the letter that gives the row's type. */
+#define KEY_HEAD_BYTES 5
 #define KEY_INDEX_BYTES 13
-#define KEY_BODY_BYTES 15 /* Size of a body's key without the chunk number. */
+#define KEY_BODY_BYTES 15 /* Size of a mail body's key without the chunk number. */
 #define KEY_PIECE_BYTES 21
 
 struct repl_key {
@@ -122,8 +123,8 @@ static inline struct repl_key key_log_chunk(uint32_t replica, uint64_t index, ui
     return k;
 }
 
-/* Returns the key that identifies a body. `letter` is 'B' for the prefix of its chunks, or 'Q' for the row that
- * marks it as dead. */
+/* Returns the key that identifies a mail body. `letter` is 'B' for the key prefix of the body's chunks, or 'Q' for
+ * the row that marks the body as unreferenced. */
 static inline struct repl_key key_body(uint32_t replica, char letter, uint64_t index, uint16_t ordinal)
 {
     struct repl_key k = key_index(replica, letter, index);
@@ -172,7 +173,7 @@ static inline void key_state_prefix(uint32_t replica, uint8_t out[5])
     out[4] = 'S';
 }
 
-/* Returns true if `key` begins with this replica number and letter. */
+/* Returns true if `key` begins with the replica number `replica`, followed by the row type `letter`. */
 static inline bool key_under(struct slice key, uint32_t replica, char letter)
 {
     return key.n >= KEY_HEAD_BYTES && get_be32(key.p) == replica && key.p[4] == (uint8_t)letter;

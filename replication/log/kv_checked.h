@@ -16,28 +16,29 @@
 
 #include "proto/base/kv.h"
 
-/* Wraps the store `inner`, and corrects single-bit errors in the volume's own rows (replica number 0). Closing *out
- * with kv_close also closes `inner`. On failure, the caller still owns `inner`. Returns ERR_CORRUPT if one of the
- * volume's own rows is damaged in more than one bit. */
+/* Wraps the store `inner` so that every row has a checksum. Corrects single-bit errors in the bookkeeping rows that
+ * belong to no replica (replica number 0). Closing *out with kv_close also closes `inner`. On failure, the caller
+ * still owns `inner`. Returns ERR_CORRUPT if one of the bookkeeping rows is damaged in more than one bit. */
 MUST_CHECK enum err kv_checked_open(struct kv *inner, struct kv **out);
 /* Frees the wrapper `kv` without closing the wrapped store. */
 void kv_checked_free(struct kv *kv);
 /* Turns on checksums for all future rows of an empty store. Use it only if no older version of the program will open
  * the store. Does nothing if the store has rows. */
 MUST_CHECK enum err kv_checked_start(struct kv *kv);
-/* Returns true if `kv` is a checked store in which all rows have checksums. Any thread may call it. */
+/* Returns true if `kv` comes from kv_checked_open and all of its rows have checksums. Any thread may call it. */
 bool kv_checked_is_complete(struct kv *kv);
 /* Registers `wake`, which is called on the thread that finds new damage, and must not call the store. NULL removes
  * the callback. */
 void kv_checked_on_damage(struct kv *kv, void (*wake)(void *ctx), void *ctx);
 
-/* Reads all rows, and calls `found` with the key of each row that has a wrong checksum or is out of order. No volume
- * may have the store open. The checksums of body chunks are verified by replication/offline/check.h instead. */
+/* Reads all rows, and calls `found` with the key of each row that has a wrong checksum or is out of order. The store
+ * must not be in use by a struct volume. The checksums of mail body chunks are verified by
+ * replication/offline/check.h instead. */
 MUST_CHECK enum err kv_checked_verify(struct kv *kv, void (*found)(void *ctx, struct slice key), void *ctx);
 
 struct kv_checked_scan {
     struct slice prefix; /* Only rows whose keys begin with this prefix are read. */
-    /* If true, body chunks are skipped without checking their order, so their pages are not read. */
+    /* If true, mail body chunks are skipped without checking their order, so their pages are not read. */
     bool skips_chunks;
     void (*found)(void *ctx, struct slice key);
     /* Called with the size of each row that was read. May be NULL. */

@@ -24,8 +24,8 @@
 #include "replication/log/kv_checked_watch.h"
 #include "replication/log/row_checksum.h"
 
-/* A reserved value that the caller may still be filling in. Its checksum trailer is computed at the next write or at
- * the commit. */
+/* A value whose space was reserved with kv_reserve, and that the caller may still be filling in. The checksum at the
+ * end of its row is computed at the next write or at the commit. */
 struct checked_pending {
     uint8_t *value; /* The reserved bytes, or NULL if no value is pending. */
     size_t value_n;
@@ -37,22 +37,30 @@ struct checked_pending {
 
 struct checked_watch {
     pthread_mutex_t lock;
-    struct kv_watch wanted; /* The requested watch. wanted.replica is 0 if there is no watch. */
-    bool is_writing;        /* True while a write transaction is open. */
-    uint32_t replica;       /* Atomic: the replica whose writes are reported, or 0. */
-    uint32_t held_replica;  /* Atomic: the replica whose dead bodies are not deleted, or 0. */
+    /* The watch that kv_watch_begin installed. wanted.replica is 0 if there is no watch. */
+    struct kv_watch wanted;
+    bool is_writing; /* True while a write transaction is open. */
+    /* Atomic. Number of the replica whose writes are reported to the watch's callback, or 0 if there is none. */
+    uint32_t replica;
+    /* Atomic. Number of the replica in which the deletion of unreferenced mail bodies is postponed, or 0 if there is
+     * none. */
+    uint32_t held_replica;
 };
 
 struct kv_checked {
     struct kv base;
     struct kv *inner;
-    bool begun;    /* True once the volume's own rows have checksums. It changes only between transactions. */
+    /* True once the bookkeeping rows (replica number 0), which are converted first, have checksums. It changes only
+     * between transactions. */
+    bool begun;
     bool complete; /* Atomic. True once all rows have checksums. */
     struct damage_list damage;
     struct checked_watch watch;
     /* Only the writer's thread uses the remaining members. */
     struct checked_pending pending;
-    uint32_t change;  /* Change in the state digests since the last kv_checked_take_change. */
+    /* Amount by which writes have changed the sum of all state rows' checksums since the last
+     * kv_checked_take_change. */
+    uint32_t change;
     uint64_t refused; /* Counter that increases whenever a write transaction meets damage. */
 };
 
@@ -68,8 +76,8 @@ struct checked_txn {
     enum damage_state skip_state;
     uint32_t skipped;
     uint32_t noted; /* Number of entries that this transaction has added to the damage list. */
-    /* True if the wrapped transaction's next ERR_CORRUPT comes from checked_key_check, which has already reported
-     * the damage. */
+    /* True if the wrapped transaction's next ERR_CORRUPT was caused by checked_key_check. That function has already
+     * reported the damage, so it need not be reported again. */
     bool is_noted;
     bool all;               /* True if all rows have checksum trailers. */
     struct damage_key upto; /* Unless `all` is true, only the rows before this key have checksum trailers. */
@@ -91,10 +99,10 @@ struct checked_cursor {
     struct kv_cursor base;
     struct kv_cursor *inner;
     struct stored_row at; /* The row that the cursor returned last. Its key is empty if there is none. */
-    /* True if the transaction is read-only and the row `at` had a valid trailer. The next step may then take a fast
-     * path, which updates only at.key. */
+    /* True if the transaction is read-only and the row `at` had a valid checksum trailer. The cursor's next step may
+     * then take a fast path, which updates only at.key. */
     bool at_is_plain;
-    uint64_t writes;     /* The transaction's `writes` at the time when `at` was read. */
+    uint64_t writes;     /* The value of the counter checked_txn.writes at the time when the row `at` was read. */
     struct slice within; /* The key prefix that was set by kv_cursor_within. */
     uint8_t head[KEY_HEAD_BYTES];
 };
@@ -113,8 +121,8 @@ enum err checked_fail_at(struct checked_txn *t, struct kv_cursor *c, const struc
 /* Checks whether the key of the row `at` is intact. This is the kv_key_check callback (proto/base/kv.h), and `ctx`
  * is the struct checked_txn. */
 MUST_CHECK enum err checked_key_check(void *ctx, const struct kv_reached *at, bool *out_sound);
-/* Computes the trailer for the current content of the pending value `p`, and stores it if the row needs one. Returns
- * the CRC of the key and value. */
+/* Computes the checksum trailer for the current content of the reserved value `p`, and stores the trailer if the row
+ * needs one. Returns the CRC of the key and value. */
 uint32_t checked_seal(const struct checked_pending *p);
 
 enum err checked_get(struct kv_txn *base, struct slice key, struct slice *out_value);
@@ -126,15 +134,15 @@ enum err checked_prev(struct kv_cursor *base, struct slice *out_key, struct slic
 void checked_prefetch(struct kv_cursor *base, size_t pairs);
 void checked_within(struct kv_cursor *base, struct slice prefix);
 
-/* Returns `kv` as a checked store, or NULL if it is another kind of store. */
+/* Returns `kv` as a struct kv_checked, or NULL if `kv` does not come from kv_checked_open. */
 struct kv_checked *kv_checked_of(struct kv *kv);
-/* Adds damage that the caller has found at `key` to the damage list. `t` may be any transaction. Does nothing if its
- * store is not a checked store. */
+/* Adds damage that the caller has found at `key` to the list of rows to repair. `t` may be any transaction. Does
+ * nothing if its store does not come from kv_checked_open. */
 void kv_checked_report(struct kv_txn *t, enum damage_kind kind, struct slice key);
 void kv_checked_report_missing(struct kv_txn *t, struct slice key, uint32_t sound_chunks);
-/* Makes the cursors of `t` skip damaged rows whose repair state is `state` or worse. DAMAGE_REPAIRING turns skipping
- * off. Returns the number of rows skipped since the previous call. `t` must come directly from kv_begin; if its
- * store is not a checked store, the call does nothing. */
+/* Makes the cursors of `t` skip damaged rows whose repair state is `state` or worse. Passing DAMAGE_REPAIRING turns
+ * skipping off. Returns the number of rows skipped since the previous call. `t` must come directly from kv_begin.
+ * The call does nothing if the store does not come from kv_checked_open. */
 uint32_t kv_checked_skip(struct kv_txn *t, enum damage_state state);
 /* Returns true if kv_checked_skip has told `t` to skip the damaged chunk `key`, and then counts the chunk as
  * skipped. */
@@ -142,13 +150,15 @@ bool kv_checked_skips(struct kv_txn *t, struct slice key);
 
 /* --- kv_checked_watch.c --- */
 
-/* Tells the watch whether a write transaction is open. The writer calls it before a transaction's first write, and
- * again after the transaction has ended. */
+/* Records whether a write transaction is open, so that a newly installed struct kv_watch does not count as active in
+ * the middle of one. The writer calls it before a transaction's first write, and again after the transaction has
+ * ended. */
 void checked_watch_set_writing(struct kv_checked *s, bool is_writing);
-/* Passes a row that is about to be written or deleted to the watch (kv_checked_watch.h). `old` is NULL if the row
- * does not exist. */
+/* Passes a row that is about to be written or deleted to the callback that kv_watch_begin installed. `old` is the
+ * row as it is stored now, or NULL if the row does not exist. */
 void checked_watch_report(const struct checked_txn *t, struct slice key, const struct stored_row *old);
-/* Returns true if a watch has postponed the purge of the dead bodies of `replica`. `s` may be NULL. */
+/* Returns true if kv_watch_hold_purge has postponed the deletion of the unreferenced mail bodies of `replica`. `s`
+ * may be NULL. */
 static inline bool checked_watch_holds_purge(const struct kv_checked *s, uint32_t replica)
 {
     return s != NULL && __atomic_load_n(&s->watch.held_replica, __ATOMIC_RELAXED) == replica;
@@ -164,7 +174,8 @@ enum err checked_cursor_del(struct kv_cursor *base);
  * ERR_UNSUPPORTED if this store keeps no checksum for that key. */
 MUST_CHECK enum err kv_checked_put_damaged(struct kv_txn *t, struct slice key);
 /* Returns how much the writes since the previous call have changed the sum of row_digest over all state rows. Like a
- * write, the call finalizes a reserved value, so the caller must have filled that value in. */
+ * write, the call computes the checksum of a value reserved with kv_reserve, so the caller must have filled that
+ * value in. */
 uint32_t kv_checked_take_change(struct kv_checked *s);
 
 /* --- kv_checked_repair.c: called on the writer's thread, between write transactions --- */
@@ -194,18 +205,20 @@ static inline void checked_finding_fini(struct checked_finding *f)
 MUST_CHECK enum err kv_checked_examine(struct kv_txn *t, const struct damage *d, struct checked_finding *out);
 /* The next three functions each commit their own transaction. They return ERR_STALE if the row that `f` describes is
  * no longer there. */
-/* Repairs the row `f` by finding and flipping a single wrong bit. Returns ERR_NOTFOUND if more than one bit is
- * wrong, or if the wrong bit is in a chunk's data. */
+/* Repairs the damaged row `f` by finding and flipping a single wrong bit. Returns ERR_NOTFOUND if more than one bit
+ * is wrong, or if the wrong bit is in the data of a mail body chunk. */
 MUST_CHECK enum err kv_checked_correct(struct kv_checked *s, const struct checked_finding *f);
-/* Replaces the value of the damaged row `f`, which must not be a chunk, and gives the row a new checksum. The
- * state's digest is not updated, so `value` must be the value that the digest already includes. */
+/* Replaces the value of the damaged row `f`, which must not be a mail body chunk, and writes a new checksum for the
+ * row. The state digest (the checksum over all state rows) is not updated, so `value` must be the row's original
+ * value, which that digest already includes. */
 MUST_CHECK enum err kv_checked_replace(struct kv_checked *s, const struct checked_finding *f, struct slice value);
 /* Deletes the damaged row `f`. */
 MUST_CHECK enum err kv_checked_remove(struct kv_checked *s, const struct checked_finding *f);
 
 /* --- kv_checked.c --- */
 
-/* Adds checksums to about `rows_max` more rows, all of one replica, and commits. The first call converts all of the
- * volume's own rows instead. Returns ERR_LOCKED if `may` returns false for the replica that is next. */
+/* Adds checksums to about `rows_max` more rows, all of one replica, and commits. The first call instead converts all
+ * the bookkeeping rows, which have replica number 0. Returns ERR_LOCKED if the callback `may` returns false for the
+ * replica that is next. */
 MUST_CHECK enum err kv_checked_convert(struct kv_checked *s, size_t rows_max, bool (*may)(void *ctx, uint32_t replica),
                                        void *ctx);

@@ -25,11 +25,12 @@ struct kv_watch {
 /* Installs `watch`. The writes of a transaction that is already open are not reported, so wait until
  * kv_watch_is_active returns true before reading. */
 void kv_watch_begin(struct kv *kv, const struct kv_watch *watch);
-/* Returns true once every commit is either visible to kv_begin or will be reported to the watch. */
+/* Returns true once the watch can miss no write: every commit is either already visible to kv_begin, or will be
+ * reported to the watch's callback. */
 bool kv_watch_is_active(struct kv *kv);
-/* Postpones (`hold` is true) or allows the deletion of the watched replica's dead bodies. Deleting them would report
- * each of their chunks to the watch. */
+/* Postpones (`hold` is true) or allows the deletion of the watched replica's unreferenced mail bodies. Postponing it
+ * avoids a call of before_write for every deleted chunk. */
 void kv_watch_hold_purge(struct kv *kv, bool hold);
-/* Removes the watch, and allows dead bodies to be deleted again. When this returns, no call of before_write is
- * running. */
+/* Removes the watch, and allows unreferenced mail bodies to be deleted again. When this returns, no call of
+ * before_write is running. */
 void kv_watch_end(struct kv *kv);

@@ -31,9 +31,10 @@ struct repl_meta {
     uint64_t snapshot_index;
     uint64_t snapshot_term;
     uint64_t snapshot_configuration; /* Index of the configuration that is in force at `snapshot_index`. */
-    uint64_t log_bytes;              /* Total size of the entries in [log_first, log_last] and their bodies. */
-    /* Last index and term of an earlier log that was deleted (volume_replica_empty), or 0 if none was. The replica
-     * denies its vote to any candidate whose log ends before that, as if it still had the deleted log. */
+    uint64_t log_bytes;              /* Total size of the entries in [log_first, log_last] and their mail bodies. */
+    /* Last index and term of the log that this replica had before volume_replica_empty deleted it, or 0 if no log
+     * was deleted. The replica denies its vote to any candidate whose log ends before this position, as if it still
+     * had the deleted log. */
     uint64_t floor_index;
     uint64_t floor_term;
 };
@@ -41,7 +42,8 @@ struct repl_meta {
 MUST_CHECK enum err log_meta_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m);
 MUST_CHECK enum err log_meta_get(struct kv_txn *t, uint32_t replica, struct repl_meta *out);
 
-/* Writes the log rows of entry `e`. The caller writes the entry's body, term range and configuration row separately. */
+/* Writes the log rows of entry `e`. The caller writes the entry's mail body, term range and configuration row
+ * separately. */
 MUST_CHECK enum err log_entry_put(struct kv_txn *t, uint32_t replica, const struct log_entry *e);
 /* Reads and verifies entry `index`. out->data points into `scratch`, which is reset first, and is valid until
  * `scratch` is used again. Returns ERR_NOTFOUND if there is no such entry, and ERR_CORRUPT if it is damaged. */
@@ -65,7 +67,7 @@ struct log_index {
     size_t n_changes;
     /* The configuration in force at the snapshot, or empty if there is no snapshot. */
     struct slice snapshot_configuration;
-    struct buf bytes; /* Holds the bytes that the configurations point to. */
+    struct buf bytes; /* Holds the bytes to which the configuration slices in this struct point. */
 };
 /* Loads a log's term ranges and configurations, and checks them against the meta row `m`. Returns ERR_CORRUPT if
  * they are damaged or inconsistent. The caller must call log_index_fini on `out`, even after an error. */
@@ -78,18 +80,18 @@ void log_index_fini(struct log_index *x);
 MUST_CHECK enum err log_term_of(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, uint64_t index,
                                 uint64_t *out_term);
 
-/* Patches `row`, a copy of the damaged first row of entry `index`, so that log_trim can delete the entry. The
+/* Patches `row`, a copy of the damaged first row of log entry `index`, so that log_trim can delete the entry. The
  * entry's own checksum is not recomputed, so damaged content cannot be read as valid. Returns ERR_CORRUPT if the
  * row's size `n` is impossible or the entry's term cannot be determined. */
 MUST_CHECK enum err log_row_make_trimmable(struct kv_txn *t, uint32_t replica, uint64_t index, uint8_t *row, size_t n);
 
-/* Deletes the entries from index `from` to the end of the log, with their bodies, term ranges and configurations.
- * `from` must be above m->applied. Updates log_last, last_term and log_bytes in *m; the caller must write the meta
- * row. */
+/* Deletes the entries from index `from` to the end of the log, with their mail bodies, term ranges and
+ * configurations. `from` must be above m->applied. Updates log_last, last_term and log_bytes in *m; the caller must
+ * write the meta row. */
 MUST_CHECK enum err log_truncate(struct kv_txn *t, uint32_t replica, struct repl_meta *m, uint64_t from);
 
 /* Deletes all entries, term ranges and configurations of a log whose entries are all applied. The meta row and the
- * bodies stay. The work is not bounded, so use it only for a short log. */
+ * mail bodies stay. The work is not bounded, so use it only for a short log. */
 MUST_CHECK enum err log_clear(struct kv_txn *t, uint32_t replica);
 
 /* Deletes entries from the start of the log up to `last_index`, which must be applied and must not be the last

@@ -11,8 +11,8 @@
 
 #include "proto/base/kv_load.h"
 
-/* Reads the replica's rows from key `from` on into memory, with their values, whatever their key letter is. */
+/* Reads the replica's rows of all types into memory, with their values, starting at key `from`. */
 void replica_load(struct kv_txn *t, uint32_t replica, struct slice from, size_t rows_max, size_t bytes_max);
-/* Reads the replica's rows from key `from` on into memory, but only rows with the same key letter as `from`, which
- * must not be empty. For body chunks, only the keys are read. */
+/* Reads the replica's rows into memory, starting at key `from`, but only rows of the type given by the first byte of
+ * `from`, which must not be empty. For mail body chunks, only the keys are read. */
 void replica_load_letter(struct kv_txn *t, uint32_t replica, struct slice from, size_t rows_max, size_t bytes_max);

@@ -13,10 +13,11 @@
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
 
-/* Writes the volume row, which holds the format version and the next free replica number, `next`. */
+/* Writes the store's header row (the volume row), which holds the format version and the next free replica number,
+ * `next`. */
 MUST_CHECK enum err replicas_next_put(struct kv_txn *t, uint32_t next);
-/* Decodes the next free replica number from the volume row. Returns ERR_CORRUPT if the row's size or checksum is
- * wrong, and ERR_UNSUPPORTED if it has another format version. */
+/* Decodes the next free replica number from the row that replicas_next_put wrote. Returns ERR_CORRUPT if the row's
+ * size or checksum is wrong, and ERR_UNSUPPORTED if it has another format version. */
 MUST_CHECK enum err replicas_next_decode(struct slice row, uint32_t *out_next);
 
 MUST_CHECK enum err replicas_shard_put(struct kv_txn *t, struct shard_id shard, uint32_t replica);
@@ -24,23 +25,23 @@ MUST_CHECK enum err replicas_shard_put(struct kv_txn *t, struct shard_id shard, 
  * ERR_CORRUPT if the row is damaged. */
 MUST_CHECK enum err replicas_shard_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica);
 
-/* Writes a second copy of the term and vote of the shard's replica, far from its meta row. This keeps a replica that
- * has lost its meta row from voting twice in one term. */
+/* Writes a second copy of the term and vote of the shard's replica, at a key far from the meta row that holds the
+ * first copy. This keeps a replica that has lost its meta row from voting twice in one term. */
 MUST_CHECK enum err replicas_vote_put(struct kv_txn *t, struct shard_id shard, uint64_t term, uint64_t vote);
 /* Reads the second copy of the term and vote of the shard's replica. Sets both to 0 if there is no such copy.
  * Returns ERR_CORRUPT if the row is damaged. */
 MUST_CHECK enum err replicas_vote_get(struct kv_txn *t, struct shard_id shard, uint64_t *out_term, uint64_t *out_vote);
 
-/* Marks `replica` as garbage, so that the volume deletes its rows in the background. */
+/* Marks `replica` as garbage, so that its rows are deleted in the background. */
 MUST_CHECK enum err replicas_garbage_put(struct kv_txn *t, uint32_t replica);
 /* Marks `replica`, which is receiving a copy of `shard`, as garbage, so that its rows are deleted if the copy never
  * completes. `resumable` says whether a later copy may continue from those rows. */
 MUST_CHECK enum err replicas_copy_put(struct kv_txn *t, uint32_t replica, struct shard_id shard, bool resumable);
-/* Decodes the shard from `row`, the value of a garbage mark. Returns false if the mark was not written for a replica
- * copy, and so names no shard. */
+/* Decodes the shard from `row`, the value of a row that marks a replica for deletion. Returns false if the row was
+ * not written by replicas_copy_put, and so names no shard. */
 bool replicas_copy_shard(struct slice row, struct shard_id *out);
 /* Sets *out_replica to the newest replica that holds a resumable, unfinished copy of `shard`, or to 0 if there is
  * none. */
 MUST_CHECK enum err replicas_resumable_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica);
-/* Removes the garbage mark of `replica`. Returns ERR_NOTFOUND if it has none. */
+/* Removes the row that marks `replica` for deletion. Returns ERR_NOTFOUND if there is no such row. */
 MUST_CHECK enum err replicas_garbage_del(struct kv_txn *t, uint32_t replica);

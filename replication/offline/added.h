@@ -11,8 +11,8 @@
 
 #include "proto/base/kv.h"
 
-/* Determines the highest shard to keep. On entry, *io_shards is the highest shard that is known to be in service. It
- * is raised over the directly following shards whose replicas have applied an entry, and up to the highest shard
- * whose replica has any state. The replicas of higher shards are marked for deletion, so that those shards can be
- * created again later. */
+/* Determines the highest shard number to keep when a cluster is recovered from the store `kv`. On entry, *io_shards
+ * is the highest shard that is known to be in service. It is incremented for as long as the next shard's replica has
+ * applied an entry, and is raised at least to the highest shard whose replica has any state. The replicas of higher
+ * shards are marked for deletion, so that those shards can be created again later. */
 MUST_CHECK enum err added_replicas_settle(struct kv *kv, uint32_t *io_shards);

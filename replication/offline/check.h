@@ -22,22 +22,23 @@ struct repl_check {
     void (*problem)(void *ctx, const char *what, struct slice key);
     /* Called for the replica of each shard. `prefix` is the key prefix of its state, as from volume_state_prefix. */
     void (*replica)(void *ctx, struct shard_id shard, const uint8_t prefix[5]);
-    /* Called for each body whose chunks are intact, in the order of (prefix, index, ordinal). `dead` is true if the
-     * body is waiting to be purged. */
+    /* Called for each mail body whose chunks are intact, in the order of (prefix, index, ordinal). `dead` is true if
+     * the body is marked as unreferenced and awaits deletion. */
     void (*body)(void *ctx, const uint8_t prefix[5], uint64_t index, uint16_t ordinal, uint64_t bytes, bool dead);
-    /* Returns true if a backup is being loaded into the replica, in which case bodies may exist before the rows that
-     * refer to them. May be NULL. */
+    /* Returns true if a backup is being loaded into the replica, in which case mail bodies may exist before the rows
+     * that refer to them. May be NULL. */
     bool (*is_loading)(struct kv_txn *t, const uint8_t prefix[5]);
 
     /* The remaining callbacks may be NULL. */
 
-    /* Called for each intact piece of a staged body that is applied and not dead, and that a piece row should
-     * therefore refer to. */
+    /* Called for each intact piece of a mail body that was uploaded in several entries, if the piece is applied and
+     * is not marked for deletion. The body's list of pieces (its piece rows) should refer to every such piece. */
     void (*piece)(void *ctx, uint64_t index, uint64_t bytes);
-    /* Called for each piece row whose piece should exist, in the order of the staged bodies and their offsets. */
+    /* Called for each row that lists a piece of a large mail body, if that piece should exist. The calls are ordered
+     * by `staged`, the index of the entry that reserved the body, and then by the piece's offset. */
     void (*piece_row)(void *ctx, uint64_t staged, const struct repl_piece *piece);
-    /* Called with the entry index of each chunk that was reported to `problem`. That chunk's body is not passed to
-     * `body` or `piece`. */
+    /* Called with the entry index of each mail body chunk that was reported to the `problem` callback. That chunk's
+     * body is not passed to the `body` or `piece` callback. */
     void (*bad_chunk)(void *ctx, uint64_t index);
     /* Called after each row, with its size in `bytes`, at a point where the check holds no slices into the store.
      * Returning an error ends the check. */

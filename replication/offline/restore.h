@@ -37,15 +37,15 @@ MUST_CHECK enum err restore_begin(const struct restore_config *cfg, const struct
 /* Begins to take over the store's existing replica of cfg->shard, whose state is complete up to its applied index.
  * Returns ERR_NOTFOUND if the store has no replica of that shard, or only an empty one. */
 MUST_CHECK enum err restore_adopt(const struct restore_config *cfg, const struct repl_fsm *fsm, struct restore **out);
-/* Applies all remaining entries in the log of an adopted replica, committed or not: no server is left to say which
- * were committed, and some may have been acknowledged. Afterwards the log is empty, and this node is the group's
- * only server. Adds the number of applied entries to *io_entries. */
+/* Applies all remaining entries in the log of a replica that restore_adopt took over, committed or not. No server is
+ * left to say which were committed, and some may have been acknowledged. Afterwards the log is empty, and this node
+ * is the group's only server. Adds the number of applied entries to *io_entries. */
 MUST_CHECK enum err restore_own_log(struct restore *r, uint64_t *io_entries);
-/* Applies the remaining entries of an adopted replica like restore_own_log, but does not commit them. restore_free
+/* Applies the remaining log entries like restore_own_log, but does not commit the store's transaction. restore_free
  * discards the changes. */
 MUST_CHECK enum err restore_own_log_peek(struct restore *r);
-/* Returns the last index and term of an adopted replica's log. Among a group's replicas, the one with the highest
- * term, and then the highest index, has the most complete log. */
+/* Returns the last index and term in the log of the replica that restore_adopt took over. Among a group's replicas,
+ * the one with the highest term, and then the highest index, has the most complete log. */
 struct repl_position restore_own_log_end(const struct restore *r);
 void restore_prefix(const struct restore *r, uint8_t out[5]);
 /* Writes the next `rows` of the full backup, and sets *out_n to their number. Rows must be passed in the order in
@@ -62,8 +62,8 @@ MUST_CHECK enum err restore_full(struct restore *r, uint64_t index, uint64_t ter
 MUST_CHECK enum err restore_entry(struct restore *r, const struct repl_entry *entry);
 /* Returns the index of the last entry that the restored state includes. */
 uint64_t restore_index(const struct restore *r);
-/* Sets *out to the restore's write transaction, which is begun if necessary. The caller uses it for changes to the
- * state that no entry makes. */
+/* Sets *out to the restore's write transaction, which is begun if necessary. The caller uses it to change the
+ * restored state directly, without a log entry. */
 MUST_CHECK enum err restore_txn(struct restore *r, struct kv_txn **out);
 /* Commits the restore's open transaction, so that another group can be restored into the same store before this
  * restore ends. */

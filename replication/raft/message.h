@@ -62,8 +62,8 @@ struct repl_message {
     /* In APPEND, the sending time on the leader's clock, or 0 if the leader uses no read leases. In APPEND_RESULT,
      * the latest such time that the follower has heard. */
     uint64_t sent_ms;
-    /* In APPEND, true if the leader refuses proposals that need more space. In APPEND_RESULT, true if the follower
-     * is short of disk space. */
+    /* In APPEND, true if the leader is refusing proposals that would make the store grow. In APPEND_RESULT, true if
+     * the follower is short of disk space. */
     bool full;
     bool pre_vote;
     bool disrupt;
@@ -71,8 +71,8 @@ struct repl_message {
     uint64_t configuration_index; /* In SNAPSHOT and the last COPY_ROWS, the log index of `configuration`. */
     struct slice configuration;   /* In SNAPSHOT and the last COPY_ROWS, the encoded configuration. */
     uint64_t copy;
-    /* In COPY_PULL and COPY_ROWS, a counter that the receiver increments with each repeated pull. It ignores batches
-     * from other attempts. */
+    /* In COPY_PULL and COPY_ROWS, a counter that the receiver of a replica copy increments each time that it repeats
+     * a request. The receiver ignores batches that carry another value. */
     uint16_t attempt;
     /* In COPY_PULL, the number of the last batch that the receiver has. In COPY_ROWS, the number of this batch. */
     uint64_t sequence;
@@ -80,8 +80,8 @@ struct repl_message {
     /* In COPY_PULL, true if the source must resend the batches after `sequence`. In COPY_ROWS, true if the source
      * does not know this copy. */
     bool again;
-    /* In COPY_PULL, true if the receiver has rows from an earlier copy. In COPY_ROWS, true if a later copy may
-     * resume from these rows. */
+    /* In COPY_PULL, true if the receiver has rows from an earlier, interrupted replica copy. In COPY_ROWS, true if a
+     * later copy may resume from the rows in this message. */
     bool resumes;
     bool last; /* In COPY_ROWS, true for the final batch, which has `index` and `configuration` set. */
     /* The payload of COPY_ROWS or HEALTH. In COPY_PULL, the receiver's key ranges (copy/copy_ranges.h). */

@@ -46,7 +46,9 @@ struct raft_start {
     const struct log_change *changes; /* The log's configuration entries, in ascending order. */
     size_t n_changes;
     uint64_t applied;
-    uint64_t floor_index; /* Last index of an earlier log that was deleted, or 0 (see struct repl_meta). */
+    /* Last index of the log that this replica had before it was emptied, or 0. Candidates whose logs end earlier do
+     * not get this server's vote (see struct repl_meta). */
+    uint64_t floor_index;
     uint64_t floor_term;
 };
 
@@ -96,11 +98,11 @@ MUST_CHECK enum err raft_driver_timeout(struct raft_driver *d, uint64_t now_ms, 
  * soon, unless the leader is heard or reconnects first. The voters stand for election in the order of their ids,
  * rotated by `rotation`, which must be the same on all servers. */
 void raft_driver_link_closed(struct raft_driver *d, uint64_t now_ms, struct node_id peer, uint32_t rotation);
-/* Reports that the same process of `peer` has reconnected, which cancels a failover that its closed connection
- * began. */
+/* Reports that `peer` has reconnected without having restarted. This cancels the early election that
+ * raft_driver_link_closed scheduled. */
 void raft_driver_link_resumed(struct raft_driver *d, struct node_id peer);
-/* Returns the time of the next step of a failover election, or UINT64_MAX if none is in progress. The caller must
- * call raft_driver_timeout at exactly that time. */
+/* Returns the time of the next step of the early election that raft_driver_link_closed scheduled, or UINT64_MAX if
+ * none is in progress. The caller must call raft_driver_timeout at exactly that time. */
 uint64_t raft_driver_failover_ms(const struct raft_driver *d);
 /* Appends `n` command or chunk entries of the current term to Raft's log. Returns ERR_NOT_LEADER if this server does
  * not lead, or is transferring its leadership. */
@@ -145,9 +147,9 @@ uint64_t raft_driver_answered_ms(const struct raft_driver *d, struct node_id ser
  * and that need no entry before `first`, count. Returns UINT64_MAX if there is no such follower, or if this server
  * does not lead. */
 uint64_t raft_driver_wanted(const struct raft_driver *d, uint64_t since_ms, uint64_t first);
-/* Returns true if this leader depends on a follower that has reported since `since_ms` that it is short of disk
- * space. If `all` is true, any such follower counts. Otherwise it must be a voter, and the leader and the answering
- * voters that have space must not form a majority. */
+/* Returns true if this leader depends on a follower that is short of disk space, according to a report received
+ * since `since_ms`. If `all` is true, any such follower counts. Otherwise the follower counts only if it is a voter,
+ * and if no majority can be formed from the leader and the answering voters that have space. */
 bool raft_driver_needs_full(const struct raft_driver *d, uint64_t since_ms, bool all);
 
 /* Copies the servers of the configuration in force, committed or not, to `out`, and returns their number. */

@@ -54,7 +54,8 @@ struct raft_driver {
     uint64_t heard_ms;   /* Time at which this server last heard from a leader. */
     uint64_t heard_from; /* Id of the leader that was heard last. */
     uint64_t heard_term; /* Term of the leader that was heard last. */
-    /* Sending time, on the leader's clock, of the latest message heard from it, or 0 if the leader sent no time. */
+    /* Sending time, on the leader's clock, of the latest message heard from the leader, or 0 if the leader sent no
+     * time. */
     uint64_t heard_sent_ms;
     /* A candidate whose log ends before (floor_term, floor_index) does not get this server's vote. */
     uint64_t floor_index;
@@ -69,7 +70,7 @@ struct raft_driver {
 };
 
 /* --- raft_status.c --- */
-/* Returns the time since which the longest-silent server has not answered this leader. Call it only on a leader. */
+/* Returns the oldest of the times at which the other servers last answered this leader. Call it only on a leader. */
 uint64_t raft_unanswered_since_ms(const struct raft_driver *d);
 
 /* --- raft_lease.c --- */
@@ -82,14 +83,14 @@ bool raft_lease_defers(const struct raft_driver *d, const struct repl_message *m
 /* Records the sender, term and sending time of a leader's AppendEntries `m`. Call it before the library sees the
  * message. */
 void raft_lease_heard(struct raft_driver *d, const struct repl_message *m);
-/* Returns the sending time to echo in an answer to the leader `to` of `term`, or 0 if this server has heard none
- * from that leader. */
+/* Returns the sending time of the latest message heard from `to`, the leader of `term`, so that an answer can echo
+ * it for the leader's read lease. Returns 0 if this server has heard no such time from that leader. */
 uint64_t raft_lease_echo(const struct raft_driver *d, uint64_t to, uint64_t term);
 /* Returns the time before which this server must neither vote nor stand for election, because a leader's lease may
  * depend on its answers. */
 uint64_t raft_lease_promised_ms(const struct raft_driver *d);
-/* Forgets the lease times that followers echoed during an earlier leadership. Call it when this server becomes
- * leader. */
+/* Forgets the message sending times that followers echoed for read leases during an earlier leadership. Call it when
+ * this server becomes leader. */
 void raft_lease_led(struct raft_driver *d);
 
 /* --- raft_failover.c --- */
@@ -111,8 +112,8 @@ void raft_heap_use(void);
 /* Makes the library's attempts to free memory in [p, p + n) do nothing, so that the caller keeps that memory.
  * Passing NULL and 0 ends this. */
 void raft_heap_lend(const void *p, size_t n);
-/* A dummy buffer to use as the `batch` of entries. The library frees the first entry's batch when it does not keep
- * the entries, so the caller lends it this buffer with raft_heap_lend. */
+/* A dummy buffer to use as the `batch` member of a struct raft_entry. The library frees the first entry's `batch`
+ * when it does not keep the entries, so the caller protects this buffer with raft_heap_lend. */
 extern uint8_t raft_no_bytes[8];
 
 /* Converts the Raft library's return code `rc` to an enum err. */

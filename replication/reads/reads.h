@@ -73,12 +73,12 @@ void repl_reads_free(struct repl_reads *reads);
 /* Begins the read `r`. `now_ms` must be taken after the client's request arrived. r->done may be called before this
  * returns, as is usual for a group of one server or under a lease. */
 void repl_reads_begin(struct repl_reads *reads, struct repl_read *r, uint64_t now_ms);
-/* Answers the ping `frame` from node `from`. It uses the published terms, so it does not wait for the volume's
- * thread. */
+/* Answers the ping `frame`, by which the leader `from` checks that it still leads. The answer uses the terms from
+ * volume_term, so it does not wait for the thread that drives Raft. */
 void repl_reads_ping(struct repl_reads *reads, struct node_id from, struct slice frame);
 /* Handles `frame`, the answer of node `from` to a ping. A malformed or unexpected frame is dropped. */
 void repl_reads_pong(struct repl_reads *reads, struct node_id from, struct slice frame, uint64_t now_ms);
-/* Expires deadlines, resends unanswered pings after 100 ms, starts rounds, and completes reads whose index has been
- * applied. It must also be called after each turn of the volume. Returns the milliseconds until the next call is
- * due, or UINT64_MAX if no read is waiting. */
+/* Expires deadlines, resends unanswered pings after 100 ms, starts new rounds of pings, and completes reads whose
+ * index has been applied. It must also be called after each volume_turn. Returns the milliseconds until the next
+ * call is due, or UINT64_MAX if no read is waiting. */
 uint64_t repl_reads_tick(struct repl_reads *reads, uint64_t now_ms);

@@ -18,7 +18,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/id.h"
 
-/* The values are the first byte of a frame between nodes. */
+/* The kinds of frame by which a leader confirms its leadership for reads. The value is the first byte of the frame. */
 enum reads_frame_kind { READS_FRAME_PING = 2, READS_FRAME_PONG = 3 };
 
 #define READS_FRAME_HEAD_BYTES 20

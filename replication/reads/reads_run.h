@@ -18,20 +18,23 @@
 
 #define ROUNDS_MAX 8
 #define ROUND_PEERS_MAX 64 /* Maximum number of nodes that one round pings. */
-#define ROUND_NEXT_MS 20   /* Longest time that a new round waits for the previous round's answers. */
+#define ROUND_NEXT_MS 20   /* Longest time that a new round of pings waits for the previous round's answers. */
 #define ROUND_AGAIN_MS 100
-/* For this long after a round that pinged all voters, rounds ping only the nodes that answered first. It is also how
- * long such a round waits before it pings the others. */
+/* For this many milliseconds after a round of pings to all voters, further rounds ping only the nodes that answered
+ * first. Such a reduced round also waits this long for answers before it pings the other voters. */
 #define FASTEST_MS 10
-/* If all rounds are open, the oldest is abandoned at this age, and its reads join a new round. */
+/* If all ROUNDS_MAX rounds of pings are still waiting for answers, the oldest is abandoned once it is this old, and
+ * its reads join a new round. */
 #define ROUND_FOLD_MS 250
 
-/* One leadership check within a round. It is shared by all reads with the same shard, term and configuration. */
+/* The check, within one round of pings, that this node still leads one shard. It is shared by all reads with the
+ * same shard, term and configuration. */
 struct reads_vote {
     struct shard_id shard;
     bool open;         /* True while the check is still waiting for a majority. */
     uint16_t answered; /* Bit i is set if at.voters[i] has confirmed the leadership. */
-    /* The view of the first read. All reads in `reads` have the same term, configuration and voters. */
+    /* The Raft state that was noted for the first read. All reads in the list `reads` have the same term,
+     * configuration and voters. */
     struct volume_read at;
     struct list reads;
 };
@@ -69,34 +72,37 @@ struct repl_reads {
     pthread_cond_t quiet;
     size_t n_flushing;
     bool stopped;
-    struct list waiting; /* Reads that wait for the next round. */
+    struct list waiting; /* Reads that wait for the next round of pings. */
     size_t n_waiting;
-    struct list applying; /* Reads whose leadership is confirmed, but whose index is not applied yet. */
+    /* Reads for which a majority has confirmed this node's leadership, but whose log index is not applied yet. */
+    struct list applying;
     size_t n_reads;       /* Total number of reads in progress. */
     uint64_t deadline_ms; /* No read in progress has an earlier deadline than this. */
     uint64_t last_number;
-    struct reads_round *last; /* The most recent round while it is open, otherwise NULL. */
+    /* The most recent round of pings while it is still waiting for answers, otherwise NULL. */
+    struct reads_round *last;
     struct reads_round rounds[ROUNDS_MAX];
-    /* The nodes that answered first, and whose answers completed a majority. */
+    /* The nodes that were the first to answer a round of pings, and whose answers were enough for a majority. */
     struct node_id fastest[ROUND_PEERS_MAX];
     size_t n_fastest;
     uint64_t fastest_until_ms;
 };
 
 /* --- reads_outcome.c --- */
-/* Queues `read` for the next round. */
+/* Queues `read` for the next round of pings. */
 void reads_wait(struct repl_reads *r, struct repl_read *read);
 void reads_finish(struct repl_reads *r, struct repl_read *read, enum err status, struct reads_out *out);
 bool reads_is_applied(struct repl_reads *r, const struct repl_read *read);
-/* Completes `read` with OK if its index is applied, and otherwise queues it until then. This node's leadership must
- * already be confirmed for the read. */
+/* Completes `read` with OK if its log index is applied, and otherwise queues it until that index is applied. This
+ * node's leadership must already be confirmed for the read. */
 void reads_await_applied(struct repl_reads *r, struct repl_read *read, struct reads_out *out);
 /* Continues `read` after a majority has answered. The read fails if this node no longer leads, starts over if the
  * term or configuration has changed, and otherwise waits for its index to be applied. */
 void reads_confirmed(struct repl_reads *r, struct repl_read *read, struct reads_out *out);
 
 /* --- reads_round.c --- */
-/* Starts a round for the waiting reads, unless the previous round is still open and younger than ROUND_NEXT_MS. */
+/* Starts a round of pings for the waiting reads, unless the previous round is still waiting for answers and is
+ * younger than ROUND_NEXT_MS. */
 void reads_round_start(struct repl_reads *r, uint64_t now_ms, struct reads_out *out);
 void reads_round_pong(struct repl_reads *r, struct node_id from, const struct reads_frame *f, struct reads_out *out);
 /* Resends the pings of overdue rounds to the nodes that have not answered. */

@@ -35,7 +35,7 @@ MUST_CHECK enum err cache_verify_read(struct cache_verified *io, const struct lm
 
 /* The verifier of one write transaction. It verifies each mapped page that the transaction could make LMDB copy or
  * follow, before LMDB does so. It walks only the committed trees, because LMDB's copies on the heap were made from
- * verified pages. The nodes of a page are verified once per transaction. */
+ * verified pages. The B-tree nodes within a page are verified once per transaction. */
 struct cache_verify;
 
 /* Creates the verifier for a write transaction. `meta` is the meta page from which the transaction began, and must

@@ -36,7 +36,8 @@ struct checkpoint {
 
 struct checkpoint_file {
     int fd;
-    uint64_t generation; /* Generation number of the newest slot, or 0 if no slot is valid. */
+    /* Generation number of the newer of the file's two checkpoint slots, or 0 if no slot is valid. */
+    uint64_t generation;
 };
 
 /* Opens the checkpoint file of the volume at `path`. If `create` is true, a missing file is created, and the caller
@@ -45,22 +46,23 @@ struct checkpoint_file {
 MUST_CHECK enum err checkpoint_open(const char *path, bool create, struct checkpoint_file *out, struct buf *why);
 void checkpoint_close(struct checkpoint_file *f);
 
-/* Reads the newest intact checkpoint into `out`. Returns ERR_NOTFOUND if neither slot is intact, and ERR_IO if the
- * file cannot be read. */
+/* Reads the newest intact checkpoint into `out`. Returns ERR_NOTFOUND if neither of the file's two slots is intact,
+ * and ERR_IO if the file cannot be read. */
 MUST_CHECK enum err checkpoint_read(struct checkpoint_file *f, struct checkpoint *out);
-/* Writes checkpoint `c` into the older slot, and blocks until it is flushed. Returns ERR_IO if the write or flush
- * failed; the outcome is then unknown. Returns ERR_FULL if there is no disk space, which affects only the first
- * checkpoint, because that allocates both slots. */
+/* Writes checkpoint `c` into the older of the file's two slots, and blocks until it is flushed. Returns ERR_IO if
+ * the write or flush failed; the outcome is then unknown. Returns ERR_FULL if there is no disk space. That can
+ * happen only at the first checkpoint, which allocates both slots. */
 MUST_CHECK enum err checkpoint_write(struct checkpoint_file *f, const struct checkpoint *c);
 
-/* Rewrites and flushes the newest slot. `c` must be the checkpoint that checkpoint_read returned. If an earlier
- * process failed to flush the slot, it may exist only in the page cache, and nothing may depend on it until this
- * call succeeds. Returns ERR_IO if the write or flush failed; the outcome is then unknown. */
+/* Rewrites and flushes the file's newest checkpoint. `c` must be the checkpoint that checkpoint_read returned. If an
+ * earlier process failed to flush that checkpoint, it may exist only in the page cache, so nothing may depend on it
+ * until this call succeeds. Returns ERR_IO if the write or flush failed; the outcome is then unknown. */
 MUST_CHECK enum err checkpoint_affirm(const struct checkpoint_file *f, const struct checkpoint *c);
 
-/* Writes the store id into the volume's LMDB file `fd`, at an offset that LMDB never writes, and flushes it. This is
- * the last step of creating a store, so a file with a store id always had a checkpoint and a WAL. The id also
- * reveals a file that was placed next to another store's files. Returns ERR_IO if the write or flush fails. */
+/* Writes the store's random id into the LMDB file `fd`, at an offset that LMDB never writes, and flushes it. This is
+ * the last step of creating a store, so if a file has a store id, its checkpoint file and WAL must have existed. The
+ * id also reveals an LMDB file that was placed next to another store's checkpoint and WAL. Returns ERR_IO if the
+ * write or flush fails. */
 MUST_CHECK enum err checkpoint_store_id_write(int fd, uint64_t store);
 /* Reads the store id from the volume's LMDB file `fd`. Sets *out_store to 0 if the file has no store id. Returns
  * ERR_IO if the file cannot be read. */

@@ -21,16 +21,18 @@
 struct hidden_log;
 
 struct hidden {
-    /* Only the writer's thread uses `commits`, `changes_n`, `log` and `spare`. The first two count the hidden
-     * commits and their changes. */
+    /* Only the writer's thread uses `commits`, `changes_n`, `log` and `spare`. `commits` counts the store's commits
+     * that LMDB itself has not committed yet, and `changes_n` counts their puts and deletes. */
     uint64_t commits;
     size_t changes_n;
-    struct hidden_log *log; /* Buffer with the changes of the hidden commits. */
-    /* Buffer of commits that are already published, which readers may still be using. */
+    /* Buffer with the changes of the store's commits that LMDB itself has not committed yet. */
+    struct hidden_log *log;
+    /* An earlier buffer, whose changes LMDB has since committed. Readers may still be using it. */
     struct hidden_log *spare;
 
     pthread_mutex_t mutex;
-    /* The buffer that readers use: `log` if it contains a commit, otherwise NULL. Protected by `mutex`. */
+    /* The buffer that new readers use: the member `log` if it contains a commit, otherwise NULL. Protected by
+     * `mutex`. */
     struct hidden_log *shown;
 };
 
@@ -42,13 +44,15 @@ void hidden_fini(struct hidden *h);
 
 /* Copies the next commit's `payload`, which has `changes_n` changes, without making it visible to readers. `state`
  * is the id of the last transaction that LMDB committed. Returns false if a size limit is reached or there is not
- * enough memory; the caller must then publish the commit. */
+ * enough memory; the caller must then commit LMDB's transaction now instead of leaving it open. */
 MUST_CHECK bool hidden_prepare(struct hidden *h, uint64_t state, struct slice payload, size_t changes_n);
 /* Makes the commit that was last passed to hidden_prepare visible to readers. */
 void hidden_commit(struct hidden *h);
-/* Returns the concatenated payloads of all hidden commits, in commit order. */
+/* Returns the concatenated WAL payloads, in commit order, of all the store's commits that LMDB itself has not
+ * committed yet. */
 struct slice hidden_payloads(const struct hidden *h);
-/* Discards the hidden commits. Call it after LMDB has committed them. */
+/* Discards the changes that were kept for readers while LMDB's write transaction was open. Call it after LMDB has
+ * committed that transaction. */
 void hidden_clear(struct hidden *h);
 
 /* --- any thread --- */
@@ -58,6 +62,6 @@ struct hidden_snapshots {
     /* Begins an LMDB read transaction, and stores its transaction id in *out_state. */
     enum err (*begin)(struct kv *kv, struct kv_txn **out, uint64_t *out_state);
 };
-/* Begins a read transaction that sees all commits completed before the call, hidden or not. Returns any error of
- * `of->begin`, or ERR_NOMEM if there is not enough memory. */
+/* Begins a read transaction that sees all of the store's commits completed before the call, including those that
+ * LMDB itself has not committed yet. Returns any error of `of->begin`, or ERR_NOMEM if there is not enough memory. */
 MUST_CHECK enum err hidden_begin(struct hidden *h, const struct hidden_snapshots *of, struct kv_txn **out);

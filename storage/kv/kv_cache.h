@@ -21,9 +21,9 @@
 #include "proto/base/buf.h"
 #include "proto/base/kv.h"
 
-/* Number of rows that one transaction should delete at most. Within this limit, and with no value above
- * KV_CHUNK_BYTES, a transaction's time and memory do not depend on the file's size. Otherwise LMDB may need adjacent
- * pages, and search the whole free list for them. */
+/* Maximum number of rows that one transaction should delete. Within this limit, and with no value above
+ * KV_CHUNK_BYTES, a transaction's time and memory do not depend on the file's size. Beyond these limits, LMDB may
+ * need a run of adjacent pages, and may search the whole free list for one. */
 #define KV_CACHE_DELETES_MAX 200
 
 struct kv_cache_config {

@@ -11,6 +11,7 @@
 
 #include "proto/base/kv.h"
 
-/* Begins a dry run on top of the read transaction `snapshot`. The caller must end *out with kv_abort before it ends
- * `snapshot`. Writes beyond 16,384 rows or 8 MiB fail with ERR_NOMEM. */
+/* Begins a dry run, a write transaction whose writes stay in memory and are discarded, on top of the read
+ * transaction `snapshot`. The caller must end *out with kv_abort before it ends `snapshot`. Writes beyond 16,384
+ * rows or 8 MiB fail with ERR_NOMEM. */
 MUST_CHECK enum err kv_dry_run_begin(struct kv_txn *snapshot, struct kv_txn **out);

@@ -37,10 +37,10 @@ struct kv_lmdb_config {
  * LMDB file, or if its WAL or checkpoint is damaged, missing or from another volume. Returns ERR_FULL if there is
  * too little disk space, and ERR_IO on other I/O errors. The reason is written to `why`. */
 MUST_CHECK enum err kv_lmdb_open(const struct kv_lmdb_config *cfg, struct kv **out, struct buf *why);
-/* Resets a volume that was not closed cleanly to its last checkpoint, so that kv_pages_verify finds a consistent
- * tree. Nothing is lost, because the next kv_lmdb_open replays the write-ahead log. Does nothing if the volume and
- * its checkpoint file do not belong together. Returns ERR_LOCKED if another process has the volume open, and ERR_IO
- * on an I/O error. */
+/* Resets the LMDB file at `path` to its last checkpoint if it was not closed cleanly, so that kv_pages_verify finds
+ * a consistent tree. Nothing is lost, because the next kv_lmdb_open replays the write-ahead log. Does nothing if the
+ * LMDB file and its checkpoint file do not belong together. Returns ERR_LOCKED if another process has the file open,
+ * and ERR_IO on an I/O error. */
 MUST_CHECK enum err kv_lmdb_settle(const char *path, struct buf *why);
 /* Logs the event kv.damaged, which names the remedy, and aborts the process. Call it for damage that makes the
  * volume unusable. The store calls it itself when LMDB fails an assertion or faults, and when a read of the map

@@ -32,7 +32,7 @@ bool kv_mem_crashed(const struct kv *kv);
 /* Simulates a crash now. Operations return ERR_IO until kv_mem_reopen. */
 void kv_mem_crash(struct kv *kv);
 /* Simulates a restart: frees all open transactions, clears the injected faults, and keeps what was committed.
- * Deferred commits that no other kind of commit followed are rolled back. */
+ * Commits made with kv_commit_deferred are rolled back, unless a commit of another kind followed them. */
 void kv_mem_reopen(struct kv *kv);
 /* Limits the total size of keys and values to `bytes`. A write beyond the limit fails with ERR_FULL. The default is
  * 1 TiB. */

@@ -59,8 +59,8 @@ struct lmdb_checkpointer {
     uint64_t interval_ms;
     bool inline_only; /* If true, there is no checkpoint thread, and the writer takes the checkpoints. */
     pthread_t thread;
-    /* Protects `phase`. During CHECKPOINT_WAITING, the checkpoint thread owns the members with `next` in their
-     * names. */
+    /* Protects `phase`. During CHECKPOINT_WAITING, the checkpoint thread owns the members `next`, `pin_next` and
+     * `written_before_next`. */
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     enum checkpoint_phase phase;
@@ -85,13 +85,19 @@ struct lmdb_kv {
     pthread_mutex_t pool_mutex;
     struct lmdb_txn *pool; /* Idle read transactions, reset for reuse. Protected by `pool_mutex`. */
     struct lmdb_txn writer;
-    pthread_t writer_thread; /* Atomic. The thread that wrote last. Only it may publish hidden commits. */
-    uint64_t last_commit;    /* Atomic. Number of the last commit, whether or not LMDB has committed it. */
-    uint64_t published;      /* Atomic. Number of the last commit that LMDB has committed too. */
-    uint64_t newest_txn;     /* Atomic. Id of the last LMDB transaction whose commit has begun. */
-    /* Atomic. Number of pages in use including the hidden commits (hidden.h), or 0 if no commit is hidden. */
+    /* Atomic. The thread that wrote last. Only this thread may commit the LMDB write transaction that earlier
+     * commits of the store have left open (hidden.h). */
+    pthread_t writer_thread;
+    /* Atomic. Number of the store's last commit, which LMDB itself may not have committed yet. */
+    uint64_t last_commit;
+    /* Atomic. Number of the last of the store's commits that LMDB itself has committed too. */
+    uint64_t published;
+    uint64_t newest_txn; /* Atomic. Id of the last LMDB transaction whose commit has begun. */
+    /* Atomic. Number of pages in use, including those of the store's commits that LMDB itself has not committed yet
+     * (hidden.h). It is 0 if there are no such commits. */
     uint64_t hidden_used_pages;
-    /* True if the last attempt to hide a commit (hidden.h) failed because disk space could not be reserved for it. */
+    /* True if the last attempt to postpone LMDB's own commit (hidden.h) failed, because disk space could not be
+     * reserved for that commit. */
     bool is_short_of_space;
     /* The sibling leaf that LMDB has already copied in this transaction. Consecutive deletes rebalance with the same
      * sibling, and need not seek and verify it again. */
@@ -113,7 +119,7 @@ static inline struct lmdb_txn *lmdb_txn_of(struct kv_txn *t)
 /* --- lmdb_error.c --- */
 
 #define LMDB_REMEDY                                                                                                    \
-    "in a cluster, empty the data directory and let the node join anew with `pillarbox ctl node add --replace`; "      \
+    "in a cluster, empty the data directory and let the node rejoin with `pillarbox ctl node add --replace`; "         \
     "restore a single server from a backup (docs/operating/damage.md)"
 
 /* Logs the event kv.fatal and aborts the process, because a commit that cannot be made durable must not be
@@ -171,11 +177,11 @@ enum err lmdb_commit_checkpoint(struct kv_txn *base);
 void lmdb_abort(struct kv_txn *base);
 void lmdb_publish(struct kv *base);
 uint64_t lmdb_last_commit(struct kv *base);
-/* Returns the number of pages in use after the last commit, including hidden commits. Returns UINT64_MAX if no read
- * transaction can be begun, for example because all reader slots are taken. */
+/* Returns the number of pages in use after the store's last commit, even if LMDB itself has not committed it yet.
+ * Returns UINT64_MAX if no read transaction can be begun, for example because all reader slots are taken. */
 uint64_t lmdb_used_pages(struct lmdb_kv *kv);
-/* Writes the deferred commits to the WAL and flushes them. If the disk is full, they stay unflushed. Call it between
- * write transactions. */
+/* Writes the commits made with kv_commit_deferred to the WAL, and flushes them. If the disk is full, they stay
+ * unflushed. Call it between write transactions. */
 void lmdb_flush_deferred(struct lmdb_kv *kv);
 /* Sleeps for `ms` milliseconds, to simulate a slow flush. */
 void lmdb_delay(uint32_t ms);
@@ -188,16 +194,17 @@ MUST_CHECK enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slic
 
 /* --- lmdb_free_list.c: the writer's thread --- */
 
-/* Pages that a commit has freed, but that have not been added to LMDB's free list yet. The first `passed` of the `n`
- * pages have been handed to later transactions. */
+/* Pages that a commit has freed, but that have not been added to LMDB's free list yet. The array `pages` has `n`
+ * elements. Its first `passed` elements have been handed to later transactions, whose commits add them to the free
+ * list. */
 struct lmdb_freed {
     uint64_t *pages;
     size_t n;
     size_t passed;
 };
 
-/* Moves the list of freed pages from `txn`, which is about to be committed, to `out`, if adding them all to the free
- * list at once could take long. Otherwise leaves `out` empty. */
+/* If adding all the pages that `txn` has freed to LMDB's free list in one commit could take long, moves the list of
+ * those pages from `txn` to `out`. Otherwise leaves `out` empty. Call it just before `txn` is committed. */
 void lmdb_freed_withhold(MDB_txn *txn, struct lmdb_freed *out);
 /* Hands the next batch of pages in `freed` to the new transaction `txn`, whose commit adds them to the free list as
  * one row. */
@@ -212,8 +219,8 @@ MUST_CHECK int lmdb_cursor_put(const struct lmdb_map *map, MDB_cursor *cursor, M
 /* Returns the size of the memory map for file `fd`. This is `wanted`, or, if `wanted` is 0, a size that allows for
  * the file system to be enlarged. The result is smaller if the file cannot be that large. */
 uint64_t lmdb_map_bytes(int fd, uint64_t wanted);
-/* Reserves disk blocks for the pages of `txn`, enough even if its changes have to be redone. Returns false if the
- * map or the disk has too little space. */
+/* Reserves disk blocks for the pages of `txn`. The reservation is large enough for the transaction's changes to be
+ * applied a second time. Returns false if the map or the disk has too little space. */
 MUST_CHECK bool lmdb_space_for(struct lmdb_kv *kv, const struct lmdb_write_txn *txn);
 /* Sets out->file_bytes to the file's size and out->map_bytes to its size limit. If the disk or a quota does not let
  * the file grow, the limit is the current size. */
@@ -234,7 +241,8 @@ MUST_CHECK enum err lmdb_sync_parent(const char *path);
  * `why`. */
 MUST_CHECK enum err lmdb_checkpoint_restore(struct lmdb_kv *kv, const char *path, bool *out_known, struct buf *why);
 /* Replays the WAL records that follow the last checkpoint, takes a checkpoint of the result, and starts the
- * checkpoint thread. Call it after LMDB has opened the file. `known` is the result of lmdb_checkpoint_restore. */
+ * checkpoint thread. Call it after LMDB has opened the file. `known` is the value that lmdb_checkpoint_restore
+ * stored in *out_known. */
 MUST_CHECK enum err lmdb_checkpoint_start(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg, bool known,
                                           struct buf *why);
 /* Records the pages that `txn` changed, so that the next checkpoint writes them. Call it just before LMDB commits

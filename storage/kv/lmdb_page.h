@@ -43,7 +43,8 @@
 #define META_DB_BYTES 48
 #define META_LAST_PAGE_AT (META_DBS_AT + 2 * META_DB_BYTES)
 #define META_TXN_AT (META_LAST_PAGE_AT + 8)
-#define META_BYTES (META_TXN_AT + 8) /* LMDB never rewrites the bytes of a meta page after these. */
+/* Size of the part of a meta page that LMDB uses. LMDB never rewrites the rest of the page. */
+#define META_BYTES (META_TXN_AT + 8)
 /* Bounds of a store's page size. Within them, LMDB uses the page size of the system that creates the store. */
 #define STORE_PAGE_BYTES_MIN 4096
 #define STORE_PAGE_BYTES_MAX 32768
@@ -55,7 +56,8 @@
 #define NO_PAGE UINT64_MAX
 #define DEPTH_MAX 32
 #define FREE_LIST_DBI 0
-#define ENV_WORDS 12 /* Number of pointer-sized words at the start of MDB_env that include its path member. */
+/* The path member of MDB_env is within this many pointer-sized words of the struct's start. */
+#define ENV_WORDS 12
 
 struct lmdb_tree {
     bool free_list;
@@ -94,8 +96,8 @@ struct __attribute__((may_alias)) lmdb_path {
     uint16_t nodes[DEPTH_MAX];
 };
 
-/* Returns the root-to-leaf path of `cursor`, which must be positioned at a row. LMDB has no call for this. The path
- * follows eight pointers in struct MDB_cursor. */
+/* Returns the root-to-leaf path of `cursor`, which must be positioned at a row. LMDB has no call for this. In struct
+ * MDB_cursor, the path is stored after eight pointer-sized members. */
 static inline const struct lmdb_path *lmdb_cursor_path(const MDB_cursor *cursor)
 {
     return (const struct lmdb_path *)(const void *)((const char *)cursor + 8 * sizeof(void *));
@@ -110,7 +112,8 @@ struct lmdb_dirty_page {
  * that follow it. */
 struct __attribute__((may_alias)) lmdb_write_txn {
     const void *relatives[2];
-    uint64_t next_page; /* Number of the first page after the file's end, once committed. */
+    /* Number of the first page beyond the end that the file will have once this transaction is committed. */
+    uint64_t next_page;
     uint64_t id;
     MDB_env *env;
     uint64_t *freed; /* List of the pages that the transaction has freed. freed[-1] is the list's capacity. */
@@ -136,7 +139,8 @@ struct __attribute__((may_alias)) lmdb_env_tail {
     const void *unused[14];
     /* Pages that the write transaction has read from the free list and not used yet, or NULL. */
     const uint64_t *merged;
-    uint64_t last_merged_row; /* Key of the last free-list row that was read into `merged`. */
+    /* Key of the last free-list row whose page numbers were read into the list `merged`. */
+    uint64_t last_merged_row;
     const void *spare_pages;
     const uint64_t *freed; /* `freed` and `dirty` point to the same lists as in struct lmdb_write_txn. */
     const struct lmdb_dirty_page *dirty;

@@ -25,7 +25,7 @@ struct page_tables {
     struct lmdb_map map;
     uint64_t budget_bytes;
     uint64_t next_offset; /* Offset of the part of the map that will be remapped next. */
-    uint64_t faults;      /* The number of the process's page faults when tables were last freed. */
+    uint64_t faults;      /* The process's page fault count at the time when page tables were last freed. */
 };
 
 /* Starts the thread that keeps the page tables within `budget_bytes`, unless `map` is too small to need one. The map

@@ -32,7 +32,7 @@
 #include "proto/base/slice.h"
 
 #define WAL_BLOCK_BYTES 4096
-/* Maximum size of a WAL record, and so of one transaction's changes. A volume's transactions have a few MiB. */
+/* Maximum size of a WAL record, and so of one transaction's changes. Normal transactions have at most a few MiB. */
 #define WAL_RECORD_BYTES_MAX ((size_t)1 << 30)
 
 struct wal;
@@ -49,8 +49,8 @@ void wal_close(struct wal *w);
 
 /* --- the current transaction --- */
 
-/* Begins a transaction. Discards the changes collected so far, except deferred changes that have not been written in
- * a record yet. */
+/* Begins a transaction. Discards the changes collected so far, except those that wal_defer has kept for the next
+ * record. */
 void wal_begin(struct wal *w);
 /* Adds a put of `key` and `value` to the current transaction. Returns ERR_NOMEM if there is not enough memory, and
  * ERR_LIMIT if the record would be too large. The caller must then abort the transaction. */
@@ -65,7 +65,8 @@ MUST_CHECK enum err wal_put_later(struct wal *w, struct slice key, size_t value_
 void wal_later_at(struct wal *w, const uint8_t *value);
 /* Copies the value that wal_put_later announced from the store into the record. Does nothing if no value is pending. */
 void wal_fetch(struct wal *w);
-/* Returns true if the current transaction has no changes. Deferred changes do not count. */
+/* Returns true if the current transaction has no changes. Changes that wal_defer has kept from earlier transactions
+ * do not count. */
 bool wal_is_empty(const struct wal *w);
 /* Returns the current transaction's changes as a payload, in the form that wal_replay passes on. The transaction
  * must have changes. The slice is valid until the next call that modifies them. */
@@ -76,15 +77,17 @@ size_t wal_changes(const struct wal *w);
 /* Ends the transaction without writing a record. Its changes are written at the start of the next record, and are
  * not durable until then. */
 void wal_defer(struct wal *w);
-/* Returns the size of the deferred changes that wait for the next record. The result is valid only after wal_begin. */
+/* Returns the size of the changes that wal_defer has kept for the next record. The result is valid only after
+ * wal_begin. */
 size_t wal_deferred_bytes(const struct wal *w);
 
-/* Writes the deferred and the current changes as one record, and blocks until it is flushed. Returns ERR_FULL or
- * ERR_NOMEM if space or memory is short; no valid record was written then. Returns ERR_IO if the write or flush
- * failed; the outcome is then unknown, and the process must stop. */
+/* Writes the changes that wal_defer has kept and the current transaction's changes as one record, and blocks until
+ * it is flushed. Returns ERR_FULL or ERR_NOMEM if space or memory is short; no valid record was written then.
+ * Returns ERR_IO if the write or flush failed; the outcome is then unknown, and the process must stop. */
 MUST_CHECK enum err wal_commit(struct wal *w);
-/* Cancels the last committed record by writing and flushing a VOID record, which needs no new disk blocks. Deferred
- * changes in the cancelled record wait for the next record again. If this fails, the process must stop. */
+/* Cancels the last committed record by writing and flushing a VOID record, which needs no new disk blocks. If the
+ * cancelled record included changes kept by wal_defer, those changes are written again with the next record. If this
+ * call fails, the process must stop. */
 MUST_CHECK enum err wal_void(struct wal *w);
 
 /* Returns the sequence number of the last record, or 0 if there has been none. */
@@ -92,8 +95,8 @@ uint64_t wal_seq(const struct wal *w);
 /* Returns the number of bytes written to the current file since the WAL switched to it. */
 uint64_t wal_bytes(const struct wal *w);
 bool wal_other_file_is_larger(const struct wal *w);
-/* Makes the next record go to the start of the other file. Call it only when a checkpoint contains all records of
- * that file. */
+/* Makes the next record go to the start of the other of the two WAL files. Call it only when a checkpoint contains
+ * all records of that other file. */
 void wal_switch(struct wal *w);
 
 /* --- recovery --- */

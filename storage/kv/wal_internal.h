@@ -33,9 +33,11 @@ struct wal {
     uint64_t seq;               /* Sequence number of the last record. */
     uint64_t store;
     struct buf record; /* The record that is being built, including space for its header. */
-    /* Number of bytes at the start of `record`, including the header, that belong to deferred transactions. */
+    /* Number of bytes at the start of `record`, including the header, that belong to earlier transactions which
+     * wal_defer ended without writing them. */
     size_t deferred_n;
-    bool deferred_done;   /* True if the last record that was written contained the deferred changes. */
+    /* True if the last record that was written contained the changes that wal_defer had kept. */
+    bool deferred_done;
     size_t changes_n;     /* Number of changes in the current transaction. */
     const uint8_t *later; /* Address in the store of the value that wal_fetch must copy. */
     size_t later_to;      /* Offset in `record` to which wal_fetch copies the value. */
