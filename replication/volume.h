@@ -1,8 +1,9 @@
 /* A volume is one store, the Raft replicas in it, and the one thread that drives them. It is deterministic: the
  * clock, randomness, store and all input are passed in, and storage/node provides the threads and sockets. The
- * thread works in turns (ARCHITECTURE, section 6.3). A turn puts everything that has arrived, for all shards, into
- * one transaction: log rows and bodies, the effects of applied entries, trimming and purging. After that group
- * commit, it notifies Raft, the state machines and the proposers. A turn without work commits nothing.
+ * thread works in iterations called turns (ARCHITECTURE, section 6.3). A turn puts everything that has arrived, for
+ * all shards, into one transaction: log rows and mail bodies, the effects of applied entries, trimming of logs, and
+ * purging of unreferenced bodies. After that group commit, it notifies Raft, the state machines and the proposers. A
+ * turn without work commits nothing.
  *
  * A group of one server writes and applies an entry in the same transaction. That requires that it leads and has no
  * configuration change in progress. Raft learns of the entries only after the commit, so a failed transaction leaves
@@ -21,11 +22,11 @@
  * Failures: ERR_FULL or ERR_NOMEM aborts the transaction, and the next attempt omits trimming and purging. Entries
  * that Raft already has keep waiting, and are retried. For groups of one server, the batch is halved until the
  * proposal that does not fit is alone; it fails with ERR_FULL or ERR_OVERLOAD, and the others continue. While less
- * than `reserve_bytes` is free in the map, the file and the file system (the watermark), proposals with `grows` fail
- * with ERR_FULL before they are logged. Free space is checked once per second, and at least after every
- * reserve_bytes / 4 written. A damaged row is repaired if possible (volume_health.h). Otherwise its replica stops
- * with a log message, and refuses proposals. ERR_IO, which only the simulated store returns, stands for a crash of
- * the machine: no request is answered after it. */
+ * than `reserve_bytes` is free in the map, the file and the file system (the watermark), proposals that make the
+ * store grow (proposal.grows) fail with ERR_FULL before they are logged. Free space is checked once per second, and
+ * at least after every reserve_bytes / 4 written. A damaged row is repaired if possible (volume_health.h). Otherwise
+ * its replica stops with a log message, and refuses proposals. ERR_IO, which only the simulated store returns,
+ * stands for a crash of the machine: no request is answered after it. */
 #pragma once
 
 #include "proto/base/buf.h"
@@ -65,7 +66,7 @@ struct volume_config {
      * replica, and log_age_ms applies to such a group too. */
     bool sole_until_backup;
     /* If true, the outdated replica of shard 0 is never deleted to free space for the incoming copy that will
-     * replace it, because the node needs that shard in order to run. */
+     * replace it, because the node looks up the other nodes in that shard. */
     bool keeps_shard_0;
     /* Election timeout. Each actual timeout is between this value and twice as much. 0 selects 1,000. */
     unsigned election_ms;

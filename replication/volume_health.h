@@ -1,9 +1,9 @@
-/* Reports and controls how a volume finds and repairs damage (replication/README.md, Damage). This needs a checked
- * store (log/kv_checked.h). On any other store, the functions find no damage.
+/* Reports and controls how a volume finds and repairs damage (replication/README.md, Damage). This needs a store
+ * with row checksums (log/kv_checked.h). On any other store, the functions find no damage.
  *
- * Guarantees: A row from a peer or a backup is accepted only if the damaged row's checksum or the state's digest
- * proves that it is the same row. A body is repaired only with intact chunks. A rebuilt replica keeps its term, its
- * vote and the entries that it may have acknowledged.
+ * Guarantees: A row from a peer or a backup is accepted only if the damaged row's checksum or the checksum over the
+ * whole state proves that it has the damaged row's original content. A mail body is repaired only with intact
+ * chunks. A rebuilt replica keeps its term, its vote and the entries that it may have acknowledged.
  *
  * Threads: Any thread may call these functions, and the volume's thread does the repairs. Only one thread at a time
  * may scrub, and volume_scrub_step blocks on the disk.

@@ -1,13 +1,14 @@
 /* Declares the state and functions that are shared by the files of a volume that find and repair damage.
  * volume_run.h lists those files in their calling order, and volume_health.h is their public interface.
  *
- * Guarantees: Repairs and rebuilds commit transactions of their own, between the transactions of the turns.
+ * Guarantees: Repairs and rebuilds commit transactions of their own, between the regular transactions of
+ * volume_turn.
  *
  * Threads: All functions run on the volume's thread. The scrub's thread shares struct volume_scrub_shared, under its
  * mutex. Other threads use only `store` and the members that are marked as atomic.
  *
- * Failures: No function returns an error. Steps that fail and requests that go unanswered are retried by later
- * turns. ERR_IO from the simulated store sets volume.dead. */
+ * Failures: No function returns an error. Steps that fail and requests that go unanswered are retried by later calls
+ * of volume_turn. ERR_IO from the simulated store sets volume.dead. */
 #pragma once
 
 #include "replication/group/group_run.h"

@@ -1,8 +1,8 @@
 /* Defines the events by which a node's transport tells the volume about the connection from a peer. They let
  * elections begin sooner when a leader dies (raft/raft_failover.c).
  *
- * Guarantees: An event is a struct repl_received of one byte, which no bundle of messages can be. It therefore keeps
- * its order among the peer's messages.
+ * Guarantees: An event is passed as a struct repl_received, so it keeps its order among the peer's messages. It has
+ * exactly one byte, which distinguishes it from any bundle of messages.
  *
  * Threads: Events are passed to volume_turn like messages, and are handled on the volume's thread.
  *

@@ -1,14 +1,14 @@
 /* Copies the state of a replica into a new replica on another server, while the source keeps serving (ARCHITECTURE,
  * section 8, copy-then-patch). This is how a follower catches up when the entries that it needs have been trimmed.
- * Backups are served in the same way, but pull with volume_pull instead of messages.
+ * Backups are served in the same way, but request their batches with volume_pull instead of messages.
  *
  * The receiver drives the copy. Each COPY_PULL says up to which batch everything is durable, and how many more
- * batches the receiver accepts. The source walks through the rows of bodies, pieces and state in key order, in short
- * read transactions, and then sends the bodies of the entries that it has applied since. It tracks the keys that are
- * written behind its cursor (kv_tracker), and sends those rows again. The last batch names the log index to which
- * the copied state corresponds. It also carries the digest of the source's state (group_health.h). The receiver sums
- * the digest and the sizes (log/usage.h) of the rows as it writes them, so that it need not read the new replica
- * again.
+ * batches the receiver accepts. The source walks through the rows of the mail bodies and of the state in key order,
+ * in short read transactions, and then sends the bodies of the entries that it has applied since. It tracks the keys
+ * that are written behind its cursor (kv_tracker), and sends those rows again. The last batch names the log index to
+ * which the copied state corresponds. It also carries the source's state digest, a checksum over all state rows
+ * (group_health.h). The receiver sums the digest and the sizes (log/usage.h) of the rows as it writes them, so that
+ * it need not read the new replica again.
  *
  * Guarantees: The receiver writes under a new replica number, which is marked as garbage (log/replicas.h). The
  * commit of the last batch atomically makes it the shard's replica and marks the old replica as garbage, and Raft

@@ -1,5 +1,6 @@
-/* Provides the dry runs (replication/group/group_prefetch.h) for replica copies. Each dry run reads the pages for
- * one or more batches into memory together, so that the volume's thread does not wait for the disk.
+/* Provides the prefetch jobs, called dry runs (replication/group/group_prefetch.h), for replica copies. Each dry run
+ * reads the pages for one or more batches into memory together, so that the volume's thread does not wait for the
+ * disk.
  *
  * Guarantees: A dry run changes nothing in the store. It works on its own copy of struct copy_load and of the list
  * that follows it.

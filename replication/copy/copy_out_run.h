@@ -1,8 +1,8 @@
 /* Declares the state of one outgoing replica copy (copy.h). It is shared by copy_out.c, which schedules the copies,
  * and copy_rows.c, which builds their batches.
  *
- * Guarantees: Each unconfirmed batch remembers where it began and which changed keys it contained, so that it can be
- * rebuilt if it is lost.
+ * Guarantees: Each batch that the receiver has not acknowledged remembers where it began and which changed keys it
+ * contained, so that it can be rebuilt if it is lost.
  *
  * Threads: Only the volume's thread uses these structs and functions.
  *

@@ -1,16 +1,17 @@
 /* Lets a replica copy (copy.h) resume from the rows that an interrupted copy left at the receiver, whichever server
  * sent them.
  *
- * Nobody knows what was written since, so the rows are compared. The receiver divides its rows, from the source's
- * cursor on, into short key ranges, and sends a digest of each range with its pull. The source skips the ranges that
- * are equal, and replaces the others. Its batch ends with its new cursor, from which the next pull lists ranges. A
- * pull without ranges ends the comparison. A range begins where the previous range ends, and ends before its own
- * key. It is encoded as digest(8) key bytes(2) key, little-endian.
+ * No record exists of what was written since the interruption, so the rows are compared. The receiver divides its
+ * rows, from the source's cursor on, into short key ranges, and sends a digest (a checksum) of each range with its
+ * next request for rows (a pull). The source skips the ranges that are equal, and replaces the others. Its batch
+ * ends with its new cursor, from which the next pull lists ranges. A pull without ranges ends the comparison. A
+ * range begins where the previous range ends, and ends before its own key. It is encoded as digest(8) key bytes(2)
+ * key, little-endian.
  *
  * Guarantees: Before the cursor, the receiver has the same rows that a fresh copy would have sent. A digest is a
- * SipHash keyed with the copy's random id, so nobody can craft mail that collides. For body chunks, it covers only
- * keys and sizes, so neither side reads their data. That is safe because a body is sent only after its entry is
- * applied, and is then the same on all servers forever.
+ * SipHash keyed with the copy's random id, so nobody can craft mail that collides. For the chunks of mail bodies, it
+ * covers only keys and sizes, so neither side reads their data. That is safe because a body is sent only after its
+ * entry is applied, and is then the same on all servers forever.
  *
  * Threads: The functions have no state, and run on the thread of the caller's transaction.
  *

@@ -3,8 +3,8 @@
  * with COPY_ROW_GONE deletes its key. COPY_ROW_CLEAR and COPY_ROW_CURSOR are only for a receiver that resumes a copy
  * (copy_ranges.h).
  *
- * Guarantees: Decoding checks all lengths, and the decoded slices point into the input. Only rows of bodies, pieces
- * and state are written, so a copy cannot overwrite the receiver's log or meta row.
+ * Guarantees: Decoding checks all lengths, and the decoded slices point into the input. Only the rows of mail bodies
+ * and of the state are written, so a copy cannot overwrite the receiver's log or meta row.
  *
  * Threads: The functions have no state. Those with a transaction run on that transaction's thread.
  *

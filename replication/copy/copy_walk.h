@@ -1,5 +1,6 @@
-/* Iterates in key order over the rows that a replica copy (copy.h) includes: bodies, pieces, dead-body marks and
- * state. The receiver writes its own log, terms, configurations and meta row.
+/* Iterates in key order over the rows that a replica copy (copy.h) includes: mail bodies, the rows that list the
+ * pieces of large bodies, the rows that mark bodies as dead (no longer referenced), and the state. The receiver
+ * writes its own log, terms, configurations and meta row.
  *
  * Guarantees: Bodies of entries after `bodies_upto` are skipped. A dead body, which the source keeps only for its
  * log, appears as a single row with `dead` set, and the caller must not send that row.

@@ -6,8 +6,8 @@
  * proposal completes with OK only after its entry is committed and applied. Proposals and received messages belong
  * to the caller, and must stay valid until their callback runs.
  *
- * Threads: The volume makes all callbacks on its own thread. A dry run (group_prefetch.h) also calls `apply` and
- * `staged`, on another thread and with a separate instance of the state machine.
+ * Threads: The volume makes all callbacks on its own thread. A prefetch job (group_prefetch.h) also calls the
+ * callbacks `apply` and `staged`, on another thread and with a separate instance of the state machine.
  *
  * Failures: If a transaction is aborted or lost in a crash, its committed entries are applied again, so `apply` must
  * be deterministic. If a proposal completes with ERR_UNAVAILABLE, its entry may or may not be committed. */
@@ -32,14 +32,14 @@ struct repl_position {
 struct repl_fsm {
     void *ctx;
     /* Applies one command entry to the state in `txn`. The effect must depend only on the state and the entry. The
-     * entry's mail body has `body_bytes` bytes, and is already stored as body (pos.index, ordinal 0). `result` is
-     * empty, and receives the answer for the proposer, at most REPL_RESULT_BYTES_MAX bytes.
+     * mail body that accompanies the entry has `body_bytes` bytes, and is already stored under (pos.index, ordinal
+     * 0). `result` is empty, and receives the answer for the proposer, at most REPL_RESULT_BYTES_MAX bytes.
      *
      * The entry's outcome, including a refusal, belongs in `result`. An error means that the transaction cannot
      * continue. After ERR_FULL or ERR_NOMEM, the transaction is aborted and retried. In a group of one server, the
      * entry is finally tried alone; if that fails too, the proposer gets ERR_FULL or ERR_OVERLOAD, and the entry is
-     * not logged. After ERR_CORRUPT, the volume repairs the damaged row and retries, or stops this shard's replica
-     * until it is repaired. Other shards keep running. */
+     * not logged. After ERR_CORRUPT, the damaged row is repaired and the entry is retried, or this shard's replica
+     * stops until it is repaired. Other shards keep running. */
     enum err (*apply)(void *ctx, struct kv_txn *txn, struct repl_position pos, struct slice data, uint32_t body_bytes,
                       struct buf *result);
     /* `committed` is called after the transaction in which the `apply` callback last ran has committed. `aborted` is

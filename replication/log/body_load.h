@@ -1,5 +1,5 @@
-/* Reads the pages of many bodies (body.h) into memory together, using kv_load (proto/base/kv_load.h), so that a scan
- * does not wait for each body in turn.
+/* Reads the pages of many mail bodies (body.h) into memory together, using kv_load (proto/base/kv_load.h), so that a
+ * scan does not wait for each body in turn.
  *
  * Guarantees: Loading changes nothing in the store, and affects no result. It is only an optimization.
  *

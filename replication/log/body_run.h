@@ -1,5 +1,6 @@
-/* Declares what the files that implement body.h share. body_chunk.c handles chunk rows, body_piece.c builds staged
- * bodies on them, and body.c and body_purge.c use both for whole bodies.
+/* Declares what the files that implement body.h share. body_chunk.c handles the rows (chunks) in which a mail body
+ * is stored, body_piece.c handles large bodies that arrive in several pieces, and body.c and body_purge.c use both
+ * for whole bodies.
  *
  * Guarantees: A body's chunks are always deleted together, in one transaction.
  *

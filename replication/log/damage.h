@@ -1,5 +1,5 @@
-/* Keeps the damage list: the damaged rows and bodies that reads of a store have found and that are not repaired yet.
- * The checked store (kv_checked.h) adds entries, and the volume repairs and removes them
+/* Keeps the damage list: the damaged rows and mail bodies that reads of a store have found and that are not repaired
+ * yet. The checked store (kv_checked.h) adds entries, and the volume repairs and removes them
  * (replication/volume_repair.c).
  *
  * Guarantees: Entries stay in the order in which they were found, and a repeated report adds no entry. The list

@@ -1,5 +1,5 @@
-/* Wraps a volume's store, and adds a checksum to every row. Callers see the values without the checksums. Body
- * chunks are the exception: they have their own checksum, which their readers verify (body.h).
+/* Wraps a volume's store, and adds a checksum to every row. Callers see the values without the checksums. The chunks
+ * of mail bodies are the exception: they have their own checksum, which their readers verify (body.h).
  *
  * A store begins without checksums, in the format that older versions of the program read and write. The volume then
  * adds them in key order (volume_checksums_enable).

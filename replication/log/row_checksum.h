@@ -1,8 +1,8 @@
 /* Computes and verifies the checksum of a single stored row, for the checked store (kv_checked.h).
  *
- * A body chunk begins with its own checksum (body.h). Every other row ends with a trailer: a crc32c (4 bytes) of the
- * key and value, and a 16-bit checksum of the key alone. The second checksum shows that a row is in the right place
- * even if its value is damaged.
+ * A chunk of a mail body begins with its own checksum (body.h). Every other row ends with a trailer: a crc32c (4
+ * bytes) of the key and value, and a 16-bit checksum of the key alone. The second checksum shows that a row is in
+ * the right place even if its value is damaged.
  *
  * Guarantees: A trailer covers the whole key, including the replica number. A chunk's checksum and row_digest omit
  * the replica number, so they are the same on every replica.

@@ -1,14 +1,14 @@
 /* Tracks how much space a replica uses in the store, by kind of row. The totals are updated with each write, and are
- * saved in the usage row together with the log position at which they apply.
+ * saved in the usage row together with the log position at which they are valid.
  *
  * Guarantees: The sizes are estimates. The state's size is sampled from one key in eight, chosen by hash, so
  * replicas at the same index get the same number.
  *
  * Threads: The functions keep no state besides the caller's struct usage, and run on the thread of the transaction.
  *
- * Failures: If the log has moved without the usage row, as after a restore or under an older version of the program,
- * usage_get returns ERR_NOTFOUND. The caller must then recount the rows with usage_count. Errors of the store are
- * passed on. */
+ * Failures: If the log has advanced without an update of the usage row, as after a restore or under an older version
+ * of the program, usage_get returns ERR_NOTFOUND. The caller must then recount the rows with usage_count. Errors of
+ * the store are passed on. */
 #pragma once
 
 #include "replication/log/key.h"

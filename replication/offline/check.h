@@ -1,6 +1,6 @@
 /* Verifies replication's rows for `ctl check` and `ctl shard check`: checksums, the absence of gaps, and the
- * consistency of the log, term ranges, configurations, meta row and bodies. The state's rows are left to the state
- * machine, which is told about every body through callbacks.
+ * consistency of the log, term ranges, configurations, meta row and mail bodies. The state's rows are left to the
+ * state machine, which is told about every body through callbacks.
  *
  * Guarantees: The check only reads. It skips replicas that are marked for deletion.
  *

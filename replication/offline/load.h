@@ -2,7 +2,7 @@
  * when a backup is restored into a running group, and it also works in a store on which no volume runs. In all
  * functions, `prefix` comes from volume_state_prefix or load_prefix.
  *
- * Guarantees: The restored bodies keep their original entry indexes. The caller must therefore ensure that the
+ * Guarantees: The restored mail bodies keep their original entry indexes. The caller must therefore ensure that the
  * replica's own log is above all of those indexes (volume_skip).
  *
  * Threads: The functions have no state. They work in the caller's transaction, on that transaction's thread.

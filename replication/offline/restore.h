@@ -5,8 +5,8 @@
  * (restore_adopt).
  *
  * A restored group has lost whatever followed its last entry, but others may remember it: other shards have records
- * of its handoffs, and clients have its answers. So the group continues with an empty log, from an index that the
- * original group never reached (restore_end).
+ * of the mail that the group passed to them, and clients have the group's answers. So the group continues with an
+ * empty log, from an index that the original group never reached (restore_end).
  *
  * Guarantees: Changes are committed every few MiB. A replica from restore_begin is marked as garbage until
  * restore_end, so an unfinished restore shows no replica. Taking over a replica may be interrupted at any moment and

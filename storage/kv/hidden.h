@@ -1,8 +1,8 @@
-/* Makes hidden commits visible to readers. A commit is hidden while LMDB has it only in the writer's open
- * transaction (lmdb_txn.c), and is published when that transaction commits. This module keeps a copy of the hidden
- * changes in the payload format of the write-ahead log (wal.h). A reader that needs them overlays them on its LMDB
- * snapshot (overlay.h). The writer only appends. Readers sort the new changes, so commits that nobody reads are
- * never indexed.
+/* Lets readers see the store's commits that LMDB itself has not committed yet. Such a commit is called hidden: LMDB
+ * has it only in the writer's open transaction (lmdb_txn.c). It is called published once that transaction commits.
+ * This module keeps a copy of the hidden changes in the payload format of the write-ahead log (wal.h). A reader that
+ * needs them overlays them on its LMDB snapshot (overlay.h). The writer only appends. Readers sort the new changes,
+ * so commits that nobody reads are never indexed.
  *
  * Guarantees: A transaction from hidden_begin sees every commit that was completed before the call, and its view
  * never changes. At most 8 MiB and 32,768 changes are hidden at a time.

@@ -2,7 +2,7 @@
  * unnamed database, with MDB_NOTLS and without MDB_WRITEMAP or MDB_DUPSORT. Opening the store creates a large sparse
  * map and clears stale reader slots. A process may open a file only once.
  *
- * Guarantees: Commits are atomic. Except for a deferred commit, a commit is durable when it returns OK, normally
+ * Guarantees: Commits are atomic. Except with kv_commit_deferred, a commit is durable when it returns OK, normally
  * after one flush of the write-ahead log (WAL, wal.h). LMDB's pages are flushed later, at checkpoints
  * (checkpoint.h). After a crash, opening the store replays the WAL.
  *

@@ -1,9 +1,9 @@
 /* Implements proto/base/kv.h in memory, with simulated crashes and injected faults, for unit tests and the
  * simulator.
  *
- * Guarantees: A committed transaction survives a simulated crash, unless it was deferred and no other kind of commit
- * followed it. An open transaction is lost. A read transaction is isolated from later writes, and its snapshot costs
- * one reference (storage/kv/mem_tree.h).
+ * Guarantees: A committed transaction survives a simulated crash, unless it was committed with kv_commit_deferred
+ * and no other kind of commit followed it. An open transaction is lost. A read transaction is isolated from later
+ * writes, and its snapshot costs one reference (storage/kv/mem_tree.h).
  *
  * Threads: There are no locks, so only one thread may use a store. Nothing blocks.
  *

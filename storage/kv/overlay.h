@@ -1,6 +1,7 @@
 /* Implements the read operations of a transaction that presents a base transaction as if a list of changes had been
- * applied to it. Readers use it to see hidden commits (hidden.h), and a dry run uses it to see its own writes
- * (kv_dry_run.h). The owner embeds struct overlay, and puts these functions into its struct kv_ops.
+ * applied to it. Readers use it to see the store's commits that LMDB itself has not committed yet (hidden.h), and a
+ * dry run uses it to see its own writes (kv_dry_run.h). The owner embeds struct overlay, and puts these functions
+ * into its struct kv_ops.
  *
  * Guarantees: A change replaces or deletes the base's row with the same key, and cursors return the merged rows in
  * key order. The base is never written.
