@@ -344,7 +344,7 @@ archive:
     url: ""
     secretName: ""
 
-# A CronJob writes backups to a dedicated volume or to a bucket. See deploy/docs/operating/backup.md.
+# A CronJob writes backups to a dedicated volume or to a bucket. See backup.md and restore.md in deploy/docs/operating.
 backup:
   enabled: false
   # When backups run, in cron format.
