@@ -56,6 +56,7 @@ static const struct option_row rows[] = {
     NUM("submit-port", submit_port, 0, "day: port of submission over TLS"),
     NUM("pop3-port", pop3_port, 0, "day: port of POP3 over TLS"),
     STR("memory-cgroup", memory_cgroup, NULL, "day: folder of the control group that limits the server's memory"),
+    STR("store", store, "", "day: folder of the server's mail; reads and writes are counted at its block device"),
     NUM("rate", rate, 50, "day: arrivals a second in the first step"),
     NUM("steps", steps, 16, "day: most steps"),
 };

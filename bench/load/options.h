@@ -17,6 +17,7 @@ struct options {
     const char *mail;
     const char *day;
     const char *memory_cgroup;
+    const char *store;
     uint64_t port;
     uint64_t smtp_port;
     uint64_t submit_port;

@@ -1,13 +1,17 @@
 #include "bench/load/server_stat.h"
 
 #include <dirent.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
-enum { PIDS_MAX = 65536 };
+enum { PIDS_MAX = 65536, SECTOR_BYTES = 512 };
 
 struct process {
     int pid;
@@ -180,9 +184,35 @@ uint64_t server_stat_own_cpu_us(void)
            (uint64_t)(u.ru_utime.tv_usec + u.ru_stime.tv_usec);
 }
 
-struct server_io server_stat_io(const struct server_stat *s)
+static bool sync_file_system(const char *folder)
 {
-    return (struct server_io){cgroup_sum(s->cgroup, "io", "read_bytes:"), cgroup_sum(s->cgroup, "io", "write_bytes:")};
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    bool synced = syncfs(fd) == 0;
+    (void)close(fd);
+    return synced;
+}
+
+/* The fields are described in Documentation/block/stat.rst of Linux. */
+bool server_stat_io(const char *folder, struct server_io *out_io)
+{
+    char path[64];
+    char text[512];
+    struct stat st;
+    uint64_t read_sectors;
+    uint64_t written_sectors;
+    if (stat(folder, &st) != 0 || !sync_file_system(folder)) {
+        return false;
+    }
+    (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(st.st_dev), minor(st.st_dev));
+    if (!read_file(text, sizeof(text), path) ||
+        sscanf(text, "%*s %*s %" SCNu64 " %*s %*s %*s %" SCNu64, &read_sectors, &written_sectors) != 2) {
+        return false;
+    }
+    *out_io = (struct server_io){read_sectors * SECTOR_BYTES, written_sectors * SECTOR_BYTES};
+    return true;
 }
 
 struct server_memory server_stat_memory(const char *cgroup)

@@ -27,8 +27,10 @@ struct server_io {
     uint64_t written_bytes;
 };
 
-/* What went from and to the disk, for a control group's processes and the children that they have waited for. */
-struct server_io server_stat_io(const struct server_stat *s);
+/* Flushes the file system of `folder`, which blocks, and returns the bytes that all processes have read from and
+ * written to its block device. Returns false if the file system has no device of its own, as with tmpfs or btrfs.
+ * /proc/PID/io cannot replace this: it counts a whole large folio for one dirty page, and omits the journal. */
+bool server_stat_io(const char *folder, struct server_io *out_io);
 
 struct server_memory {
     uint64_t bytes; /* with page cache and the kernel's memory */

@@ -166,7 +166,7 @@ day_measure() {
   say "$server: process ${pid_of[$name]}"
   members=$("$load" day --port "$(port_of "$name" 993)" --smtp-port "$(port_of "$name" 525)" --pop3-port "$(port_of "$name" 995)" \
     --submit-port "$(port_of "$name" 465)" --delivered-port "$sink_port" --domain "$domain" --day "$day_kept" --warm 2 "${arguments[@]}" \
-    --cgroup "$(cgroup_of "$name")" --memory-cgroup "$(memory_group_of "$name")") || members='{"failed": true}'
+    --cgroup "$(cgroup_of "$name")" --memory-cgroup "$(memory_group_of "$name")" --store "$store") || members='{"failed": true}'
   printf '{"row": "day", "server": "%s", "mail": "%s", "store_mib": %s, "limit_mib": %s, %s\n' \
     "$server" "${day_kind:-generated}" $((store_kib >> 10)) "$limit_mib" "${members#\{}" >>"$results"
   kill -TERM "${pid_of[$name]}" "${started[@]}" 2>/dev/null || true

@@ -204,7 +204,7 @@ def day_lines(row: Row) -> Iterator[str]:
             kinds = step["kinds"].values()
             troubles = {"failed": sum(kind["failed"] for kind in kinds), "killed for memory so far": step["oom_kills"]}
             yield (columns(f"{step['rate']}/s", "held" if step["held"] else "missed" if step["whole"] else "overrun",
-                           *(kind["p99_ms"] if kind["ops"] else "" for kind in kinds), *(step[key] for key in DAY_USAGE))
+                           *(kind["p99_ms"] if kind["ops"] else "" for kind in kinds), *(step.get(key, "") for key in DAY_USAGE))
                    + "".join(f"  {count} {what}" for what, count in troubles.items() if count))
         yield from (f"highest load: {'' if line['searched'] else 'at least '}{line['load']}/s", "")
 

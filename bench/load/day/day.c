@@ -29,13 +29,15 @@ struct usage {
     uint64_t at_us;
     uint64_t cpu_us;
     uint64_t own_cpu_us;
-    struct server_io io;
     struct server_memory memory;
 };
 
 struct outcome {
     struct usage from, to;
-    bool whole; /* the step was not cut short */
+    struct server_io io_from, io_to; /* These include the warm-up, because a flush after it would delay arrivals. */
+    bool io_known;
+    uint64_t begin_us; /* of the warm-up */
+    bool whole;        /* the step was not cut short */
     bool held;
 };
 
@@ -142,20 +144,25 @@ static void check_sink(struct day *d)
 static struct usage usage_now(const struct options *o)
 {
     struct server_stat stat = {.cgroup = o->cgroup};
-    return (struct usage){clock_perf_us(), server_stat_cpu_us(&stat), server_stat_own_cpu_us(), server_stat_io(&stat),
+    return (struct usage){clock_perf_us(), server_stat_cpu_us(&stat), server_stat_own_cpu_us(),
                           server_stat_memory(o->memory_cgroup)};
 }
 
 static void print_usage(const struct usage *from, const struct usage *to)
 {
     double us = (double)(to->at_us - from->at_us);
-    printf("\"seconds\": %.1f, \"cores\": %.3f, \"load_cores\": %.3f, \"read_mb_per_s\": %.1f, "
-           "\"written_mb_per_s\": %.1f, \"memory_mib\": %" PRIu64 ", \"anonymous_mib\": %" PRIu64
-           ", \"oom_kills\": %" PRIu64,
+    printf("\"seconds\": %.1f, \"cores\": %.3f, \"load_cores\": %.3f, \"memory_mib\": %" PRIu64
+           ", \"anonymous_mib\": %" PRIu64 ", \"oom_kills\": %" PRIu64,
            us / SECOND_US, (double)(to->cpu_us - from->cpu_us) / us, (double)(to->own_cpu_us - from->own_cpu_us) / us,
-           ((double)to->io.read_bytes - (double)from->io.read_bytes) / us,
-           ((double)to->io.written_bytes - (double)from->io.written_bytes) / us, to->memory.bytes >> 20,
-           to->memory.anonymous_bytes >> 20, to->memory.oom_kills);
+           to->memory.bytes >> 20, to->memory.anonymous_bytes >> 20, to->memory.oom_kills);
+}
+
+static void print_io(const struct outcome *out)
+{
+    double us = (double)(out->to.at_us - out->begin_us);
+    printf(", \"read_mb_per_s\": %.1f, \"written_mb_per_s\": %.1f",
+           (double)(out->io_to.read_bytes - out->io_from.read_bytes) / us,
+           (double)(out->io_to.written_bytes - out->io_from.written_bytes) / us);
 }
 
 static void print_counters(const struct counter counters[KINDS])
@@ -178,9 +185,12 @@ static struct outcome step(struct day *d, uint64_t rate, uint64_t seconds)
     (void)fprintf(stderr, "load: %" PRIu64 " arrivals a second, for %" PRIu64 " s\n", rate, seconds);
     d->failures = 0;
     d->submitted = delivered_count(o); /* mail that an earlier step has left in a queue fails only that step */
-    d->measure_us = clock_perf_us() + o->warm_seconds * SECOND_US;
+    struct outcome out = {0};
+    out.io_known = server_stat_io(o->store, &out.io_from);
+    out.begin_us = clock_perf_us();
+    d->measure_us = out.begin_us + o->warm_seconds * SECOND_US;
     memset(d->counters, 0, sizeof(d->counters));
-    struct outcome out = {.from = usage_now(o)};
+    out.from = usage_now(o);
     arrivals_init(&arrivals, rng_u64(&d->rng), rate, clock_perf_us());
     if (arrive_until(d, &arrivals, rate, d->measure_us)) {
         out.from = usage_now(o);
@@ -189,6 +199,7 @@ static struct outcome step(struct day *d, uint64_t rate, uint64_t seconds)
     out.to = usage_now(o);
     drain(d);
     check_sink(d);
+    out.io_known = out.io_known && server_stat_io(o->store, &out.io_to);
     out.held = out.whole && counter_holds(d->counters);
     return out;
 }
@@ -197,6 +208,9 @@ static void print_step(const struct day *d, uint64_t rate, const struct outcome 
 {
     printf("{\"rate\": %" PRIu64 ", ", rate);
     print_usage(&out->from, &out->to);
+    if (out->io_known) {
+        print_io(out);
+    }
     printf(", \"whole\": %s, \"held\": %s, \"kinds\": {", out->whole ? "true" : "false", out->held ? "true" : "false");
     print_counters(d->counters);
     printf("}}");
