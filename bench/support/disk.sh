@@ -26,6 +26,8 @@ disk_result() { printf '{"row": "disk_%s", "server": "%s", %s}\n' "${1%%=*}" "$2
 # disk_of_pillarbox SERVER CORPUS. The server must not be up.
 disk_of_pillarbox() {
   local server=$1 stores empty sent full indexed=
+  # shellcheck disable=SC2034 # three_nodes_start reads it
+  local leaders_anywhere=1
   mapfile -t stores < <(stores_of "$server")
   server_up "$server"
   sleep 2 # a new store gets its checksums after the start, and mail that is there by then splits its pages

@@ -14,6 +14,7 @@ leaders_spread() {
 }
 
 # three_nodes_start SERVER [OPTION]...: returns when the cluster is at rest. It takes pillarbox_start's $environment.
+# If $leaders_anywhere is set, it does not wait for the leaders to be spread over the nodes.
 three_nodes_start() {
   local d=$data/$1
   if [ "$1" = cluster ] && [ -n "${cluster_mx:-}" ]; then set -- "$@" --mx --set confine.enabled=true; fi
@@ -21,7 +22,7 @@ three_nodes_start() {
     --nodes "$(nodes_of "$1")" --frontends 1 --insecure-auth --net "127.57.$(place_of "$1")" --port-base "$(port_of "$1" 0)" --flush-delay-ms "$flush_delay" \
     --set "dns.servers=127.0.0.1:$((base + 53))" "${@:2}"
   wait $! || fail "$1 does not start: $(tail -n 3 "$d.log")"
-  leaders_spread "$d"
+  [ -n "${leaders_anywhere:-}" ] || leaders_spread "$d"
 }
 
 # three_nodes_seed SERVER STORE: at its first start the cluster grows from this store of a single process.
