@@ -2,8 +2,8 @@
  * name (storage/directory/referrers.h). That is needed after an upgrade, and after the restore of a backup that
  * lacks the index.
  *
- * Guarantees: The module starts new steps for at most 100 ms per tick, and proposes nothing once the index is
- * complete or below LEVEL_REFERRERS.
+ * Guarantees: In each tick, the module starts new log entries for at most 100 ms. It proposes nothing if the index is
+ * complete, or while the cluster's feature level is below LEVEL_REFERRERS.
  *
  * Threads: Only the housekeeper thread calls this module, which blocks until its proposals have completed.
  *
