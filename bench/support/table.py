@@ -52,7 +52,7 @@ BARS: dict[str, list[tuple[str, str, float]]] = {
     "qresync_again": [("cpu", "dovecot", 4), GROWTH],
     "sort_hold": [("hold_ms", "", 10)],
 }
-# The same for the cluster. These are meant for a run whose --before is the release 67970693.
+# The same for the cluster. These are meant for a run whose --before is release 0.3.
 CLUSTER_BARS: dict[str, tuple[str, str, float]] = {
     "fetch_body": ("cpu", "dovecot", 1),
     "fetch_list": ("cpu", "cluster_before", 2),

@@ -11,7 +11,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
 endif()
-# Assertions stay on in release (STYLE: errors, memory, assertions); ours do not depend on NDEBUG.
+# Assertions stay on in release (deploy/docs/CONTRIBUTING.md); ours do not depend on NDEBUG.
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
 if(CMAKE_C_COMPILER_ID STREQUAL GNU)
   # Tracking every assignment slows compilation. Without it a debugger shows fewer variables, but the code, lines and types are the same.
