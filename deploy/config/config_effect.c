@@ -15,8 +15,8 @@ static const struct {
     const char *effect;
 } ranges[] = {
     {"storage.dedupe_window", 0, 15 * MINUTE_MS,
-     "more than 15 min counts as 15 min; no request is retried later than that, and mail between shards does not "
-     "depend on this key"},
+     "more than 15 min counts as 15 min, because no request is retried later than that; the transfer of mail between "
+     "shards does not depend on this key"},
     {"storage.sole_log", 1024 * 1024, UINT64_MAX, "less than 1 MiB counts as 1 MiB"},
     {"frontend.rpc_timeout", 0, 5 * MINUTE_MS, "a write is not retried for more than 5 min"},
     {"smtp.data_timeout", 0, 60 * MINUTE_MS,
@@ -29,7 +29,7 @@ static const struct {
     const char *bound;
     const char *effect;
 } bounds[] = {
-    {"relay.retry_first", "relay.retry_max", "no wait between retries is longer than that limit"},
+    {"relay.retry_first", "relay.retry_max", "no wait between retries is longer than relay.retry_max"},
     {"relay.warn_after", "relay.lifetime", "mail is returned before its sender is warned of the delay"},
     {"relay.threads", "relay.connections_max", "each thread still gets one connection"},
     {"message_size_max", "smtp.spool_size",

@@ -181,12 +181,14 @@ static bool is_lost(struct config_loader *l, const char *file, FILE *f)
         return true;
     }
     if (S_ISDIR(st.st_mode)) {
-        config_problem(l, file, "a folder is there instead of the file (is a volume missing?)");
+        config_problem(l, file,
+                       "a folder is there instead of the configuration file (is a volume missing from the container?)");
         return true;
     }
     if (S_ISREG(st.st_mode) && st.st_size == 0) {
         config_problem(l, file,
-                       "the file is empty (is a volume missing?); `pillarbox config` prints one with all defaults");
+                       "the file is empty (is a volume missing from the container?); `pillarbox config` prints a "
+                       "configuration file with all defaults");
         return true;
     }
     return false;

@@ -59,7 +59,8 @@ static void ignored_listener_warn(struct config_loader *l, const struct config_k
     config_env_name(k->key, variable, sizeof(variable));
     if (getenv(variable) == NULL) {
         snprintf(text, sizeof(text),
-                 "the container image's address %.60s overrides the value in the file; set %s to change it",
+                 "the container image's address %.60s overrides the value in the file; set the environment variable %s "
+                 "to change the address",
                  image_address, variable);
         config_warn(l, k->key, text);
     }

@@ -96,8 +96,8 @@ enum err open_ports_storage(const struct config *c, bool new_directory, struct b
         return OK;
     }
     enum err e = buf_printf(why,
-                            "%.*s: a storage port beyond loopback needs cluster.certificate, or cluster.plain = true "
-                            "where the network is trusted",
+                            "%.*s: a storage port beyond loopback needs cluster.certificate; if the network is "
+                            "trusted, you can set cluster.plain = true instead",
                             (int)n, open);
     (void)e; /* the error is enough */
     return ERR_PERM;

@@ -39,8 +39,8 @@ uint64_t server_config_within_files(const char *key, uint64_t wanted, uint64_t r
     if (wanted <= room) {
         return wanted;
     }
-    snprintf(text, sizeof(text), "%s: the limit of open files allows only %llu (LimitNOFILE=, ulimit -Hn)", key,
-             (unsigned long long)room);
+    snprintf(text, sizeof(text), "%s: the limit of open files allows only %llu connections (LimitNOFILE=, ulimit -Hn)",
+             key, (unsigned long long)room);
     server_config_warn(slice_str(text));
     return room;
 }

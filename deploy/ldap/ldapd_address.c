@@ -47,7 +47,7 @@ enum err ldapd_addresses_resolve(const char *url, struct ldapd_addresses *out, s
     char port[16];
     SCOPED(url_drop) LDAPURLDesc *parts = NULL;
     if (ldap_url_parse(url, &parts) != LDAP_URL_SUCCESS) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the URL is malformed");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the LDAP server's URL is malformed");
     }
     if (strcmp(parts->lud_scheme, "ldapi") == 0) {
         *out = (struct ldapd_addresses){.n = 1, .list = {{.socket.any.sa_family = AF_UNIX}}};
@@ -60,7 +60,8 @@ enum err ldapd_addresses_resolve(const char *url, struct ldapd_addresses *out, s
     (void)snprintf(port, sizeof(port), "%d", parts->lud_port);
     const int result = getaddrinfo(host, port, &hints, &found);
     if (result != 0) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "cannot resolve the host name: %s", gai_strerror(result));
+        return EXPLAIN(why, ERR_UNAVAILABLE, "cannot resolve the host name of the LDAP server: %s",
+                       gai_strerror(result));
     }
     out->n = 0;
     for (const struct addrinfo *each = found; each != NULL; each = each->ai_next) {

@@ -62,7 +62,7 @@ static enum err pair_store(const yaml_node_t *name, const yaml_node_t *value, st
             return OK;
         }
     }
-    return EXPLAIN(why, ERR_INVAL, "line %zu: this key is unknown or appears twice", line);
+    return EXPLAIN(why, ERR_INVAL, "line %zu: this key is unknown or appears twice in the configuration", line);
 }
 
 static enum err document_store(yaml_document_t *document, struct arena *arena, struct ldapd_config *io, struct buf *why)
@@ -155,7 +155,7 @@ static enum err values_check(struct ldapd_config *c, struct arena *arena, struct
                        "url must be a space-separated list of up to 256 ldap://, ldaps:// or ldapi:// URLs");
     }
     if (strcmp(c->tls, "verify") != 0 && strcmp(c->tls, "off") != 0) {
-        return EXPLAIN(why, ERR_INVAL, "tls must be verify or off");
+        return EXPLAIN(why, ERR_INVAL, "tls must be `verify` or `off`");
     }
     if ((c->bind_dn[0] == '\0') != (c->bind_password[0] == '\0')) {
         return EXPLAIN(why, ERR_INVAL, "bind_dn and bind_password must be set together");
@@ -165,7 +165,7 @@ static enum err values_check(struct ldapd_config *c, struct arena *arena, struct
                        "filter must contain %%u or %%n; the only other placeholders allowed are %%d and %%%%");
     }
     if (ldapd_filter_ignores_domain(c->filter) && c->domains[0] == '\0') {
-        return EXPLAIN(why, ERR_INVAL, "the key domains must be set if the filter contains %%n but not %%d");
+        return EXPLAIN(why, ERR_INVAL, "the key `domains` must be set if the filter contains %%n but not %%d");
     }
     return probe_interval_parse(c, why);
 }

@@ -142,7 +142,7 @@ static enum err tcp_open(struct ldapd_connection *io, const char *url, const str
     SCOPED(socket_drop) int fd = socket(address->socket.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     TRY(socket_connect(fd, address, why));
     if (ldap_init_fd(fd, LDAP_PROTO_TCP, url, &io->ld) != LDAP_SUCCESS) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "libldap does not accept the URL");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "libldap does not accept the URL of the LDAP server");
     }
     fd = -1; /* libldap closes it */
     return OK;
@@ -151,7 +151,7 @@ static enum err tcp_open(struct ldapd_connection *io, const char *url, const str
 static enum err ldapi_open(struct ldapd_connection *io, const char *url, struct buf *why)
 {
     if (ldap_initialize(&io->ld, url) != LDAP_SUCCESS) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "libldap does not accept the URL");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "libldap does not accept the URL of the LDAP server");
     }
     if (ldap_connect(io->ld) != LDAP_SUCCESS) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "connect: %s", strerror(errno));

@@ -52,10 +52,11 @@ static enum err entry_find(const struct ldapd_connection *connection, const stru
     }
     const int n = ldap_count_entries(ld, found);
     if (n > 1 || result == LDAP_SIZELIMIT_EXCEEDED) {
-        return EXPLAIN(why, ERR_EXISTS, "the search found several entries");
+        return EXPLAIN(why, ERR_EXISTS,
+                       "the search found several entries for the user; the LDAP filter must match exactly one");
     }
     if (n == 0) {
-        return EXPLAIN(why, ERR_NOTFOUND, "no entry matches the filter");
+        return EXPLAIN(why, ERR_NOTFOUND, "no entry matches the filter in the LDAP search for the user");
     }
     *out = ldap_get_dn(ld, ldap_first_entry(ld, found));
     if (*out == NULL || (*out)[0] == '\0') {

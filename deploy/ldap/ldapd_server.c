@@ -90,7 +90,8 @@ static const char *request_status(const struct ldapd_server *s, const struct lda
         return STATUS_FORBIDDEN;
     }
     if (!ldapd_config_has_domain_of(c, r->user)) {
-        log_warn("ldap.domain", "the configuration does not list the user's domain", LOG_STR("user", r->user));
+        log_warn("ldap.domain", "the request was refused, because the key `domains` does not list the user's domain",
+                 LOG_STR("user", r->user));
         return STATUS_FORBIDDEN;
     }
     enum err e = ldapd_failover_check(s->failover, &login, &why);
@@ -105,7 +106,7 @@ static const char *request_status(const struct ldapd_server *s, const struct lda
         log_info("ldap.abandoned", "a request was dropped because its client disconnected", LOG_STR("user", r->user));
         return STATUS_FAILED;
     }
-    log_warn("ldap.failed", "the directory could not check a password", LOG_STR("user", r->user),
+    log_warn("ldap.failed", "the LDAP server could not check a password", LOG_STR("user", r->user),
              LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     return STATUS_FAILED;
 }

@@ -77,7 +77,7 @@ static void unsure_tell(void *ctx, struct shard_id shard, const char *reason)
 {
     const struct choice *c = ctx;
     struct verb *v = c->asked->verb;
-    verb_warn(v, "shard %u: a log is too short to last for one backup run, and %s. %s", shard.v, reason,
+    verb_warn(v, "shard %u: a replication log is too short to last for one backup run, and %s. %s", shard.v, reason,
               log_pin_explain(c->pin, &v->arena));
 }
 
@@ -85,14 +85,15 @@ enum err backup_verdict(struct verb *v, const struct backup_set *set)
 {
     lacks_tell(v, set, BACKUP_NOW);
     if (set->unsure) {
-        return verb_fail(v, ERR_STALE, NULL,
-                         "the backup is kept, but " BACKUP_UNSURE
-                         ". Add an increment of all shards; a successful increment repairs the backup");
+        return verb_fail(
+            v, ERR_STALE, NULL,
+            "the backup is kept, but " BACKUP_UNSURE
+            ". Add an incremental backup of all shards (`--incremental`); a successful one repairs the backup");
     }
     if (backup_set_lacks(set)) {
         return verb_fail(v, ERR_HERE(ERR_CORRUPT), NULL,
-                         "the backup is kept, but it lacks the data that is damaged in the cluster. Keep your older "
-                         "backups, and see `pillarbox ctl restore --damaged`");
+                         "the backup is kept, but it lacks some data, because that data is damaged in the cluster. "
+                         "Keep your older backups, and see `pillarbox ctl restore --damaged`");
     }
     return OK;
 }
@@ -164,7 +165,8 @@ static enum err files_take(struct backup *b, const Pb__ReadMapResult *map, struc
     place_progress_begin(b->place, b->set, "MiB saved");
     TRY(backup_take(&connection.connection, &cfg, &b->taken, why));
     if (b->set->n == 0) {
-        return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard", (unsigned long long)b->node);
+        return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard, so there is nothing to back up",
+                       (unsigned long long)b->node);
     }
     TRY(lacks_record(b->verb, b->set, n_before));
     b->set->progress.add = NULL;
@@ -191,7 +193,7 @@ static enum err run_register(struct backup *b, struct buf *why)
     if (last.branch.id != 0 && !branch_runs_may_continue(&runs, &last)) {
         return EXPLAIN(why, ERR_PERM,
                        "%s: another copy of this cluster has written this backup. Take a full backup to another "
-                       "location, or run `pillarbox ctl backup rotate`, which starts a new chain",
+                       "location, or run `pillarbox ctl backup rotate`, which starts a new backup chain",
                        b->dir);
     }
     if (b->branch.id != 0) {
@@ -245,7 +247,10 @@ static enum err resumption_check(const struct backup *b, struct buf *why)
         return OK;
     }
     if (!is_of_all_shards(b)) {
-        return EXPLAIN(why, ERR_NONEMPTY, "%s: this location contains an unfinished backup of all shards", b->dir);
+        return EXPLAIN(why, ERR_NONEMPTY,
+                       "%s: this location contains an unfinished backup of all shards, so a backup of only some shards "
+                       "cannot be written there",
+                       b->dir);
     }
     for (struct shard_id shard = {1}; shard.v <= b->set->shards; shard.v++) {
         saved += backup_set_tip(b->set, shard) != NULL;
@@ -272,9 +277,10 @@ static enum err replacement_check(const struct place *p, struct verb *v, const s
     verb_warn(v, "the standby site %s has been promoted, and has replaced this cluster", hex);
     TRY(backup_client_open(&client, v, 0));
     TRY(failover_replace(&client.connection, why));
-    return EXPLAIN(why, ERR_PERM,
-                   "this cluster has been replaced, so it now refuses mail with 451, and its queue is stopped. Keep "
-                   "its disks for `pillarbox ctl cluster late-mail`");
+    return EXPLAIN(
+        why, ERR_PERM,
+        "this cluster has been replaced by a standby site, so it now refuses mail with 451, and its queue is stopped. "
+        "Keep its disks, from which `pillarbox ctl cluster late-mail` can recover the newest mail");
 }
 
 static enum err encrypted_take(struct backup *b, const Pb__ReadMapResult *map, struct encrypted_run *run,
@@ -303,7 +309,8 @@ static enum err encrypted_write(struct backup *b, const Pb__ReadMapResult *map, 
     }
     TRY(encrypted_run_begin(&run, clock_wall_ms(clock_system()), rng_system(), why));
     if (why->len > 0) {
-        verb_warn(b->verb, "%.*s; that run is saved again", (int)why->len, (const char *)buf_slice(why).p);
+        verb_warn(b->verb, "%.*s; that run is saved again by this backup", (int)why->len,
+                  (const char *)buf_slice(why).p);
         buf_reset(why);
     }
     if (b->incremental) {
@@ -342,7 +349,8 @@ static enum err serving_check(const Pb__ReadMapResult *map, struct buf *why)
         return EXPLAIN(why, ERR_UNAVAILABLE, "the cluster %s", verb_closed_text(map));
     }
     if (verb_failover(map) == FAILOVER_DRILL) {
-        return EXPLAIN(why, ERR_PERM, "the cluster is a standby site in a drill, and cannot be backed up");
+        return EXPLAIN(why, ERR_PERM,
+                       "the cluster is a standby site in a drill (a failover test), and cannot be backed up");
     }
     return OK;
 }

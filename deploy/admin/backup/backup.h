@@ -36,7 +36,7 @@ MUST_CHECK enum err backup_rate_check(struct verb *v, const struct verb_param *p
     }
 
 /* What is said of a set that is unsure. */
-#define BACKUP_UNSURE "a restore of its last run may lose or duplicate mail that was in transit between shards"
+#define BACKUP_UNSURE "a restore of the latest backup run may lose or duplicate mail that was in transit between shards"
 /* A command that has saved a set fails, and says why, if that is unsure or lacks something. */
 MUST_CHECK enum err backup_verdict(struct verb *v, const struct backup_set *set);
 

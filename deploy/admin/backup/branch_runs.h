@@ -14,8 +14,8 @@ struct branch_runs {
 };
 
 #define BRANCH_COPY_TEXT                                                                                               \
-    "cluster.copy declares this cluster to be a test copy, so it adds nothing to existing backups. If it serves your " \
-    "users, remove that key and restart the nodes"
+    "cluster.copy declares this cluster to be a test copy, so it adds nothing to existing backups. If this cluster "   \
+    "serves your users, remove cluster.copy and restart the nodes"
 
 /* Asks the directory's leader. The cluster must have reached LEVEL_OWNERSHIP. */
 MUST_CHECK enum err cluster_origin_read(struct verb *v, Pb__ReadOriginResult *out);

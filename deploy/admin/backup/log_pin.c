@@ -156,11 +156,11 @@ bool log_pin_is_known(const struct log_pin *h)
 const char *log_pin_explain(const struct log_pin *h, struct arena *arena)
 {
     static const char *const texts[LAPSES] = {
-        [LAPSE_OLDER] = "or the node that ctl talks to runs an older version, which does not keep its logs for a "
-                        "backup. Upgrade it, or raise storage.sole_log (on a single node) or storage.log_size, "
-                        "storage.log_entries or storage.log_retention (in a cluster)",
-        [LAPSE_SPACE] = "has too little disk space to keep its logs; free some space",
-        [LAPSE_SILENT] = "could not be asked to keep its logs: see `pillarbox ctl cluster status`",
+        [LAPSE_OLDER] = "or the node that ctl talks to runs an older version, which does not keep its replication logs "
+                        "for a backup. Upgrade that node, or raise storage.sole_log (on a single node) or "
+                        "storage.log_size, storage.log_entries or storage.log_retention (in a cluster)",
+        [LAPSE_SPACE] = "has too little disk space to keep its logs during the backup; free some space",
+        [LAPSE_SILENT] = "could not be asked to keep its logs during the backup; see `pillarbox ctl cluster status`",
     };
     for (size_t i = 0; i < LAPSES; i++) {
         const unsigned long long node = __atomic_load_n(&h->lapsed[i], __ATOMIC_RELAXED);

@@ -39,7 +39,7 @@ static enum err increment_take(struct overlap *o, struct buf *why)
 static void failure_tell(struct overlap *o, enum err e, struct buf *why)
 {
     if (e != OK) {
-        verb_warn(&o->verb, "an increment that ran during the full backup has failed (%s): %.*s", err_text(e),
+        verb_warn(&o->verb, "an incremental backup that ran during the full backup has failed (%s): %.*s", err_text(e),
                   (int)why->len, (const char *)buf_slice(why).p);
     }
     buf_reset(why);

@@ -53,7 +53,7 @@ static enum err bucket_connect(struct place *p, const struct place_config *cfg, 
                                  .retry_ms = cfg->timeout_ms,
                                  .proxy_url = cfg->proxy_url};
     if (cfg->credentials_file[0] == '\0') {
-        return EXPLAIN(why, ERR_INVAL, "a backup in a bucket needs backup.credentials_file");
+        return EXPLAIN(why, ERR_INVAL, "a backup in a bucket needs backup.credentials_file to be set");
     }
     TRY(bucket_probe(s3, why));
     return s3_open(&s3, &p->bucket, why);
@@ -219,8 +219,10 @@ enum err place_backups(const struct place *p, struct backup_chains *out, struct 
         TRY(place_chains(p, out, why));
     }
     if (is_backup && out->n > 0) {
-        verb_warn(p->verb, "%s is a backup itself, so its chains are ignored. The newest is %s", p->where,
-                  place_path(p, out->began_s[0], path));
+        verb_warn(
+            p->verb,
+            "%s is a backup itself, so the backup chains in its subfolders are ignored. The newest ignored chain is %s",
+            p->where, place_path(p, out->began_s[0], path));
     }
     if (is_backup || out->n == 0) {
         out->n = 1;
@@ -254,7 +256,8 @@ enum err place_load(const struct place *p, uint64_t chain, uint64_t until_ms, st
 void place_warn_plain(const struct place *p, const char *dir, const struct backup_set *set)
 {
     if (p->keys.n > 0 && !backup_set_is_encrypted(set)) {
-        verb_warn(p->verb, "%s is not encrypted, so backup.key_file cannot prove who wrote this backup", dir);
+        verb_warn(p->verb, "%s is not encrypted, so the keys in backup.key_file cannot prove who wrote this backup",
+                  dir);
     }
 }
 

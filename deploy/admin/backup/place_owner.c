@@ -185,10 +185,11 @@ enum err place_owner_claim_check(const struct place_owner *o, struct buf *why)
         return OK;
     }
     (void)!branch_run_end(o->place->verb, &o->own.branch, true); /* Health then reports what the error below says. */
-    return EXPLAIN(why, ERR_PERM,
-                   "another cluster has claimed %s, so a restore would ignore this cluster's chains. If this cluster "
-                   "serves your users, run `pillarbox ctl backup claim %s`. Otherwise back it up to another place",
-                   o->place->where, o->place->where);
+    return EXPLAIN(
+        why, ERR_PERM,
+        "another cluster has claimed %s, so a restore from there would ignore this cluster's backups. If this cluster "
+        "serves your users, run `pillarbox ctl backup claim %s`. Otherwise back up this cluster to another location",
+        o->place->where, o->place->where);
 }
 
 bool place_owner_has_last_run(const struct place_owner *o)
@@ -224,7 +225,7 @@ enum err place_owner_run_end(struct place_owner *o, uint64_t chain, const struct
         verb_warn(v, "%.*s", (int)text.len, (const char *)buf_slice(&text).p);
     }
     if (set->branch.id != 0 && branch_run_end(v, &set->branch, !is_chosen) != OK) {
-        verb_warn(v, "could not record the end of this backup run in the cluster's directory");
+        verb_warn(v, "could not record the end of this backup run in the cluster's directory shard");
     }
     return OK;
 }

@@ -113,11 +113,11 @@ enum err rotation_record_end(const struct place *p, uint64_t oldest_s, uint64_t 
     }
     TRY(verb_setting_change(p->verb, PB__SETTING_KIND__SETTING_BACKUP, "*", record_edit, &r));
     if (r.is_merged && verb_archive_is_on(p->verb)) {
-        verb_warn(
-            p->verb,
-            "backups have been written to more than %d locations, so the archive keeps dead packs indefinitely. Use "
-            "`pillarbox ctl backup forget` instead of --forget-backups for the locations that you no longer use",
-            PLACES_MAX);
+        verb_warn(p->verb,
+                  "backups have been written to more than %d locations, so the archive never deletes the packs (bucket "
+                  "objects) that no message needs any more. Use `pillarbox ctl backup forget` instead of "
+                  "--forget-backups for the locations that you no longer use",
+                  PLACES_MAX);
     }
     return OK;
 }

@@ -28,7 +28,8 @@ static enum err key_path_find(char out[PATH_MAX], struct buf *why)
     if (base == NULL || base[0] != '/' ||
         snprintf(out, PATH_MAX, "%s%s/pillarbox/import.key", base, below) >= PATH_MAX) {
         return EXPLAIN(why, ERR_NOTFOUND,
-                       "cannot locate the import key: XDG_STATE_HOME or HOME must be set to an absolute path");
+                       "cannot locate the import key file pillarbox/import.key: XDG_STATE_HOME or HOME must be set to "
+                       "an absolute path");
     }
     return OK;
 }
@@ -48,9 +49,9 @@ static enum err key_path_check(char *path, const char *data_dir, struct buf *why
         *slash = '/';
     }
     if (inside) {
-        return EXPLAIN(why, ERR_PERM,
-                       "the key file %s would be inside the data directory; set XDG_STATE_HOME to another directory",
-                       path);
+        return EXPLAIN(
+            why, ERR_PERM,
+            "the import key file %s would be inside the data directory; set XDG_STATE_HOME to another directory", path);
     }
     return OK;
 }

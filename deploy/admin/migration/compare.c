@@ -25,10 +25,13 @@ static void comparison_fini(struct comparison *c)
 enum difference { DIFF_MISSING, DIFF_EXTRA, DIFF_DATE, DIFF_SIZE, DIFF_FLAGS, DIFF_UIDL, DIFF_OCTETS, DIFF_KINDS };
 
 static const char *const difference_texts[DIFF_KINDS] = {
-    [DIFF_MISSING] = "messages that only the source has", [DIFF_EXTRA] = "messages that the source lacks",
-    [DIFF_DATE] = "messages with another date",           [DIFF_SIZE] = "messages with another size",
-    [DIFF_FLAGS] = "messages with other flags",           [DIFF_UIDL] = "messages with another UIDL",
-    [DIFF_OCTETS] = "messages with other octets",
+    [DIFF_MISSING] = "messages that only the source has",
+    [DIFF_EXTRA] = "messages that the source lacks",
+    [DIFF_DATE] = "messages with another date than at the source",
+    [DIFF_SIZE] = "messages with another size than at the source",
+    [DIFF_FLAGS] = "messages with other flags than at the source",
+    [DIFF_UIDL] = "messages with another UIDL than at the source",
+    [DIFF_OCTETS] = "messages with other octets than at the source",
 };
 
 struct folder_comparison {
@@ -107,7 +110,9 @@ static enum err pop3_compare(struct folder_comparison *f)
             ours++;
         }
         if ((*ours++)->uid != (*theirs)->uid) {
-            job_problem(j, "INBOX: the POP3 order differs from the source's, starting at the message with UID %" PRIu32,
+            job_problem(j,
+                        "INBOX: the POP3 order differs from the order on the old server, starting at the message with "
+                        "UID %" PRIu32,
                         (*theirs)->uid);
             break;
         }
@@ -245,7 +250,7 @@ static void scripts_compare(struct comparison *c)
     for (const struct reader_script *s = source->scripts; s != NULL && s < source->scripts + source->n_scripts; s++) {
         const struct reader_script *copy = lists_script_find(&c->copy.account, s->name);
         if (copy != NULL && !slice_eq(s->text, copy->text)) {
-            job_problem(c->job, "the script '%s' has a different text here than at the source", s->name);
+            job_problem(c->job, "the script '%s' has a different text in this cluster than on the old server", s->name);
         }
         if (copy != NULL && s->active != copy->active) {
             job_problem(c->job, "the script '%s' is active only %s", s->name, s->active ? "at the source" : "here");

@@ -49,7 +49,8 @@ static enum err freeze_renewal_send(struct freeze *h)
     const Pb__OpRemoteSetResult *frozen;
     op.action = PB__OP_REMOTE_SET__ACTION__RENEW;
     h->renewed_ms = freeze_clock_ms();
-    TRY(job_fail(h->job, job_remote_set(h->job, op, &frozen), NULL, "cannot renew the account's freeze"));
+    TRY(job_fail(h->job, job_remote_set(h->job, op, &frozen), NULL,
+                 "cannot renew the account's freeze, which blocks changes during the switch"));
     h->delivering = frozen->deliveries > 0;
     return OK;
 }
@@ -84,7 +85,8 @@ enum err freeze_poll(struct freeze *h, bool *out_quiet)
         TRY(freeze_renewal_send(h));
     }
     if (h->delivering && frozen_ms > DELIVERY_WAIT_MS) {
-        job_problem(h->job, "a delivery to the source has not ended (see `pillarbox ctl queue list`); try again later");
+        job_problem(h->job, "a delivery to the source (the old server) has not ended (see `pillarbox ctl queue list`); "
+                            "try again when it has left the queue");
         return ERR_LOCKED;
     }
     *out_quiet = !h->proxying && !h->delivering;
@@ -96,6 +98,7 @@ void freeze_release(struct account_job *j)
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
     op.action = PB__OP_REMOTE_SET__ACTION__RELEASE;
     verb_audit(j->verb, j->account->name, "held=yes", "held=no");
-    job_fail(j, job_remote_set(j, op, NULL), NULL, "cannot end the account's freeze");
+    job_fail(j, job_remote_set(j, op, NULL), NULL,
+             "cannot end the account's freeze, which blocks its logins and deliveries");
     j->freeze_id = 0;
 }

@@ -168,9 +168,10 @@ static enum err late_folder_read(struct late_import *l, struct late_folder *f)
     if (marked || (list.uidvalidity == 0 && (list.n == 0 || j->run->force))) {
         return marked_messages_send(j, f, &list);
     }
-    job_problem(
-        j, "%s: the folder's UIDVALIDITY has changed since the switch, so its new mail cannot be told from the old",
-        name);
+    job_problem(j,
+                "%s: the folder's UIDVALIDITY has changed on the old server since the switch, so its new mail cannot "
+                "be told from the mail that is already imported",
+                name);
     return OK;
 }
 
@@ -348,8 +349,9 @@ static enum err late_source_open(struct late_import *l)
     TRY(job_source_open(j, true));
     l->has_names = e == OK && j->imap == NULL;
     if (j->prefers_files && j->imap != NULL && !j->run->force) {
-        job_problem(j, "the account's mail was imported from files, but its source has no --maildir any more; --force "
-                       "compares UIDs instead, and may miss or duplicate messages that had no UID");
+        job_problem(
+            j, "the account's mail was imported from files, but its source (the old server) has no --maildir any more; "
+               "with --force, UIDs are compared instead, which may miss or duplicate messages that had no UID");
         return ERR_INVAL;
     }
     return OK;

@@ -112,7 +112,10 @@ static struct count source_count(struct account_job *j, bool numbers, struct are
     const enum err e = source_count_steps(j, &c, &why);
     if (e != OK) {
         const struct slice reason = why.len > 0 ? buf_slice(&why) : slice_str(err_text(e));
-        job_problem(j, "the mail at the source cannot be counted: %.*s", (int)reason.n, (const char *)reason.p);
+        job_problem(j,
+                    "the mail at the source cannot be counted, so it is unknown whether all mail was imported from the "
+                    "old server: %.*s",
+                    (int)reason.n, (const char *)reason.p);
     }
     return c;
 }
@@ -180,7 +183,7 @@ void left_behind_find(struct account_job *j)
     count_note_tell(j, &first);
     for (const struct count_finding *f = first.findings; f != NULL; f = f->next) {
         if (!f->allowed && seen_fact_holds(&j->seen, j, SEEN_LEFT_BEHIND, f->place)) {
-            job_note(j, "%s (--leave-behind of the switch)", f->text);
+            job_note(j, "%s (--leave-behind of the switch allowed this)", f->text);
         } else if (count_has_place(&second, f->place)) {
             count_finding_tell(j, f);
         }

@@ -6,7 +6,7 @@
 // clang-format off
 #define LEFT_BEHIND_PARAM \
     {"leave_behind", PARAM_TEXT, PARAM_OPTION, \
-     "Patterns for the directories, files or folders whose mail may stay at the source without being imported.", \
+     "Patterns for the directories, files or folders whose mail may stay on the old server without being imported.", \
      .label = "PATTERN,...", .otherwise = ""}
 // clang-format on
 #define LEFT_BEHIND_USAGE " [--leave-behind PATTERN,...]"

@@ -92,14 +92,16 @@ static enum err partner_stays_behind(const struct partners *p, struct verb *v, c
 static void partner_name(const struct partners *p, struct account_job *j, const char *relation, const char *partner)
 {
     if (p->going_back) {
-        job_note(j, "the account %s %s, who stays local; a local and a remote account cannot share folders", relation,
-                 partner);
+        job_note(j,
+                 "the account %s %s, who stays local; an account in this cluster and an account on the old server "
+                 "cannot share folders",
+                 relation, partner);
     } else if (j->run->force) {
-        job_note(j, "the account %s %s, who stays remote", relation, partner);
+        job_note(j, "the account %s %s, who stays remote (on the old server)", relation, partner);
     } else {
         job_problem(j,
-                    "the account %s %s, who would stay remote; switch them together (by their domain, or with --file), "
-                    "or use --force",
+                    "the account %s %s, who would stay remote (on the old server); switch both accounts together (by "
+                    "their domain, or with --file), or use --force",
                     relation, partner);
     }
 }
@@ -144,11 +146,11 @@ static enum err grantees_add(struct partners *p, struct account_job *j)
         }
         bool *known = &p->shares_anyone[j->account - p->run->selection.accounts];
         if (j->account->named && !*known && p->going_back) {
-            job_note(j, "the account shares folders with `anyone`; users who stay local cannot see these folders while "
-                        "the account is remote");
+            job_note(j, "the account shares folders with `anyone`; users who stay local (in this cluster) cannot see "
+                        "these folders while the account is on the old server");
         } else if (j->account->named && !*known) {
-            job_note(j, "the account shares folders with `anyone`; users who stay remote continue to see the source's "
-                        "copy of these folders");
+            job_note(j, "the account shares folders with `anyone`; users who stay remote (on the old server) continue "
+                        "to see the old server's copy of these folders");
         }
         *known = true;
     }
@@ -178,7 +180,9 @@ static enum err owner_add(struct partners *p, struct account_job *j, struct acco
         by_anyone |= strcmp(rights[i].identifier, GRANTEE_ANYONE_NAME) == 0;
     }
     if (by_anyone && !p->going_back) {
-        job_note(j, "the user cannot see the folders that %s shares with `anyone` until that account is switched",
+        job_note(j,
+                 "the user cannot see the folders that %s shares with `anyone` until that account is switched to this "
+                 "cluster",
                  owner.name);
     }
     return OK;

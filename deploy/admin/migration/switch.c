@@ -78,7 +78,8 @@ static void account_partners_find(struct run_worker *w, size_t i, void *user)
     } else if (j.account->state.frozen) {
         freeze_release(&j);
     } else if (!selection_has_source(&j.account->state)) {
-        job_problem(&j, "the account has no source (see `pillarbox ctl account import --source`)");
+        job_problem(&j, "the account has no source, so there is no old server to switch from (see `pillarbox ctl "
+                        "account import --source`)");
     }
     s->refused[i] = j.problems > 0;
     job_count(&j, false);
@@ -176,9 +177,9 @@ static enum err member_make_local(struct switching *s, struct member *m)
         backend_pause(ADDRESS_CACHE_MS - age_ms);
     }
     op.action = PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL;
-    TRY(job_fail(j, special_folders_name(j, m->names, &op), NULL, "cannot make the account local"));
+    TRY(job_fail(j, special_folders_name(j, m->names, &op), NULL, "cannot switch the account to this cluster"));
     verb_audit(j->verb, j->account->name, "state=remote", j->problems > 0 ? "state=local forced=yes" : "state=local");
-    return job_fail(j, job_remote_set(j, op, NULL), NULL, "cannot make the account local");
+    return job_fail(j, job_remote_set(j, op, NULL), NULL, "cannot switch the account to this cluster");
 }
 
 static void member_finish(struct switching *s, struct member *m)
@@ -220,7 +221,9 @@ static void group_fail_together(const struct switch_batch *b, const struct switc
     }
     for (struct member *m = g->first; m < g->end && cause < g->end && !b->switching->run->force; m++) {
         if (member_goes_on(m)) {
-            job_problem(&m->job, "the account stays remote with %s, because they are connected by shared folders",
+            job_problem(&m->job,
+                        "the account stays remote (on the old server) together with %s, because the two accounts are "
+                        "connected by shared folders",
                         cause->job.ref.name);
             m->failed = true;
         }

@@ -13,7 +13,7 @@ static enum err bucket_check(struct s3_config cfg, size_t bucket, const char *cr
         return OK;
     }
     if (cfg.credentials_file[0] == '\0') {
-        return EXPLAIN(why, ERR_INVAL, "%s needs %s", archive_bucket_name(bucket), credentials_key);
+        return EXPLAIN(why, ERR_INVAL, "%s needs %s to be set", archive_bucket_name(bucket), credentials_key);
     }
     TRY(buf_printf(why, "%s: ", archive_bucket_name(bucket)));
     TRY(s3_url_parse(slice_str(cfg.url), &url, why));

@@ -117,7 +117,8 @@ static enum err ca_find(const struct config *c, char out[PATH_MAX], struct buf *
     struct stat st;
     snprintf(out, PATH_MAX, "%s/ca.crt", c->cluster_service_account);
     if (stat(out, &st) == 0 ? st.st_size == 0 : errno == ENOENT) {
-        return EXPLAIN(why, ERR_UNSUPPORTED, "%s is empty or absent, so the API server cannot be verified", out);
+        return EXPLAIN(why, ERR_UNSUPPORTED, "%s is empty or absent, so the Kubernetes API server cannot be verified",
+                       out);
     }
     return OK;
 }
@@ -219,7 +220,7 @@ static bool is_status(struct slice text)
 static enum err status_check(const struct kubernetes_object *o, uint64_t status, struct slice body, struct buf *why)
 {
     if (status == 404 && is_status(body)) {
-        return EXPLAIN(why, ERR_NOTFOUND, "there is no %s %s", o->kind, o->name);
+        return EXPLAIN(why, ERR_NOTFOUND, "there is no %s %s in Kubernetes", o->kind, o->name);
     }
     if (status == 401 || status == 403) {
         return EXPLAIN(why, ERR_PERM, "the service account may not get %s%s of %s (HTTP %" PRIu64 ")", o->resource,
@@ -272,7 +273,7 @@ enum err kubernetes_node_parse(struct slice text, char *out_zone, size_t out_byt
         return EXPLAIN(why, ERR_UNAVAILABLE, "the Kubernetes API server's response is not a Node object");
     }
     if (strlen(zone) >= out_bytes) {
-        return EXPLAIN(why, ERR_INVAL, "the label " KUBERNETES_ZONE_LABEL " is too long");
+        return EXPLAIN(why, ERR_INVAL, "the Kubernetes Node's label " KUBERNETES_ZONE_LABEL " is too long");
     }
     snprintf(out_zone, out_bytes, "%s", zone);
     return OK;
@@ -287,7 +288,7 @@ enum err kubernetes_pod_parse(struct slice text, const char *uid, const char **o
         return EXPLAIN(why, ERR_UNAVAILABLE, "the Kubernetes API server's response is not a Pod object");
     }
     if (strcmp(found, uid) != 0) {
-        *out_end = "another pod has its name";
+        *out_end = "another pod has its name now";
     } else if (strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0) {
         *out_end = "its containers have ended";
     }

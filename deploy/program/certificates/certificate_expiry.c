@@ -20,21 +20,23 @@
 METRIC_TOP(metric_expiry, "pillarbox_tls_certificate_expiry_timestamp_seconds",
            "Expiry time of the client-facing certificates that expire soonest, as a Unix timestamp.", "name");
 METRIC_GAUGE(metric_in_use, "pillarbox_tls_certificates", "Number of certificates in use for client connections.");
-METRIC_TOP(metric_cluster_expiry, "pillarbox_cluster_certificate_expiry_timestamp_seconds",
-           "Earliest expiry time of the certificates in each file for TLS between processes, as a Unix timestamp.",
-           "key");
+METRIC_TOP(
+    metric_cluster_expiry, "pillarbox_cluster_certificate_expiry_timestamp_seconds",
+    "Earliest expiry time in each certificate file that is used for TLS within the cluster, as a Unix timestamp.",
+    "key");
 METRIC_TOP(metric_start, "pillarbox_tls_certificate_start_timestamp_seconds",
            "Time at which each client-facing certificate that is not yet valid becomes valid, as a Unix timestamp.",
            "name");
-METRIC_TOP(
-    metric_cluster_start, "pillarbox_cluster_certificate_start_timestamp_seconds",
-    "Time at which each not yet valid certificate file for TLS between processes becomes valid, as a Unix timestamp.",
-    "key");
+METRIC_TOP(metric_cluster_start, "pillarbox_cluster_certificate_start_timestamp_seconds",
+           "Time at which a certificate file for TLS within the cluster becomes valid, as a Unix timestamp. Only files "
+           "that are not yet valid are reported.",
+           "key");
 METRIC_TOP(metric_lifetime, "pillarbox_tls_certificate_lifetime_seconds",
            "Total validity period of the client-facing certificates that expire soonest.", "name");
-METRIC_TOP(metric_cluster_lifetime, "pillarbox_cluster_certificate_lifetime_seconds",
-           "Total validity period of the certificate that expires first in each file for TLS between processes.",
-           "key");
+METRIC_TOP(
+    metric_cluster_lifetime, "pillarbox_cluster_certificate_lifetime_seconds",
+    "Total validity period of the certificate that expires first in each certificate file for TLS within the cluster.",
+    "key");
 
 /* The certificates that expire first. Urgent ones come before all others, so that fresh short-lived certificates cannot
  * displace them. */

@@ -127,7 +127,8 @@ static enum err files_find(struct files *f, const struct config *c, struct buf *
         TRY(add_folders(f, c->tls_directory, why));
     }
     if (c->tls_certificate[0] != '\0' && c->tls_key[0] == '\0') {
-        return EXPLAIN(why, ERR_INVAL, "tls.key is empty: it must name the key of %s", c->tls_certificate);
+        return EXPLAIN(why, ERR_INVAL, "tls.key is empty: it must name the file with the private key of %s",
+                       c->tls_certificate);
     }
     return OK;
 }

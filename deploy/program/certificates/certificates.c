@@ -141,7 +141,7 @@ struct tls_context *certificates_tls(const struct certificates *all)
 static enum err files_read_again(struct certificates *all, const struct config *c, struct buf *why)
 {
     if (all->tls == NULL) {
-        return EXPLAIN(why, ERR_UNSUPPORTED, "the server started without TLS, and turning it on needs a restart");
+        return EXPLAIN(why, ERR_UNSUPPORTED, "the server started without TLS, and turning TLS on needs a restart");
     }
     if (!files_configured(c) && all->acme == NULL) {
         return EXPLAIN(why, ERR_UNSUPPORTED, "no certificate is configured, and turning TLS off needs a restart");
@@ -152,7 +152,7 @@ static enum err files_read_again(struct certificates *all, const struct config *
 enum err certificates_reload(struct certificates *all, const struct config *c, struct buf *why)
 {
     if (all->tls == NULL && !files_configured(c)) {
-        log_warn("tls.reload", "no certificate is configured");
+        log_warn("tls.reload", "no certificate is configured, so there is nothing to reload");
         return OK;
     }
     enum err e = files_read_again(all, c, why);

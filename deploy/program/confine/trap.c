@@ -27,7 +27,7 @@ static void refusal_log(int number)
     static bool logged[CALLS_MAX + 1];
     const int call = number >= 0 && number < CALLS_MAX ? number : CALLS_MAX;
     if (!__atomic_exchange_n(&logged[call], true, __ATOMIC_RELAXED)) {
-        log_error("confine.refused", "the confinement blocked a system call",
+        log_error("confine.refused", "the process's sandbox (confine.enabled) blocked a system call",
                   LOG_STR("call", call_names[call] != NULL ? call_names[call] : "unknown"), LOG_I64("number", number));
     }
 }

@@ -53,7 +53,9 @@ static void say_refusal(struct claimant *j, const char *seed, enum err e)
     }
     j->said = e;
     if (e == ERR_NOTFOUND) {
-        log_info("cluster.wait", "the cluster does not know this peer address yet; run `pillarbox ctl node add`",
+        log_info("cluster.wait",
+                 "the cluster does not know this peer address yet; run `pillarbox ctl node add` on the cluster to "
+                 "admit this node",
                  LOG_STR("peer", j->self.peer), LOG_STR("seed", seed));
     } else if (e == ERR_UNSUPPORTED) {
         log_warn(
@@ -62,15 +64,16 @@ static void say_refusal(struct claimant *j, const char *seed, enum err e)
             LOG_U64("knows", LEVEL_NOW), LOG_STR("seed", seed));
     } else if (e == ERR_EXISTS) {
         log_warn("cluster.wait",
-                 "another data directory has this peer address; if that directory is lost, run `pillarbox ctl node add "
-                 "--replace`",
+                 "a node with another data directory has this peer address in the cluster; if that data directory is "
+                 "lost, run `pillarbox ctl node add --replace`",
                  LOG_STR("peer", j->self.peer), LOG_STR("seed", seed));
     } else if (e == ERR_PERM) {
         log_warn("cluster.wait",
                  "the cluster refuses this node: cluster.certificate must be a node's certificate, not a frontend's",
                  LOG_STR("seed", seed));
     } else {
-        log_info("cluster.wait", "no seed has accepted this node; retrying", LOG_STR("seed", seed), LOG_ERR(e));
+        log_info("cluster.wait", "no node in cluster.seeds has accepted this node yet; retrying", LOG_STR("seed", seed),
+                 LOG_ERR(e));
     }
 }
 
@@ -137,7 +140,11 @@ static enum err claimant_init(struct claimant *j, const struct config *c, struct
 {
     enum err e = cluster_addresses(c, &j->self);
     if (e != OK) {
-        return EXPLAIN(why, e, "an address of this node is too long");
+        return EXPLAIN(why, e,
+                       "an address of this node is too long: cluster.peer_address, cluster.rpc_address and "
+                       "cluster.events_address (or, where one is empty, cluster.peer_listen, storage.listen and "
+                       "storage.publish) must each be shorter than %d bytes",
+                       CLUSTER_ADDRESS_BYTES_MAX);
     }
     if (c->cluster_seeds[0] != '\0' && j->self.peer[0] == '\0') {
         return EXPLAIN(why, ERR_INVAL,

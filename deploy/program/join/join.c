@@ -48,7 +48,11 @@ static enum err keys_check(const struct config *c, struct buf *why)
     struct cluster_addresses self;
     uint32_t ordinal;
     if (cluster_addresses(c, &self) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "an address of this node is too long");
+        return EXPLAIN(why, ERR_INVAL,
+                       "an address of this node is too long: cluster.peer_address, cluster.rpc_address and "
+                       "cluster.events_address (or, where one is empty, cluster.peer_listen, storage.listen and "
+                       "storage.publish) must each be shorter than %d bytes",
+                       CLUSTER_ADDRESS_BYTES_MAX);
     }
     if (c->cluster_peer_listen[0] == '\0') {
         return EXPLAIN(why, ERR_INVAL, "cluster.start = %s needs cluster.peer_listen", c->cluster_start);
@@ -107,7 +111,7 @@ static enum err lost_self_remove(struct rpc_client *client, struct node_id node)
 {
     TRY(join_remove(client, node));
     log_warn("cluster.replaced",
-             "the node that previously had this address lost its data and was removed from the cluster",
+             "the node that previously had this node's peer address lost its data and was removed from the cluster",
              LOG_U64("node", node.v));
     return OK;
 }

@@ -8,47 +8,56 @@ static const struct reason {
     bool usual; /* a start in which nothing is wrong may meet it */
     const char *text;
 } reasons[JOIN_REASONS] = {
-    [JOIN_REASON_UNFINISHED] = {true,
-                                "the data directory has a store but no node.id; waiting for the restore to finish"},
+    [JOIN_REASON_UNFINISHED] = {true, "the data directory has a store but no file node.id, so a restore is unfinished; "
+                                      "waiting for the restore to finish"},
     [JOIN_REASON_RESTORE] = {true, "no node belongs to a cluster; waiting for a cluster to be restored"},
-    [JOIN_REASON_NOT_FIRST] = {true, "no reachable node belongs to a cluster; waiting for the first node to found one"},
+    [JOIN_REASON_NOT_FIRST] =
+        {true, "no reachable node belongs to a cluster; waiting for the first node to create the cluster"},
     [JOIN_REASON_NO_FIRST] = {false,
-                              "no node can found a cluster, because no node is listed first in its own cluster.seeds"},
+                              "no node can create a cluster, because no node is listed first in its own cluster.seeds"},
     [JOIN_REASON_TWO_FIRST] =
         {false, "another node also considers itself the first seed; set the same cluster.seeds on all nodes"},
-    [JOIN_REASON_PODS_UNKNOWN] = {false, "cannot found a cluster while the number of pods is not known"},
-    [JOIN_REASON_SILENT] =
-        {true, "cannot found a cluster while a seed or pod does not answer, because it may already belong to one"},
+    [JOIN_REASON_PODS_UNKNOWN] =
+        {false, "cannot create a cluster while the number of pods is not known from the Kubernetes API"},
+    [JOIN_REASON_SILENT] = {true, "cannot create a cluster while a seed or pod does not answer, because that node may "
+                                  "already belong to a cluster"},
     [JOIN_REASON_MISNAMED] =
-        {false, "cannot found a cluster while a node answers under another address than the one dialed; the DNS name "
-                "is stale, or cluster.seeds spells the address differently than that node does"},
-    [JOIN_REASON_BUSY] = {true, "cannot found a cluster while another node is joining one or waiting for a restore"},
-    [JOIN_REASON_LISTENS] = {true, "no seed or pod belongs to a cluster; this node will found one unless a member of "
-                                   "an existing cluster contacts it"},
+        {false,
+         "cannot create a cluster while a node answers under another address than the one that was contacted; the DNS "
+         "name is stale, or the address in cluster.seeds differs from the one in that node's configuration"},
+    [JOIN_REASON_BUSY] = {true,
+                          "cannot create a cluster while another node is joining a cluster or waiting for a restore"},
+    [JOIN_REASON_LISTENS] = {true, "no seed or pod belongs to a cluster; this node will create a cluster unless a "
+                                   "member of an existing cluster contacts it"},
     [JOIN_REASON_LEAVING] = {true, "this pod is being removed by a scale-down, so it does not join a cluster"},
     [JOIN_REASON_TWO_CLUSTERS] =
         {false,
          "the nodes hold data of different clusters; empty the data directories that belong to the wrong cluster"},
-    [JOIN_REASON_NO_TABLE] =
-        {true, "waiting for the first node to add itself to the node table; that node needs cluster.peer_listen"},
-    [JOIN_REASON_NO_LEADER] = {false, "a cluster exists, but no majority of its nodes answers; start them. If their "
-                                      "data is lost, run `pillarbox ctl cluster recover` or restore a backup"},
+    [JOIN_REASON_NO_TABLE] = {true, "waiting for the first node to add itself to the cluster's list of nodes; the "
+                                    "first node needs cluster.peer_listen"},
+    [JOIN_REASON_NO_LEADER] = {false,
+                               "a cluster exists, but no majority of its nodes answers; start the stopped nodes. If "
+                               "their data is lost, run `pillarbox ctl cluster recover` or restore a backup"},
     [JOIN_REASON_REFUSED] = {false, "the cluster refuses this node"},
-    [JOIN_REASON_HOLDER_UP] =
-        {true, "a node that is not down has this peer address; this node will replace it only once it is down"},
-    [JOIN_REASON_HOLDER_ELSEWHERE] = {false, "a node that is down has this peer address, but it is not replaced: its "
-                                             "RPC address does not lead to this node yet, so it may still be running"},
+    [JOIN_REASON_HOLDER_UP] = {true, "another node has this peer address and is not down; this node will replace the "
+                                     "other node only once that node is down"},
+    [JOIN_REASON_HOLDER_ELSEWHERE] =
+        {false, "a node that is down has this peer address, but it is not replaced: the old node's RPC address does "
+                "not lead to this node yet, so the old node may still be running"},
     [JOIN_REASON_HOLDER_NEEDED] = {false, "a node that is down has this peer address, but it is not replaced, because "
-                                          "a shard has no majority without it"},
+                                          "a shard has no majority without that node"},
     [JOIN_REASON_FOREIGN] =
-        {false, "the data directory belongs to a different cluster than most nodes, so this node serves nothing. It "
-                "may hold the only copy of some mail, so first check which cluster has your users"},
+        {false,
+         "the data directory belongs to a different cluster than most nodes, so this node serves nothing. The "
+         "directory may hold the only copy of some mail, so check which cluster has your users before you empty it"},
     [JOIN_REASON_REMOVED_LEAVING] =
-        {true, "this node was removed and its pod is being removed by a scale-down, so it does not rejoin"},
-    [JOIN_REASON_REMOVED_PODS_UNKNOWN] = {false,
-                                          "this node was removed; it will rejoin once the number of pods is known"},
+        {true,
+         "this node was removed from the cluster, and its pod is being removed by a scale-down, so it does not rejoin"},
+    [JOIN_REASON_REMOVED_PODS_UNKNOWN] = {false, "this node was removed from the cluster; it will rejoin once the "
+                                                 "number of pods is known from the Kubernetes API"},
     [JOIN_REASON_REMOVED_NEEDED] =
-        {false, "this node was removed; it will rejoin once it has left the Raft group of every shard"},
+        {false,
+         "this node was removed from the cluster; it will rejoin once it has left the Raft group of every shard"},
 };
 
 static const char *text_of(const struct join_step *step)
@@ -62,7 +71,7 @@ static const char *text_of(const struct join_step *step)
                "version";
     }
     if (e == ERR_LIMIT) {
-        return "the cluster refuses this node: it already has the maximum number of nodes";
+        return "the cluster refuses this node, because the cluster already has the maximum number of nodes";
     }
     return reasons[step->reason].text;
 }

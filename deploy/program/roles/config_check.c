@@ -31,8 +31,9 @@ static enum err room_check(const struct config *c, struct buf *why)
     if (c->storage_map_bytes == 0 || c->storage_reserve_bytes <= c->storage_map_bytes / 2) {
         return OK;
     }
-    return EXPLAIN(why, ERR_INVAL,
-                   "storage.reserve must not be more than half of storage.map_size, or hardly any mail would fit");
+    return EXPLAIN(
+        why, ERR_INVAL,
+        "storage.reserve must not be more than half of storage.map_size, because otherwise hardly any mail would fit");
 }
 
 static enum err scrub_rate_check(const struct config *c, struct buf *why)
@@ -61,8 +62,8 @@ static enum err restricted_sockets_check(const struct config *c, struct buf *why
     for (size_t i = 0; has_sockets && i < sizeof(keys) / sizeof(keys[0]); i++) {
         if (config_text(c, config_key_find(keys[i]))[0] != '\0') {
             return EXPLAIN(why, ERR_INVAL,
-                           "%s: storage.mx_sockets and storage.relay_sockets are for a single server; "
-                           "a node with addresses needs cluster.mx_ca and cluster.relay_ca instead",
+                           "%s: storage.mx_sockets and storage.relay_sockets are for a single server; a node that "
+                           "listens on network addresses must use cluster.mx_ca and cluster.relay_ca instead",
                            keys[i]);
         }
     }

@@ -35,9 +35,14 @@ static enum err places_add(struct places *p, const char *key, const char *list, 
 {
     for (const char *at = list + strspn(list, ", "); *at != '\0'; at += strspn(at, ", ")) {
         size_t n = strcspn(at, ", ");
-        if (p->n == PLACES_MAX || n >= PLACE_BYTES_MAX) {
-            TRY(buf_printf(why, "%s: %s\n", key,
-                           n >= PLACE_BYTES_MAX ? "an address is too long" : "too many addresses"));
+        if (n >= PLACE_BYTES_MAX) {
+            TRY(buf_printf(why, "%s: an address is too long; each address must be shorter than %d bytes\n", key,
+                           PLACE_BYTES_MAX));
+            return ERR_INVAL;
+        }
+        if (p->n == PLACES_MAX) {
+            TRY(buf_printf(why, "%s: too many addresses; all listeners together may have at most %d\n", key,
+                           PLACES_MAX));
             return ERR_INVAL;
         }
         snprintf(p->text[p->n], PLACE_BYTES_MAX, "%.*s", (int)n, at);

@@ -13,8 +13,8 @@ static enum err all_start(const struct config *c, struct storage *storage, struc
 {
     if (cluster_must_wait(c) || (cluster_starts_by_itself(c) && cluster_is_new(c))) {
         return EXPLAIN(why, ERR_INVAL,
-                       "cluster.start = %s is for the role storage; `pillarbox all` can use it only if the data "
-                       "directory already belongs to a cluster",
+                       "cluster.start = %s is meant for `pillarbox storage`; `pillarbox all` can use this value only "
+                       "if the data directory already belongs to a cluster",
                        c->cluster_start);
     }
     TRY(storage_tls(c, storage, why));
@@ -35,7 +35,7 @@ int role_all(struct service *s)
             return 0;
         }
         service_failed(c, PORTS_STORAGE | PORTS_FRONTEND, &why, e);
-        log_error("all.start", "could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
+        log_error("all.start", "the server could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
     log_info("all.ready", "the storage node and the frontends are ready", LOG_STR("data_dir", c->data_dir),

@@ -95,7 +95,8 @@ static bool api_role_ready_why(void *user, struct buf *why)
 {
     const struct api_role *r = user;
     if (!backend_ready(r->backend)) {
-        (void)!buf_printf(why, "no storage node answers and knows a leader at %s\n", r->storage); /* a courtesy */
+        (void)!buf_printf(why, "no storage node at %s both answers and knows a Raft leader\n",
+                          r->storage); /* a courtesy */
     }
     return api_role_ready(user);
 }
@@ -124,8 +125,8 @@ static enum err api_listeners_add(struct api_role *r, const char *key, const cha
         }
         if (l.implicit_tls && l.tls == NULL) {
             return EXPLAIN(why, ERR_INVAL,
-                           "%s: %s needs a certificate (tls.certificate, or ACME), or api.plain: true behind a proxy "
-                           "that does TLS",
+                           "%s: %s needs a certificate (tls.certificate, or ACME); behind a proxy that terminates TLS, "
+                           "set `api.plain: true` instead",
                            key, l.address);
         }
         r->places[r->n_listeners] = (struct server_place){key, l.address};

@@ -374,7 +374,8 @@ static bool role_frontend_ready(void *user, struct buf *why)
 {
     const struct frontend *f = user;
     if (!backend_ready(f->backend)) {
-        (void)!buf_append_str(why, "no storage node of this cluster answers and knows a leader\n"); /* a courtesy */
+        (void)!buf_append_str(
+            why, "no storage node of this cluster both answers and knows a Raft leader\n"); /* a courtesy */
     }
     return frontend_ready(user);
 }
@@ -384,8 +385,10 @@ static void role_frontend_notes(void *user, struct buf *out)
     const struct frontend *f = user;
     int64_t ahead_ms = backend_clock_ahead_ms(f->backend);
     if (ahead_ms != 0) {
-        enum err e =
-            buf_printf(out, "the clock is %+.1f s off; requests carry the cluster's time\n", (double)ahead_ms / 1000);
+        enum err e = buf_printf(
+            out,
+            "the clock is %+.1f s off from the cluster's time; requests to storage use the cluster's time instead\n",
+            (double)ahead_ms / 1000);
         (void)e; /* as much as fits */
     }
     if (f->node != NULL) {

@@ -55,7 +55,9 @@ static enum err room_check(struct verb *v, const Pb__NodeRow *row, uint64_t perc
     const uint64_t need_bytes = s.used_bytes / 100 * percent;
     const uint64_t room_bytes = u64_minus(s.free_bytes, s.reserve_bytes);
     if (s.free_bytes != 0 && need_bytes > room_bytes) {
-        return EXPLAIN(why, ERR_FULL, "node %" PRIu64 " has room for %" PRIu64 " MiB, but would receive about %" PRIu64,
+        return EXPLAIN(why, ERR_FULL,
+                       "node %" PRIu64 " has room for %" PRIu64 " MiB, but would receive about %" PRIu64
+                       " MiB from the drain",
                        row->node, room_bytes >> MIB_SHIFT, (need_bytes >> MIB_SHIFT) + 1);
     }
     return OK;
@@ -73,7 +75,9 @@ enum err drain_check(struct verb *v, const struct config *cfg, const Pb__ReadMap
         staying += stays(cfg, row, pods);
     }
     if (staying < DRAIN_STAYING_MIN) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "only %" PRIu64 " members would stay", staying);
+        return EXPLAIN(why, ERR_UNAVAILABLE,
+                       "only %" PRIu64 " members would stay in the cluster, which is too few to drain this node",
+                       staying);
     }
     const uint64_t percent = growth_percent(map, staying);
     for (size_t i = 0; percent > 0 && i < map->n_nodes; i++) {

@@ -23,7 +23,7 @@ static enum err flush(const char *path, int flags, struct buf *why)
     int flushed = fsync(fd);
     (void)close(fd);
     if (flushed != 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s cannot be flushed", path);
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s cannot be flushed to disk", path);
     }
     return OK;
 }

@@ -117,7 +117,7 @@ static enum err row_change(struct prestop *p, Pb__NodeMark drain, bool remove, s
     enum err e = verb_node_write(&p->verb, &op, NULL);
     p->removed = e == ERR_NOTFOUND || (e == OK && remove);
     if (e != OK && !p->removed) {
-        return EXPLAIN(why, e, "the node table cannot be changed: %s", err_text(e));
+        return EXPLAIN(why, e, "the cluster's list of nodes cannot be changed: %s", err_text(e));
     }
     return OK;
 }
@@ -171,7 +171,7 @@ static enum err drain_step(struct prestop *p, struct buf *why)
     const Pb__ReadMapResult *map;
     TRY(tls_open(p, why));
     if (verb_map(&p->verb, &map) != OK) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the node does not answer");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the storage node does not answer");
     }
     for (size_t i = 0; i < map->n_nodes; i++) {
         const Pb__NodeRow *row = map->nodes[i];
@@ -216,7 +216,7 @@ static enum err drain_round(struct prestop *p, struct buf *why)
             return ERR_TIMEOUT;
         }
         if (!copies_progress(p)) {
-            return EXPLAIN(why, ERR_TIMEOUT, "the drain makes no progress");
+            return EXPLAIN(why, ERR_TIMEOUT, "the drain makes no progress in moving this node's replicas");
         }
         p->progress_ms = clock_mono_ms(clock_system());
     }
@@ -231,11 +231,12 @@ static bool cause_round(struct prestop *p, struct buf *why)
     }
     buf_reset(why);
     if (p->cause == CAUSE_RESTART) {
-        (void)!buf_append_str(why, "it restarts when the other pods are back");
+        (void)!buf_append_str(why, "the node restarts when the other pods are back");
         return true;
     }
     if (p->scale.replicas < DRAIN_STAYING_MIN) {
-        (void)!buf_printf(why, "only %" PRIu32 " pods would stay", p->scale.replicas);
+        (void)!buf_printf(why, "only %" PRIu32 " pods would stay, which is too few to drain this node",
+                          p->scale.replicas);
         return since_ms(p->cause_ms) >= u64_min(p->timeout_ms, TOGETHER_MS);
     }
     return drain_round(p, why) != OK;
@@ -381,7 +382,7 @@ static bool round_run(struct prestop *p, bool answered, struct buf *why)
 static int end_tell(struct prestop *p, struct slice why)
 {
     if (p->removed) {
-        tell(p, "removed", slice_str("its data stays in its volume"));
+        tell(p, "removed", slice_str("its data stays in its persistent volume"));
         return 0;
     }
     if (p->cause == CAUSE_UNKNOWN) {
@@ -390,7 +391,7 @@ static int end_tell(struct prestop *p, struct slice why)
     }
     if (p->cause == CAUSE_RESTART) {
         if (p->told) {
-            tell(p, "stays", slice_str("the StatefulSet has a pod for it"));
+            tell(p, "stays", slice_str("the StatefulSet has a pod for this node"));
         }
         return 0;
     }
@@ -408,7 +409,8 @@ static int prestop_decide(struct prestop *p)
 {
     SCOPED_BUF(why, TEXT_BYTES_MAX);
     if (!kubernetes_ordinal(p->cfg, p->cfg->cluster_peer_address, &p->ordinal)) {
-        tell(p, "not drained", slice_str("cluster.peer_address names no pod of cluster.statefulset"));
+        tell(p, "not drained",
+             slice_str("cluster.peer_address names no pod of the StatefulSet in cluster.statefulset"));
         return 1;
     }
     p->cause_ms = clock_mono_ms(clock_system());

@@ -29,10 +29,11 @@
 METRIC_GAUGE(metric_api, "pillarbox_kubernetes_api_up",
              "1 if the last attempt to read the StatefulSet's replica count from the Kubernetes API succeeded.");
 METRIC_GAUGE(metric_scaled_away, "pillarbox_nodes_scaled_away",
-             "Number of nodes whose pods are beyond the StatefulSet's replica count, but that are still members of the "
-             "cluster.");
-METRIC_GAUGE(metric_stop_delayed, "pillarbox_node_stop_delayed",
-             "1 while this pod is being stopped but keeps serving, because a shard needs it for its majority.");
+             "Number of nodes that are still members of the cluster, although a scale-down of the StatefulSet has "
+             "removed their pods.");
+METRIC_GAUGE(
+    metric_stop_delayed, "pillarbox_node_stop_delayed",
+    "1 while this pod is being stopped but keeps serving, because a shard would lose its majority without this node.");
 
 struct scale_watch {
     const struct config *cfg;
@@ -60,7 +61,7 @@ static void members_count(struct scale_watch *w, uint32_t pods)
     }
     if (n != w->scaled_away) {
         log_info("kubernetes.scaled_away",
-                 "the number of cluster members beyond the StatefulSet's replica count has changed",
+                 "the number of cluster members whose pods were removed by a scale-down of the StatefulSet has changed",
                  LOG_I64("members", n), LOG_U64("pods", pods));
     }
     w->scaled_away = n;
@@ -104,7 +105,8 @@ static void missing_log(struct scale_watch *w)
     SCOPED_BUF(text, TEXT_BYTES_MAX);
     const uint32_t n = missing_describe(w, &text);
     if (n > 0 && n != w->missing) {
-        log_warn("kubernetes.pods_missing", "members of the cluster have no pod", LOG_SLICE("why", buf_slice(&text)));
+        log_warn("kubernetes.pods_missing", "some storage nodes are members of the cluster, but have no pod",
+                 LOG_SLICE("why", buf_slice(&text)));
     }
     w->missing = n;
 }
@@ -197,7 +199,8 @@ static uint64_t scale_look(struct scale_watch *w)
     const bool silent = kubernetes_scale_get(c, &w->job.stopping, &scale, &why) != OK;
     if (silent && !w->silent && !job_stopping(&w->job)) {
         log_warn("kubernetes.silent",
-                 "cannot read the StatefulSet's replica count; a pod that is removed by a scale-down cannot drain",
+                 "cannot read the StatefulSet's replica count from the Kubernetes API, so nodes cannot be drained "
+                 "during a scale-down",
                  LOG_SLICE("why", buf_slice(&why)));
     }
     w->silent = silent;

@@ -27,7 +27,8 @@ static int denied_open(const char *name)
         return monitor_open(name);
     }
     if (__atomic_fetch_add(&refusals, 1, __ATOMIC_RELAXED) < REFUSALS_LOGGED_MAX) {
-        log_error("confine.refused", "the confinement blocked access to a file", LOG_STR("path", name),
+        log_error("confine.refused", "the process's sandbox (confine.enabled) blocked access to a file",
+                  LOG_STR("path", name),
                   LOG_STR("remedy",
                           "restart the process; if no configuration key names the file, add it to confine.read_paths"));
     }
@@ -39,7 +40,8 @@ static bool part_works(const char *part, int error)
 {
     if (error != 0) {
         log_warn("confine.missing",
-                 "a confinement feature is unavailable or forbidden in this kernel; the process runs without it",
+                 "a sandbox feature for confine.enabled is unavailable or forbidden in this kernel; the process runs "
+                 "without that feature",
                  LOG_STR("part", part), LOG_STR("why", strerror(error)));
     }
     return error == 0;

@@ -80,7 +80,8 @@ const char *fallback_begin(const char *file)
     snprintf(state.reason, sizeof(state.reason), "%s.", reason);
     (void)!node_dir_text_put(state.folder, IN_USE_NAME, ""); /* a full disk must not stop the node */
     metric_set(&metric_fallback, 1);
-    log_error("config.fallback", "the node runs with its former configuration, and is not ready",
+    log_error("config.fallback",
+              "the new configuration did not work, so the node runs with its former configuration, and is not ready",
               LOG_STR("why", reason));
     return state.kept_path;
 }
@@ -110,7 +111,9 @@ static void given_keep(void)
         e = node_dir_text_put(state.folder, KEPT_NAME, (const char *)buf_slice(&state.given).p);
     }
     if (e != OK) {
-        log_warn("config.not_kept", "the node has no copy of its configuration to fall back on",
+        log_warn("config.not_kept",
+                 "cannot save a copy of the node's configuration, so the node cannot fall back on it if a later "
+                 "configuration fails",
                  LOG_STR("path", state.kept_path), LOG_ERR(e));
     }
 }
@@ -150,8 +153,8 @@ void fallback_watch(const struct config *c, enum fallback_state node)
     } else if (serves && has_given) {
         given_keep();
     } else if (node == FALLBACK_CUT_OFF && now_ms >= state.end_ms) {
-        fallback_failed(
-            slice_str("the node reached no majority within a minute; if the others were stopped, restart it"));
+        fallback_failed(slice_str("the node reached no majority of the cluster within a minute; if the other nodes "
+                                  "were stopped at that time, restart this node"));
         state.due = state.due || (!has_given && unsetenv(REASON_VARIABLE) == 0);
     }
 }
@@ -186,8 +189,8 @@ bool fallback_explain(struct buf *why)
     if (state.reason[0] == '\0') {
         return false;
     }
-    (void)!buf_printf(why,
-                      "this node is running with its former configuration, because the given one did not work: %s\n",
-                      state.reason); /* a courtesy */
+    (void)!buf_printf(
+        why, "this node is running with its former configuration, because the new configuration did not work: %s\n",
+        state.reason); /* a courtesy */
     return true;
 }

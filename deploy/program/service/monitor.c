@@ -239,8 +239,8 @@ static bool monitor_call(struct monitor_message *m, int *out_fd)
     const bool answered = message_send(m, -1) && message_receive(m, out_fd);
     (void)pthread_mutex_unlock(&monitor.lock);
     if (!answered && !__atomic_exchange_n(&logged, true, __ATOMIC_RELAXED)) {
-        log_error("confine.monitor",
-                  "the monitor process has exited; replaced files cannot be read until the server is restarted");
+        log_error("confine.monitor", "the monitor process, which opens files for the sandboxed server, has exited; "
+                                     "files that are replaced on disk cannot be read until the server is restarted");
     }
     return answered;
 }

@@ -196,6 +196,6 @@ void port_holders_explain(const struct config *c, unsigned ports, struct buf *wh
         }
     }
     if (why->len == before) {
-        (void)!buf_append_str(why, "; `sudo ss -ltnp` shows which program has it");
+        (void)!buf_append_str(why, "; `sudo ss -ltnp` shows which program has the port");
     }
 }

@@ -167,7 +167,8 @@ static enum control_outcome findings_tell(struct findings *f, struct buf *report
     server_config_warn(buf_slice(&f->warnings));
     log_info("config.reload", "the configuration was read again", LOG_SLICE("applied", keys_joined(&f->applied)));
     if (f->waiting.len > 0) {
-        log_warn("config.restart", "changed keys need a restart", LOG_SLICE("keys", keys_joined(&f->waiting)));
+        log_warn("config.restart", "changed keys need a restart to take effect",
+                 LOG_SLICE("keys", keys_joined(&f->waiting)));
     }
     if (f->refused.len > 0) {
         return CONTROL_PARTLY;

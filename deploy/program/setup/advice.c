@@ -88,7 +88,8 @@ static void mx_advise(const struct setup *s)
              ".pem, which is self-signed unless you have put one there.");
     }
     if (s->config.lmtp_listen[0] != '\0') {
-        puts("Set lmtp.listen to an empty value unless you use it: an intruder on port 25 could reach it.");
+        puts("Set lmtp.listen to an empty value unless you use LMTP: an intruder in the process on port 25 could reach "
+             "the LMTP port.");
         puts("Then run `pillarbox ctl service retire lmtp`.");
     }
 }

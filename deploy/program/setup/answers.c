@@ -106,7 +106,9 @@ static enum err user_complete(struct setup *s, const char *domain, struct setup_
     }
     TRY_ALLOC(u->address);
     if (u->address[0] == '-' || strcmp(theirs, domain) != 0 || !address_is_good(u->address)) {
-        return EXPLAIN(&s->why, ERR_INVAL, "'%s' cannot be a user of %s", u->address, s->answers.domain);
+        return EXPLAIN(&s->why, ERR_INVAL,
+                       "'%s' cannot be a user of %s; the user must be a valid name or address in that domain",
+                       u->address, s->answers.domain);
     }
     return OK;
 }
@@ -142,7 +144,8 @@ static enum err passwords_read(struct setup *s, const char *file, size_t n, cons
         TRY_ALLOC(out[i]);
     }
     if (slice_trim(rest).n > 0) {
-        return EXPLAIN(&s->why, ERR_INVAL, "%s has more lines than the %zu that are needed", file, n);
+        return EXPLAIN(&s->why, ERR_INVAL, "%s has more lines than the %zu that are needed, one for each password",
+                       file, n);
     }
     return OK;
 }

@@ -17,7 +17,8 @@ static enum err ask(struct setup *s, const char *question, const char *fallback,
     }
     if (fgets(line, sizeof(line), stdin) == NULL) {
         fputc('\n', stderr);
-        return EXPLAIN(&s->why, ERR_CLOSED, "there was no answer, and nothing was changed");
+        return EXPLAIN(&s->why, ERR_CLOSED,
+                       "there was no answer to the question (end of input), and nothing was changed");
     }
     struct slice answer = slice_trim(slice_str(line));
     *out = fallback;

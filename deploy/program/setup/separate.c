@@ -37,7 +37,7 @@ enum err separate_check(struct setup *s)
     } else if (s->config.storage_listen[0] != '\0' || s->config.storage_publish[0] != '\0') {
         problem = "needs a server without storage.listen and storage.publish";
     } else if (!s->config.relay_enabled) {
-        problem = "starts a relay, but relay.enabled is false";
+        problem = "starts a relay, but relay.enabled is false; set it to true first";
     } else if (would_lose_certificate(s)) {
         problem = "needs a certificate for port 25 in " SETUP_MX_FILES ".pem and mx.key, or --acme";
     }
@@ -91,7 +91,7 @@ enum err separate_start(struct setup *s)
     puts("restarting " SETUP_UNIT ", with " SETUP_MX_USER " and " SETUP_RELAY_USER);
     if (SYSTEMCTL("restart", SETUP_UNIT) != OK || SYSTEMCTL("start", OTHER_UNITS) != OK) {
         return EXPLAIN(&s->why, ERR_UNAVAILABLE,
-                       "a unit failed to start; run `journalctl -t pillarbox -p err` to see why");
+                       "a systemd unit failed to start; run `journalctl -t pillarbox -p err` to see why");
     }
     return OK;
 }

@@ -47,8 +47,8 @@ enum err setup_server_find(struct setup *s)
         TRY(unit_start(s));
     }
     if (processes_find(s, 0, found) == 0) {
-        return EXPLAIN(&s->why, ERR_UNAVAILABLE, "no server runs with this file; start one: pillarbox all --config %s",
-                       s->file);
+        return EXPLAIN(&s->why, ERR_UNAVAILABLE,
+                       "no server runs with this configuration file; start one: pillarbox all --config %s", s->file);
     }
     return OK;
 }

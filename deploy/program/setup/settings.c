@@ -144,8 +144,8 @@ static enum err key_write(struct edit *e, const char *key, const char *value)
     enum err edited = config_edit(e->text, key, value);
     if (edited != OK) {
         return EXPLAIN(&s->why, edited,
-                       "%s has a form that setup cannot edit; set %s to '%s' in the file, and run setup again", s->file,
-                       key, value);
+                       "%s has a form that setup cannot edit; set %s to '%s' in the file by hand, and run setup again",
+                       s->file, key, value);
     }
     return OK;
 }
@@ -405,7 +405,8 @@ static enum err edit_init(struct edit *e)
         return EXPLAIN(&s->why, ERR_HERE(ERR_IO), "%s: %s", s->file, strerror(errno));
     }
     if (stat(s->config.data_dir, &e->server) != 0) {
-        return EXPLAIN(&s->why, ERR_HERE(ERR_IO), "the data directory %s: %s; run setup where the storage node runs",
+        return EXPLAIN(&s->why, ERR_HERE(ERR_IO),
+                       "the data directory %s cannot be accessed: %s; run setup where the storage node runs",
                        s->config.data_dir, strerror(errno));
     }
     return buf_append_slice(e->text, buf_slice(&s->before));

@@ -37,15 +37,16 @@ enum err archive_use_has_packs(struct verb *v, bool *out)
 void archive_use_warn_age(struct verb *v, uint64_t state_ms, uint64_t keep_ms)
 {
     if (u64_minus(clock_wall_ms(clock_system()), state_ms) > keep_ms) {
-        verb_warn(v, "the restored state is older than archive.keep. Unless it is from a chain that `backup rotate` "
-                     "still keeps, some of its attachments may have been deleted from the archive");
+        verb_warn(v, "the restored state is older than archive.keep, so some of its attachments may have been deleted "
+                     "from the archive. This does not apply to a backup chain that `backup rotate` still keeps");
     }
 }
 
 void archive_use_say_unclaimed(struct verb *v)
 {
-    verb_say(v, "This cluster needs the old one's archive.url, and only reads the archive. If it replaces that "
-                "cluster for good, run `pillarbox ctl archive claim --force`.");
+    verb_say(v,
+             "This cluster needs the same archive.url as the cluster that was backed up, and only reads the archive. "
+             "If this cluster permanently replaces the old cluster, run `pillarbox ctl archive claim --force`.");
 }
 
 /* --- after a promotion --- */
@@ -81,8 +82,10 @@ static void unconfigured_warn(struct verb *v)
 {
     bool has_packs;
     if (archive_use_has_packs(v, &has_packs) == OK && has_packs) {
-        verb_warn(v, "the site has archived mail, but no archive.url, so those attachments cannot be read. Set the "
-                     "keys archive.* on its nodes as on the first site, and run this command again");
+        verb_warn(
+            v,
+            "the standby site has archived mail, but no archive.url, so the archived attachments cannot be read. Set "
+            "the keys archive.* on its nodes to the same values as on the primary site, and run this command again");
     }
 }
 
@@ -94,14 +97,15 @@ void archive_use_claim(struct verb *v, bool again)
     }
     const enum err e = claim_retry(v, &reason);
     if (e == OK) {
-        verb_say(v, "the site has claimed the archive, and deletes nothing in it for archive.keep");
+        verb_say(
+            v, "the site has claimed the archive, and deletes nothing in it until the time in archive.keep has passed");
     } else if (e == ERR_UNSUPPORTED) {
         unconfigured_warn(v);
     } else {
         reason = e == ERR_AUTHZ ? reason : err_text(e);
         verb_warn(v,
-                  "the archive is not claimed (%.*s), so the site can only read it. Run this command again when the "
-                  "archive's buckets are reachable",
+                  "the archive is not claimed (%.*s), so this cluster can read the archive but not write to it. Run "
+                  "this command again when the archive's buckets are reachable",
                   (int)strcspn(reason, "\n"), reason);
     }
 }

@@ -71,8 +71,8 @@ static enum err from_open(struct account_run *r)
     cfg.kv = r->store.kv;
     e = backup_account_fill(&cfg, &found, &r->why);
     if (e == ERR_NOTFOUND) {
-        return restore_account_explain(r, e,
-                                       "the account was being created or removed at that time:", r->asked->account);
+        return restore_account_explain(
+            r, e, "the account was being created or removed at the time to restore:", r->asked->account);
     }
     TRY(e);
     r->from.account = found.account;
@@ -131,8 +131,8 @@ static enum err folders_list(struct account_run *r, struct folders *all)
     do {
         enum err e = folders_page(r, &req, all);
         if (e == ERR_NOTFOUND) {
-            return restore_account_explain(r, e,
-                                           "the account was being created or removed at that time:", r->asked->account);
+            return restore_account_explain(
+                r, e, "the account was being created or removed at the time to restore:", r->asked->account);
         }
         if (e != OK) {
             return e;
@@ -307,7 +307,7 @@ static enum err restore_account_run(struct account_run *r)
     }
     e = restore_scripts(&r->from, &r->to);
     if (e != OK) {
-        return restore_account_explain(r, e, "the mail is restored, but not all Sieve scripts", "");
+        return restore_account_explain(r, e, "the mail is restored, but not all Sieve scripts could be restored", "");
     }
     return OK;
 }

@@ -145,7 +145,7 @@ static enum err others_check(struct verb *v, const struct restore_asked *a, stru
     if (strcmp(cfg.cluster_start, "auto") == 0) {
         verb_warn(v,
                   "the nodes have no cluster yet, so all shards are restored into %s. With --nodes N, the command "
-                  "instead waits for the cluster to form, and distributes the shards over its nodes",
+                  "instead waits for the cluster to form, and distributes the shards over the cluster's nodes",
                   a->data_dir);
     }
     return OK;
@@ -192,14 +192,14 @@ void restore_say(struct verb *v, const char *what, const struct backup_restored 
     restore_say_queue(v, totals);
     if (totals->broken > 0) {
         verb_warn(v,
-                  "parts of messages that were damaged when the backup was taken, and are not restored: %llu. "
-                  "`pillarbox ctl scrub start` finds the messages, and `scrub status` names them",
+                  "parts of messages that were damaged when the backup was taken, and are not restored: %llu. Run "
+                  "`pillarbox ctl scrub start` to find the affected messages, and `scrub status` to list them",
                   (unsigned long long)totals->broken);
     }
     if (totals->lost > 0) {
         verb_warn(v,
-                  "accounts that were moving between shards, and that no shard has at the restored time: %llu, such as "
-                  "%s. Create them again, and restore each with --account and a different --until",
+                  "some accounts were moving between shards at the restored time, so no shard has them: %llu, such as "
+                  "%s. Create these accounts again, and restore each with --account and a different --until",
                   (unsigned long long)totals->lost, totals->lost_name);
     }
 }

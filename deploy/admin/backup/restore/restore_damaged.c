@@ -168,8 +168,8 @@ static enum err set_search(struct repair_run *m, const char *dir, const struct b
     m->needs_proof = origin == SET_UNKNOWN && !m->asked->force;
     if (m->is_foreign) {
         verb_warn(m->verb,
-                  "%s: another copy of this cluster may have written this backup, so no damaged body is repaired from "
-                  "it. `pillarbox ctl restore --account` can restore its messages under new UIDs",
+                  "%s: another copy of this cluster may have written this backup, so it is not used to repair damaged "
+                  "message bodies. `pillarbox ctl restore --account` can restore the backup's messages under new UIDs",
                   dir);
     }
     for (size_t i = set->n; i > 0 && m->damage.n > 0; i--) {
@@ -242,7 +242,8 @@ static enum err outcome_say(struct repair_run *m, const struct known_damage_line
     }
     if (after.n > 0) {
         return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
-                       "some damage is not repaired; add an increment to the newest backup, or try an older backup");
+                       "some damage is not repaired; add an incremental backup to the newest backup and try again, or "
+                       "try an older backup");
     }
     return OK;
 }
@@ -254,7 +255,7 @@ static enum err packs_restore(struct repair_run *m, bool had_other_damage, struc
     if (counts.left > 0) {
         return EXPLAIN(why, ERR_COLD,
                        "some archived attachments are still lost: try a backup that began before they were archived, "
-                       "or recover the objects in the bucket");
+                       "or recover the lost objects in the archive bucket");
     }
     if (!m->has_own && (counts.repaired == 0 || had_other_damage)) {
         return EXPLAIN(why, ERR_INVAL, "%s: found no backup of this cluster", m->asked->from);

@@ -47,8 +47,8 @@ static enum err on_prepare(void *ctx, const uint64_t *bytes, struct buf *why)
         e = verb_shards_grow(r->verb, sizes.shards);
     }
     if (e != OK) {
-        return EXPLAIN(why, e, "the cluster has %u shards, and cannot be extended to the backup's %u: %s", shards,
-                       sizes.shards, err_text(e));
+        return EXPLAIN(why, e, "the cluster has %u shards, and cannot be extended to the backup's %u shards: %s",
+                       shards, sizes.shards, err_text(e));
     }
     if (bytes == NULL) {
         return OK;

@@ -23,7 +23,8 @@ uint32_t restore_uids_choose(const struct restore_asked *a, const struct backup_
     }
     if (promotions_add_restore(&root, cluster, &set->cluster, &uids, &why) != OK) {
         verb_advise(a->place->verb,
-                    "The restore is not recorded beside the backup, so its new UIDs are derived from the time (%.*s).",
+                    "The restore is not recorded in the backup location, so the UIDs for new mail are derived from the "
+                    "current time (%.*s).",
                     (int)why.len, (const char *)buf_slice(&why).p);
     }
     return uids;

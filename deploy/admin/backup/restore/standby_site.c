@@ -23,11 +23,14 @@
 #define WATCH_POLL_MS 1000
 #define TRIES_MAX 100 /* of a promotion, whose pass a follower may take over every ten minutes */
 #define LAG_CHECK_MS 60000
-#define LAG_TEXT "the site lags by more than archive.keep, so the first site may have deleted attachments that it needs"
-#define NO_CHAIN_ADVICE ". Check the URL. Use --as-is and --force only if the bucket is lost too"
+#define LAG_TEXT                                                                                                       \
+    "the standby site lags by more than archive.keep, so the primary site may have deleted archived attachments that " \
+    "the standby site needs"
+#define NO_CHAIN_ADVICE ". Check the URL. Use --as-is and --force only if the backup bucket is lost too"
 #define DOUBT_TEXT                                                                                                     \
-    "two copies of the first site have backups in the bucket, and this site follows the older branch. Run `pillarbox " \
-    "ctl backup claim` at the copy that serves your users, or delete the chains of the other one"
+    "two copies of the primary site have backups in the bucket, and this standby site follows the older branch of "    \
+    "backups. Run `pillarbox ctl backup claim` on the copy that serves your users, or delete the other copy's backup " \
+    "chains"
 
 struct site {
     struct running running;
@@ -94,7 +97,10 @@ static enum err lag_check(struct site *s)
 static void reload_tell(void *ctx, struct shard_id shard)
 {
     const struct running *r = ctx;
-    verb_warn(r->verb, "shard %u is loaded again: no saved log leads to its latest full backup", shard.v);
+    verb_warn(r->verb,
+              "shard %u is loaded again from its latest full backup, because no saved replication log leads up to that "
+              "backup",
+              shard.v);
 }
 
 static enum err pass_run(struct site *s, struct follow_config cfg)
@@ -106,7 +112,7 @@ static enum err pass_run(struct site *s, struct follow_config cfg)
     verb_progress_end(&s->running.progress);
     s->running.progress = verb_progress_begin(s->verb, "MiB restored", 0);
     if (e == ERR_UNSUPPORTED) {
-        return EXPLAIN(&s->why, e, ". The standby site must be upgraded before the first site");
+        return EXPLAIN(&s->why, e, ". The standby site must be upgraded before the primary site");
     }
     if (e != OK) {
         followed_fini(&s->followed); /* the bucket may have lost something since */
@@ -150,8 +156,8 @@ static enum err news_load(struct follower *f)
     }
     if (s->followed.choice.is_outdated) {
         return EXPLAIN(&s->why, ERR_INVAL,
-                       "the newest chain is of another cluster than the one that this site follows. Use --afresh to "
-                       "discard this site's mail and follow that cluster instead");
+                       "the newest backup chain is of another cluster than the one that this standby site follows. Use "
+                       "--afresh to discard the standby site's mail and follow the other cluster instead");
     }
     return OK;
 }
@@ -165,7 +171,7 @@ static void lag_tell(struct follower *f)
     }
     const bool lags = lag_check(f->site) == ERR_EXPIRED;
     if (lags && !f->lags) {
-        verb_warn(f->site->verb, LAG_TEXT ". Until it catches up, a promotion needs --force");
+        verb_warn(f->site->verb, LAG_TEXT ". Until the standby site catches up, a promotion needs --force");
     }
     f->lags = lags;
     f->lag_check_ms = now_ms + LAG_CHECK_MS;
@@ -257,8 +263,8 @@ static enum err silence_check(struct site *s)
     backup_time_text(now.last_ms, last);
     backup_time_text(now.overdue_ms, overdue);
     return EXPLAIN(&s->why, ERR_LOCKED,
-                   "backups still arrive: the last run began at %s, and the next is overdue only at %s. If the first "
-                   "site is down or isolated, give --force",
+                   "backups still arrive from the primary site: the last run began at %s, and the next is overdue only "
+                   "at %s. If the primary site is down or isolated, use --force",
                    last, overdue);
 }
 
@@ -270,13 +276,13 @@ static enum err followed_branch_check(struct site *s, const struct promote_asked
     }
     buf_reset(&s->why);
     if (s->followed.choice.is_in_doubt && !asked->as_is) {
-        return EXPLAIN(&s->why, ERR_LOCKED, DOUBT_TEXT ". --as-is promotes the site with the mail that it has");
+        return EXPLAIN(&s->why, ERR_LOCKED, DOUBT_TEXT ". --as-is promotes the standby site with the mail that it has");
     }
     if (s->followed.choice.is_outdated && !asked->replaces_site) {
-        return EXPLAIN(
-            &s->why, ERR_LOCKED,
-            "another cluster has taken over the backups in the bucket, and this site lacks its mail. Load that mail "
-            "with `restore --follow --afresh`. If that cluster was only a test, give --replace-site");
+        return EXPLAIN(&s->why, ERR_LOCKED,
+                       "another cluster has taken over the backups in the bucket, and this standby site lacks that "
+                       "cluster's mail. Load the mail with `restore --follow --afresh`. If the other cluster was only "
+                       "a test, use --replace-site");
     }
     return OK;
 }
@@ -292,8 +298,8 @@ static enum err rivals_check(struct site *s, const struct promote_asked *asked, 
     if (is_replaced && !u128_eq(&successor, own)) {
         u128_hex(&successor, hex);
         return EXPLAIN(&s->why, ERR_LOCKED,
-                       "the standby site %s has been promoted already, and this one lacks its mail. Load that mail "
-                       "with `restore --follow --afresh`. If that site is lost, give --replace-site",
+                       "the standby site %s has been promoted already, and has mail that this standby site lacks. Load "
+                       "that mail with `restore --follow --afresh`. If the promoted site is lost, use --replace-site",
                        hex);
     }
     TRY(followed_branch_check(s, asked));
@@ -324,19 +330,21 @@ static enum err following_end(struct site *s, const struct promote_asked *asked)
             return EXPLAIN(&s->why, e, NO_CHAIN_ADVICE);
         }
         if (e == ERR_CORRUPT) {
-            return EXPLAIN(&s->why, e, ". --as-is promotes the site with the mail that it has");
+            return EXPLAIN(&s->why, e, ". --as-is promotes the standby site with the mail that it has");
         }
         return e;
     }
     if (s->status.row.reach_ms == 0) {
-        return EXPLAIN(&s->why, ERR_INVAL, "the standby site has not completed its first load");
+        return EXPLAIN(
+            &s->why, ERR_INVAL,
+            "the standby site has not completed its first load of the backup; let `restore --follow` finish first");
     }
     if (!asked->as_is) {
         return OK;
     }
     if (s->status.row.complete != s->status.attempt) {
-        verb_warn(s->verb, "the site has loaded only part of a run: mail and accounts that were in transit between "
-                           "shards may be missing or duplicated");
+        verb_warn(s->verb, "the standby site has loaded only part of a backup run: mail and accounts that were in "
+                           "transit between shards may be missing or duplicated");
     }
     return promote_stop_pass(s->connection, &s->why);
 }
@@ -345,10 +353,10 @@ static enum err lag_admit(struct site *s, const struct promote_asked *asked)
 {
     const enum err e = lag_check(s);
     if (e == ERR_EXPIRED && !asked->force) {
-        return EXPLAIN(&s->why, e, LAG_TEXT ". Use --force to promote it anyway");
+        return EXPLAIN(&s->why, e, LAG_TEXT ". Use --force to promote the standby site anyway");
     }
     if (e == ERR_EXPIRED) {
-        verb_warn(s->verb, LAG_TEXT ". Run `pillarbox ctl archive verify` to check");
+        verb_warn(s->verb, LAG_TEXT ". Run `pillarbox ctl archive verify` to check for missing attachments");
     }
     if (asked->force) {
         return OK;
@@ -367,8 +375,8 @@ static enum err declared_copy_check(struct site *s)
     TRY(cluster_origin_read(s->verb, &leader));
     if (leader.is_copy) {
         return EXPLAIN(&s->why, ERR_PERM,
-                       "cluster.copy declares this site to be a test copy, and a promotion would close the first site. "
-                       "Use --drill, or remove that key and restart the nodes");
+                       "cluster.copy declares this standby site to be a test copy, and a promotion would make the "
+                       "primary site stop serving. Use --drill, or remove cluster.copy and restart the nodes");
     }
     return OK;
 }
@@ -402,14 +410,16 @@ static enum err promotion_try(struct site *s, const struct promote_asked *asked,
         TRY(promotion_begin(s, asked, &cfg.ranges));
     } else if (state == FAILOVER_DRILL && !asked->drill) {
         return EXPLAIN(&s->why, ERR_INVAL,
-                       "the site is in a drill, and cannot be promoted; empty its data directories, and run `restore "
-                       "--follow` again");
+                       "the standby site is in a drill (a failover test), and cannot be promoted; empty its data "
+                       "directories, and run `restore --follow` again");
     } else if (state != FAILOVER_DRILL && (state != FAILOVER_PROMOTED || asked->drill)) {
         return EXPLAIN(&s->why, ERR_INVAL, "the cluster is not a standby site (see `pillarbox ctl help restore`)");
     }
     const enum err e = promote_run(s->connection, &cfg, out, &s->why);
     if (e == ERR_LOCKED) {
-        return EXPLAIN(&s->why, e, ": the site has loaded only part of a run. Let `restore --follow` complete it");
+        return EXPLAIN(
+            &s->why, e,
+            ": the standby site has loaded only part of a backup run. Let `restore --follow` complete that run");
     }
     TRY(e);
     running_end_await(&s->running);
@@ -432,7 +442,7 @@ static void promotion_say(struct site *s, const struct promote_asked *asked, con
         verb_say(s->verb, "next: send the traffic here, and start this site's own `backup rotate`");
     }
     if (loaded->totals.lost > 0) {
-        verb_warn(s->verb, "accounts that were moving between shards, and that no shard has: %llu, such as %s",
+        verb_warn(s->verb, "some accounts were moving between shards, so no shard has them: %llu, such as %s",
                   (unsigned long long)loaded->totals.lost, loaded->totals.lost_name);
     }
 }
@@ -446,7 +456,7 @@ static enum err successor_check(struct site *s)
     TRY(running_cluster_id(&s->running, &own));
     TRY(promotions_find_successor(&s->followed.root, &own, &successor, &is_replaced, &s->why));
     if (is_replaced) {
-        return EXPLAIN(&s->why, ERR_LOCKED, "another site has been promoted since");
+        return EXPLAIN(&s->why, ERR_LOCKED, "another site has been promoted since this standby site was promoted");
     }
     return OK;
 }

@@ -66,13 +66,14 @@ bool cold_backup_is(const struct cold_backup *c, uint64_t chain)
 enum err cold_backup_report(struct verb *v, const struct cold_backup *c, uint64_t written_chain)
 {
     if (c->object[0] != '\0') {
-        verb_warn(v, "%s is in a storage class that cannot be read immediately", verb_safe(&v->arena, c->object));
+        verb_warn(v, "the backup object %s is in a storage class that cannot be read immediately",
+                  verb_safe(&v->arena, c->object));
     }
     if (!cold_backup_is(c, written_chain)) {
         return OK;
     }
-    return verb_fail(
-        v, ERR_COLD, NULL,
-        "the new mail is saved, but a restore from this backup would fail. Remove the bucket's lifecycle "
-        "rule, and take a new full backup, for example with `pillarbox ctl backup rotate URL --full-every 0`");
+    return verb_fail(v, ERR_COLD, NULL,
+                     "the new mail is saved, but a restore from this backup would fail. Remove the lifecycle rule that "
+                     "changes the storage class in the backup bucket, and take a new full backup, for example with "
+                     "`pillarbox ctl backup rotate URL --full-every 0`");
 }

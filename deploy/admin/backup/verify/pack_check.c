@@ -111,8 +111,8 @@ static void bucket_give_up(struct pack_check *c, size_t bucket, enum err e, cons
     const struct slice reason = why->len > 0 ? buf_slice(why) : slice_str(err_text(e));
     if (!__atomic_exchange_n(&c->is_down[bucket], true, __ATOMIC_RELAXED)) {
         pthread_mutex_lock(&c->output_lock);
-        verb_warn(c->verb, "the packs in %s could not be checked: %.*s", archive_bucket_name(bucket), (int)reason.n,
-                  (const char *)reason.p);
+        verb_warn(c->verb, "the archive packs in %s could not be checked: %.*s", archive_bucket_name(bucket),
+                  (int)reason.n, (const char *)reason.p);
         pthread_mutex_unlock(&c->output_lock);
     }
 }
@@ -153,8 +153,8 @@ static void pack_count(struct pack_check *c, const struct checked_pack *p)
         } else if (p->copies[i] == ERR_UNAVAILABLE) {
             is_unknown = true;
         } else if (c->counts.bad_copies++ < BAD_COPIES_NAMED) {
-            verb_warn(c->verb, "%s: %s is %s", archive_bucket_name(i), archive_object_of(&p->pack.name).key,
-                      archive_lost_reason(p->copies[i]));
+            verb_warn(c->verb, "%s: the archive pack %s is %s", archive_bucket_name(i),
+                      archive_object_of(&p->pack.name).key, archive_lost_reason(p->copies[i]));
         }
     }
     c->counts.needed++;
@@ -244,7 +244,7 @@ enum err pack_check_finish(struct pack_check *c, const char *dir)
     if (c->buckets->n == 0) {
         verb_warn(c->verb,
                   "%s: a restore also needs the archive, which could not be checked: ctl needs archive.url and a "
-                  "readable archive.credentials_file for that",
+                  "readable archive.credentials_file to check it",
                   dir);
         if (c->reads) {
             return ERR_COLD;
@@ -252,11 +252,14 @@ enum err pack_check_finish(struct pack_check *c, const char *dir)
         return OK;
     }
     if (n.unhashed > 0) {
-        verb_warn(c->verb, "%s: packs that could be checked only by their size: %" PRIu64, dir, n.unhashed);
+        verb_warn(c->verb, "%s: number of archive packs that could be checked only by their size: %" PRIu64, dir,
+                  n.unhashed);
     }
     if (n.lost > 0) {
-        verb_warn(c->verb, "%s: a restore of this backup, or of an earlier time in it, would lack archived attachments",
-                  dir);
+        verb_warn(
+            c->verb,
+            "%s: a restore of this backup, or of an earlier point in time from it, would lack archived attachments",
+            dir);
     }
     if (n.lost + n.unchecked > 0) {
         return ERR_COLD;

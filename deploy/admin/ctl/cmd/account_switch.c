@@ -10,12 +10,18 @@ static const struct verb_param account_switch_params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
     RUN_SOURCE_PARAMS,
-    {"force", PARAM_FLAG, PARAM_OPTION, "Switch the accounts even if the last import had problems.",
+    {"force", PARAM_FLAG, PARAM_OPTION,
+     "Switch the accounts from their old server to this cluster even if the last import had problems.",
      .excludes = "hold|back|status"},
     {"hold", PARAM_FLAG, PARAM_OPTION,
-     "Only freeze the accounts, so that their logins and mail wait until the next switch.", .excludes = "back|status"},
-    {"back", PARAM_FLAG, PARAM_OPTION, "Make the accounts remote again.", .excludes = "status"},
-    {"status", PARAM_FLAG, PARAM_OPTION, "List the accounts that have a source, with their states."},
+     "Freeze the accounts without switching them. Their logins and incoming mail then wait until you run `account "
+     "switch` again.",
+     .excludes = "back|status"},
+    {"back", PARAM_FLAG, PARAM_OPTION,
+     "Undo the switch, so that the accounts' logins and mail are passed to their old server again.",
+     .excludes = "status"},
+    {"status", PARAM_FLAG, PARAM_OPTION,
+     "List the accounts that have a source (an old server to migrate from), with their migration states."},
     LEFT_BEHIND_PARAM,
     {NULL},
 };
@@ -23,7 +29,9 @@ static const struct verb_param account_switch_params[] = {
 static const struct verb_cell user_cells[] = {
     {"user", CELL_TEXT, "Address of the account."},
     {"source", CELL_TEXT, "Name of the account's source, which is its old server."},
-    {"state", CELL_TEXT, "State of the account: `remote`, `held` (frozen) or `local`."},
+    {"state", CELL_TEXT,
+     "Migration state of the account: `remote` (served by the old server), `held` (frozen) or `local` (served by this "
+     "cluster)."},
     {"last_run", CELL_TIME_MS, "Time at which the account's last import ended.", .title = "last run"},
     {"bytes", CELL_BYTES, "Amount of mail that the account's last import copied."},
     {"error", CELL_TEXT, "First problem that the account's last import reported.", .optional = true},
@@ -32,13 +40,19 @@ static const struct verb_cell user_cells[] = {
 
 static const struct verb_cell account_switch_fields[] = {
     RUN_ACCOUNT_CELLS,
-    {"switched", CELL_NUMBER, "Number of accounts that this command made local."},
+    {"switched", CELL_NUMBER, "Number of accounts that this command switched from their old server to this cluster."},
     RUN_MESSAGE_CELLS,
     RUN_FINDING_CELLS,
-    {"users", CELL_LIST, "Accounts that have a source. Reported with --status.", .cells = user_cells},
-    {"remote", CELL_NUMBER, "Number of remote accounts. Reported with --status."},
-    {"held", CELL_NUMBER, "Number of frozen accounts. Reported with --status."},
-    {"local", CELL_NUMBER, "Number of local accounts that have a source. Reported with --status."},
+    {"users", CELL_LIST, "Accounts that have a source (an old server to migrate from). Reported with --status.",
+     .cells = user_cells},
+    {"remote", CELL_NUMBER,
+     "Number of remote accounts, which are still served by their old server. Reported with --status."},
+    {"held", CELL_NUMBER,
+     "Number of frozen accounts, whose logins and incoming mail wait for the migration to continue. Reported with "
+     "--status."},
+    {"local", CELL_NUMBER,
+     "Number of accounts that this cluster serves, and that still have a source (an old server) assigned. Reported "
+     "with --status."},
     {NULL},
 };
 
@@ -106,15 +120,15 @@ static void account_take_back(struct account_job *j)
     const Pb__Remote *state = &j->account->state;
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
     if (run_source(j->run, state->source) == NULL) {
-        job_problem(j, "the account has no source to go back to (see `pillarbox ctl source list`)");
+        job_problem(j, "the account has no source (old server) to go back to (see `pillarbox ctl source list`)");
         return;
     }
     op.action = PB__OP_REMOTE_SET__ACTION__BACK;
     verb_audit(j->verb, j->account->name, state->remote ? "state=remote" : "state=local", "state=remote");
-    if (job_fail(j, job_remote_set(j, op, NULL), NULL, "cannot make the account remote") == OK && !state->remote &&
-        !state->frozen) {
-        job_note(j, "mail that arrived since the switch stays here, where the user cannot see it; `pillarbox ctl mail "
-                    "export` exports it");
+    if (job_fail(j, job_remote_set(j, op, NULL), NULL, "cannot switch the account back to its old server") == OK &&
+        !state->remote && !state->frozen) {
+        job_note(j, "mail that arrived since the switch stays in this cluster, where the user cannot see it any more; "
+                    "use `pillarbox ctl mail export` to export that mail");
     }
 }
 
@@ -180,8 +194,8 @@ static enum err account_switch_run(struct verb *v)
 CTL_CMD(account_switch) = {
     .name = "account switch",
     .group = GROUP_MOVING_IN,
-    .help =
-        "make remote accounts local after a final import; or freeze them, return them to their source, or list them",
+    .help = "switch accounts from their old server to this cluster after a final import; or freeze them, switch them "
+            "back, or list them",
     .params = account_switch_params,
     .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--force | --hold | --back]" LEFT_BEHIND_USAGE
                              " [--json] | --status [--json]",

@@ -12,23 +12,27 @@
 #define WHY_BYTES_MAX 4096
 
 static const struct verb_param archive_verify_params[] = {
-    {"read", PARAM_FLAG, PARAM_OPTION, "Download each pack and check its hash, instead of checking only its size."},
+    {"read", PARAM_FLAG, PARAM_OPTION,
+     "Download each archive pack and check its hash, instead of checking only its size."},
     {"adopt", PARAM_FLAG, PARAM_OPTION,
-     "Mark stray packs, which the cluster does not know, as dead, so that they are deleted after archive.keep."},
+     "Schedule stray packs for deletion after archive.keep. A stray pack is an object in an archive bucket that the "
+     "cluster has no record of."},
     {NULL},
 };
 
 static const struct verb_cell archive_verify_fields[] = {
-    {"packs", CELL_NUMBER, "Number of packs that were checked."},
-    {"repaired", CELL_NUMBER, "Number of objects that were repaired by copying them from the other bucket."},
-    {"missing", CELL_NUMBER, "Number of objects that are still missing."},
+    {"packs", CELL_NUMBER, "Number of packs (objects in the archive bucket) that were checked."},
+    {"repaired", CELL_NUMBER,
+     "Number of archive objects that were repaired by copying them from the other of the two archive buckets."},
+    {"missing", CELL_NUMBER, "Number of objects that are still missing from the archive buckets."},
     {"damaged", CELL_NUMBER,
-     "Number of objects that are still damaged, or are in a storage class that cannot be read immediately."},
-    {"failures", CELL_NUMBER, "Number of checks and repairs that could not be carried out."},
+     "Number of archive objects that are still damaged, or are in a storage class that cannot be read immediately."},
+    {"failures", CELL_NUMBER, "Number of checks and repairs of archive objects that could not be carried out."},
     {"strays", CELL_NUMBER,
-     "Number of stray packs, which are in the buckets but unknown to the cluster. It has no value if the buckets were "
-     "not searched for them."},
-    {"adopted", CELL_NUMBER, "Number of stray packs that were marked as dead."},
+     "Number of stray packs: objects in the archive buckets that the cluster has no record of. It has no value if the "
+     "buckets were not searched for such objects."},
+    {"adopted", CELL_NUMBER,
+     "Number of stray packs (archive objects that the cluster had no record of) that were scheduled for deletion."},
     {NULL},
 };
 
@@ -58,14 +62,16 @@ static enum err adoption_check(struct verb *v)
     char from[32];
     TRY(verb_archive_order(v, (struct shard_id){0}, order, 0, &r));
     if (!r->owner) {
-        return verb_fail(v, ERR_AUTHZ, "adopt", "only the cluster that has claimed the buckets may adopt stray packs");
+        return verb_fail(v, ERR_AUTHZ, "adopt",
+                         "only the cluster that has claimed the archive buckets may adopt stray packs (see `pillarbox "
+                         "ctl archive claim`)");
     }
     TRY(verb_map(v, &map));
     if (map->wall_ms < r->adopt_from_ms) {
         local_time_format((int64_t)(r->adopt_from_ms / 1000), from);
         return verb_fail(v, ERR_LOCKED, "adopt",
-                         "cannot adopt stray packs before %s: this site was promoted, and mail that is still on the "
-                         "old site's disks may need them",
+                         "cannot adopt stray packs before %s: this cluster is a promoted standby site, and mail that "
+                         "is still on the former primary site's disks may need those archive objects",
                          from);
     }
     return OK;
@@ -102,7 +108,8 @@ static enum err strays_adopt(struct verb *v, const struct archive_stray *all, st
 
 static enum err strays_skip(struct verb *v)
 {
-    verb_warn(v, "the search for stray packs was skipped: ctl needs archive.url and archive.credentials_file for that");
+    verb_warn(v, "the search for stray packs (archive objects that the cluster has no record of) was skipped, because "
+                 "ctl needs archive.url and archive.credentials_file to list the buckets");
     if (verb_given(v, "adopt")) {
         return verb_fail_quietly(v, ERR_INVAL);
     }
@@ -166,8 +173,8 @@ static enum err archive_verify_run(struct verb *v)
 CTL_CMD(archive_verify) = {
     .name = "archive verify",
     .group = GROUP_RUNNING,
-    .help = "check the archive's packs, repair one bucket from the other, and count stray objects (exit status 1 if an "
-            "object stays missing or damaged)",
+    .help = "check the objects in the archive buckets, repair each bucket from the other, and count objects that the "
+            "cluster has no record of (exit status 1 if an object stays missing or damaged)",
     .params = archive_verify_params,
     .fields = archive_verify_fields,
     .forms = FORMS_ALL,

@@ -8,12 +8,13 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param backup_params[] = {
-    {"dir", PARAM_TEXT, PARAM_SUBJECT, "Directory or bucket URL to write the backup to, or - for standard output.",
+    {"dir", PARAM_TEXT, PARAM_SUBJECT, "Directory or bucket URL to write the backup to, or `-` for standard output.",
      .label = "DIR|-"},
-    {"incremental", PARAM_FLAG, PARAM_OPTION, "Add the changes since the last run to the existing backup."},
+    {"incremental", PARAM_FLAG, PARAM_OPTION,
+     "Add the changes since the last backup run to the existing backup, instead of taking a full backup."},
     {"shard", PARAM_NUMBER, PARAM_OPTION, "Back up only this shard.", .label = "N", .max = UINT16_MAX},
-    {"node_id", PARAM_NUMBER, PARAM_OPTION, "Back up only the shards that this node leads.", .label = "ID",
-     .check = verb_node_check},
+    {"node_id", PARAM_NUMBER, PARAM_OPTION, "Back up only the shards whose leader is the node with this ID.",
+     .label = "ID", .check = verb_node_check},
     BACKUP_RATE_PARAM,
     {NULL},
 };

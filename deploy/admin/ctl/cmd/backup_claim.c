@@ -9,7 +9,8 @@
 #include "storage/backup/backup_parallel.h"
 
 static const struct verb_param backup_claim_params[] = {
-    {"folder", PARAM_TEXT, PARAM_ARG, "Folder or bucket URL that contains the backup chains."},
+    {"folder", PARAM_TEXT, PARAM_ARG,
+     "Folder or bucket URL that contains the backup chains. A chain is a full backup with its incremental backups."},
     {NULL},
 };
 
@@ -26,7 +27,7 @@ static enum err claimed_chain_find(struct place_owner *owner, uint64_t *out_chai
         }
     }
     return EXPLAIN(why, ERR_NOTFOUND,
-                   "this cluster has no finished chain in %s: run `pillarbox ctl backup rotate` first",
+                   "this cluster has no finished backup chain in %s: run `pillarbox ctl backup rotate` first",
                    owner->place->where);
 }
 
@@ -61,7 +62,8 @@ static enum err backup_claim_run(struct verb *v)
 CTL_CMD(backup_claim) = {
     .name = "backup claim",
     .group = GROUP_RUNNING,
-    .help = "declare that this cluster's chains are the ones to restore, if a copy has backed up to the same place",
+    .help = "make restores from a backup location use this cluster's backups, if a copy of the cluster has written "
+            "backups there too",
     .params = backup_claim_params,
     .run = backup_claim_run,
 };

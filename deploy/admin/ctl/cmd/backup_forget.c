@@ -28,20 +28,21 @@ static enum err backup_forget_run(struct verb *v)
         }
     }
     if (matches == 0) {
-        return verb_fail(v, ERR_NOTFOUND, "location", "%s matches no registered location; " USE_AN_ID, text);
+        return verb_fail(v, ERR_NOTFOUND, "location", "%s matches no registered backup location; " USE_AN_ID, text);
     }
     if (matches > 1) {
-        return verb_fail(v, ERR_EXISTS, "location", "%s matches several registered locations; " USE_AN_ID, text);
+        return verb_fail(v, ERR_EXISTS, "location", "%s matches several registered backup locations; " USE_AN_ID, text);
     }
     TRY(verb_location_forget(v, hash));
-    verb_say(v, "%s is forgotten. Chains that remain there may lose their archived attachments.", text);
+    verb_say(v, "%s is forgotten. Backups that remain there may lose their archived attachments.", text);
     return OK;
 }
 
 CTL_CMD(backup_forget) = {
     .name = "backup forget",
     .group = GROUP_RUNNING,
-    .help = "forget one location of `backup rotate`, so that the archive stops keeping packs for its chains",
+    .help = "forget one location of `backup rotate`, so that the archive stops keeping attachments that only the "
+            "backups in that location need",
     .params = backup_forget_params,
     .run = backup_forget_run,
 };

@@ -23,14 +23,18 @@
 #define OVERLAP_AGE_MS_MAX (12 * 3600 * 1000)
 
 static const struct verb_param backup_rotate_params[] = {
-    {"folder", PARAM_TEXT, PARAM_ARG, "Folder or bucket URL that contains the backup chains."},
+    {"folder", PARAM_TEXT, PARAM_ARG,
+     "Folder or bucket URL that contains the backup chains. A chain is a full backup with its incremental backups."},
     {"full_every", PARAM_DURATION, PARAM_OPTION,
-     "Maximum age of the newest full backup. If it is older, the run starts a new chain.", .label = "TIME",
-     .otherwise = "7d"},
-    {"keep", PARAM_NUMBER, PARAM_OPTION, "Number of backup chains to keep.", .label = "N", .otherwise = "2", .min = 1,
-     .max = KEEP_MAX},
+     "Maximum age of the newest full backup. If that backup is older, a new full backup is taken instead of an "
+     "incremental one.",
+     .label = "TIME", .otherwise = "7d"},
+    {"keep", PARAM_NUMBER, PARAM_OPTION,
+     "Number of backup chains to keep. A chain is a full backup with its incremental backups.", .label = "N",
+     .otherwise = "2", .min = 1, .max = KEEP_MAX},
     {"quick", PARAM_FLAG, PARAM_OPTION,
-     "Do not verify a chain's existing files again before adding to it. Runs to a bucket always behave this way."},
+     "Do not verify the existing backup files again before adding an incremental backup. For a backup in a bucket, "
+     "this check is always skipped."},
     BACKUP_RATE_PARAM,
     {NULL},
 };
@@ -79,9 +83,9 @@ static enum err unreadable_newest_check(struct rotation *r, uint64_t began_s)
         return ERR_HERE(ERR_IO);
     }
     if (r->full_every_ms > 0) {
-        return EXPLAIN(
-            &r->why, ERR_COLD,
-            ". No mail was saved. Remove the bucket's lifecycle rule, and start a new chain with --full-every 0");
+        return EXPLAIN(&r->why, ERR_COLD,
+                       ". No mail was saved. Remove the lifecycle rule that changes the storage class in the backup "
+                       "bucket, and start a new backup chain with --full-every 0");
     }
     return OK;
 }
@@ -99,7 +103,7 @@ static enum err unreadable_sort(struct rotation *r, uint64_t began_s, bool is_ne
         r->remains.began_s[r->remains.n++] = began_s;
         buf_reset(&r->why);
     } else {
-        rotation_warn(r, "this chain is skipped and left unchanged");
+        rotation_warn(r, "this backup chain is skipped and left unchanged");
     }
     return OK;
 }
@@ -142,8 +146,8 @@ static enum err branch_find(struct rotation *r)
 {
     TRY(place_owner_resolve(&r->owner, &r->why));
     if (r->newest_lacks_key && !place_owner_has_last_run(&r->owner)) {
-        return EXPLAIN(&r->why, ERR_AUTH, "backup.key_file lacks a key that is needed to read the newest chain in %s",
-                       r->folder);
+        return EXPLAIN(&r->why, ERR_AUTH,
+                       "backup.key_file lacks a key that is needed to read the newest backup chain in %s", r->folder);
     }
     return place_owner_claim_check(&r->owner, &r->why);
 }
@@ -206,10 +210,10 @@ static enum err successor_check(struct rotation *r)
     }
     enum err e = verb_list_visit(r->verb, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_found, NULL);
     if (e == OK) {
-        return EXPLAIN(
-            &r->why, ERR_INVAL,
-            "this cluster has no domain, and %s contains backups of another one; restore that cluster from them",
-            r->folder);
+        return EXPLAIN(&r->why, ERR_INVAL,
+                       "this cluster has no domain, and %s contains backups of another cluster; restore those backups "
+                       "instead of backing up an empty cluster",
+                       r->folder);
     }
     if (e != ERR_EXISTS) {
         return e;
@@ -289,18 +293,20 @@ static enum err old_chains_remove(struct rotation *r)
 /* ERR_FULL: only the last good chain is left, and newer ones. */
 static enum err room_make(struct rotation *r)
 {
-    rotation_warn(r, "older chains must be removed to free space");
+    rotation_warn(r, "older backup chains must be removed to free space");
     for (size_t i = 0; i < r->own.n && r->good_s == 0; i++) {
         (void)chain_verifies(r, r->own.began_s[i]);
     }
     if (place_owner_is_disputed(&r->owner)) {
         return EXPLAIN(&r->why, ERR_FULL,
-                       "%s is full, and no chain is removed while two copies of this cluster have backups there: run "
-                       "`pillarbox ctl backup claim` on the one that serves your users",
+                       "%s is full, and no backup chain is removed while two copies of this cluster have backups "
+                       "there: run `pillarbox ctl backup claim` on the copy that serves your users",
                        r->folder);
     }
     if (!oldest_may_go(r)) {
-        return EXPLAIN(&r->why, ERR_FULL, "%s is full, and the last good chain is never removed", r->folder);
+        return EXPLAIN(&r->why, ERR_FULL,
+                       "the backup location %s is full, and the last good backup chain is never removed; add space",
+                       r->folder);
     }
     return oldest_remove(r, "to make room");
 }
@@ -362,8 +368,9 @@ static enum err full_take(struct rotation *r)
         TRY(dir_take(r, r->next_s, place_path(r->place, r->next_s, path), false));
     }
     if (r->resumes && !r->quick && !chain_verifies(r, r->next_s)) {
-        return EXPLAIN(&r->why, ERR_HERE(ERR_CORRUPT),
-                       "the resumed full backup failed verification; the next run begins a new chain");
+        return EXPLAIN(
+            &r->why, ERR_HERE(ERR_CORRUPT),
+            "the resumed full backup failed verification; the next run begins a new chain with a new full backup");
     }
     memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
@@ -443,8 +450,8 @@ static enum err rotation_take(struct rotation *r)
     if (e == ERR_FULL && newest_lacks_encryption(r)) {
         TRY(unfinished_chain_remove(r));
         return EXPLAIN(&r->why, e,
-                       ". Add space: the existing chain is not encrypted, so no increments can be added to it while "
-                       "backup.key_file is set");
+                       ". Add space: the existing backup chain is not encrypted, so no incremental backups can be "
+                       "added to it while backup.key_file is set");
     }
     if (e == ERR_FULL && r->verified_s == newest_s) {
         rotation_warn(r, "an increment is taken instead");
@@ -461,7 +468,8 @@ static enum err rotation_take(struct rotation *r)
 static void place_record(struct rotation *r)
 {
     if (rotation_record_begin(r->place, r->oldest_s) != OK) {
-        verb_warn(r->verb, "could not record in the cluster's directory that a backup to %s is starting", r->folder);
+        verb_warn(r->verb, "could not record in the cluster's directory shard that a backup to %s is starting",
+                  r->folder);
     }
 }
 
@@ -475,11 +483,14 @@ static enum err time_record(struct rotation *r)
     }
     const enum err e = rotation_record_end(r->place, r->oldest_s, backup_set_reach_ms(&r->taken) / 1000);
     if (e == ERR_UNSUPPORTED || e == ERR_INVAL) { /* an older leader does not know the kind */
-        verb_warn(r->verb, "the backup is good, but its time is not recorded while some node runs an older version");
+        verb_warn(
+            r->verb,
+            "the backup is good, but its time is not recorded in the cluster, because a node runs an older version");
         return OK;
     }
     if (e != OK) {
-        return EXPLAIN(&r->why, e, "the backup is good, but its time could not be recorded: %s", err_text(e));
+        return EXPLAIN(&r->why, e, "the backup is good, but its time could not be recorded in the cluster: %s",
+                       err_text(e));
     }
     return OK;
 }
@@ -492,8 +503,10 @@ static enum err nesting_check(struct rotation *r)
     if (!is_backup) {
         return OK;
     }
-    TRY(buf_printf(&r->why, "%s is a backup itself, so a restore would use it instead of the chains inside it",
-                   r->folder));
+    TRY(buf_printf(
+        &r->why,
+        "%s is a backup itself, so a restore would use that backup instead of the backup chains in its subfolders",
+        r->folder));
     if (r->place->keys.n > 0) {
         return EXPLAIN(&r->why, ERR_NONEMPTY, ": use another folder");
     }
@@ -527,7 +540,8 @@ static enum err rotate(struct rotation *r)
     backup_warn_ephemeral(r->place);
     const enum err e = rotate_locked(r);
     if ((e == OK || r->cold.object[0] != '\0') && rotation_record_describe(r->place, r->cold.object) != OK) {
-        verb_warn(r->verb, "could not record the name and state of the backup location %s in the cluster's directory",
+        verb_warn(r->verb,
+                  "could not record the name and state of the backup location %s in the cluster's directory shard",
                   r->folder);
     }
     return e;
@@ -562,8 +576,8 @@ static enum err backup_rotate_run(struct verb *v)
 CTL_CMD(backup_rotate) = {
     .name = "backup rotate",
     .group = GROUP_RUNNING,
-    .help = "run one scheduled backup: a full backup every 7d, and otherwise an increment; verify it, and keep the 2 "
-            "newest chains",
+    .help = "run one scheduled backup (a full backup every 7d, and otherwise an incremental one), verify it, and keep "
+            "the 2 newest full backups with their increments",
     .params = backup_rotate_params,
     .run = backup_rotate_run,
 };

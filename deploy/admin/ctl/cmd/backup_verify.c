@@ -13,9 +13,11 @@
 #include "storage/backup/encrypted/encrypted.h"
 
 static const struct verb_param backup_verify_params[] = {
-    {"dir", PARAM_TEXT, PARAM_ARG, "Directory or bucket URL of a backup, or of the chains of `backup rotate`."},
+    {"dir", PARAM_TEXT, PARAM_ARG,
+     "Directory or bucket URL of a single backup, or of the location that `backup rotate` writes to."},
     {"read", PARAM_FLAG, PARAM_OPTION,
-     "Download the archive's packs and check their hashes, instead of checking only their sizes."},
+     "Download the archive objects that the backup needs and check their hashes, instead of checking only their "
+     "sizes."},
     {NULL},
 };
 
@@ -147,7 +149,7 @@ static enum err backup_verify_run(struct verb *v)
 CTL_CMD(backup_verify) = {
     .name = "backup verify",
     .group = GROUP_RUNNING,
-    .help = "read and check a whole backup, and the archive packs that it needs, without restoring it",
+    .help = "read and check a whole backup, and the archived attachments that it needs, without restoring it",
     .params = backup_verify_params,
     .run = backup_verify_run,
 };

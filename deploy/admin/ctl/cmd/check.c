@@ -21,7 +21,9 @@
 #define PROGRESS_BYTES (1 << 20) /* between two reports */
 
 static const struct verb_param check_params[] = {
-    {"shard", PARAM_NUMBER, PARAM_OPTION, "Check only the replica of this shard. Shard 0 is the cluster's directory.",
+    {"shard", PARAM_NUMBER, PARAM_OPTION,
+     "Check only the replica of this shard. Shard 0 is the directory shard, which stores domains, aliases and "
+     "settings.",
      .label = "SHARD"},
     {"progress", PARAM_FLAG, PARAM_OPTION, "Show progress even if stderr is not a terminal."},
     {NULL},
@@ -192,7 +194,7 @@ static void on_replica(void *ctx, struct shard_id shard, const uint8_t prefix[5]
         printf("shard %u: it is being restored, and its state is not checked\n", shard.v);
     }
     if (e != OK) {
-        printf("shard %u: the check could not go on: %s\n", shard.v, err_text(e));
+        printf("shard %u: the check could not continue: %s\n", shard.v, err_text(e));
         c->err = e;
     }
 }
@@ -239,7 +241,8 @@ static void owner_check(struct checking *c)
     struct volume_owner owner;
     if (volume_owner_get(c->t, &owner) == OK &&
         (!u128_eq(&owner.cluster, &id->cluster) || owner.node.v != id->node.v)) {
-        printf("the store is node %llu's or another cluster's, not that of node.id\n",
+        printf("the store is node %llu's or another cluster's; it does not belong to the node that the file node.id "
+               "names\n",
                (unsigned long long)owner.node.v);
         c->totals.findings++;
     }
@@ -282,8 +285,8 @@ static enum err check_store(struct checking *c, struct kv *kv)
     TRY(verb_report(v, kv_checked_verify_part(kv, &scan), ctl_of(v)->data_dir));
     if (c->shown > 0) { /* the other checks would stop at the first of them */
         progress_hide(c);
-        printf("%llu findings in the checksums of rows: nothing else was checked; start the node, and run "
-               "`pillarbox ctl scrub start` to repair them\n",
+        printf("%llu findings in the checksums of rows: nothing else was checked; start the node, and run `pillarbox "
+               "ctl scrub start` to repair the damaged rows\n",
                (unsigned long long)c->shown);
         return verb_fail_quietly(v, ERR_HERE(ERR_CORRUPT));
     }
@@ -315,8 +318,9 @@ static enum err pages_check(struct checking *c, const char *step, struct buf *wh
     TRY(kv_pages_verify(c->path, &cfg, &totals, why));
     if (totals.findings > 0) {
         progress_hide(c);
-        printf("%llu findings in the pages of the store: its rows were not read; restore the directory from a copy\n",
-               (unsigned long long)totals.findings);
+        printf(
+            "%llu findings in the pages of the store: its rows were not read; restore the data directory from a copy\n",
+            (unsigned long long)totals.findings);
         return verb_fail_quietly(c->verb, ERR_HERE(ERR_CORRUPT));
     }
     return OK;

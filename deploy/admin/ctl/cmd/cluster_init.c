@@ -21,10 +21,10 @@ static enum err seeds_check(const struct config *server, struct buf *why)
 {
     TRY(no_cluster_check(server, why));
     if (cluster_starts_by_itself(server)) {
-        return EXPLAIN(
-            why, ERR_PERM,
-            "cluster.start is %s, so the nodes start by themselves; their logs show what they are waiting for",
-            server->cluster_start);
+        return EXPLAIN(why, ERR_PERM,
+                       "cluster.start is %s, so the nodes start by themselves and `cluster init` cannot be used; the "
+                       "nodes' logs show what they are waiting for",
+                       server->cluster_start);
     }
     return OK;
 }
@@ -64,8 +64,8 @@ static enum err cluster_init_run(struct verb *v)
 CTL_CMD(cluster_init) = {
     .name = "cluster init",
     .group = GROUP_CLUSTER,
-    .help = "initialise the data directory (--data) as the first node of a new cluster; a node that is waiting on it "
-            "then starts. Fails if a seed already has a cluster",
+    .help = "initialise the data directory (--data) as the first node of a new cluster; a node that is waiting with "
+            "that directory then starts. Fails if a node in cluster.seeds already belongs to a cluster",
     .params = cluster_init_params,
     .run = cluster_init_run,
 };

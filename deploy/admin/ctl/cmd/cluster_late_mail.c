@@ -23,13 +23,16 @@
 #define STORES_MAX 64
 
 static const struct verb_param cluster_late_mail_params[] = {
-    {"dir", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED, "Data directory of a stopped node of the old site."},
-    {"account", PARAM_NUMBER, PARAM_OPTION, "Transfer only the mail of the old site's account with this number.",
-     .label = "N", .min = 1, .max = INT64_MAX, .needs = "to"},
+    {"dir", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED,
+     "Data directory of a stopped node of the former primary site, which the standby site has replaced."},
+    {"account", PARAM_NUMBER, PARAM_OPTION,
+     "Transfer only the mail of the account that has this number in the former primary site.", .label = "N", .min = 1,
+     .max = INT64_MAX, .needs = "to"},
     {"to", PARAM_USER, PARAM_OPTION, "User who receives the mail of the account that --account selects.",
      .label = "NAME", .needs = "account"},
     {"force", PARAM_FLAG, PARAM_OPTION,
-     "Deliver the mail to the user in --to even though it was for a different address.", .needs = "to"},
+     "Deliver the mail to the user in --to even if the account that --account selects had a different address.",
+     .needs = "to"},
     {NULL},
 };
 
@@ -99,17 +102,18 @@ static const char *reason_text(enum err e)
 {
     switch ((int)e) {
     case ERR_NOTFOUND:
-        return "this cluster has no such account; --account and --to name a user for them";
+        return "this cluster has no such account; use --account and --to to choose a user who receives the messages";
     case ERR_STALE:
-        return "--to names another address; --force gives them to it all the same";
+        return "--to names another address than the account had; use --force to deliver the messages to that address "
+               "anyway";
     case ERR_LOCKED:
-        return "the account is remote or frozen; run this again after its switch";
+        return "the account is remote or frozen for a migration; run this command again after `account switch`";
     case ERR_CORRUPT:
-        return "they are damaged; try another node's directory";
+        return "the messages are damaged; try another node's data directory";
     case ERR_COLD:
-        return "their attachments are archived, and archive.url is not set or lacks them";
+        return "the messages' attachments are archived, and either archive.url is not set or the archive lacks them";
     case ERR_EXPIRED:
-        return "they belong to a scheduled message that is held or not due yet";
+        return "the entries belong to a scheduled message that is held or not due yet";
     case ERR_INVAL:
     case ERR_LIMIT:
         return err_text(e);
@@ -248,12 +252,15 @@ static enum err cluster_late_mail_run(struct verb *v)
         verb_warn(v, "the remaining shards are stored on other nodes; run this command for their data directories too");
     }
     if (t.all_left > 0) {
-        return verb_fail(v, ERR_NONEMPTY, NULL,
-                         "some mail was not transferred; keep the old disks until the accounts listed above have their "
-                         "mail. An account stays in that list even after --to has transferred its mail");
+        return verb_fail(
+            v, ERR_NONEMPTY, NULL,
+            "some mail was not transferred; keep the old disks until the accounts listed above have their mail. An "
+            "account stays in that list even after you have transferred its mail with --account and --to");
     }
     if (t.cfg.only.v != 0 && t.stored + t.queued + t.scheduled + t.existed == 0) {
-        return verb_fail(v, ERR_NOTFOUND, "account", "these disks have no mail of that account");
+        return verb_fail(
+            v, ERR_NOTFOUND, "account",
+            "these disks have no mail of that account; check the number in --account and the data directories");
     }
     return OK;
 }
@@ -261,8 +268,8 @@ static enum err cluster_late_mail_run(struct verb *v)
 CTL_CMD(cluster_late_mail) = {
     .name = "cluster late-mail",
     .group = GROUP_CLUSTER,
-    .help = "after `cluster promote`, transfer the mail that exists only on the old site's disks, without creating "
-            "duplicates",
+    .help = "after `cluster promote`, transfer the mail that exists only on the former primary site's disks, without "
+            "creating duplicates",
     .params = cluster_late_mail_params,
     .usage = "DIR... [--account N --to NAME [--force]]",
     .run = cluster_late_mail_run,

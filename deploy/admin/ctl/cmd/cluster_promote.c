@@ -5,19 +5,22 @@
 #include "proto/base/scope.h"
 
 static const struct verb_param cluster_promote_params[] = {
-    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "URL of the backup bucket that the standby site follows.",
-     .label = "URL", .excludes = "drill"},
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED,
+     "URL of the bucket from which the standby site loads the primary site's backups.", .label = "URL",
+     .excludes = "drill"},
     {"force", PARAM_FLAG, PARAM_OPTION,
-     "Promote the site even if backups still arrive from the first site, or the lag exceeds archive.keep.",
+     "Promote the standby site even if backups still arrive from the primary site, or if the standby site lags by more "
+     "than archive.keep.",
      .needs = "from"},
     {"replace_site", PARAM_FLAG, PARAM_OPTION,
-     "Promote this site even though another site has been promoted or restored, and has newer mail that this site "
-     "lacks.",
+     "Promote this standby site even though another cluster has been promoted or restored from the same backups, and "
+     "has newer mail.",
      .needs = "from"},
     {"drill", PARAM_FLAG, PARAM_OPTION,
-     "Let the site serve only as a test. It then sends no mail, and does not use the bucket."},
+     "Let the standby site serve only as a failover test. It then sends no mail, and does not use the backup bucket."},
     {"as_is", PARAM_FLAG, PARAM_OPTION,
-     "Promote the site with the mail that it has, without loading more. Use this if the bucket is lost or damaged."},
+     "Promote the standby site with the mail that it has, without loading more backups. Use this if the backup bucket "
+     "is lost or damaged."},
     {NULL},
 };
 
@@ -44,7 +47,8 @@ static enum err cluster_promote_run(struct verb *v)
 CTL_CMD(cluster_promote) = {
     .name = "cluster promote",
     .group = GROUP_CLUSTER,
-    .help = "promote a standby site (`restore --follow`), so that it serves in place of the first site, or as a drill",
+    .help = "promote a standby site (`restore --follow`), so that it serves in place of the primary site, or as a "
+            "failover test",
     .params = cluster_promote_params,
     .usage = "--from URL [--force] [--replace-site] [--as-is] | --drill [--as-is]",
     .run = cluster_promote_run,

@@ -80,10 +80,11 @@ static enum err members_compare(struct recovery *r, const struct dir_nodes *node
         if (row->removed || row->claim.len == 0 || row->node == r->id.node.v || is_named_lost(r, row->node)) {
             continue;
         }
-        return EXPLAIN(&r->why, ERR_PERM,
-                       "node %llu (%s) is a member too: if it still has its data, start it, because a cluster with a "
-                       "majority recovers by itself; name it with --lost only if it is gone for good",
-                       (unsigned long long)row->node, row->peer);
+        return EXPLAIN(
+            &r->why, ERR_PERM,
+            "node %llu (%s) is a member too, but is not named in --lost. If that node still has its data, start it, "
+            "because a cluster with a majority recovers by itself. Add it to --lost only if it is permanently lost",
+            (unsigned long long)row->node, row->peer);
     }
     return OK;
 }
@@ -109,7 +110,8 @@ static enum err replica_adopt(struct recovery *r, struct shard_id shard, struct 
     enum err e = restore_adopt(&cfg, &none, out);
     if (e == ERR_NOTFOUND && shard.v == 0) {
         return EXPLAIN(&r->why, e,
-                       "this node has no directory (shard 0), so the cluster can only be restored from a backup");
+                       "this node has no directory (shard 0, which stores domains, aliases and settings), so the "
+                       "cluster can only be restored from a backup");
     }
     if (e == ERR_NOTFOUND) {
         return EXPLAIN(&r->why, e,

@@ -38,7 +38,8 @@ static enum err mail_compare_run(struct verb *v)
 CTL_CMD(mail_compare) = {
     .name = "mail compare",
     .group = GROUP_MOVING_IN,
-    .help = "compare accounts with their sources: folders, UIDs, flags, dates, subscriptions, POP3 and scripts",
+    .help = "compare accounts with their old server: folders, UIDs, flags, dates, subscriptions, POP3 UIDLs and order, "
+            "and Sieve scripts",
     .params = mail_compare_params,
     .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--octets]" LEFT_BEHIND_USAGE " [--json]",
     .fields = mail_compare_fields,

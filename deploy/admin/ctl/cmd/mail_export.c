@@ -12,11 +12,12 @@
 static const struct verb_param mail_export_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user whose mail is exported."},
     {"dir", PARAM_WORD, PARAM_ARG,
-     "Maildir to write. It must not exist, be empty, or contain an earlier export. Sieve scripts are written to "
-     "DIR/../sieve."},
+     "Maildir to write. The directory must be new, be empty, or contain an earlier export. Sieve scripts are written "
+     "to DIR/../sieve."},
     {"layout", PARAM_CHOICE, PARAM_OPTION,
-     "Directory layout of the folders: `maildir++` writes .A.B, and `fs` writes A/B.", .choices = "maildir++|fs",
-     .otherwise = "maildir++"},
+     "Directory layout of the folders. With `maildir++`, the subfolder B of folder A is written as `.A.B`; with `fs`, "
+     "as `A/B`.",
+     .choices = "maildir++|fs", .otherwise = "maildir++"},
     {NULL},
 };
 
@@ -29,11 +30,11 @@ static const struct verb_cell finding_cells[] = {
 static const struct verb_cell mail_export_fields[] = {
     {"folders", CELL_NUMBER, "Number of folders in the Maildir after the export."},
     {"messages", CELL_NUMBER, "Number of messages in the Maildir after the export."},
-    {"added", CELL_NUMBER, "Number of messages that were written."},
+    {"added", CELL_NUMBER, "Number of messages that this export wrote to the Maildir."},
     {"updated", CELL_NUMBER, "Number of messages whose flags have changed since an earlier export."},
     {"removed", CELL_NUMBER,
      "Number of messages of an earlier export that were removed because the account no longer has them."},
-    {"bytes", CELL_BYTES, "Total size of the messages that were written."},
+    {"bytes", CELL_BYTES, "Total size of the messages that this export wrote to the Maildir."},
     {"commands", CELL_TEXTS, "Commands to run on the Dovecot server before the user's first login there."},
     {"problems", CELL_LIST, "Problems that left the export incomplete.", .cells = finding_cells},
     {"notes", CELL_LIST, "Further notes for the operator about the export.", .cells = finding_cells},
@@ -160,7 +161,9 @@ static enum err export_account_open(struct mail_export *x, struct mail_reader **
     x->address = user->name;
     TRY(verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &row));
     if (row->remote != NULL && row->remote->remote) {
-        export_report(x, READER_NOTE, "the account is remote, so the export contains only what the last import copied");
+        export_report(x, READER_NOTE,
+                      "the account is remote (still served by its old server), so the export contains only what the "
+                      "last import copied");
     }
     TRY(verb_audit_access(v, x->address, arena_printf(&v->arena, "read=mail to=%s", verb_text(v, "dir"))));
     return cluster_reader_open(v, x->address, out);

@@ -11,11 +11,12 @@ static const struct verb_param mail_import_params[] = {
     RUN_SOURCE_PARAMS,
     {"rate", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT, "Maximum amount of mail to copy per second.", .label = "BYTES"},
     {"late", PARAM_FLAG, PARAM_OPTION,
-     "For accounts that are already switched, append the mail that has reached the source since the switch."},
+     "For accounts that are already switched to this cluster, append the mail that has reached the old server since "
+     "the switch."},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "Only count what would change, without changing anything."},
     {"force", PARAM_FLAG, PARAM_OPTION,
-     "After `account switch --back`, remove the mail that the source lacks. With --late, skip mail that cannot be "
-     "read."},
+     "After `account switch --back`, remove the mail that is in this cluster but not on the old server. With --late, "
+     "skip mail that cannot be read."},
     LEFT_BEHIND_PARAM,
     {NULL},
 };
@@ -24,7 +25,8 @@ static const struct verb_cell mail_import_fields[] = {
     RUN_ACCOUNT_CELLS,
     RUN_MESSAGE_CELLS,
     {"attachment_percent", CELL_NUMBER,
-     "Percentage of a dry run's bytes that are attachments which can be archived, estimated from a sample.",
+     "Estimated share of archivable attachments in the bytes that a dry run counted, in percent. The estimate is based "
+     "on a sample.",
      .optional = true, .title = "attach %"},
     RUN_FINDING_CELLS,
     {NULL},
@@ -34,14 +36,15 @@ static void account_import_changes(struct account_job *j)
 {
     const Pb__Remote *state = &j->account->state;
     if (j->ref.id.v != 0 && !state->remote) {
-        job_problem(j, "the account is not remote, and an import would remove its new mail%s",
-                    selection_has_source(state) ? "; --late appends what has reached the source since the switch"
-                                                : " (see `pillarbox ctl account import --source`)");
+        job_problem(j, "the account is not remote: this cluster serves it, and an import would remove its new mail%s",
+                    selection_has_source(state)
+                        ? "; --late appends the mail that has reached the old server since the switch"
+                        : " (see `pillarbox ctl account import --source`)");
         return;
     }
     if (state->frozen) {
-        job_problem(
-            j, "the account is frozen (held); `pillarbox ctl account switch`, with or without --back, ends the freeze");
+        job_problem(j, "the account is frozen (held) for its migration; run `pillarbox ctl account switch`, with or "
+                       "without --back, to end the freeze");
         return;
     }
     if (job_source_open(j, false) == OK) {
@@ -61,7 +64,7 @@ static void account_import_changes(struct account_job *j)
 static void account_import_late(struct account_job *j)
 {
     if (j->account->state.remote) {
-        job_problem(j, "the account has not been switched yet; leave out --late");
+        job_problem(j, "the account has not been switched to this cluster yet; leave out --late");
         return;
     }
     import_late(j);
@@ -101,7 +104,8 @@ static enum err mail_import_run(struct verb *v)
 CTL_CMD(mail_import) = {
     .name = "mail import",
     .group = GROUP_MOVING_IN,
-    .help = "copy the mail of remote accounts from their sources, with its UIDs; a later run sends only the difference",
+    .help = "copy the mail of accounts that are still on their old server, keeping the UIDs; a later run copies only "
+            "the changes",
     .params = mail_import_params,
     .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE
                              " [--rate BYTES] [--late] [--dry-run] [--force]" LEFT_BEHIND_USAGE " [--json]",

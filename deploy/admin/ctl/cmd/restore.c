@@ -35,7 +35,7 @@ static enum err until_check(struct verb *v, const struct verb_param *p, const ch
 
 static const struct verb_param restore_params[] = {
     {"from", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED,
-     "Directory or bucket URL of a backup, or of the chains of `backup rotate`.", .label = "DIR"},
+     "Directory or bucket URL of a single backup, or of the location that `backup rotate` writes to.", .label = "DIR"},
     {"until", PARAM_TIME, PARAM_OPTION, "Restore the state as it was at this time.", .label = "TIME",
      .check = until_check},
     {"nodes", PARAM_NUMBER, PARAM_OPTION, "Wait until the running cluster has this many nodes before restoring.",
@@ -48,14 +48,16 @@ static const struct verb_param restore_params[] = {
      .excludes = "until|damaged|account"},
     {"once", PARAM_FLAG, PARAM_OPTION, "Exit as soon as the standby site has loaded the latest backup run.",
      .needs = "follow"},
-    {"lag_max", PARAM_DURATION, PARAM_OPTION, "How far the standby site may lag behind before an alert fires.",
-     .label = "TIME", .otherwise = "5min", .needs = "follow"},
+    {"lag_max", PARAM_DURATION, PARAM_OPTION,
+     "How far the standby site may lag behind the primary site before an alert fires.", .label = "TIME",
+     .otherwise = "5min", .needs = "follow"},
     {"damaged", PARAM_FLAG, PARAM_OPTION, "Restore only the data that is damaged in the running cluster, in place.",
      .excludes = "until|nodes|afresh|account"},
     {"account", PARAM_USER, PARAM_OPTION, "Restore only this user's mail.", .label = "NAME",
      .excludes = "nodes|afresh|force"},
     {"mailbox", PARAM_TEXT, PARAM_OPTION, "Restore only this folder of the user.", .label = "NAME", .needs = "account"},
-    {"to", PARAM_USER, PARAM_OPTION, "User who receives the restored mail.", .label = "NAME", .needs = "account"},
+    {"to", PARAM_USER, PARAM_OPTION, "User who receives the restored mail, if that is not the user in --account.",
+     .label = "NAME", .needs = "account"},
     {"prefix", PARAM_TEXT, PARAM_OPTION, "Folder under which the mail is restored.", .label = "FOLDER",
      .otherwise = "Restored", .needs = "account"},
     {"tmp", PARAM_TEXT, PARAM_OPTION,
@@ -83,10 +85,13 @@ static enum err chain_load(const struct restore_asked *a, uint64_t chain, struct
         e = backup_verify_from(a->from, out, 0, &verified, why);
     }
     if (a->until_ms == BACKUP_NOW && (e == ERR_CORRUPT || e == ERR_NOTFOUND || e == ERR_IO || e == ERR_UNSUPPORTED)) {
-        return EXPLAIN(why, e, ". Give --until a time before the damage, or --from the directory of an older chain");
+        return EXPLAIN(
+            why, e,
+            ". Give --until a time before the damage, or name the directory of an older backup chain in --from");
     }
     if (e == ERR_AUTH) {
-        return EXPLAIN(why, e, ". If a test copy has written this chain, name another chain in --from");
+        return EXPLAIN(why, e,
+                       ". If a test copy of the cluster has written this backup chain, name another chain in --from");
     }
     TRY(e);
     verb_say(a->place->verb, "%s: restoring this chain", a->from);
@@ -143,8 +148,8 @@ static enum err set_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES_MA
         verb_warn(a->place->verb, "%.*s", (int)why->len, (const char *)buf_slice(why).p);
         buf_reset(why);
     }
-    return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its chains is %s", a->place->where,
-                   a->until_ms == BACKUP_NOW ? "finished" : "old enough");
+    return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its backup chains is %s", a->place->where,
+                   a->until_ms == BACKUP_NOW ? "finished" : "old enough for the time in --until");
 }
 
 static bool node_runs_in(const char *data_dir)
@@ -212,8 +217,8 @@ static enum err restore_from(struct verb *v, struct backup_set *set, struct rest
     }
     if (a->has_damaged_rows) {
         return verb_fail(v, ERR_HERE(ERR_CORRUPT), NULL,
-                         "%s lacks rows that were damaged, and replicas cannot do without them: restore an older "
-                         "backup, or restore this one into the empty data directory of a single server",
+                         "%s lacks rows that were damaged, and a replicated cluster cannot run without them: restore "
+                         "an older backup, or restore this backup into the empty data directory of a single server",
                          a->from);
     }
     set->progress.add = NULL; /* it shows its own */
@@ -272,9 +277,9 @@ static enum err restore_run(struct verb *v)
 CTL_CMD(restore) = {
     .name = "restore",
     .group = GROUP_RUNNING,
-    .help = "restore a backup, or the newest chain of `backup rotate`, into a running empty cluster, or into an empty "
-            "--data DIR as the first node of a new cluster; or restore one account's mail (under the folder Restored) "
-            "or only the damaged data into the running cluster",
+    .help = "restore a backup, or the newest backup of `backup rotate`, into a running empty cluster, or into an empty "
+            "--data DIR as the first node of a new cluster. It can also restore only one account's mail (under the "
+            "folder Restored), or only the damaged data, into the running cluster",
     .params = restore_params,
     .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] [--follow [--once] [--lag-max TIME]] "
              "[--damaged [--tmp DIR]] "

@@ -91,7 +91,7 @@ static enum err unreadable_report(struct file_count *f, struct count_place place
 static const char *store_advice(const struct file_count *f, const char *without_imap)
 {
     if (f->count->beside_imap) {
-        return "; if the IMAP server shows this mail, use --leave-behind";
+        return "; if the old server shows this mail over IMAP, name this path in --leave-behind";
     }
     return without_imap;
 }
@@ -343,7 +343,7 @@ static enum err directory_enter(struct file_count *f, const struct counted_direc
     }
     TRY(place_below(parent, name, &arena, &d.place));
     if (count_leaves_behind(f->count, d.place)) {
-        return count_report(f->count, d.place, "is not counted");
+        return count_report(f->count, d.place, "is not counted in the check for mail that was not imported");
     }
     if (d.depth > DEPTH_MAX) {
         return count_report(f->count, d.place, "may hold mail, but is nested too deeply to be counted");
@@ -362,7 +362,9 @@ static enum err directory_enter(struct file_count *f, const struct counted_direc
         return directory_count(f, &d, dir);
     }
     if (imported) {
-        return count_report(f->count, d.place, "is the Maildir of %s, and is imported as a folder; move it away",
+        return count_report(f->count, d.place,
+                            "is the Maildir of %s, and is imported as a folder of this account; move it away from this "
+                            "account's Maildir",
                             owner);
     }
     return OK;
@@ -375,7 +377,8 @@ static enum err entry_examine(struct file_count *f, struct counted_directory *d,
     }
     if (++f->entries > ENTRIES_MAX) {
         return EXPLAIN(f->why, ERR_LIMIT,
-                       "%s: there are more than %d other files; use --leave-behind to exclude those that are not mail",
+                       "%s: there are more than %d other files besides the imported mail; use --leave-behind to "
+                       "exclude the files that are not mail",
                        d->place.shown, ENTRIES_MAX);
     }
     if (entry->d_type == DT_DIR) {

@@ -143,8 +143,8 @@ static void delimiters_tell(struct account_job *j)
         const uint8_t delimiter = missing_delimiter_of(j, address);
         if (!told[delimiter]) {
             job_note(j,
-                     "the account's mail or Sieve script uses the address %.*s, which is refused here; if '%c' is a "
-                     "delimiter at the source, add it to smtp.recipient_delimiter",
+                     "the account's mail or Sieve script uses the address %.*s, which this cluster refuses; if '%c' is "
+                     "a recipient delimiter on the old server, add it to smtp.recipient_delimiter",
                      (int)address.n, (const char *)address.p, delimiter);
         }
         told[delimiter] = true;
@@ -158,7 +158,7 @@ void customer_notes_tell(struct account_job *j)
     delimiters_tell(j);
     if (verb_vacation_get(j->verb, j->account->name, &vacation) == OK && vacation != NULL && vacation->enabled &&
         (vacation->until_s == 0 || vacation->until_s > now_s)) {
-        job_note(j, "the account's vacation reply does not run until the account is switched");
+        job_note(j, "the account's vacation reply does not run until the account is switched to this cluster");
     }
 }
 
@@ -174,12 +174,14 @@ void customer_notes_tell_quota(struct account_job *j)
     u.used_bytes += j->uncopied_bytes;
     u.used_messages += j->uncopied_messages;
     if (u.quota_bytes != 0 && u.used_bytes >= u.quota_bytes) {
-        job_note(j, "the account is over its quota, with %s of %s, and will accept no new mail after the switch",
+        job_note(j,
+                 "the account is over its quota, with %s of %s, and will accept no new mail after the switch to this "
+                 "cluster",
                  verb_size_text(u.used_bytes, used), verb_size_text(u.quota_bytes, quota));
     } else if (u.quota_messages != 0 && u.used_messages >= u.quota_messages) {
         job_note(j,
                  "the account is over its quota, with %" PRIu64 " of %" PRIu64
-                 " messages, and will accept no new mail after the switch",
+                 " messages, and will accept no new mail after the switch to this cluster",
                  u.used_messages, u.quota_messages);
     }
 }

@@ -29,10 +29,11 @@ static bool import_namespace_corrects(const struct import *im)
     if (here->separator == '.' && here->prefix[0] == '\0' && j->account->state.run_error[0] != '\0') {
         return true;
     }
-    job_note(j,
-             "the user's mail programs will see the prefix \"%s\" and the separator '%c', which are not the source's; "
-             "`pillarbox ctl user namespace` changes them",
-             here->prefix, here->separator);
+    job_note(
+        j,
+        "the user's mail programs will see folder names with the prefix \"%s\" and the separator '%c', which differ "
+        "from those on the old server; `pillarbox ctl user namespace` changes them",
+        here->prefix, here->separator);
     return false;
 }
 
@@ -55,7 +56,7 @@ static enum err import_namespace(struct import *im)
         return OK;
     }
     return job_fail(j, verb_namespace_set(j->verb, j->ref.shard, j->ref.id, j->ref.name, names), NULL,
-                    "the namespace cannot be set");
+                    "the account's IMAP namespace cannot be set");
 }
 
 /* --- folders --- */

@@ -111,8 +111,9 @@ static bool only_copy_is_here(struct folder_import *f)
     }
     if (n > 0) {
         job_problem(f->job,
-                    "%s: %zu messages arrived while the account was local, and the source lacks them; `pillarbox ctl "
-                    "mail export` saves them, and `pillarbox ctl mail import --force` removes them",
+                    "%s: %zu messages arrived while the account was local (served by this cluster), and the old server "
+                    "lacks them; save them with `pillarbox ctl mail export`, and remove them with `pillarbox ctl mail "
+                    "import --force`",
                     f->name, n);
     }
     return n > 0;
@@ -269,7 +270,7 @@ static void mailbox_refusal_tell(const struct folder_import *f, enum err e)
     if (e == ERR_LIMIT) {
         job_problem(f->job,
                     "%s: the folder cannot be stored: a name may have at most %d levels of %d bytes each, and an "
-                    "account at most %d folders; rename it at the source",
+                    "account at most %d folders; rename the folder on the old server",
                     f->name, NAME_DEPTH_MAX, NAME_COMPONENT_BYTES_MAX, TREE_NODES_MAX);
     } else {
         job_fail(f->job, e, f->name, "the folder cannot be stored");
@@ -326,7 +327,8 @@ static enum err chosen_uids_note(struct folder_import *f)
     }
     if (!f->import->keeps_files) {
         job_note(f->job,
-                 "%s has files without a UID; while the cluster is below level %d, `mail import --late` can miss mail "
+                 "%s has files without a UID; while the cluster is below feature level %d, `mail import --late` can "
+                 "miss mail "
                  "to which the source gives the UIDs %" PRIu32 " to %" PRIu32,
                  f->name, LEVEL_LATE_FILES, uids.first, uids.end - 1);
         return OK;
@@ -424,12 +426,16 @@ enum err import_folder(struct import *im, const struct reader_folder *folder)
     TRY(copy_list(&f));
     if (f.source.uidvalidity == 0 && f.source.n == 0 && f.copy.n > 0 && j->freeze_id == 0) {
         job_note(j,
-                 "%s: the source has lost the folder's UIDs; the copy stays as it is until the source assigns new ones",
+                 "%s: the source (the old server) has lost the folder's UIDs; the imported folder stays unchanged "
+                 "until the source assigns new UIDs",
                  f.name);
         return OK;
     }
     if (copy_waits_for_uids(&f)) {
-        job_note(j, "%s: the copy stays as it is until the UIDs can be read, or the switch is forced", f.name);
+        job_note(j,
+                 "%s: the imported folder stays as it is until the UIDs can be read on the old server, or until you "
+                 "run `account switch --force`",
+                 f.name);
         return OK;
     }
     if (only_copy_is_here(&f)) {

@@ -196,7 +196,9 @@ static enum err outgoing_add(struct message_batch *b, const struct reader_messag
         } else {
             const bool silent = b->job->silent;
             b->job->silent = false; /* no later pass copies this message again */
-            job_note(b->job, "INBOX: the message with UID %" PRIu32 " gets a new UIDL, since its own is invalid",
+            job_note(b->job,
+                     "INBOX: the message with UID %" PRIu32
+                     " gets a new UIDL, because its UIDL on the old server is invalid",
                      m->uid);
             b->job->silent = silent;
         }
@@ -367,5 +369,5 @@ enum err import_messages(struct account_job *j, const struct import_target *to,
         attachment_share_take(j, to->folder, wanted, n);
         return OK;
     }
-    return job_fail(j, bodies_store(&b, wanted, n), to->folder->name, "its messages cannot be stored");
+    return job_fail(j, bodies_store(&b, wanted, n), to->folder->name, "the folder's messages cannot be stored");
 }

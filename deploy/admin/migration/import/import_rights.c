@@ -137,9 +137,10 @@ static const char *entry_loss_reason(const struct acl_entry *e)
         [ACL_ANYONE] = "another ACL entry revokes them for some users",
         [ACL_GROUP] = "groups are not supported",
         [ACL_UNKNOWN] = "no user has that address or login name",
-        [ACL_REFUSED] = "they exceed a limit of sharing (for anyone, see `pillarbox ctl share anyone`)",
-        [ACL_STRANGER] = "that is not a user of the owner's domain",
-        [ACL_OWNER] = "the owner always has all rights here",
+        [ACL_REFUSED] =
+            "they exceed a limit of sharing (for the identifier `anyone`, see `pillarbox ctl share anyone`)",
+        [ACL_STRANGER] = "the grantee is not a user of the owner's domain",
+        [ACL_OWNER] = "the owner always has all rights in Pillarbox",
     };
     if (e->negative) {
         return "negative rights are not supported, so the users whom they may affect get fewer rights";
@@ -148,7 +149,7 @@ static const char *entry_loss_reason(const struct acl_entry *e)
         return "global ACLs are not supported";
     }
     if (e->kind == ACL_ANYONE && e->rights == RIGHT_POST) {
-        return "delivery to user+folder needs no rights here";
+        return "delivery to user+folder needs no rights in Pillarbox";
     }
     return reasons[e->kind];
 }
@@ -161,10 +162,10 @@ static void entry_loss_tell(const struct folder_rights *f, const struct acl_entr
                  rights_format(e->rights & ~e->granted, false, letters), e->identifier, entry_loss_reason(e));
     }
     if (e->kind == ACL_USER && e->granted != 0 && (of_anyone & ~e->granted) != 0) {
-        job_note(
-            f->job,
-            "%s: %s does not get the rights '%s' that are granted to anyone, because a user's own rights replace them",
-            f->folder, e->identifier, rights_format(of_anyone & ~e->granted, false, letters));
+        job_note(f->job,
+                 "%s: %s does not get the rights '%s' that are granted to `anyone`, because a user's own ACL entry "
+                 "replaces the entry for `anyone`",
+                 f->folder, e->identifier, rights_format(of_anyone & ~e->granted, false, letters));
     }
 }
 

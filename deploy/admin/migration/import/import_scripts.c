@@ -89,9 +89,10 @@ static void shared_names_in_scripts_tell(struct account_job *j)
     const struct reader_account *a = &j->at_source;
     for (size_t i = 0; a->shared_prefix != NULL && i < a->n_scripts; i++) {
         if (has_string_with_prefix(a->scripts[i].text, a->shared_prefix)) {
-            job_note(
-                j, "the script '%s' seems to name a folder below '%s'; here other users' folders are %s/ADDRESS/FOLDER",
-                a->scripts[i].name, a->shared_prefix, j->run->shared_prefix);
+            job_note(j,
+                     "the script '%s' seems to name a folder below '%s'; in this cluster, other users' folders are "
+                     "named %s/ADDRESS/FOLDER",
+                     a->scripts[i].name, a->shared_prefix, j->run->shared_prefix);
         }
     }
 }

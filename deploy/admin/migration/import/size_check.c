@@ -98,19 +98,19 @@ uint32_t size_check_estimate(const struct size_check *c, const struct reader_mea
 static const char *doubt_reason(const struct reader_measure *doubt)
 {
     if (doubt->end == READER_END_UNKNOWN) {
-        return "the source does not say where it ends";
+        return "the old server does not say where the message ends";
     }
     if (!doubt_ends_there(doubt)) {
-        return "the next run fetches it again";
+        return "the next run fetches the message again";
     }
     if (doubt->form.parts == READER_PARTS_OPEN) {
         return "it lacks its closing MIME boundary";
     }
     if (doubt_lacks_text(doubt)) {
-        return "its BODYSTRUCTURE counts more text too; if the source only estimates both, add --estimated-sizes to "
-               "the source";
+        return "its BODYSTRUCTURE counts more text too; if the old server only estimates both values, use `source add` "
+               "with --estimated-sizes";
     }
-    return "if the source only estimates sizes, add --estimated-sizes to the source";
+    return "if the old server only estimates sizes, use `source add` with --estimated-sizes";
 }
 
 void size_check_refuse(const struct size_check *c, const struct reader_measure *doubt)

@@ -116,11 +116,11 @@ enum err job_fail_why(struct account_job *j, enum err e, const char *folder, con
 static const char *job_error_text(enum err e)
 {
     static const struct verb_error meanings[] = {
-        {ERR_PERM, "the account is not remote any more"},
-        {ERR_LOCKED, "the account is frozen (see `pillarbox ctl account switch --status`)"},
+        {ERR_PERM, "the account is not remote any more: it has been switched from its old server to this cluster"},
+        {ERR_LOCKED, "the account is frozen for its migration (see `pillarbox ctl account switch --status`)"},
         {ERR_STALE, "the account's freeze has ended, or another command has taken it over"},
         {ERR_BACKLOG, "less than a quarter of a node's disk is free, and archiving has freed no space for hours (see "
-                      "`pillarbox ctl archive status`); a later run resumes from here"},
+                      "`pillarbox ctl archive status`); run the import again later to resume it"},
     };
     for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++) {
         if (meanings[i].err == e) {
@@ -225,11 +225,15 @@ static enum err job_reader_open(struct account_job *j, struct reader_options *io
         return EXPLAIN(why, ERR_NOTFOUND, VERB_NO_USER);
     }
     if (name[0] == '\0') {
-        return EXPLAIN(why, ERR_NOTFOUND, "the account has no source (see `pillarbox ctl account import --source`)");
+        return EXPLAIN(why, ERR_NOTFOUND,
+                       "the account has no source, so the old server to read from is unknown (see `pillarbox ctl "
+                       "account import --source`)");
     }
     if (source == NULL) {
-        return EXPLAIN(why, ERR_NOTFOUND, "the account's source %s has been removed (see `pillarbox ctl source add`)",
-                       name);
+        return EXPLAIN(
+            why, ERR_NOTFOUND,
+            "the account's source %s has been removed; define that old server again with `pillarbox ctl source add`",
+            name);
     }
     TRY(source_user(j->verb->backend, j->account->name, &j->arena, &io_options->login));
     io_options->password = passwords_find(&j->run->passwords, j->account->name);
@@ -260,7 +264,7 @@ enum err job_source_open(struct account_job *j, bool take_unrecorded)
     TRY(job_fail(j, shared_names_translate(j, &options), NULL, "the owners of subscribed folders cannot be found"));
     lists_account_sort(&j->at_source);
     if (lists_mailbox_find(&j->at_source, "INBOX") == NULL) {
-        job_problem(j, "the source shows no INBOX");
+        job_problem(j, "the old server shows no INBOX for this account");
         return ERR_NOTFOUND;
     }
     return OK;

@@ -114,7 +114,7 @@ static const struct reader_folder *files_folder_find(struct mixed_reader *r, con
     SCOPED_BUF(why, WHY_BYTES_MAX);
     if (!r->files_tried && files_open(r, &r->source, &r->arena, &r->files, &r->of_files, &why) != OK) {
         r->of_files.n_folders = 0;
-        if (buf_printf(&why, "; the bodies are read by IMAP%c", '\0') == OK) {
+        if (buf_printf(&why, "; the message bodies are read by IMAP instead%c", '\0') == OK) {
             r->options.report(r->options.user, READER_NOTE, (const char *)buf_slice(&why).p);
         }
     }

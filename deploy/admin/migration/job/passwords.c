@@ -63,7 +63,8 @@ enum err passwords_parse(struct passwords *p, struct buf *why)
     struct password_entry *all = (struct password_entry *)(uintptr_t)buf_slice(&p->entries).p;
     const size_t n = p->entries.len / sizeof(*all);
     if (n == 0) {
-        return EXPLAIN(why, ERR_INVAL, "--passwords: the file has no password");
+        return EXPLAIN(why, ERR_INVAL,
+                       "--passwords: the file has no password; each line must have the form ADDRESS:PASSWORD");
     }
     qsort(all, n, sizeof(*all), entry_names_compare);
     for (size_t i = 1; i < n; i++) {

@@ -16,19 +16,19 @@
      .otherwise = "8", .min = 1, .max = 256}
 #define RUN_SOURCE_PARAMS \
     {"passwords", PARAM_INPUT, PARAM_OPTION, \
-     "File with the users' own passwords at the source, one ADDRESS:PASSWORD per line.", .label = "FILE"}, \
+     "File with the users' own passwords on the old server, one ADDRESS:PASSWORD per line.", .label = "FILE"}, \
     {"wait", PARAM_DURATION, PARAM_OPTION, \
-     "Maximum total time that each account waits for a source that throttles requests.", \
+     "Maximum total time to wait, for each account, while the old server throttles requests.", \
      .label = "DURATION", .otherwise = "30s"}
 #define RUN_SOURCE_USAGE "[--passwords FILE] [--wait DURATION]"
 #define RUN_ACCOUNT_CELLS \
     {"accounts", CELL_NUMBER, "Number of accounts that were selected."}, \
-    {"failed", CELL_NUMBER, "Number of selected accounts that failed."}
+    {"failed", CELL_NUMBER, "Number of selected accounts for which the command failed."}
 #define RUN_MESSAGE_CELLS \
-    {"added", CELL_NUMBER, "Number of messages that were copied."}, \
+    {"added", CELL_NUMBER, "Number of messages that were copied from the old server."}, \
     {"updated", CELL_NUMBER, "Number of messages whose flags, UIDL or position in the POP3 order were updated."}, \
-    {"removed", CELL_NUMBER, "Number of messages that were removed because the source no longer has them."}, \
-    {"bytes", CELL_BYTES, "Total size of the messages that were copied."}
+    {"removed", CELL_NUMBER, "Number of messages that were removed because the old server no longer has them."}, \
+    {"bytes", CELL_BYTES, "Total size of the messages that were copied from the old server."}
 #define RUN_FINDING_CELLS \
     {"problems", CELL_LIST, "Problems that caused accounts to fail.", .cells = run_finding_cells, .only = FORM_JSON}, \
     {"notes", CELL_LIST, "Further notes for the operator about the accounts.", .cells = run_finding_cells, \

@@ -29,7 +29,7 @@ void skipped_folders_drop(struct account_job *j, const struct reader_options *op
             char text[JOB_WHY_BYTES_MAX];
             (void)snprintf(text, sizeof(text),
                            "%s: its %" PRIu32
-                           " items are not imported, because the source's --skip-folders excludes the folder",
+                           " items are not imported, because --skip-folders of `source add` excludes the folder",
                            folder.name, folder.messages);
             options->report(options->user, READER_NOTE, text);
         }

@@ -220,8 +220,10 @@ static void sight_report(const struct maildir_search *s)
 {
     const char *dirname = s->seen_at[SIGN_DIRNAME];
     if (s->seen_at[SIGN_MAILDIR] == NULL) {
-        findings_report(s->options, s->accounts > 0 ? READER_PROBLEM : READER_NOTE,
-                        "Maildir: none is found at %s, so the source's options cannot be checked", s->source->maildir);
+        findings_report(
+            s->options, s->accounts > 0 ? READER_PROBLEM : READER_NOTE,
+            "Maildir: none is found at %s, so the options of `source add` cannot be checked against the files",
+            s->source->maildir);
         return;
     }
     findings_report(s->options, READER_NOTE, "Maildir: files of %s, with %s%s%s; %s (accounts looked at: %zu)",

@@ -47,7 +47,9 @@ enum err maildir_reader_open(const Pb__Source *source, const struct reader_optio
                              struct buf *why)
 {
     if (source->maildir[0] == '\0') {
-        return EXPLAIN(why, ERR_INVAL, "the source has no --maildir");
+        return EXPLAIN(
+            why, ERR_INVAL,
+            "the source has no --maildir, so the old server's files cannot be read (see `pillarbox ctl source add`)");
     }
     struct reading r = {.base = {&maildir_ops}, .source = source, .options = *options};
     SCOPED_ARENA(arena, PATH_ARENA_BYTES);
@@ -112,7 +114,9 @@ static enum err check_uidl_format(const char *format, struct buf *why)
     TRY(pattern_uidl(format, &other, &second, why));
     const struct slice uidl = buf_slice(&first);
     if (slice_eq(uidl, buf_slice(&second))) {
-        return EXPLAIN(why, ERR_INVAL, "the format needs %%u, %%f or %%g, or all messages would have the same UIDL");
+        return EXPLAIN(
+            why, ERR_INVAL,
+            "the UIDL format needs %%u, %%f or %%g, because otherwise all messages would have the same UIDL");
     }
     for (size_t i = 0; i < uidl.n; i++) {
         if (uidl.p[i] <= ' ' || uidl.p[i] > '~') {

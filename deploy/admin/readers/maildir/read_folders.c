@@ -165,8 +165,8 @@ static enum err add_walked(struct folder_search *s, const struct walk_entry *ent
     const enum err e = maildir_read_name(r, entry, s->settings, s->arena, &name);
     if (e == ERR_INVAL) {
         findings_report(&r->options, READER_PROBLEM,
-                        "%s/%s is left out: its name is not UTF-8, is too deep, or has a control character or an empty "
-                        "part; rename it",
+                        "%s/%s is left out: its name is not UTF-8, has too many levels, or has a control character or "
+                        "an empty part; rename it",
                         r->root.path, entry->path);
         return OK;
     }
@@ -308,10 +308,10 @@ static enum err read_subscriptions(const struct reading *r, struct arena *arena,
     struct disk_subscriptions s;
     TRY(disk_name_subscriptions(buf_slice(&text), by_courier, r->naming, arena, &s));
     if (s.bad_line > 0) {
-        findings_report(
-            &r->options, READER_NOTE,
-            "%s/%s: names are left out if no folder of this account can have them; the first such name is in line %zu",
-            r->root.path, file, s.bad_line);
+        findings_report(&r->options, READER_NOTE,
+                        "%s/%s: some subscriptions are left out, because no folder of this account can have their "
+                        "names; the first such name is in line %zu",
+                        r->root.path, file, s.bad_line);
     }
     account->subscriptions = s.names;
     account->n_subscriptions = s.n;

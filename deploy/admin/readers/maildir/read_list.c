@@ -17,7 +17,8 @@
 #define APPEND_WAITS 5
 #define APPEND_WAIT_MS 40
 #define UIDS_LOST                                                                                                      \
-    "the folder's messages get new UIDs, and clients fetch them again, unless the file is restored before the switch"
+    "the folder's messages get new UIDs, and clients fetch them again, unless the file is restored before `account "   \
+    "switch`"
 
 struct folder_listing {
     const struct reading *r;
@@ -216,14 +217,16 @@ static void note_unrecorded(const struct folder_listing *l, size_t n)
         return;
     }
     if (l->list.uidvalidity == 0) {
-        findings_report(&l->r->options, READER_NOTE,
-                        "%s has no " UIDLIST_FILE " or " UIDLIST_COURIER_FILE
-                        ", so it is only copied at the switch, and gets new UIDs; files: %zu",
-                        l->dir->path, n);
+        findings_report(
+            &l->r->options, READER_NOTE,
+            "%s has no " UIDLIST_FILE " or " UIDLIST_COURIER_FILE
+            ", so it is only copied at the switch to this cluster, and its messages get new UIDs; files: %zu",
+            l->dir->path, n);
     } else if (!l->r->options.take_unrecorded) {
-        findings_report(&l->r->options, READER_NOTE,
-                        "%s has files without a UID, which are copied once they have one, or at the switch: %zu",
-                        l->dir->path, n);
+        findings_report(
+            &l->r->options, READER_NOTE,
+            "%s has files without a UID, which are copied once they have a UID, or by `account switch`: %zu",
+            l->dir->path, n);
     }
 }
 

@@ -58,10 +58,10 @@ static void escapes_report(const struct reading *r, const char *path, struct lis
                         "%s/%s has a listescape code for the separator, so its name needs --separator %s", r->root.path,
                         path, other);
     } else if (name.doubtful) {
-        findings_report(
-            &r->options, READER_NOTE,
-            "%s/%s keeps its name, because no other folder name confirms that %c is the escape character of listescape",
-            r->root.path, path, name.escape);
+        findings_report(&r->options, READER_NOTE,
+                        "%s/%s keeps its name, because no other folder name confirms that %c is the escape character "
+                        "of Dovecot's listescape plugin",
+                        r->root.path, path, name.escape);
     } else if (name.escape != '\0' && name.escape != LISTESCAPE_USUAL) {
         findings_report(&r->options, READER_NOTE,
                         "%s/%s: its name is decoded as a listescape name, with the escape character %c", r->root.path,

@@ -194,7 +194,9 @@ static enum err write_body_file(void *user, const struct reader_body *body)
         return OK;
     }
     if (body->err != OK) {
-        findings_report(&f->w->how->options, READER_PROBLEM, "%s lacks UID %u: %s", f->dir.path, m->uid, body->why);
+        findings_report(&f->w->how->options, READER_PROBLEM,
+                        "%s lacks UID %u, because that message could not be exported: %s", f->dir.path, m->uid,
+                        body->why);
         return OK;
     }
     char start[NAME_MAX];

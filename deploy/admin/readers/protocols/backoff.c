@@ -21,13 +21,14 @@ bool backoff_after_throttle(const struct source_account *account, uint64_t sugge
 {
     const uint64_t ms = u64_max(suggested_ms, BACKOFF_MS_FIRST << u32_min(io->backoffs++, BACKOFF_DOUBLINGS_MAX));
     if (ms > account->options.wait_ms_max - *io_waited_ms) {
-        source_account_report(
-            account, READER_NOTE,
-            "the source throttles requests for longer than --wait allows; a later run resumes from here");
+        source_account_report(account, READER_NOTE,
+                              "the source (the old server) throttles requests for longer than --wait allows; run the "
+                              "command again later to resume");
         return false;
     }
     if (*io_waited_ms == 0) {
-        source_account_report(account, READER_NOTE, "the source throttles requests, so the run waits for it");
+        source_account_report(account, READER_NOTE,
+                              "the source (the old server) throttles requests, so the command waits");
     }
     *io_waited_ms += ms;
     backend_pause(ms);

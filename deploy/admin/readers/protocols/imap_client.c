@@ -71,7 +71,7 @@ static enum err command_ended(struct imap_client *c, struct imap_wait *w, const 
     if (r->tag.p[0] != 'c' || slice_u64(slice_sub(r->tag, 1, r->tag.n), &tag) != OK ||
         tag - c->first_tag >= c->n_tags || (w->ended >> (tag - c->first_tag) & 1) != 0) {
         return server_link_fail(&c->link, ERR_HERE(ERR_PROTOCOL),
-                                "the server sent a response to a command that is not under way", r->tag, why);
+                                "the server sent a response to a command that is not in progress", r->tag, why);
     }
     w->ended |= UINT64_C(1) << (tag - c->first_tag);
     w->n_ended++;
@@ -274,7 +274,8 @@ static enum err session_replace(struct imap_client *c, struct buf *why)
     }
     TRY(folder_examine(c, c->folder.name, &now, why));
     if (now.uidvalidity != c->folder.counts.uidvalidity) {
-        return EXPLAIN(why, ERR_STALE, "IMAP: the folder has been replaced while it was read");
+        return EXPLAIN(why, ERR_STALE,
+                       "IMAP: the folder has been replaced while it was read (its UIDVALIDITY changed)");
     }
     return OK;
 }
@@ -336,7 +337,8 @@ enum err imap_client_examine(struct imap_client *c, const char *quoted_name, str
 enum err imap_client_resume(struct imap_client *c, struct buf *why)
 {
     if (c->folder.name == NULL) {
-        return EXPLAIN(why, ERR_STALE, "IMAP: the folder is not open");
+        return EXPLAIN(why, ERR_STALE,
+                       "IMAP: the folder is not open on the old server, so its messages cannot be read");
     }
     return imap_client_connect(c, why);
 }

@@ -93,9 +93,9 @@ static enum err namespaces_read(struct folder_walk *w, struct buf *why)
     }
     const struct server_words prefix = server_words_of(n->prefix);
     if (namespace_parse(prefix.text, separator, &w->names, &reason) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "IMAP: the source's prefix \"%s\" and separator \"%s\" cannot be kept: %s",
-                       prefix.text, server_words_of(slice_str(separator)).text,
-                       server_words_of(buf_slice(&reason)).text);
+        return EXPLAIN(
+            why, ERR_INVAL, "IMAP: the old server's namespace prefix \"%s\" and separator \"%s\" cannot be kept: %s",
+            prefix.text, server_words_of(slice_str(separator)).text, server_words_of(buf_slice(&reason)).text);
     }
     return OK;
 }
@@ -242,7 +242,7 @@ static enum err names_read(struct folder_walk *w, const char *command, const cha
     buf_reset(&w->listed);
     enum err e = imap_client_run(w->client, command, "\"\" \"*\"", options, listed_name_take, w, why);
     if (e == ERR_LIMIT && w->listed.len == w->listed.limit_bytes) {
-        return EXPLAIN(why, e, "IMAP: %s has more than %d names", command, NAMES_MAX);
+        return EXPLAIN(why, e, "IMAP: the response to %s has more than %d names", command, NAMES_MAX);
     }
     TRY(e);
     struct listed_name *names = arena_alloc(w->arena, w->listed.len + sizeof(*names));
@@ -270,11 +270,13 @@ static void folder_add(const struct folder_walk *w, struct listed_name *name, st
         return;
     }
     if (name->renamed && !name->folder.noselect) {
-        source_account_report(account, READER_NOTE, "the folder %s gets the prefix %s", sent.text, a->prefix);
+        source_account_report(account, READER_NOTE, "the folder %s gets the prefix %s in its imported name", sent.text,
+                              a->prefix);
     }
     if (name->maybe_virtual && !name->folder.noselect) { /* only the operator knows that leaving it out loses nothing */
         source_account_report(account, READER_NOTE,
-                              "the folder %s may be virtual; if so, hide it at the source, or its mail is stored twice",
+                              "the folder %s may be virtual; if so, hide it on the old server, because otherwise its "
+                              "mail is stored twice",
                               sent.text);
     }
     name->folder.own = &name->own;
@@ -304,7 +306,7 @@ static enum err own_folders_read(struct folder_walk *w, struct reader_account *a
     for (size_t i = 0; i < n; i++) {
         if (i > 0 && may_be_two_folders(&names[i - 1], &names[i])) {
             source_account_report(w->client->account, READER_PROBLEM,
-                                  "a folder is left out: the source lists two unquoted names that both read as %s",
+                                  "a folder is left out: the old server lists two unquoted names that both read as %s",
                                   server_words_of(slice_str(names[i].own.quoted_name)).text);
         }
         folder_add(w, &names[i], a);
@@ -508,7 +510,7 @@ enum err imap_client_rights(struct imap_client *c, const struct reader_folder *f
         TRY(imap_client_run(c, "GETACL", own->quoted_name, NULL, acl_take, &a, why));
     }
     if (!folder->noselect && a.rights == NULL) {
-        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "IMAP: the answer to GETACL has no rights");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "IMAP: the answer to GETACL contains no access rights");
     }
     *out_rights = a.rights;
     *out_n = a.n;

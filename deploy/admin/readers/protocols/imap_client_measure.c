@@ -169,7 +169,8 @@ enum err imap_client_sample(struct imap_client *c, const char *quoted_name, stru
     TRY(imap_client_examine(c, open.name, why));
     if (c->folder.counts.uidvalidity != open.counts.uidvalidity) {
         c->folder.name = NULL;
-        return EXPLAIN(why, ERR_STALE, "IMAP: the folder has been replaced while it was read");
+        return EXPLAIN(why, ERR_STALE,
+                       "IMAP: the folder has been replaced while it was read (its UIDVALIDITY changed)");
     }
     return OK;
 }

@@ -73,8 +73,9 @@ static enum err pop3_listing_read(struct pop3_reading *p, size_t index, struct s
     uint64_t number;
     TRY(server_link_line(&p->link, &line, why));
     if (slice_eq_str(line, ".")) {
-        return server_link_fail(&p->link, ERR_HERE(ERR_PROTOCOL), "the server lists fewer messages than it counts",
-                                slice_str(""), why);
+        return server_link_fail(&p->link, ERR_HERE(ERR_PROTOCOL),
+                                "the server lists fewer messages than it counts in its reply to STAT", slice_str(""),
+                                why);
     }
     struct slice rest = line;
     if (slice_u64(piece_cut(&rest, ' '), &number) != OK || number != index + 1 || slice_trim(rest).n == 0 ||
@@ -90,8 +91,8 @@ static enum err pop3_listing_end(struct pop3_reading *p, struct buf *why)
     struct slice line;
     TRY(server_link_line(&p->link, &line, why));
     if (!slice_eq_str(line, ".")) {
-        return server_link_fail(&p->link, ERR_HERE(ERR_PROTOCOL), "the server lists more messages than it counts", line,
-                                why);
+        return server_link_fail(&p->link, ERR_HERE(ERR_PROTOCOL),
+                                "the server lists more messages than it counts in its reply to STAT", line, why);
     }
     return OK;
 }

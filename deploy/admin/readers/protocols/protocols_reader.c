@@ -50,7 +50,8 @@ static enum err protocols_bodies(struct mail_reader *r, const struct reader_fold
     struct imap_client *imap = &protocols_of(r)->imap;
     const struct imap_client_folder *own = folder->own;
     if (imap->folder.name != own->quoted_name) {
-        return EXPLAIN(why, ERR_STALE, "IMAP: the folder is not open");
+        return EXPLAIN(why, ERR_STALE,
+                       "IMAP: the folder is not open on the old server, so its messages cannot be read");
     }
     return imap_client_bodies(imap, wanted, n, fn, user, why);
 }
@@ -82,7 +83,8 @@ enum err protocols_reader_open(struct sources *sources, const Pb__Source *source
 {
     if (source->user[0] == '\0' && options->password.n == 0) {
         return EXPLAIN(why, ERR_INVAL,
-                       "the source has no master user (--user), and --passwords gives no password for this account");
+                       "the source has no master user (--user) for logging in to the old server, and --passwords gives "
+                       "no password for this account");
     }
     struct protocols_reader *p = mem_zalloc(sizeof(*p));
     TRY_ALLOC(p);

@@ -53,7 +53,7 @@ void server_sight_report(const struct server_sight *sight, const struct source_p
     }
     const bool kept = namespace_parse(sight->prefix.text, sight->separator, &names, &ignored) == OK;
     (void)snprintf(text, sizeof(text), "IMAP: folders have the prefix \"%s\" and the separator '%s'%s",
-                   sight->prefix.text, sight->separator, kept ? "" : ", which cannot be kept");
+                   sight->prefix.text, sight->separator, kept ? "" : ", which cannot be kept after the migration");
     probe->report(probe->user, kept ? PROBE_SEEN : PROBE_FAULT, text);
     if (sight->n_personal > 1) {
         (void)snprintf(text, sizeof(text),

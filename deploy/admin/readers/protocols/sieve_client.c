@@ -83,7 +83,7 @@ static enum err sieve_line_read(struct sieve_reading *s, struct sieve_line *out,
     }
     s->bytes += out->text.n;
     if (s->bytes > SOURCE_SCRIPTS_BYTES_MAX) {
-        return server_link_fail(&s->link, ERR_LIMIT, "the scripts are too large", slice_str(""), why);
+        return server_link_fail(&s->link, ERR_LIMIT, "the account's Sieve scripts are too large", slice_str(""), why);
     }
     out->text.p = (const uint8_t *)arena_slice_str(s->arena, out->text);
     TRY_ALLOC(out->text.p);
@@ -98,7 +98,7 @@ static enum err sieve_names_read(struct sieve_reading *s, struct buf *why)
     while (line.kind == SIEVE_LINE_STRING) {
         if (s->n == SOURCE_SCRIPTS_MAX || line.text.n > SOURCE_SCRIPT_NAME_BYTES_MAX ||
             slice_find(line.text, '\0') < line.text.n) {
-            return server_link_fail(&s->link, ERR_LIMIT, "there are too many scripts, or a name is not valid",
+            return server_link_fail(&s->link, ERR_LIMIT, "there are too many scripts, or a script name is not valid",
                                     line.text, why);
         }
         s->scripts[s->n++] = (struct reader_script){.name = (const char *)line.text.p, .active = line.active};

@@ -33,11 +33,11 @@ static enum err profile_publish(struct public_profile *p)
         TRY(job_sleep(&p->job, WAIT_MS));
     }
     for (enum err e = profile_write(p); e != OK; e = profile_write(p)) {
-        log_warn("public.not_written", "cannot store the public.* settings in the cluster's directory yet; retrying",
-                 LOG_ERR(e));
+        log_warn("public.not_written",
+                 "cannot store the public.* settings in the cluster's directory shard yet; retrying", LOG_ERR(e));
         TRY(job_sleep(&p->job, RETRY_MS));
     }
-    log_info("public.written", "the public.* settings are stored in the cluster's directory",
+    log_info("public.written", "the public.* settings are stored in the cluster's directory shard",
              LOG_STR("hostname", p->value.hostname));
     return OK;
 }

@@ -14,10 +14,10 @@ static enum err key_parse(const struct config *c, struct detail_delimiters *out,
 {
     const char *text = c->smtp_recipient_delimiter;
     if (detail_delimiters_parse(strcmp(text, "none") == 0 ? "" : text, out) != OK) {
-        return EXPLAIN(
-            why, ERR_INVAL,
-            "smtp.recipient_delimiter: the value must be one or more of the characters %s without separators, or none",
-            DETAIL_POSSIBLE_DELIMITERS);
+        return EXPLAIN(why, ERR_INVAL,
+                       "smtp.recipient_delimiter: the value must be one or more of the characters %s without "
+                       "separators, or the word `none`",
+                       DETAIL_POSSIBLE_DELIMITERS);
     }
     return OK;
 }
@@ -60,8 +60,8 @@ static enum err delimiters_follow(struct recipient_delimiter *r)
 {
     for (unsigned n = 0; !backend_ready(r->backend) || delimiters_compare(r) != OK; n++) {
         if (n == FOLLOW_QUIET_TRIES) {
-            log_warn("delimiter.differs",
-                     "no frontend has stored this smtp.recipient_delimiter in the cluster's directory");
+            log_warn("delimiter.differs", "the cluster does not use this process's value of smtp.recipient_delimiter, "
+                                          "because no frontend has stored that value in the cluster");
         }
         TRY(job_sleep(&r->job, RETRY_MS));
     }
@@ -85,14 +85,14 @@ static enum err delimiters_publish(struct recipient_delimiter *r)
     }
     for (enum err e = delimiters_write(r); e != OK; e = delimiters_write(r)) {
         log_warn("delimiter.not_written",
-                 "cannot store smtp.recipient_delimiter in the cluster's directory yet; retrying", LOG_ERR(e));
+                 "cannot store smtp.recipient_delimiter in the cluster's directory shard yet; retrying", LOG_ERR(e));
         __atomic_store_n(&r->pending, false, __ATOMIC_RELEASE);
         do {
             TRY(job_sleep(&r->job, RETRY_MS));
         } while (!backend_has(r->backend, FEATURE_DELIMITERS));
     }
     backend_delimiters_await(r->backend, NULL);
-    log_info("delimiter.written", "smtp.recipient_delimiter is stored in the cluster's directory",
+    log_info("delimiter.written", "smtp.recipient_delimiter is stored in the cluster's directory shard",
              LOG_STR("delimiters", r->wanted.text));
     __atomic_store_n(&r->pending, false, __ATOMIC_RELEASE);
     return OK;

@@ -36,10 +36,10 @@ static void proof_log(const Pb__HostedDomain *d, uint64_t claimant, const char *
                  "the ownership of a pending domain was proven in DNS, but the domain cannot be updated yet",
                  LOG_STR("domain", d->name), LOG_STR("why", why));
     } else if (claimant != 0) {
-        log_info(
-            "domain.yielded",
-            "another tenant has proven that it owns a pending domain; the former tenant's addresses in it were renamed",
-            LOG_STR("domain", d->name), LOG_STR("former_tenant", d->tenant_name));
+        log_info("domain.yielded",
+                 "another tenant has proven that it owns a pending domain; the former tenant's addresses in that "
+                 "domain were renamed",
+                 LOG_STR("domain", d->name), LOG_STR("former_tenant", d->tenant_name));
     } else {
         log_info("domain.proven", "the ownership of a pending domain was proven in DNS", LOG_STR("domain", d->name),
                  LOG_STR("tenant", d->tenant_name));
@@ -98,7 +98,7 @@ static void proofs_look(struct proof_watch *w)
     }
     clients_close(w);
     if (e != OK && !job_stopping(&w->job)) {
-        log_warn("domain.proofs_unread", "cannot check the ownership proofs of pending domains",
+        log_warn("domain.proofs_unread", "cannot check the DNS records that prove the ownership of pending domains",
                  LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }
 }

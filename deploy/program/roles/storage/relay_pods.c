@@ -20,7 +20,7 @@ static enum err pod_ask(const struct config *c, const struct kubernetes_object *
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    *out_end = "it is deleted";
+    *out_end = "the pod is deleted";
     return OK;
 }
 

@@ -43,7 +43,8 @@ static enum err zone_read(struct zone_watch *w, char out[DIR_NODE_ADDRESS_BYTES_
     TRY(kubernetes_get(w->cfg, &node, &w->job.stopping, &body, why));
     TRY(kubernetes_node_parse(buf_slice(&body), out, DIR_NODE_ADDRESS_BYTES_MAX + 1, why));
     if (dir_node_address_check(out) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "the label " KUBERNETES_ZONE_LABEL " is not a valid zone name");
+        return EXPLAIN(why, ERR_INVAL,
+                       "the Kubernetes Node's label " KUBERNETES_ZONE_LABEL " is not a valid zone name");
     }
     return OK;
 }

@@ -96,7 +96,8 @@ static enum err follow_link(struct descent *d, const char *name)
     if (st.st_uid != 0 && st.st_uid != geteuid()) {
         return refuse_entry(
             &d->at, name, ERR_PERM,
-            "it is a symbolic link of another user; if the link is legitimate, make root its owner (chown -h)", d->why);
+            "it is a symbolic link of another user; if the link is legitimate, make root its owner (`chown -h`)",
+            d->why);
     }
     d->links_left--;
     char target[PATH_MAX];
