@@ -213,7 +213,7 @@ class Short(ArchiveCase):
 
         self.assertIn("2 stored", second.says("cluster", "late-mail", unarchived))
         with mock.patch.dict(self.bucket.objects, {key: b"cut" for key in packs(self.bucket)}):
-            self.assertIn("3 left\ttheir attachments are archived", second.says("cluster", "late-mail", first.data, status=1))
+            self.assertIn("3 left\tthe messages' attachments are archived", second.says("cluster", "late-mail", first.data, status=1))
         self.assertRegex(second.says("cluster", "late-mail", first.data), "2 stored.* 2 already there")
         self.assert_mail(second, "alice", MAIL[2:] + MAIL[:2])
 

@@ -38,7 +38,7 @@ class Folders(BackupCase):
         self.assertIn("is a backup itself", self.ctl("backup", "rotate", self.folder, status=1))
         self.assertIn("is a backup itself", self.ctl("backup", "rotate", plain, key_file=""))
         self.assertIn("begin a new backup", self.ctl("backup", plain, "--incremental", status=1))
-        self.assertRegex(self.ctl("backup", "verify", plain), "its chains are ignored.*\n.*is not encrypted")
+        self.assertRegex(self.ctl("backup", "verify", plain), "chains in its subfolders are ignored.*\n.*is not encrypted")
         self.assertIn("backup.key_file is not set", self.ctl("backup", self.folder, "--incremental", key_file="", status=1))
         self.more_mail()
         self.ctl("backup", self.folder, "--incremental", key_file=self.key_file(new, self.key))

@@ -90,7 +90,7 @@ class Sizes(ExchangeCase):
         self.begin(*self.master(), "--estimated-sizes")
         self.assertRegex(self.run_verb("mail import", status=1)["problems"], "UID 7 may be cut short")
         self.old.given = lambda uid, text: text
-        self.assertIn("another size: 1, the first with UID 7", self.run_verb("mail compare", status=1)["problems"])
+        self.assertIn("another size than at the source: 1, the first with UID 7", self.run_verb("mail compare", status=1)["problems"])
         self.assertEqual(self.run_verb("mail import")["bodies"], [7])
         self.assert_switches_whole()
 
@@ -109,7 +109,7 @@ class Sizes(ExchangeCase):
         self.old.size = lambda uid, text: len(text) + 9
         self.old.trouble = lambda command: "NO The requested item could not be read." * ("BODY" in command)
         result = self.run_verb("mail import", status=1)
-        self.assertEqual((result["removed"], "does not say where it ends" in result["problems"]), (0, True))
+        self.assertEqual((result["removed"], "does not say where the message ends" in result["problems"]), (0, True))
 
     def test_late_mail_is_stored_only_when_it_is_whole(self):
         self.begin(*self.master())
@@ -161,7 +161,7 @@ class CutBodies(ExchangeCase):
         self.cut(7)
         self.begin(*self.master(), "--estimated-sizes")
         self.assert_named([7], "closing MIME boundary")
-        self.assertIn("another size: 1, the first with UID 7", self.run_verb("mail compare", status=1)["problems"])
+        self.assertIn("another size than at the source: 1, the first with UID 7", self.run_verb("mail compare", status=1)["problems"])
         self.assert_repaired([7])
 
     def test_bodystructure_shows_that_all_messages_are_cut(self):
@@ -296,7 +296,7 @@ class Notes(ExchangeCase):
         for verb in ("mail import",), ("mail import", "--dry-run"), ("account switch",):
             notes = self.run_verb(*verb)["notes"]
             self.assertRegex(notes, f"{self.name}-shop@.*smtp.recipient_delimiter.*vacation reply does not run.*over its quota")
-            self.assertEqual(notes.count("delimiter at the source"), 1, notes)
+            self.assertEqual(notes.count("delimiter on the old server"), 1, notes)
         r = self.server.ctl("vacation", "show", self.user, "--json")
         self.assertEqual((json.loads(r.stdout)["active"], r.stderr), (True, ""))
 

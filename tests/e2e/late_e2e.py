@@ -182,7 +182,7 @@ class Files(LateCase):
         address, inbox = self.remote("behind")
         Folder(inbox.path / "Hidden", 8).add("a")
         self.switch(address, "--leave-behind", "Hidden")
-        self.assertIn("(--leave-behind of the switch)", str(self.result(address)["notes"]))
+        self.assertIn("(--leave-behind of the switch allowed this)", str(self.result(address)["notes"]))
         Folder(inbox.path / "Later", 9).add("b")
         self.assertEqual(["Later" in p["message"] for p in self.result(address, status=1)["problems"]], [True])
 
@@ -302,7 +302,7 @@ class Upgrade(LateCase):
         inbox.add("d")
         self.assertEqual([self.late(address), self.late(address)], [1, 0])
         (other.path / other.uidlist).unlink()
-        self.assertIn("cannot be told from the old", str(self.result(address, status=1)["problems"]))
+        self.assertIn("cannot be told from the mail that is already imported", str(self.result(address, status=1)["problems"]))
         other.record()
         other.path = other.path.rename(inbox.path / ".Renamed")
         again = Folder(inbox.path / ".Other", 9)

@@ -145,7 +145,7 @@ class OtherStores(LeftBehindCase):
         self.assert_stopped(address, r"\.Sent is stored in the Maildir\+\+ layout")
         self.assertEqual(self.add_files(old, "plus", "/Maildir").stderr, "")
         self.server.ctl("user", "namespace", address, "--separator", "/")
-        self.assertIn("the separator '/', which are not the source's", self.told("mail import", address, status=0)[1][0])
+        self.assertIn("the separator '/', which differ from those on the old server", self.told("mail import", address, status=0)[1][0])
         self.server.ctl("user", "namespace", address, "--separator", ".")
         self.assert_moves_whole(old, address)
 

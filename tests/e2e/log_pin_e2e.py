@@ -14,7 +14,7 @@ import rpc_proxy
 import rpc_wire
 
 HANDOFFS_ENDED, BACKUP_LOG, BACKUP_HOLD = 172, 201, 202  # proto/rpc/method.h
-UNSURE = "a restore of its last run may lose or duplicate mail that was in transit between shards"
+UNSURE = "a restore of the latest backup run may lose or duplicate mail that was in transit between shards"
 
 
 class Busy(rpc_proxy.Proxy):
@@ -77,7 +77,7 @@ class LogPin(case.ServerCase):
 
     def test_an_unsure_run_fails_and_its_restore_warns_until_an_increment_succeeds(self) -> None:
         _, said = self.backup(self.dir, older=True)
-        self.assertIn("shard 1: a log is too short to last for one backup run, and it forwards mail to accounts that have moved. "
+        self.assertIn("shard 1: a replication log is too short to last for one backup run, and it forwards mail to accounts that have moved. "
                       "Node 1 or the node that ctl talks to runs an older version", said)
         self.assertIn(f"the backup is kept, but {UNSURE}. Add an increment", said)
         self.assertIn(UNSURE, self.ctl("backup", "verify", self.dir)[1])

@@ -116,7 +116,7 @@ class Import(FilesCase):
         inbox.records[2] = "Pgr\u00fc\u00df "
         inbox.record()
         self.assertEqual([n["message"] for n in self.json("account", "switch", address)["notes"]],
-                         ["INBOX: the message with UID 2 gets a new UIDL, since its own is invalid"])
+                         ["INBOX: the message with UID 2 gets a new UIDL, because its UIDL on the old server is invalid"])
 
     def test_a_failed_account_stops_no_other_one(self):
         (first, _), (lost, inbox), (last, _) = (self.remote(name) for name in ("first", "lost", "last"))
@@ -207,7 +207,7 @@ class SideFiles(FilesCase):
         for words, added in (("mail", "import"), 1), (("account", "switch"), 0):
             result = self.json(*words, address, status=1)
             self.assertEqual((result["added"], result["removed"]), (added, 0))
-            self.assertIn("INBOX: the copy stays as it is", str(result["notes"]))
+            self.assertIn("INBOX: the imported folder stays as it is", str(result["notes"]))
         self.server.ctl("account", "switch", address, "--force")
         self.assertEqual(self.subjects(address), [1, 2, 3, 4, 5])
 
@@ -326,9 +326,9 @@ class Compare(FilesCase):
         changes = {
             "only the source has: 1, the first with UID 7": inbox.add,
             "the source lacks: 1, the first with UID 1": lambda: inbox.file(1).unlink(),
-            "another date: 1, the first with UID 2": lambda: os.utime(inbox.file(2), (DATE, DATE)) or os.utime(inbox.path / "cur"),
-            "other flags: 1, the first with UID 3": lambda: inbox.file(3).rename(f"{inbox.file(3)}F"),
-            "another UIDL: 1, the first with UID 4": lambda: inbox.records.update({4: "Pother "}),
+            "another date than at the source: 1, the first with UID 2": lambda: os.utime(inbox.file(2), (DATE, DATE)) or os.utime(inbox.path / "cur"),
+            "other flags than at the source: 1, the first with UID 3": lambda: inbox.file(3).rename(f"{inbox.file(3)}F"),
+            "another UIDL than at the source: 1, the first with UID 4": lambda: inbox.records.update({4: "Pother "}),
             "the POP3 order differs": lambda: inbox.records.update({5: "O1 "}),
             "UIDNEXT is 9 at the source and 8 here": change_uidnext,
             "UIDVALIDITY is 8 at the source and 7 here": change_uidvalidity,
@@ -354,7 +354,7 @@ class Compare(FilesCase):
         inbox.write(2, letter("number 9"))
         self.json("mail", "compare", address)
         problems = self.json("mail", "compare", address, "--octets", status=1)["problems"]
-        self.assertEqual(problems, [{"account": address, "message": "INBOX: messages with other octets: 1, the first with UID 2"}])
+        self.assertEqual(problems, [{"account": address, "message": "INBOX: messages with other octets than at the source: 1, the first with UID 2"}])
 
 
 if __name__ == "__main__":

@@ -215,7 +215,7 @@ class Members(NodesCase):
         self.refused(b, "is the store of node 2")
         checked = b.ctl("check", check=False)
         self.assertEqual(checked.returncode, 1)
-        self.assertIn("not that of node.id", checked.stdout)
+        self.assertIn("does not belong to the node that the file node.id names", checked.stdout)
         os.rename(ids[1] + ".away", ids[1])
         self.assertEqual(b.ctl("check").stdout.splitlines()[-1], "0 findings")
         b.start()

@@ -491,7 +491,7 @@ class Configuration(case.unittest.TestCase):
         with case.pillarbox.tempfile.TemporaryDirectory() as folder:
             # Nobody's address, so that no node serves.
             ports = ["--set", "storage.listen=tcp://192.0.2.1:2100", "--set", "storage.publish=tcp://192.0.2.1:2101"]
-            for data, more, words in (("new", [], "needs cluster.certificate, or cluster.plain"), ("old", [], '"event":"cluster.plain"'),
+            for data, more, words in (("new", [], "needs cluster.certificate; if the network"), ("old", [], '"event":"cluster.plain"'),
                                       ("told", ["--set", "cluster.plain=true"], "Cannot assign requested address")):
                 if data == "old":
                     subprocess.run([pillarbox.binary(), "ctl", "--data", f"{folder}/old", "cluster", "init"], check=True, stdout=subprocess.DEVNULL,

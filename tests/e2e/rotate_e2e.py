@@ -114,7 +114,7 @@ class Rotate(case.ServerCase):
         self.rotate("--full-every", "0")
         first, second = chains(self.folder)
         damage(os.path.join(self.folder, second))
-        self.assertRegex(self.restore(status=1), rf"(?s){second}.*or --from the directory of an older chain")
+        self.assertRegex(self.restore(status=1), rf"(?s){second}.*or name the directory of an older backup chain in --from")
         self.restore(source=os.path.join(self.folder, first))
         self.assertRegex(self.rotate("--keep", "3"), r"(?s)full backup.*is damaged")
         self.assertEqual(chains(self.folder)[:2], [first, second])
@@ -145,7 +145,7 @@ class Rotate(case.ServerCase):
         self.assertIn(f"{first}: removed, to make room", self.rotate("--full-every", "0", "--keep", "5"))
         third = chains(self.folder)[-1]
         damage(os.path.join(self.folder, third))
-        self.assertIn("the last good chain is never removed", self.rotate(status=1))
+        self.assertIn("the last good backup chain is never removed", self.rotate(status=1))
         self.assertEqual(sorted(os.listdir(self.folder)), [second, third])
         shutil.rmtree(os.path.join(self.folder, third))
         with open(os.path.join(self.folder, "ballast"), "wb") as f:

@@ -116,7 +116,7 @@ FAULTS = [
     ("imap FETCH", FIRST + OK, "counts 3 messages"),
     ("imap FETCH", FIRST + "* 2 FETCH (UID 1 FLAGS ())\r\n* 3 FETCH (UID 3 FLAGS ())\r\n" + OK, "rising UIDs"),
     ("imap FETCH", FIRST + "* BYE going down\r\n" + OK, "ended the session: going down"),
-    ("imap FETCH", "c999 OK done\r\n", "not under way"),
+    ("imap FETCH", "c999 OK done\r\n", "not in progress"),
     ("imap FETCH", "* 1 FETCH (UID 1 BODY[] {4000000000}\r\n", "too large"),
     ("imap FETCH", "* OK " + "x" * 2000000, "too large"),
     ("imap UID FETCH", CUT, "did not finish"),
@@ -246,7 +246,7 @@ class BusyPop3(ScriptedCase):
         self.trouble("LIST", "-ERR Server Unavailable. 15\r\n")
         self.trouble("TOP 2", throttled, CUT)
         self.trouble("TOP 3", CUT, CUT, CUT)
-        self.assertIn("the run waits", self.run_import(address)["notes"])
+        self.assertIn("the command waits", self.run_import(address)["notes"])
         self.assertEqual([c.split()[2] for c in self.old.commands if "TOP" in c], list("12223333"))
         self.assert_uidls_come(address)
 

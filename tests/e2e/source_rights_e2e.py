@@ -92,7 +92,7 @@ class Rights(MovingCase):
         self.assertEqual(self.rights(ann), {"Negative anyone": "lw", "Negative bob": "lr", "Group anyone": "l", "Group bob": "lr", "Override cat": "l",
                                             "Late anyone": "l", "Global bob": "l"})
         for note in (f"Negative: the rights 'r' of -{cat} are not kept: negative rights are not supported", "Group: the rights 'l' of $staff", "'r' of anyone",
-                     f"Override: the rights 'rw' of {cat}", f"of {far} are not kept: that is not a user of the owner's domain",
+                     f"Override: the rights 'rw' of {cat}", f"of {far} are not kept: the grantee is not a user of the owner's domain",
                      "Far: the rights 'lr' of bob are not kept: no user has", f"of {late}", f"Global: the rights 'r' of {bob}"):
             self.assertIn(note, notes)
         self.assertNotIn(dovecot.MASTER, notes)

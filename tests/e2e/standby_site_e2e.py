@@ -349,7 +349,7 @@ class Mishaps(SitesCase):
                 self.s3.objects[key] = self.s3.objects[key][::-1]
         self.assertIn("--as-is", self.promote(second, "--force", status=1))
         self.assertFalse([key for key in self.s3.objects if "promotions" in key])
-        self.assertIn("part of a run", self.promote(second, "--force", "--as-is"))
+        self.assertIn("part of a backup run", self.promote(second, "--force", "--as-is"))
         self.first.kill9()
         second.says("cluster", "late-mail", self.first.data)
         self.assertEqual(second.subjects("alice"), ["damaged", "saved"])

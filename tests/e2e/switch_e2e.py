@@ -180,7 +180,7 @@ class Switching(SwitchCase):
     def test_force_does_not_pass_over_mail_that_the_cluster_has_not_stored(self) -> None:
         user = self.user_with_mail("unstored")
         failed = self.watched_switch(lambda method: rpc_proxy.UNKNOWN if method == IMPORT_MESSAGE else None, user, "--force")
-        self.assertIn("its messages cannot be stored", self.result(failed, 1)["problems"])
+        self.assertIn("the folder's messages cannot be stored", self.result(failed, 1)["problems"])
         self.assertEqual(self.state(user), "remote")
 
     def test_after_the_switch_only_late_mail_is_imported_and_only_once(self) -> None:
@@ -218,7 +218,7 @@ class Back(SwitchCase):
         self.assertEqual((self.state(user), self.queued()), ("held", [user]))
         self.switch(user)
         self.assertEqual((self.state(user), self.subjects_here(user)), ("local", ["old", "meanwhile"]))
-        self.assertIn("no source to go back to", self.switch(self.new_user("native"), "--back", status=1)["problems"])
+        self.assertIn("no source (old server) to go back to", self.switch(self.new_user("native"), "--back", status=1)["problems"])
 
     def test_an_exported_account_goes_back_and_comes_again(self) -> None:
         user = self.switched_with_new_mail("returns", "kept", "deleted")
@@ -235,7 +235,7 @@ class Back(SwitchCase):
 
     def test_without_an_export_no_import_removes_the_mail_that_is_only_here(self) -> None:
         user = self.switched_with_new_mail("hasty", "only here")
-        self.assertIn("stays here", self.switch(user, "--back")["notes"])
+        self.assertIn("stays in this cluster", self.switch(user, "--back")["notes"])
         self.write(user, "has the same UID")
         self.assertEqual(self.subjects_at_source(user), ["old", "has the same UID"])
         self.expunge_at_source(user, 2)
@@ -286,7 +286,7 @@ class Sharing(SwitchCase):
         login = f"{self.old.folder}/users/{third}"
         os.rename(login, login + ".gone")
         result = self.switch(*self.file_of(*everybody), status=1)
-        self.assertIn(f"{first}: the account stays remote with {third}", result["problems"])
+        self.assertIn(f"{first}: the account stays remote (on the old server) together with {third}", result["problems"])
         self.assertEqual([self.state(user) for user in everybody], ["remote"] * 3 + ["local"])
         os.rename(login + ".gone", login)
         self.assertEqual(self.switch(*self.file_of(*everybody))["switched"], 3)

@@ -177,7 +177,7 @@ TEST_F(CountFiles, LeaveBehindAllowsOnlyWhatItNames)
     put("../mail/[x]", MBOX);
     put("../mail/2019", MBOX);
     leave_behind = "old/,,mail/[x], mail/20*";
-    EXPECT_EQ(count(), "allowed Maildir/old is not counted\n"
+    EXPECT_EQ(count(), "allowed Maildir/old is not counted in the check for mail that was not imported\n"
                        "Maildir/older holds messages that are not imported: 1; see --layout\n"
                        "allowed mail/2019 is an mbox file with messages, which only --imap can import\n"
                        "allowed mail/[x] is an mbox file with messages, which only --imap can import\n");

@@ -120,7 +120,7 @@ TEST_F(Reader, FilesWithoutARecordWaitForTheSwitch)
     EXPECT_EQ(a.folders.at("INBOX").messages.size(), 2u);
     EXPECT_EQ(a.folders.at("INBOX").messages.count(3), 1u);
     EXPECT_EQ(a.folders.at("INBOX").uidnext, 9u);
-    EXPECT_TRUE(has(a.notes, "at the switch: 3"));
+    EXPECT_TRUE(has(a.notes, "or by `account switch`: 3"));
     EXPECT_TRUE(has(a.notes, ".Fresh has no dovecot-uidlist"));
     take_unrecorded = true;
     a = read();

@@ -107,7 +107,7 @@ class SourceFolders : public ServerLink
 TEST_F(SourceFolders, TwoUnquotedNamesThatReadAsOneAreAProblem)
 {
     EXPECT_EQ(problems_of("Old", "Old "),
-              "a folder is left out: the source lists two unquoted names that both read as \"Old\"");
+              "a folder is left out: the old server lists two unquoted names that both read as \"Old\"");
     EXPECT_EQ(problems_of("Old", "Old"), "");
     EXPECT_EQ(problems_of("Old", "\"Old\""), "");
 }
