@@ -19,7 +19,7 @@
 
 static enum err volume_corrupt(enum err e, const char *what)
 {
-    log_error("volume.corrupt", "the volume cannot be opened", LOG_STR("row", what), LOG_ERR(e));
+    log_error("volume.corrupt", "this node's store (volume.mdb) cannot be opened", LOG_STR("row", what), LOG_ERR(e));
     return e;
 }
 
@@ -39,7 +39,7 @@ static enum err load_volume_row(struct volume *v, struct kv_txn *t)
         return volume_corrupt(e, "0 'V' (volume row): checksum");
     }
     if (e == ERR_UNSUPPORTED) {
-        log_error("volume.version", "the volume was written by another version of Pillarbox",
+        log_error("volume.version", "this node's store (volume.mdb) was written by another version of Pillarbox",
                   LOG_U64("format", get_le32(row.p)));
     }
     return e;

@@ -92,8 +92,9 @@ static void take_majority(struct volume *v, struct group *g, const struct health
     }
     g->health.compared = own == m->digest;
     if (!g->health.compared) {
-        log_error("replica.differs", "this replica's state differs from the majority's", LOG_U64("shard", g->shard.v),
-                  LOG_U64("index", m->index));
+        log_error("replica.differs",
+                  "the data of this node's replica differs from the data of the majority of the shard's replicas",
+                  LOG_U64("shard", g->shard.v), LOG_U64("index", m->index));
         volume_count(&v->health.found, 1);
         volume_rebuild_from(v, g, m->node, now_ms);
     }
@@ -107,7 +108,7 @@ void volume_digest_lost_write(struct volume *v, struct group *g, uint32_t rows_d
 {
     const bool is_alone = group_is_alone(g);
     if (!g->health.has_lost_write || is_alone) {
-        log_error("replica.lost_write", "this replica's rows do not match what was written to it",
+        log_error("replica.lost_write", "the rows of this node's replica do not match what was written to the replica",
                   LOG_U64("shard", g->shard.v), LOG_U64("index", g->meta.applied));
         volume_count(&v->health.found, 1);
         g->stats.usage.digest = rows_digest + (is_alone ? 0 : row_digest_of((uint32_t)g->node.v));
@@ -253,7 +254,7 @@ static void set_disputed(struct group *g, bool disputed)
     }
     if (disputed) {
         log_error("replica.disputed",
-                  "the replicas' states differ and no majority agrees, so no replica is overwritten",
+                  "the data of the shard's replicas differs and no majority agrees, so no replica is overwritten",
                   LOG_U64("shard", g->shard.v), LOG_U64("index", g->health.round.index));
     }
     g->health.disputed = disputed;

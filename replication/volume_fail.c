@@ -102,9 +102,9 @@ void volume_stop(struct volume *v, struct group *g)
 
 void volume_quarantine(struct volume *v, struct group *g, enum err e)
 {
-    log_error("replica.corrupt", "a row is corrupt; the shard is stopped on this node until its replica is repaired",
-              LOG_U64("shard", g->shard.v), LOG_U64("replica", g->replica), LOG_U64("applied", g->meta.applied),
-              LOG_ERR(e));
+    log_error(
+        "replica.corrupt", "a database row is corrupt; the shard is stopped on this node until its replica is repaired",
+        LOG_U64("shard", g->shard.v), LOG_U64("replica", g->replica), LOG_U64("applied", g->meta.applied), LOG_ERR(e));
     volume_stop(v, g);
     volume_want_rebuild(v, g, clock_mono_ms(v->cfg.clock));
 }

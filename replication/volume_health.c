@@ -42,8 +42,8 @@ static void take_reminder(struct volume *v, struct group *g, const struct health
         m->index <= raft_driver_last_index(g->raft)) {
         return;
     }
-    log_error("replica.lost_write", "this replica lacks entries that it has acknowledged", LOG_U64("shard", g->shard.v),
-              LOG_U64("index", m->index));
+    log_error("replica.lost_write", "this replica lacks Raft log entries that it has acknowledged",
+              LOG_U64("shard", g->shard.v), LOG_U64("index", m->index));
     volume_count(&v->health.found, 1);
     volume_rebuild_from(v, g, m->from, now_ms);
 }

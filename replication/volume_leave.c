@@ -103,7 +103,7 @@ void volume_leave_stale(struct volume *v, struct group *g)
     }
     if (make_empty(v, g) == OK) {
         log_warn("replica.copy",
-                 "the stale replica was deleted because the disk has no space for both it and its new copy",
+                 "a stale replica was deleted before its new copy arrived, because the disk has no space for both",
                  LOG_U64("shard", g->shard.v));
     }
 }

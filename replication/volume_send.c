@@ -178,7 +178,7 @@ static enum err add_entries(const struct volume_step *s, struct appends *a, size
 static void log_if_corrupt(const struct volume_step *s, enum err e)
 {
     if (e == ERR_CORRUPT && s->v->health.store == NULL) { /* else the repair says so, once */
-        log_error("replica.log", "a log entry that must be sent to another replica is corrupt",
+        log_error("replica.log", "a Raft log entry that must be sent to another replica is corrupt",
                   LOG_U64("shard", s->g->shard.v), LOG_ERR(e));
     }
 }

@@ -32,7 +32,8 @@ static enum err skip_alone(struct volume *v, struct group *g, const struct volum
     TRY(raft_configuration_put(st->servers, st->n_servers, &v->scratch));
     volume_end_reader(v);
     TRY(commit_skip(v, g, &meta));
-    log_info("replica.skip", "the shard's log was advanced past the indexes used in a backup",
+    log_info("replica.skip",
+             "the shard's Raft log index was advanced past the indexes that the restored backup has used",
              LOG_U64("shard", g->shard.v), LOG_U64("index", index));
     g->meta = meta;
     volume_reload(v, g);

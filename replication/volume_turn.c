@@ -59,7 +59,7 @@ static bool in_own_name(struct volume *v, const struct repl_received *r, const s
     }
     if (now_ms >= v->impostor_log_ms) {
         v->impostor_log_ms = now_ms + IMPOSTOR_LOG_MS;
-        log_warn("replica.impostor", "dropping messages that a node sends under another node's id",
+        log_warn("replica.impostor", "dropping Raft messages that a node sends under another node's id",
                  LOG_U64("node", r->from.v), LOG_U64("name", m->from.v), LOG_U64("shard", m->shard.v));
     }
     return false;

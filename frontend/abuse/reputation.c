@@ -29,7 +29,8 @@ static void list_failed(struct abuse *g, const struct dnsbl *l, const char *why)
 {
     metric_inc(&metric_failed);
     if (abuse_count_event(g, ABUSE_TOPIC_LOGGED, l->zone, COUNT_MINUTE_MS) == 1) {
-        log_warn("guard.list_failed", "a DNSBL gives no usable answer, so clients are treated as not listed",
+        log_warn("guard.list_failed",
+                 "a DNSBL returns no usable answer, so clients are treated as not listed in that DNSBL",
                  LOG_SLICE("list", l->zone), LOG_STR("why", why));
     }
 }

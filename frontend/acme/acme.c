@@ -50,7 +50,8 @@ static enum err await_level(struct acme *a)
             ready_now(a); /* such a cluster has no certificates that clients could miss */
         }
         if (known && acme_mono_ms() >= log_ms) {
-            log_warn("acme.waiting", "ACME waits until all storage nodes run this version",
+            log_warn("acme.waiting",
+                     "ACME orders no certificates until all storage nodes run this version of Pillarbox",
                      LOG_U64("cluster_level", backend_level(a->cfg.backend)), LOG_U64("needs", FEATURE_ACME));
             log_ms = acme_mono_ms() + WAITING_AGAIN_MS;
         }
@@ -133,7 +134,8 @@ static enum err acme_init(struct acme *a, struct buf *why)
 {
     TRY(acme_plan_init(&a->plan, a->cfg.names, a->cfg.directory, a->cfg.retry_ms));
     if (!acme_plan_extend(&a->plan, a->cfg.more_names)) {
-        log_warn("acme.names_full", "acme.names has too many labels to add all the names that https.listen needs",
+        log_warn("acme.names_full",
+                 "acme.names has so many labels that the names needed by https.listen cannot all be added",
                  LOG_STR("names", a->cfg.more_names));
     }
     TRY(tls_client_new(a->cfg.authorities, &a->tls_client, why));

@@ -98,7 +98,7 @@ enum err acme_account_note(const struct acme_client *c, const char *error)
     }
     TRY(e);
     if (n.pause_s > 0) {
-        log_warn("acme.paused", "all certificate orders are paused", LOG_I64("seconds", n.pause_s),
+        log_warn("acme.paused", "all ACME certificate orders are paused", LOG_I64("seconds", n.pause_s),
                  LOG_STR("why", error));
     }
     return OK;

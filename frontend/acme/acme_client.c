@@ -86,7 +86,7 @@ static enum err nonce_fetch(struct acme_client *c)
     TRY(acme_client_get(c, c->urls.new_nonce));
     if (c->nonce[0] == '\0') {
         c->failure_scope = ACME_SCOPE_AUTHORITY;
-        return EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL), "its reply contains no nonce");
+        return EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL), "the ACME server's reply contains no nonce");
     }
     return OK;
 }
@@ -118,7 +118,8 @@ enum err acme_client_url(struct acme_client *c, struct slice text, char out[HTTP
     struct http_url url;
     if (http_url_parse(text, &url) != OK) {
         c->failure_scope = ACME_SCOPE_AUTHORITY;
-        return EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL), "its reply is not ACME: a URL is missing, or not HTTPS");
+        return EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL),
+                       "the server's reply is not ACME: a URL is missing, or not HTTPS");
     }
     (void)snprintf(out, HTTP_URL_BYTES, "%.*s", (int)text.n, (const char *)text.p);
     return OK;

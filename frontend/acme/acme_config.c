@@ -38,14 +38,16 @@ enum err acme_config_check(const struct acme_config *cfg, struct buf *why)
         return EXPLAIN(why, ERR_INVAL, "acme.directory must be a URL that begins with https://");
     }
     if (!contact_valid(cfg->contact)) {
-        return EXPLAIN(why, ERR_INVAL, "acme.contact must be one mail address in ASCII, without mailto:");
+        return EXPLAIN(why, ERR_INVAL, "acme.contact must be one mail address in ASCII, without the prefix `mailto:`");
     }
     if (!hosts_valid(cfg->hosts)) {
-        return EXPLAIN(why, ERR_INVAL, "acme.hosts must be full host names in lower case, with commas between them");
+        return EXPLAIN(why, ERR_INVAL, "acme.hosts must be full host names in lower case, separated by commas");
     }
     if (acme_plan_init(&plan, cfg->names, cfg->directory, cfg->retry_ms) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "acme.names must be at most %d labels in lower case, such as mail, or @",
-                       ACME_LABELS_MAX);
+        return EXPLAIN(
+            why, ERR_INVAL,
+            "acme.names must be at most %d labels in lower case, such as `mail`, or `@` for the domain itself",
+            ACME_LABELS_MAX);
     }
     return OK;
 }

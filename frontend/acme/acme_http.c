@@ -34,7 +34,7 @@ enum err acme_http_authority(struct acme *a, const char *url, struct slice jose,
 {
     struct http_url where;
     if (http_url_parse(slice_str(url), &where) != OK) {
-        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "it names a URL that is missing, or not HTTPS");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "the ACME server names a URL that is missing, or not HTTPS");
     }
     struct http_client_request r = {.host = where.host,
                                     .host_field = where.authority,
@@ -72,7 +72,7 @@ static enum err name_find(struct acme *a, struct http_client_request *r, struct 
         }
     }
     if (n_found > 0 && r->n_addresses == 0) {
-        return EXPLAIN(why, ERR_PERM, "it has only private or loopback addresses (see acme.private_addresses)");
+        return EXPLAIN(why, ERR_PERM, "the host has only private or loopback addresses (see acme.private_addresses)");
     }
     return OK;
 }

@@ -76,8 +76,8 @@ static enum err identities_add(struct identities *all, const Pb__AcmeName *name)
     enum err e = tls_identity_parse(slice_make(name->chain.data, name->chain.len),
                                     slice_make(name->key.data, name->key.len), &all->list[all->n], &why);
     if (e == ERR_TLS) {
-        log_error("acme.unusable", "a certificate in the directory cannot be used", LOG_STR("name", name->name),
-                  LOG_SLICE("why", buf_slice(&why)));
+        log_error("acme.unusable", "a certificate that is stored in the directory shard cannot be used",
+                  LOG_STR("name", name->name), LOG_SLICE("why", buf_slice(&why)));
         return OK;
     }
     TRY(e);

@@ -27,7 +27,7 @@ static enum err poll_while(struct acme_client *c, const char *url, const char *s
     do {
         uint64_t wait_ms = u64_max(pause_ms, (uint64_t)c->retry_after_s * 1000);
         if (acme_mono_ms() + wait_ms > deadline_ms) {
-            return EXPLAIN(c->why, ERR_TIMEOUT, "the order has been %s for too long", status);
+            return EXPLAIN(c->why, ERR_TIMEOUT, "the certificate order has been %s for too long", status);
         }
         TRY(fiber_job_sleep(&c->acme->job, wait_ms));
         TRY(acme_client_post(c, url, ""));
@@ -106,7 +106,7 @@ static enum err challenge_pass(struct acme_client *c, const char *authorization)
     SCOPED_JSON(held) = json_incref(c->json);
     const json_t *challenge = acme_http_challenge(held);
     if (challenge == NULL) {
-        return EXPLAIN(c->why, ERR_UNSUPPORTED, "it offers no HTTP-01 challenge");
+        return EXPLAIN(c->why, ERR_UNSUPPORTED, "the ACME server offers no HTTP-01 challenge");
     }
     enum err e = challenge_answer(c, challenge, authorization);
     acme_challenge_close(c->acme, http_json_text(challenge, "token"));
@@ -152,7 +152,7 @@ enum err acme_order(struct acme_client *c, const char *name, struct slice key, s
     TRY(acme_client_url(c, slice_str(http_json_text(c->json, "certificate")), certificate));
     TRY(acme_client_post(c, certificate, ""));
     if (c->body.len > ACME_CHAIN_BYTES_MAX) {
-        return EXPLAIN(c->why, ERR_LIMIT, "the chain has more than %d bytes", ACME_CHAIN_BYTES_MAX);
+        return EXPLAIN(c->why, ERR_LIMIT, "the certificate chain has more than %d bytes", ACME_CHAIN_BYTES_MAX);
     }
     return buf_append_slice(out_chain, buf_slice(&c->body));
 }

@@ -199,7 +199,7 @@ static void inquiry_main(void *arg)
         q.again_s = INT64_MAX;
         query_again_in(&q, q.client.retry_after_s > pause_s ? q.client.retry_after_s : pause_s);
         a->renewal.paused_until_s = q.again_s;
-        log_warn("acme.no_window", "cannot ask the certificate authority when to renew",
+        log_warn("acme.no_window", "cannot ask the certificate authority when to renew a certificate",
                  LOG_SLICE("why", buf_slice(&q.why)), LOG_ERR(e));
     }
     a->renewal.busy = false;

@@ -21,5 +21,6 @@ void acme_log_storage_error(struct acme *a, const char *what, enum err e)
         return;
     }
     a->log_again_ms = acme_mono_ms() + LOG_AGAIN_MS;
-    log_warn("acme.storage", "ACME cannot access the cluster's directory now", LOG_STR("what", what), LOG_ERR(e));
+    log_warn("acme.storage", "ACME cannot access its data in the directory shard now", LOG_STR("what", what),
+             LOG_ERR(e));
 }

@@ -26,8 +26,9 @@
 #define ORDERS_HELP "Number of ACME certificate orders, by result."
 METRIC_COUNTER_L(metric_issued, "pillarbox_acme_orders_total", ORDERS_HELP, "result=\"issued\"");
 METRIC_COUNTER_L(metric_failed, "pillarbox_acme_orders_total", ORDERS_HELP, "result=\"failed\"");
-METRIC_COUNTER(metric_elsewhere, "pillarbox_acme_elsewhere_total",
-               "Number of ACME orders skipped because the name does not lead to this server.");
+METRIC_COUNTER(
+    metric_elsewhere, "pillarbox_acme_elsewhere_total",
+    "Number of ACME orders skipped because HTTP requests for the certificate's name do not reach this server.");
 
 void acme_try_metrics_register(void)
 {
@@ -103,10 +104,12 @@ static enum err end_elsewhere(struct attempt *t, enum err e)
     failure_count(t, ELSEWHERE_PAUSE_S_MAX);
     metric_inc(&metric_elsewhere);
     if (relied_on) {
-        log_warn("acme.elsewhere", "no certificate is ordered, because the name does not lead to this server",
+        log_warn("acme.elsewhere",
+                 "no certificate is ordered, because HTTP requests for the name do not reach this server",
                  LOG_STR("name", t->next.name), LOG_STR("why", t->error));
     } else if (t->next.failures == 1) {
-        log_info("acme.elsewhere", "no certificate is ordered, because the name does not lead to this server",
+        log_info("acme.elsewhere",
+                 "no certificate is ordered, because HTTP requests for the name do not reach this server",
                  LOG_STR("name", t->next.name), LOG_STR("why", t->error));
     }
     return entry_store(t);
@@ -163,10 +166,10 @@ static enum err chain_accept(struct attempt *t)
     TRY(tls_identity_parse(buf_slice(&t->chain), buf_slice(&t->key), &id, &t->why));
     const struct tls_facts *facts = tls_identity_facts(id);
     if (!facts_name(facts, t->next.name)) {
-        return EXPLAIN(&t->why, ERR_TLS, "the certificate is for another name");
+        return EXPLAIN(&t->why, ERR_TLS, "the issued certificate is for another name");
     }
     if (facts->not_after_s <= now_s || facts->not_before_s > now_s + CLOCK_SKEW_S) {
-        return EXPLAIN(&t->why, ERR_TLS, "the certificate is not valid now");
+        return EXPLAIN(&t->why, ERR_TLS, "the issued certificate is not valid now");
     }
     t->next.chain = (ProtobufCBinaryData){.len = t->chain.len, .data = t->chain.base};
     t->next.key = (ProtobufCBinaryData){.len = t->key.len, .data = t->key.base};

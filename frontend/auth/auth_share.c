@@ -42,7 +42,8 @@ enum err auth_key_load(const char *path, uint8_t out[CREDENTIALS_KEY_BYTES], boo
     }
     if (named) {
         log_warn("auth.no_key",
-                 "the key file does not exist, so this frontend does not share its cache of verified logins",
+                 "the key file for the login cache does not exist, so this frontend does not share its cache of "
+                 "verified logins",
                  LOG_STR("file", path));
     }
     rng_fill(rng_system(), out, CREDENTIALS_KEY_BYTES);

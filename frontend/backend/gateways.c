@@ -110,7 +110,8 @@ static void gateways_watch(void *arg)
         pause_ms = gateway_choose(g);
         const bool lost = gateways_outage_ms(g) > OUTAGE_LOG_MS;
         if (lost && !logged) {
-            log_warn("backend.gateways_lost", "no storage node answers and knows a leader");
+            log_warn("backend.gateways_lost",
+                     "no storage node is available: each one either does not answer or knows no Raft leader");
         } else if (logged && !lost) {
             log_info("backend.gateways_back", "storage is reachable again");
         }

@@ -52,9 +52,10 @@ static bool cluster_is_ours(struct nodes *m, const struct node *n)
     bool ours = m->cluster_known && u128_eq(&m->cluster, &n->said.cluster);
     if (!ours && m->cluster_known && !m->cluster_told && !m->cfg.of_gateway) {
         m->cluster_told = true;
-        log_error("frontend.cluster",
-                  "a node belongs to another cluster; it gets no calls, and its answers are ignored",
-                  LOG_STR("rpc", n->rpc));
+        log_error(
+            "frontend.cluster",
+            "a storage node belongs to another cluster; this process sends it no requests and ignores its answers",
+            LOG_STR("rpc", n->rpc));
     }
     return ours;
 }

@@ -94,7 +94,8 @@ static void choose_first(struct nodes *m, const struct party *best, uint64_t now
     } else if (!m->undecided_told && now_ms - m->best_ms >= WAIT_MS && best->first != NULL) {
         m->undecided_told = true;
         log_warn("frontend.undecided",
-                 "no majority of the nodes in frontend.storage has reported the same cluster; waiting for more nodes",
+                 "cannot tell yet which cluster to use; waiting until more than half of the nodes in frontend.storage "
+                 "report the same cluster id",
                  LOG_STR("rpc", best->first->rpc));
     }
 }

@@ -22,7 +22,7 @@ static void open_failed(struct nodes *m, const Pb__NodeRow *row, enum err e, con
         return;
     }
     m->open_told_ms = now;
-    log_warn("frontend.node", "a storage node's addresses cannot be used", LOG_U64("node", row->node),
+    log_warn("frontend.node", "the network addresses of a storage node cannot be used", LOG_U64("node", row->node),
              LOG_STR("rpc", row->rpc), LOG_STR("events", row->events), LOG_SLICE("why", buf_slice(why)), LOG_ERR(e));
 }
 

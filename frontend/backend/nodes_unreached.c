@@ -8,7 +8,7 @@
 #define FAILOVER_MS 5000 /* in this time others take over the shards of a node that has died */
 
 METRIC_TOP(metric_unreached, "pillarbox_backend_unreached_shards",
-           "Number of shards whose leader has not responded to this process for 5 seconds, by node.", "node");
+           "Number of shards whose leader has not responded to this process for 5 seconds, by leader node.", "node");
 
 struct unreached {
     size_t n;

@@ -5,7 +5,7 @@
 #include "proto/base/metrics.h"
 
 METRIC_COUNTER(metric_updates, "pillarbox_session_reports_total",
-               "Number of calls that report this process's sessions to storage.");
+               "Number of calls with which this process has reported its logged-in sessions to storage.");
 METRIC_COUNTER(metric_ended, "pillarbox_sessions_ended_total",
                "Number of sessions ended because the password changed, the user was disabled or removed, or an "
                "operator ended them.");

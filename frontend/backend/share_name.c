@@ -27,8 +27,8 @@ enum err share_prefix_check(const char *prefix, struct buf *why)
         return OK;
     }
     return EXPLAIN(why, ERR_INVAL,
-                   "imap.shared_prefix must be one level of a folder's name: 1 to 255 bytes of UTF-8 "
-                   "without /, * and %%, and not INBOX\n");
+                   "imap.shared_prefix must be one level of a folder's name: 1 to 255 bytes of UTF-8 without `/`, `*` "
+                   "and `%%`, and not INBOX\n");
 }
 
 bool share_prefix_covers(const char *prefix, const char *name)

@@ -12,9 +12,9 @@
 #define CHECK_ACCOUNTS_MAX 500
 #define ARENA_BYTES (256 * 1024)
 
-METRIC_COUNTER(
-    metric_checks, "pillarbox_hint_checks_total",
-    "Number of times that watched accounts were rechecked because change notifications were lost or none had arrived.");
+METRIC_COUNTER(metric_checks, "pillarbox_hint_checks_total",
+               "Number of times that accounts watched by sessions were checked for changes, because change "
+               "notifications from storage were lost or none had arrived.");
 
 struct check {
     struct shard_bits shards;

@@ -66,8 +66,10 @@ void dns_probe_tick(struct dns_probe *p, uint64_t now_ms)
     if (known || !log_is_due(now_ms)) {
         return;
     }
-    const char *why = p->answers_unvalidated ? "it cannot validate DNSSEC: it answers only when told not to validate"
-                                             : "it is down, reaches no name server, or cannot validate DNSSEC";
-    log_error("dns.validation", "the resolver fails even for the root zone, so mail for other domains waits",
+    const char *why = p->answers_unvalidated
+                          ? "the resolver cannot validate DNSSEC: it answers only when told not to validate"
+                          : "the resolver is down, reaches no name server, or cannot validate DNSSEC";
+    log_error("dns.validation",
+              "the DNS resolver fails even for the root zone, so mail for other domains waits in the queue",
               LOG_STR("why", why), LOG_STR("remedy", REMEDY));
 }

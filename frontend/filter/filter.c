@@ -144,11 +144,11 @@ static void breaker_log(struct filter *one, bool succeeded)
 {
     enum breaker_change change = breaker_record(&one->breaker, succeeded, clock_mono_ms(clock_system()));
     if (change == BREAKER_OPENED) {
-        log_error("filter.down", "a filter keeps failing; it is only probed occasionally until it responds",
+        log_error("filter.down", "a content filter keeps failing; it is only probed occasionally until it responds",
                   LOG_STR("filter", one->kind->name), LOG_STR("server", one->server.name),
                   LOG_STR("mail", one->cfg.fail_open ? "accepted" : "deferred"));
     } else if (change == BREAKER_CLOSED) {
-        log_info("filter.up", "a filter is responding again", LOG_STR("filter", one->kind->name),
+        log_info("filter.up", "a content filter is responding again", LOG_STR("filter", one->kind->name),
                  LOG_STR("server", one->server.name));
     }
 }
@@ -185,7 +185,7 @@ static enum err call_make(struct filters *f, struct filter *one, const struct fi
     dial_free(call.dial);
     metric_observe_us(&one->kind->seconds, clock_perf_us() - begin_us);
     if (e != OK) {
-        log_warn("filter.failed", "a filter failed to check a message", LOG_STR("filter", one->kind->name),
+        log_warn("filter.failed", "a content filter failed to check a message", LOG_STR("filter", one->kind->name),
                  LOG_STR("server", one->server.name), LOG_STR("id", mail->id), LOG_STR("ip", mail->ip),
                  LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }

@@ -98,7 +98,7 @@ enum err filter_server_connect(const struct filter_server *server, struct dns *d
     struct sockaddr_storage addresses[ADDRESSES_MAX] = {{0}};
     size_t n = 0;
     if (addresses_find(server, dns, addresses, &n) != OK || n == 0) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "DNS has no address for it");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "DNS has no address for the filter's host name");
     }
     enum err e = ERR_CLOSED;
     for (size_t i = 0; i < n && (e == ERR_CLOSED || e == ERR_TIMEOUT); i++) {

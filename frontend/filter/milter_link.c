@@ -127,7 +127,7 @@ enum err milter_link_negotiate(struct milter_link *l)
     TRY(link_write(l, slice_str("O"), slice_make(offer, sizeof(offer))));
     enum err e = milter_link_read(l, &p);
     if (e != OK) { /* one that needs other actions hangs up */
-        return EXPLAIN(l->why, e, ", before it had agreed to the actions on offer");
+        return EXPLAIN(l->why, e, ", before the milter had agreed to the actions that this server offers");
     }
     if (p.reply != MILTER_OPTIONS || p.version < VERSION_OLDEST || p.version > VERSION_NEWEST) {
         return EXPLAIN(l->why, ERR_HERE(ERR_PROTOCOL), "the milter does not support a protocol version from %d to %d",

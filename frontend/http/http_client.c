@@ -174,7 +174,7 @@ static enum err take_input(const struct fetch *f)
     size_t offered = input.n;
     enum err e = http_response_feed(f->response, &input);
     if (e != OK) {
-        return EXPLAIN(f->why, e, "the answer is too large, or not HTTP");
+        return EXPLAIN(f->why, e, "the server's answer is too large, or not HTTP");
     }
     dial_consume(f->dial, offered - input.n);
     return OK;
@@ -281,7 +281,8 @@ static enum err write_source(struct fetch *f, const struct http_source *source)
         struct slice piece;
         TRY(source->read(source->user, offset, &piece));
         if (piece.n == 0 || piece.n > source->bytes - offset) {
-            return EXPLAIN(f->why, ERR_HERE(ERR_CORRUPT), "the content's length differs from the announced length");
+            return EXPLAIN(f->why, ERR_HERE(ERR_CORRUPT),
+                           "the length of the request's body differs from the announced length");
         }
         TRY(dial_write(f->dial, piece));
         offset += piece.n;
@@ -411,7 +412,8 @@ static enum err fetch_run_keeping(struct fetch *f, bool *out_reusable)
     TRY(exchange(f));
     const bool sent = f->unwritten_bytes == 0 && !dial_sending(f->dial);
     if (!sent && response->status / 100 == 2) {
-        return EXPLAIN(f->why, ERR_HERE(ERR_PROTOCOL), "the server confirmed a request that it had not read");
+        return EXPLAIN(f->why, ERR_HERE(ERR_PROTOCOL),
+                       "the server confirmed a request before it had read the whole request");
     }
     *out_reusable = sent && !response->closing && response->stage == HTTP_COMPLETE && dial_quiet(f->dial);
     return OK;

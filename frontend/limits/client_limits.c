@@ -135,9 +135,10 @@ static void refusal_log(struct client_limits *l, const struct client *c, const s
         .window_ms = COUNT_MINUTE_MS};
     metric_inc(&measures[m->measure].refusals);
     if (counters_add(l->counters, &lines, clock_mono_ms(clock_system())) == 1) {
-        log_info("guard.limited", "a client has exceeded a limit", LOG_STR("ip", network_address_text(&c->address, ip)),
-                 LOG_U64("account", c->user.v), LOG_STR("limit", measures[m->measure].name),
-                 LOG_STR("by", subject_names[m->subjects[i]]), LOG_U64("max", m->counts[i].limit));
+        log_info("guard.limited", "a client has exceeded an abuse protection limit",
+                 LOG_STR("ip", network_address_text(&c->address, ip)), LOG_U64("account", c->user.v),
+                 LOG_STR("limit", measures[m->measure].name), LOG_STR("by", subject_names[m->subjects[i]]),
+                 LOG_U64("max", m->counts[i].limit));
     }
 }
 

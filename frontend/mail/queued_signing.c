@@ -84,10 +84,10 @@ static enum err reply_sign(const struct signing *s)
     (void)snprintf(owner.name, sizeof(owner.name), "%s", m->originator);
     enum err e = reply_check(s, &owner, &authors);
     if (e == ERR_PERM || e == ERR_INVAL || e == ERR_LIMIT) {
-        log_warn(
-            "relay.not_signed",
-            "a reply queued by an MX frontend was not signed, because it is not an automatic message from its owner",
-            LOG_STR("id", m->id), LOG_STR("user", m->originator));
+        log_warn("relay.not_signed",
+                 "a reply queued by an MX frontend was not DKIM-signed, because it is not an automatic reply from the "
+                 "user for whom it was queued",
+                 LOG_STR("id", m->id), LOG_STR("user", m->originator));
         m->reverse_path = "";
         return OK;
     }

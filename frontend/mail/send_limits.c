@@ -143,7 +143,9 @@ static enum err totals_correct(struct backend *b, const Pb__OpSendCount *count)
 static void log_uncorrected(const Pb__QueueMessage *message, enum err e)
 {
     if (e != OK) {
-        log_warn("limit.count", "a domain's sending totals could not be corrected",
+        log_warn("limit.count",
+                 "the counters for a domain's sending limits could not be corrected after a message failed or was not "
+                 "queued",
                  LOG_STR("user", message->originator), LOG_STR("id", message->id), LOG_ERR(e));
     }
 }
@@ -353,6 +355,8 @@ void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint
 void send_limits_log_held(const Pb__QueueMessage *message, const char *reason)
 {
     metric_inc(&metric_holds);
-    log_warn("limit.held", "an account's outgoing mail is held; see `pillarbox ctl queue status`",
+    log_warn("limit.held",
+             "an account has exceeded a sending limit, so its outgoing mail is held in the queue; see `pillarbox ctl "
+             "queue status`",
              LOG_STR("user", message->originator), LOG_STR("id", message->id), LOG_STR("reason", reason));
 }

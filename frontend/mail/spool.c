@@ -65,8 +65,8 @@ void spool_fini(struct spool *s)
 
 static enum err failure_log(const struct spool *s, int number)
 {
-    log_warn("spool.failed", "a message cannot be written to the spool", LOG_SLICE("path", slice_str(s->place->folder)),
-             LOG_STR("why", strerror(number)));
+    log_warn("spool.failed", "a message cannot be written to the spool folder",
+             LOG_SLICE("path", slice_str(s->place->folder)), LOG_STR("why", strerror(number)));
     if (number == ENOSPC || number == EDQUOT || number == EFBIG || number == EMFILE || number == ENFILE) {
         return ERR_FULL;
     }

@@ -65,13 +65,13 @@ enum err managesieve_script_changed(struct managesieve_session *s, const char *c
 {
     if (result == OK) {
         metric_inc(&metric_changes);
-        log_info("managesieve.changed", "a user's scripts have changed", LOG_STR("user", s->account.name),
+        log_info("managesieve.changed", "a user's Sieve scripts have changed", LOG_STR("user", s->account.name),
                  LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("command", command), LOG_STR("script", name),
                  LOG_U64("conn", conn_id(s->conn)));
     } else {
-        log_info("managesieve.refused", "a change of a user's scripts has failed", LOG_STR("user", s->account.name),
-                 LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("command", command), LOG_STR("script", name),
-                 LOG_U64("conn", conn_id(s->conn)), LOG_ERR(result));
+        log_info("managesieve.refused", "a change to a user's Sieve scripts has failed",
+                 LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("command", command),
+                 LOG_STR("script", name), LOG_U64("conn", conn_id(s->conn)), LOG_ERR(result));
     }
     return managesieve_reply_result(s, result);
 }

@@ -58,7 +58,7 @@ static void header_failed(struct conn *c, const char *reason)
 
 void conn_proxy_expired(struct conn *c)
 {
-    header_failed(c, "none came within proxy.timeout");
+    header_failed(c, "no header arrived within proxy.timeout");
 }
 
 /* Version 1 has no LOCAL. There a health check names the balancer's own end of this very connection. */
@@ -93,7 +93,7 @@ void conn_proxy_step(struct conn *c)
     switch (proxy_header_parse(buf_slice(&c->raw), &h)) {
     case PROXY_MORE:
         if (c->eof && c->raw.len > 0) { /* a close without a byte is a health check */
-            header_failed(c, "it ends early");
+            header_failed(c, "the header ends early");
         }
         break;
     case PROXY_OK:
@@ -103,10 +103,10 @@ void conn_proxy_step(struct conn *c)
         header_failed(c, "other bytes came in its place");
         break;
     case PROXY_MALFORMED:
-        header_failed(c, "it is malformed or too long");
+        header_failed(c, "the header is malformed or too long");
         break;
     case PROXY_CHECKSUM:
-        header_failed(c, "its checksum is wrong");
+        header_failed(c, "the header's checksum is wrong");
         break;
     }
 }

@@ -349,7 +349,7 @@ static enum err take_received(struct dial *d)
 {
     size_t n = size_min(READ_BYTES, DIAL_IN_BYTES_MAX - d->in.len);
     if (n == 0) {
-        return dial_fail(d, ERR_LIMIT, "the server sent too much");
+        return dial_fail(d, ERR_LIMIT, "the server sent too much data");
     }
     if (d->tls == NULL) {
         struct slice some = slice_sub(buf_slice(&d->raw), 0, n);

@@ -36,11 +36,11 @@ DEFINE(net_metric_tls_failures, METRIC_TYPE_COUNTER, "pillarbox_tls_failures_tot
 DEFINE(net_metric_bytes_in, METRIC_TYPE_COUNTER, "pillarbox_bytes_in_total", "Bytes received from clients.", NULL);
 DEFINE(net_metric_bytes_out, METRIC_TYPE_COUNTER, "pillarbox_bytes_out_total", "Bytes sent to clients.", NULL);
 DEFINE(net_metric_fibers, METRIC_TYPE_GAUGE, "pillarbox_fibers",
-       "Number of running fibers. Each command in progress runs in one fiber.", NULL);
-DEFINE(net_metric_backend_io_uring, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "1 for the I/O backend in use.",
-       "backend=\"io_uring\"");
-DEFINE(net_metric_backend_epoll, METRIC_TYPE_GAUGE, "pillarbox_io_backend", "1 for the I/O backend in use.",
-       "backend=\"epoll\"");
+       "Number of running fibers (coroutines). Each client command in progress runs in one fiber.", NULL);
+DEFINE(net_metric_backend_io_uring, METRIC_TYPE_GAUGE, "pillarbox_io_backend",
+       "1 for the I/O backend in use (io_uring or epoll).", "backend=\"io_uring\"");
+DEFINE(net_metric_backend_epoll, METRIC_TYPE_GAUGE, "pillarbox_io_backend",
+       "1 for the I/O backend in use (io_uring or epoll).", "backend=\"epoll\"");
 
 void net_metrics_register(void)
 {

@@ -63,7 +63,7 @@ static void limit_reached(const struct server *s)
     static uint64_t logged_ms;
     outage_note(OUTAGE_CONNECTIONS);
     if (net_log_due(&logged_ms, clock_mono_ms(clock_system()))) {
-        log_warn("net.connections_max", "the limit of connections is reached, so clients are refused",
+        log_warn("net.connections_max", "the limit of connections from clients is reached, so new clients are refused",
                  LOG_U64("connections_max", s->cfg.connections_max));
     }
 }
@@ -221,7 +221,8 @@ void server_accept_start(struct loop *l, struct loop_task *t)
             io_accept_start(l->io, ss->sock);
         } else {
             (void)close(ss->fd);
-            log_error("net.listen", "a listener of this thread could not be started", LOG_U64("thread", l->index));
+            log_error("net.listen", "a network thread could not start one of its listeners",
+                      LOG_U64("thread", l->index));
         }
     }
 }

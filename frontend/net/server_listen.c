@@ -69,7 +69,7 @@ enum err server_address_parse(const char *text, struct server_listener *out_list
     size_t n = (size_t)(colon - text);
     bool brackets = n >= 2 && text[0] == '[' && text[n - 1] == ']';
     if (n >= sizeof(host)) {
-        return listen_explain(why, "the address is too long", text, 0);
+        return listen_explain(why, "the address is too long to listen on", text, 0);
     }
     memcpy(host, brackets ? text + 1 : text, brackets ? n - 2 : n);
     host[brackets ? n - 2 : n] = '\0';
@@ -86,7 +86,7 @@ enum err server_address_parse(const char *text, struct server_listener *out_list
     } else if (brackets && inet_pton(AF_INET6, host, &v6) == 1) {
         add_v6(out_listener, &v6, (uint16_t)port);
     } else {
-        return listen_explain(why, "not an IPv4 address, an IPv6 address in brackets or *", text, 0);
+        return listen_explain(why, "not an IPv4 address, an IPv6 address in brackets or `*`", text, 0);
     }
     return OK;
 }

@@ -52,7 +52,7 @@ static enum err client_configure(SSL_CTX *ctx, const char *authorities_pem, stru
         return ERR_NOMEM;
     }
     if (authorities_pem != NULL && tls_pem_trust(ctx, authorities_pem) != OK) {
-        return EXPLAIN(why, ERR_TLS, "%s cannot be read, or has no certificates in PEM", authorities_pem);
+        return EXPLAIN(why, ERR_TLS, "%s cannot be read, or has no certificates in PEM format", authorities_pem);
     }
     return OK;
 }

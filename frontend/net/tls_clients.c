@@ -51,7 +51,7 @@ static enum err trusting_find(struct tls_clients *t, struct slice pem, struct tr
     }
     if (t->n == TLS_CLIENTS_MAX) {
         return EXPLAIN(why, ERR_LIMIT,
-                       "this process has reached its limit of %d sets of certificate authorities; restart it",
+                       "this process has reached its limit of %d sets of certificate authorities; restart the process",
                        TLS_CLIENTS_MAX);
     }
     if (pem.n == 0) {

@@ -75,7 +75,9 @@ const struct tls_identity *tls_legacy_rsa(struct tls_context *ctx)
     if (!ctx->rsa_tried) {
         ctx->rsa_tried = true;
         enum err e = rsa_make(ctx->hostname, &ctx->rsa);
-        log_info("tls.rsa", "a sending server supports only RSA, so a self-signed RSA certificate is generated for it",
+        log_info("tls.rsa",
+                 "a sending server supports only RSA, so this frontend generates a self-signed RSA certificate for "
+                 "such servers",
                  LOG_ERR(e));
     }
     (void)pthread_mutex_unlock(&ctx->rsa_lock);

@@ -21,7 +21,7 @@ enum err pop3_session_enter(struct pop3_session *s, enum pop3_state state)
         s->state = state;
         return OK;
     }
-    log_error("pop3.state", "a command attempted an invalid session state transition", LOG_U64("from", s->state),
+    log_error("pop3.state", "a POP3 command attempted an invalid session state transition", LOG_U64("from", s->state),
               LOG_U64("to", state), LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)));
     return pop3_reply_close(s, ERR_INVAL);
 }
@@ -99,8 +99,8 @@ static enum err log_in(struct pop3_session *s, struct auth_request request, stru
 static enum err pop3_pass_on(struct pop3_session *s, struct proxy **io_proxy)
 {
     metric_inc(&metric_logins);
-    log_info("pop3.login", "logged in at the source", LOG_STR("user", s->account.name),
-             LOG_STR("ip", conn_peer_ip(s->conn)));
+    log_info("pop3.login", "logged in at the source (the old server from which the account is migrating)",
+             LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)));
     TRY(conn_write_slice(s->conn, proxy_answer(*io_proxy)));
     proxy_start(io_proxy);
     return OK;

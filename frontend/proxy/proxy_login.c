@@ -39,7 +39,7 @@ static enum err freeze_pause(struct proxy_attempt *t)
         return ERR_UNAVAILABLE;
     }
     if (clock_mono_ms(clock_system()) >= t->until_ms || ++t->polls > PROXY_FREEZE_WAIT_MS / FREEZE_POLL_MS) {
-        log_info("remote.held", "a login timed out while waiting for a frozen account",
+        log_info("remote.held", "a login timed out because the account is frozen for a migration step",
                  LOG_STR("user", t->account.name), LOG_STR("protocol", conn_proto(t->conn)->name),
                  LOG_STR("ip", conn_peer_ip(t->conn)));
         return ERR_UNAVAILABLE;

@@ -17,10 +17,11 @@ METRIC_GAUGE(
     "Number of open sessions that are proxied to a source, the old server from which an account is migrating.");
 METRIC_COUNTER(metric_logins, "pillarbox_remote_logins_total",
                "Number of logins that were proxied to a source, the old server from which an account is migrating.");
-METRIC_COUNTER(metric_failures, "pillarbox_remote_login_failures_total",
-               "Number of valid logins that could not be proxied to the account's source server.");
+METRIC_COUNTER(
+    metric_failures, "pillarbox_remote_login_failures_total",
+    "Number of valid logins that could not be proxied to the old server from which the account is migrating.");
 METRIC_COUNTER(metric_expired, "pillarbox_remote_leases_expired_total",
-               "Number of proxied sessions that ended because storage did not respond.");
+               "Number of sessions proxied to an account's old server that ended because storage did not respond.");
 
 struct proxy {
     struct conn_splice splice; /* first */
@@ -92,7 +93,7 @@ static enum err proxy_connect(struct proxies *p, const struct proxy_wish *wish, 
                                  .client = conn_peer_addr(wish->conn)};
     enum err e = source_find(p->backend, wish->source, &arena, &source);
     if (e != OK) {
-        return EXPLAIN(why, e, "the source's setting cannot be read");
+        return EXPLAIN(why, e, "the settings of the source (the account's old server) cannot be read");
     }
     TRY(source_user(p->backend, wish->account->name, &arena, &login.user));
     if (source->user[0] == '\0' && wish->account->by_password) {
@@ -123,7 +124,8 @@ enum err proxy_session_open(struct proxies *p, const struct proxy_wish *wish, st
         return e;
     }
     metric_inc(&metric_failures);
-    log_warn("remote.login_failed", "the login was valid, but cannot be proxied to the source server",
+    log_warn("remote.login_failed",
+             "the login was valid, but cannot be proxied to the source (the account's old server)",
              LOG_STR("user", wish->account->name), LOG_STR("source", wish->source),
              LOG_STR("protocol", conn_proto(wish->conn)->name), LOG_STR("ip", conn_peer_ip(wish->conn)),
              LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
@@ -153,10 +155,11 @@ static void proxy_ended(struct conn_splice *splice, enum splice_end why)
     struct conn *c = proxy->conn;
     metric_add(&metric_sessions, -1);
     metric_add(&metric_expired, why == SPLICE_EXPIRED);
-    log_info("remote.end", "proxied session ended", LOG_STR("user", proxy->user),
-             LOG_STR("protocol", conn_proto(c)->name), LOG_STR("ip", conn_peer_ip(c)), LOG_STR("reason", reasons[why]),
-             LOG_U64("bytes_in", splice->bytes_in), LOG_U64("bytes_out", splice->bytes_out),
-             LOG_U64("ms", loop_mono_ms(conn_loop(c)) - proxy->began_ms), LOG_U64("conn", conn_id(c)));
+    log_info("remote.end", "a session that was proxied to the account's old server has ended",
+             LOG_STR("user", proxy->user), LOG_STR("protocol", conn_proto(c)->name), LOG_STR("ip", conn_peer_ip(c)),
+             LOG_STR("reason", reasons[why]), LOG_U64("bytes_in", splice->bytes_in),
+             LOG_U64("bytes_out", splice->bytes_out), LOG_U64("ms", loop_mono_ms(conn_loop(c)) - proxy->began_ms),
+             LOG_U64("conn", conn_id(c)));
     proxy_drop(&proxy);
 }
 

@@ -54,9 +54,10 @@ static void relay_drain(struct relay *r)
 {
     while (r->n_parcels > 0 || loop_fibers(r->loop) > 1) {
         if (!r->abandoned && r->n_parcels > 0 && relay_mono_ms(r) >= r->drain_deadline_ms + LAST_COMMITS_MS) {
-            log_warn("relay.unreported",
-                     "storage has not accepted some delivery results, so their mail may be sent again",
-                     LOG_U64("parcels", r->n_parcels));
+            log_warn(
+                "relay.unreported",
+                "storage has not accepted the results of some delivery attempts, so those messages may be sent again",
+                LOG_U64("parcels", r->n_parcels));
             r->abandoned = true;
         }
         relay_tick(r);
@@ -87,7 +88,7 @@ static void relay_main(void *arg)
 static void relay_on_start(struct loop *l, struct loop_task *t)
 {
     if (fiber_spawn(l, relay_main, LIST_ENTRY(t, struct relay, start_task)) != OK) {
-        log_error("relay.start", "a relay cannot allocate its stack, and sends no mail");
+        log_error("relay.start", "a relay (outgoing SMTP client) cannot allocate its stack, and sends no mail");
         loop_stop(l);
     }
 }

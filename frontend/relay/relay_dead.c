@@ -104,7 +104,8 @@ static enum err deliveries_refused(struct relay_dead_delivery *d, size_t n, enum
     if (e == ERR_CORRUPT && !is_late) {
         return e;
     }
-    log_warn("relay.unreported", "storage refused a dead relay's delivery result, so its mail may be sent again",
+    log_warn("relay.unreported",
+             "storage refused a delivery result that was left by a crashed relay, so the message may be sent again",
              LOG_U64("shard", d->what.shard), LOG_ERR(e));
     d->settled = true;
     return OK;
@@ -167,7 +168,7 @@ static void dead_main(void *arg)
     while (!r->draining) {
         enum err failure = OK;
         if (relay_lock_dir_scan(dir, relay_mono_ms(r))) {
-            log_info("relay.dead_found", "found lock files of relays that have died",
+            log_info("relay.dead_found", "found lock files that were left by crashed relays (outgoing SMTP clients)",
                      LOG_STR("dir", r->config.lock_dir), LOG_U64("relays", dir->n_dead));
             relay_pollers_wake(r);
         }
@@ -179,7 +180,8 @@ static void dead_main(void *arg)
         }
         if (failure != OK && !failing) {
             log_warn("relay.report",
-                     "a shard does not accept a dead relay's delivery results, so that relay's mail waits",
+                     "a shard does not accept a dead relay's delivery results, so the mail that the relay had taken "
+                     "waits in the queue",
                      LOG_ERR(failure));
         }
         failing = failure != OK;

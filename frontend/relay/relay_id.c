@@ -8,10 +8,10 @@
 
 void relay_id_warn_no_lock(const struct relay_config *config, const struct buf *why)
 {
-    log_warn(
-        "relay.no_lock",
-        "this relay has no lock file; after a crash, the mail that it has taken will wait for relay.lease to expire",
-        LOG_STR("dir", config->lock_dir), LOG_SLICE("why", buf_slice(why)));
+    log_warn("relay.no_lock",
+             "this relay has no lock file; if the relay crashes, the mail that it has taken from the queue will wait "
+             "until relay.lease expires",
+             LOG_STR("dir", config->lock_dir), LOG_SLICE("why", buf_slice(why)));
 }
 
 void relay_id_take(struct relay *r, const struct relay_lock_dir *dir)
@@ -28,7 +28,8 @@ void relay_id_take(struct relay *r, const struct relay_lock_dir *dir)
 void relay_id_change(struct relay *r, uint64_t node)
 {
     log_warn("relay.named_dead",
-             "a frontend has reported this relay as dead; the relay gives up its leases and takes a new id",
+             "a frontend has reported this relay as dead; the relay gives up the queue entries that it has leased, and "
+             "continues under a new id",
              LOG_U64("node", node), LOG_STR("dir", r->config.lock_dir), LOG_U64("parcels", r->n_parcels));
     LIST_FOREACH (it, &r->parcels) {
         struct relay_parcel *p = LIST_ENTRY(it, struct relay_parcel, of_relay);

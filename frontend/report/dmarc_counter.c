@@ -8,7 +8,7 @@
 
 METRIC_COUNTER(
     metric_dropped, "pillarbox_report_dmarc_dropped_total",
-    "Number of messages missing from DMARC reports because their counts could not be stored in the directory.");
+    "Number of messages missing from DMARC reports because their counts could not be stored in the directory shard.");
 
 struct dmarc_counter {
     struct report_counter *sums;

@@ -70,7 +70,7 @@ static enum err find_addresses(struct attempt *a)
     if (e == OK && a->to.unknown > 0 && (waited_ms < TIMEOUT_MS || a->to.addresses.n == 0)) {
         e = ERR_UNAVAILABLE;
     }
-    a->why = "its recipients cannot be looked up in DNS";
+    a->why = "the report's recipients cannot be looked up in DNS";
     if (e != OK && e != ERR_SHUTDOWN && waited_ms >= GIVE_UP_MS) {
         return ERR_NOTFOUND;
     }
@@ -78,7 +78,7 @@ static enum err find_addresses(struct attempt *a)
     if (a->to.addresses.n > 0) {
         return OK;
     }
-    a->why = a->to.refused > 0 ? "its addresses are in other domains, which have not agreed"
+    a->why = a->to.refused > 0 ? "the report's addresses are in other domains, which have not agreed to receive it"
                                : "the domain names no mailto: address";
     return ERR_NOTFOUND;
 }
@@ -89,9 +89,9 @@ static const char *why_not_queued(enum err e)
         return "the domain of reports.sender has no DKIM key that signs";
     }
     if (e == ERR_NOTFOUND) {
-        return "its recipient address is in a local domain, but does not exist";
+        return "the report's recipient address is in a local domain, but does not exist";
     }
-    return "storage does not accept its message";
+    return "storage does not accept the report's message";
 }
 
 /* ERR_NOTFOUND: it is not to be sent. */
@@ -101,19 +101,19 @@ static enum err queue_mail(struct attempt *a)
     const struct report_source directory = report_source_of(q->backend);
     struct report report;
     SCOPED_BUF(mail, REPORT_DOCUMENT_BYTES);
-    a->why = "it is too old";
+    a->why = "the report is too old";
     if (backend_wall_ms(q->backend) >= report_due_ms(a->which->day) + REPORT_REMEMBERED_S * UINT64_C(1000)) {
         return ERR_NOTFOUND;
     }
     TRY(find_addresses(a));
     enum err e = report_read(&directory, a->which, a->arena, &report);
-    a->why = e == ERR_NOTFOUND ? "another frontend has sent it" : "it cannot be read";
+    a->why = e == ERR_NOTFOUND ? "another frontend has sent the report" : "the report cannot be read";
     TRY(e);
-    a->why = "there was no space to store its counts";
+    a->why = "there was no space to store the report's counts";
     if (report.n_rows + report.n_counts == 0) {
         return ERR_NOTFOUND;
     }
-    a->why = "its mail cannot be written";
+    a->why = "the report's message cannot be composed";
     TRY(report_mail_write(&report, q->author, &a->to.addresses, backend_wall_ms(q->backend), &mail));
     e = report_queue_put(q, report.head, &a->to.addresses, buf_slice(&mail), a->arena);
     a->why = why_not_queued(e);
@@ -132,7 +132,7 @@ static enum err attempt_run(struct attempt *a)
     a->sent = e == OK;
     e = call_directory(a->queue->backend, rpc_report_done(&done), a->arena);
     if (e != OK) {
-        a->why = "it cannot be removed from the directory";
+        a->why = "the report cannot be removed from the directory shard";
     }
     return e;
 }

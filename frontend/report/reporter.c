@@ -145,7 +145,8 @@ static void keep_lease(struct reporter *r)
     bool held = lease_held(&r->lease);
     enum err e = lease_renew(&r->lease);
     if (e != OK && e != ERR_STALE) {
-        log_warn("report.storage", "cannot renew the lease for sending reports now", LOG_ERR(e));
+        log_warn("report.storage", "cannot renew the lease that lets this frontend send DMARC and TLS reports",
+                 LOG_ERR(e));
     }
     if (lease_held(&r->lease) && !held) {
         log_info("report.leader", "this frontend is now responsible for sending DMARC and TLS reports");
@@ -180,7 +181,8 @@ static void reporter_run(void *arg)
     }
     enum err e = fiber_spawn(r->job.loop, work_fiber, r);
     if (e != OK) {
-        log_error("report.start", "this frontend cannot send reports because there is not enough memory", LOG_ERR(e));
+        log_error("report.start", "this frontend cannot send DMARC and TLS reports because there is not enough memory",
+                  LOG_ERR(e));
         return;
     }
     do {

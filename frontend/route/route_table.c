@@ -87,7 +87,8 @@ static enum err table_make(const void *arg, struct lookup_cache_item *item)
     enum err e = table_read(r->cfg.backend, &item->arena, table);
     if (e != OK) {
         item->ttl_ms = ROUTER_FAILURE_TTL_MS;
-        log_warn("route.unreadable", "the routes cannot be read, so mail waits", LOG_ERR(e));
+        log_warn("route.unreadable", "the routes for outgoing mail cannot be read, so mail waits in the queue",
+                 LOG_ERR(e));
     }
     return e;
 }

@@ -26,16 +26,16 @@ static enum err options_check(const struct smarthost_options *o, struct buf *why
     bool off = strcmp(o->tls, "off") == 0;
     bool login = o->user[0] != '\0';
     if (!off && strcmp(o->tls, "may") != 0 && strcmp(o->tls, "require") != 0 && strcmp(o->tls, "verify") != 0) {
-        return EXPLAIN(why, ERR_INVAL, "the TLS mode must be verify, require, may or off");
+        return EXPLAIN(why, ERR_INVAL, "the TLS mode must be `verify`, `require`, `may` or `off`");
     }
     if (login != (o->password_file[0] != '\0')) {
-        return EXPLAIN(why, ERR_INVAL, "a login needs both a user and a password file");
+        return EXPLAIN(why, ERR_INVAL, "a smarthost login needs both a user and a password file");
     }
     if (login && off) {
         return EXPLAIN(why, ERR_INVAL, "a smarthost login requires TLS, because a password is never sent without TLS");
     }
     if (strlen(o->user) > USER_BYTES_MAX || has_control(slice_str(o->user))) {
-        return EXPLAIN(why, ERR_INVAL, "the user name must be one line of up to %d bytes", USER_BYTES_MAX);
+        return EXPLAIN(why, ERR_INVAL, "the smarthost's user name must be one line of up to %d bytes", USER_BYTES_MAX);
     }
     return OK;
 }
@@ -48,8 +48,8 @@ enum err password_file_trim(const char *path, struct buf *text, struct buf *why)
         line.n--;
     }
     if (line.n == 0 || line.n > PASSWORD_BYTES_MAX || has_control(line)) {
-        return EXPLAIN(why, ERR_INVAL, "%s must hold one line of UTF-8, a password of up to %d bytes", path,
-                       PASSWORD_BYTES_MAX);
+        return EXPLAIN(why, ERR_INVAL, "%s must hold one line of UTF-8 that contains a password of up to %d bytes",
+                       path, PASSWORD_BYTES_MAX);
     }
     buf_truncate(text, line.n);
     return OK;
@@ -85,7 +85,7 @@ static enum err smarthost_parse(struct slice text, Pb__Smarthost s, struct arena
     }
     if (endpoint_parse(text, endpoint.port, &endpoint) != OK) { /* not quoted: it may be a URL with a password */
         return EXPLAIN(why, ERR_INVAL,
-                       "a smarthost must be host, host:port or [IPv6]:port; separate several with commas");
+                       "a smarthost must be `host`, `host:port` or `[IPv6]:port`; separate several with commas");
     }
     s.host = arena_slice_str(arena, endpoint.host);
     s.port = endpoint.port;

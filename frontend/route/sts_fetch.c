@@ -28,7 +28,7 @@ static enum err get_document(struct router *r, const struct route_server *server
         return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "HTTP status %" PRIu64, response.status);
     }
     if (!response.plain_text) {
-        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "the Content-Type is not text/plain");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "the Content-Type of the MTA-STS policy is not text/plain");
     }
     return OK;
 }

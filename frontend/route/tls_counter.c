@@ -10,8 +10,8 @@
 #define RESULT_METRIC(policy, result)                                                                                  \
     {                                                                                                                  \
         .type = METRIC_TYPE_COUNTER, .name = "pillarbox_relay_tls_results_total",                                      \
-        .help =                                                                                                        \
-            "Number of TLS sessions with MX hosts and of TLS policies that could not be used, by policy and result.",  \
+        .help = "Number of results counted for TLS reports, by policy and result. Each TLS session with an MX host "   \
+                "counts, and so does each TLS policy that could not be used.",                                         \
         .labels = "policy=\"" policy "\",result=\"" result "\""                                                        \
     }
 #define POLICY(word)                                                                                                   \
@@ -30,8 +30,9 @@ static struct {
 METRIC_LIST_COLUMN(policies, successes);
 METRIC_LIST_COLUMN(policies, failures);
 
-METRIC_COUNTER(metric_dropped, "pillarbox_relay_tls_results_dropped_total",
-               "Number of TLS results missing from reports because they could not be stored in the directory.");
+METRIC_COUNTER(
+    metric_dropped, "pillarbox_relay_tls_results_dropped_total",
+    "Number of TLS results missing from TLS reports because they could not be stored in the directory shard.");
 
 const char *tls_counter_failure(enum tls_verdict verdict)
 {

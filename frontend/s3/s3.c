@@ -41,10 +41,11 @@ static enum err check_whole_object(void *ctx, const struct http_response *respon
 {
     (void)ctx;
     if (response->status != 200) {
-        return EXPLAIN(why, ERR_HERE(ERR_IO), "HTTP %" PRIu64 " instead of the object", response->status);
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "the S3 server answered HTTP %" PRIu64 " instead of the object",
+                       response->status);
     }
     if (response->stage != HTTP_COMPLETE) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the answer has no length, so it may be incomplete");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the S3 server's answer has no length, so it may be incomplete");
     }
     return OK;
 }
@@ -77,9 +78,10 @@ static enum err check_range(void *ctx, const struct http_response *response, str
         return OK;
     }
     if (response->stage != HTTP_COMPLETE) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the answer has no length, and is not the whole range");
+        return EXPLAIN(why, ERR_UNAVAILABLE,
+                       "the S3 server's answer has no length, and is not the whole range that was requested");
     }
-    return EXPLAIN(why, ERR_HERE(ERR_IO), "the answer's Content-Range is not the range that was asked for");
+    return EXPLAIN(why, ERR_HERE(ERR_IO), "the S3 server's Content-Range is not the range that was asked for");
 }
 
 static enum err s3_bucket_get(struct bucket *b, const char *key, struct buf *out, struct buf *why)

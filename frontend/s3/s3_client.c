@@ -40,7 +40,8 @@ static enum err session_set_host(struct s3_session *s, const struct s3_url *url,
     s->virtual_host = strcmp(s->credentials.addressing_style, "virtual") == 0;
     if (s->virtual_host) {
         if (ip_parse(slice_str(url->host), &ip) == OK) {
-            return EXPLAIN(why, ERR_INVAL, "addressing_style = virtual needs a host name in the URL, not an address");
+            return EXPLAIN(why, ERR_INVAL,
+                           "`addressing_style = virtual` needs a host name in the bucket URL, not an IP address");
         }
         (void)snprintf(label, sizeof(label), "%s.", url->bucket);
     }
@@ -116,7 +117,7 @@ enum err s3_client_init(struct s3_client *c, const struct s3_config *cfg, struct
     TRY(s3_url_parse_proxy(slice_str(cfg->proxy_url), &c->proxy, why));
     TRY(s3_url_parse(slice_str(cfg->url), &c->url, why));
     if (slice_str(cfg->credentials_file).n == 0) {
-        return EXPLAIN(why, ERR_INVAL, "a bucket needs a credentials file");
+        return EXPLAIN(why, ERR_INVAL, "an S3 bucket needs a credentials file");
     }
     c->credentials_file = mem_strdup(cfg->credentials_file);
     TRY_ALLOC(c->credentials_file);

@@ -51,10 +51,11 @@ static enum err pager_advance(struct pager *p, struct buf *why)
     }
     const uint64_t hash = hash_table_key(p->token->base, p->token->len);
     if (hash == p->last_token || hash == p->marked_token) {
-        return EXPLAIN(why, ERR_HERE(ERR_IO), "the listing does not end: the server repeats a continuation token");
+        return EXPLAIN(why, ERR_HERE(ERR_IO),
+                       "the bucket listing does not end: the server repeats a continuation token");
     }
     if (p->empty_pages++ > EMPTY_PAGES_MAX) {
-        return EXPLAIN(why, ERR_HERE(ERR_IO), "the listing does not end: the server sends only empty pages");
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "the bucket listing does not end: the server sends only empty pages");
     }
     p->last_token = hash;
     p->pages++;
@@ -75,7 +76,7 @@ static enum err pager_check(void *ctx, const struct http_response *response, str
     const struct bucket_listing dry_run = {.prefix = p->prefix, .visit = pager_note_item, .ctx = p};
     const enum err e = s3_page_read(text, &dry_run, p->token);
     if (e == ERR_INVAL || e == ERR_LIMIT) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the listing is incomplete or malformed");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the bucket listing is incomplete or malformed");
     }
     TRY(e);
     return pager_advance(p, why);

@@ -9,7 +9,7 @@
 #define QUOTE_BYTES_MAX 300
 #define SECRET_START_BYTES 16 /* a server may quote only the start of a token */
 
-#define NO_SPACE "the store is full, or the bucket's quota is used up"
+#define NO_SPACE "the object store is full, or the bucket's quota is used up"
 #define LOCKED "the object is locked against overwriting and deletion"
 #define CLOCK_SKEW "this machine's clock differs too much from the server's"
 
@@ -32,7 +32,7 @@ static const struct {
     {"InvalidToken InvalidTokenId ", NULL, {ERR_PERM, "check aws_session_token in the credentials file"}},
     {"InvalidAccessKeyId ", NULL, {ERR_PERM, "check aws_access_key_id in the credentials file"}},
     {"SignatureDoesNotMatch ", NULL, {ERR_PERM, "check aws_secret_access_key in the credentials file"}},
-    {"AuthorizationHeaderMalformed InvalidRegion ", NULL, {ERR_IO, "check region in the credentials file"}},
+    {"AuthorizationHeaderMalformed InvalidRegion ", NULL, {ERR_IO, "check `region` in the credentials file"}},
     {"InvalidStorageClass ", NULL, {ERR_IO, "check storage_class in the credentials file"}},
     {"InvalidObjectState ", NULL, {ERR_COLD, "the object's storage class is an archive: restore the object first"}},
     {"RequestTimeTooSkewed ", NULL, {ERR_PERM, CLOCK_SKEW}},

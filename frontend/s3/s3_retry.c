@@ -70,7 +70,7 @@ static enum err attempts_run(struct retries *t, struct s3_client *c, const struc
     const struct slice key = slice_str(r->key);
     if (key.n >= BUCKET_KEY_BYTES || (r->query.n == 0 && !s3_url_path_valid(key))) {
         return EXPLAIN(reason, ERR_HERE(ERR_IO),
-                       "the key is too long, or has a segment that is empty, \".\" or \"..\"");
+                       "the object key is too long, or has a segment that is empty, \".\" or \"..\"");
     }
     while (!retries_cancelled(t)) {
         SCOPED(s3_session_unref) struct s3_session *s = s3_client_session(c);

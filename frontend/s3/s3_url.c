@@ -65,7 +65,7 @@ static enum err url_set_endpoint(struct slice text, struct s3_url *url, struct b
     struct endpoint server;
     if (!http_field_value_valid(text) || endpoint_parse(text, url->port, &server) != OK) {
         return EXPLAIN(why, ERR_INVAL,
-                       "the URL's endpoint is not HOST or HOST:PORT; keys belong in the credentials file");
+                       "the URL's endpoint is not HOST or HOST:PORT; access keys belong in the credentials file");
     }
     char port[sizeof(":65535")] = "";
     if (server.port != url->port) { /* proxies drop a default port from Host, which breaks the signature */
@@ -95,10 +95,10 @@ static enum err url_set_prefix(struct slice text, struct s3_url *url, struct buf
     SCOPED_BUF(decoded, sizeof(url->prefix) - 1);
     const enum err e = http_percent_decode(text, &decoded);
     if (e == ERR_INVAL) {
-        return EXPLAIN(why, e, "the URL's prefix has a bad %%XX; write %%25 for a percent sign");
+        return EXPLAIN(why, e, "the URL's prefix has a bad %%XX escape; write %%25 for a percent sign");
     }
     if (e == ERR_LIMIT || decoded.len == decoded.limit_bytes) {
-        return EXPLAIN(why, ERR_INVAL, "the URL's prefix is too long");
+        return EXPLAIN(why, ERR_INVAL, "the bucket URL's prefix is too long");
     }
     TRY(e);
     TRY(buf_append_u8(&decoded, '/'));

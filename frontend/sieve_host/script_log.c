@@ -36,8 +36,9 @@ METRIC_LIST_COLUMN(counted_actions, metric);
 
 METRIC_COUNTER(metric_runs, "pillarbox_sieve_runs_total",
                "Number of messages on which a user's Sieve scripts were run.");
-METRIC_COUNTER(metric_problems, "pillarbox_sieve_problems_total",
-               "Number of Sieve runs in which a script failed, so that the message was kept.");
+METRIC_COUNTER(
+    metric_problems, "pillarbox_sieve_problems_total",
+    "Number of Sieve runs in which a script failed, so that the message was delivered as by an implicit keep.");
 METRIC_COUNTER(metric_unsent, "pillarbox_sieve_unsent_total",
                "Number of replies and notifications requested by Sieve scripts that were not sent.");
 METRIC_COUNTER(metric_waits, "pillarbox_sieve_waits_total", "Number of Sieve runs delayed by the concurrency limit.");
@@ -86,9 +87,10 @@ static void log_script_problem(const struct script_plan *p)
     static const char *const locations[] = {
         [SIEVE_PERSONAL] = "personal", [SIEVE_GLOBAL] = "global", [SIEVE_VACATION] = "vacation"};
     metric_inc(&metric_problems);
-    log_warn("sieve.problem", "a Sieve script failed, so the message is kept", LOG_STR("id", p->mail->id),
-             LOG_STR("account", p->host->account->name), LOG_STR("location", locations[p->failed->location]),
-             LOG_STR("script", p->failed->name), LOG_U64("line", p->problem.line), LOG_STR("problem", p->problem.text));
+    log_warn("sieve.problem", "a Sieve script failed, so the message is kept (delivered as by an implicit keep)",
+             LOG_STR("id", p->mail->id), LOG_STR("account", p->host->account->name),
+             LOG_STR("location", locations[p->failed->location]), LOG_STR("script", p->failed->name),
+             LOG_U64("line", p->problem.line), LOG_STR("problem", p->problem.text));
 }
 
 static void log_actions(const struct script_plan *p, const struct buf *line)
@@ -132,7 +134,7 @@ void script_log_unsent(const struct script_plan *p, const char *to, enum err why
     } else if (why == ERR_PERM) {
         reason = "relay.accept is off";
     } else if (why == ERR_LIMIT) {
-        reason = "it has too many recipients";
+        reason = "the message has too many recipients";
     }
     metric_inc(&metric_unsent);
     log_info("sieve.unsent", "a reply or notification requested by a Sieve script was not sent",

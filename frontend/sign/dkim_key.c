@@ -149,7 +149,7 @@ static enum err find_base64(const char *text, struct slice *out, struct buf *why
     static const char mark[] = "PRIVATEKEY-----";
     const char *begin = strstr(text, mark);
     if (strstr(text, "ENCRYPTED") != NULL) {
-        return EXPLAIN(why, ERR_INVAL, "the key has a passphrase; remove it with `openssl pkey`");
+        return EXPLAIN(why, ERR_INVAL, "the key has a passphrase; remove the passphrase with `openssl pkey`");
     }
     if (begin == NULL) {
         *out = slice_str(text);

@@ -19,8 +19,9 @@
 METRIC_COUNTER(metric_signatures, "pillarbox_dkim_signatures_total",
                "Number of DKIM signatures created, usually two per message.");
 METRIC_COUNTER(metric_seals, "pillarbox_arc_seals_total", "Number of ARC sets created.");
-METRIC_GAUGE(metric_waiting, "pillarbox_dkim_queue",
-             "Number of messages waiting to be signed. Above 2048, mail is deferred.");
+METRIC_GAUGE(
+    metric_waiting, "pillarbox_dkim_queue",
+    "Number of messages waiting for a DKIM or ARC signature. While more than 2048 are waiting, new mail is deferred.");
 
 struct dkim_pool {
     struct pool *threads;

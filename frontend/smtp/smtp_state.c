@@ -20,7 +20,7 @@ enum err smtp_session_enter(struct smtp_session *s, enum smtp_state state)
         s->state = state;
         return OK;
     }
-    log_error("smtp.state", "a command attempted an invalid session state transition", LOG_U64("from", s->state),
+    log_error("smtp.state", "an SMTP command attempted an invalid session state transition", LOG_U64("from", s->state),
               LOG_U64("to", state), LOG_STR("role", smtp_role_name(s->role)), LOG_STR("ip", conn_peer_ip(s->conn)));
     return smtp_reply_close(s, 421, "4.3.0", "internal error, try again later");
 }

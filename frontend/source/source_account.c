@@ -58,7 +58,7 @@ enum err source_password_check(struct sources *s, struct backend *b, const char 
     if (e == OK || e == ERR_AUTH) {
         return e;
     }
-    log_warn("source.password", "the source server could not check a password", LOG_STR("user", address),
-             LOG_STR("source", source_name), LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
+    log_warn("source.password", "the source (the account's old server) could not check a password",
+             LOG_STR("user", address), LOG_STR("source", source_name), LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     return ERR_UNAVAILABLE;
 }

@@ -40,7 +40,7 @@ static enum err response_feed(struct source_dialogue *d, struct slice in, size_t
     const size_t room = SOURCE_RESPONSE_BYTES_MAX - d->response_bytes;
     const enum err e = response_frame_feed(&d->frame, slice_sub(in, 0, room), out_consumed);
     if (e == ERR_LIMIT || (e == OK && !d->frame.complete && *out_consumed == room)) {
-        return EXPLAIN(d->why, ERR_LIMIT, "a response of the server is too long");
+        return EXPLAIN(d->why, ERR_LIMIT, "a response of the source server is too long");
     }
     TRY(e);
     d->response_bytes = d->frame.complete ? 0 : d->response_bytes + *out_consumed;
@@ -131,7 +131,7 @@ enum err source_sasl_write(struct source_dialogue *d, struct buf *out)
         return b64_encode(out, buf_slice(&message));
     }
     if (slice_find(login->password, '\0') < login->password.n) {
-        return EXPLAIN(d->why, ERR_AUTH, "the password has a NUL");
+        return EXPLAIN(d->why, ERR_AUTH, "the password has a NUL byte");
     }
     TRY(buf_printf(&message, "%c%s%c", 0, login->user, 0));
     TRY(buf_append_slice(&message, login->password));

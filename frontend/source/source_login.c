@@ -118,13 +118,16 @@ enum err source_log_in(struct sources *s, const Pb__Source *source, const struct
 {
     static _Thread_local uint32_t waiting;
     if (login->protocol->server(source) == NULL) {
-        return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no server for %s", login->protocol->name);
+        return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no server for %s configured", login->protocol->name);
     }
     if (login->password.n == 0 && source->user[0] == '\0') {
-        return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no master user, and the user's password is not available");
+        return EXPLAIN(
+            why, ERR_UNSUPPORTED,
+            "the source has no master user configured, and the user's password is not available for logging in to it");
     }
     if (s->cfg.logins_max != 0 && waiting >= s->cfg.logins_max) {
-        return EXPLAIN(why, ERR_OVERLOAD, "too many logins are waiting for source servers");
+        return EXPLAIN(why, ERR_OVERLOAD,
+                       "too many logins are waiting for source servers (the old servers of migrating accounts)");
     }
     SCOPED_BUF(unused, SOURCE_ANSWER_BYTES_MAX);
     if (answer == NULL) {

@@ -12,8 +12,10 @@ enum err source_name_write(const char *format, const char *master, const char *u
     const struct slice values[] = {slice_str(user), parts.local, parts.domain, slice_str(master), slice_str("%")};
     bool names_user = false;
     if (strpbrk(user, NAME_SEPARATORS) != NULL) {
-        return EXPLAIN(why, ERR_INVAL, "the user's name contains one of %s, and could stand for another account",
-                       NAME_SEPARATORS);
+        return EXPLAIN(
+            why, ERR_INVAL,
+            "the user's name contains one of %s, so the old server could take it for the name of another account",
+            NAME_SEPARATORS);
     }
     for (const char *p = format; *p != '\0'; p++) {
         if (*p != '%') {
@@ -28,7 +30,9 @@ enum err source_name_write(const char *format, const char *master, const char *u
         TRY(buf_append_slice(out, values[i]));
     }
     if (!names_user) {
-        return EXPLAIN(why, ERR_INVAL, "a login's format needs %%u or %%n, or all accounts would get the same mail");
+        return EXPLAIN(
+            why, ERR_INVAL,
+            "a login format needs %%u or %%n; otherwise all users would log in to the same account on the old server");
     }
     return buf_append_u8(out, '\0');
 }

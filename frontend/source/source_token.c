@@ -138,7 +138,8 @@ enum err source_token_get(struct sources *s, const Pb__Source *source, bool *io_
     const enum err e = token_fetch(s, source, slice_sub(key, 0, form_bytes), out, &life_ms, &reason);
     if (e != OK) {
         const struct slice text = reason.len > 0 ? buf_slice(&reason) : slice_str(err_text(e));
-        return EXPLAIN(why, ERR_UNAVAILABLE, "no token for the source: %.*s", (int)text.n, (const char *)text.p);
+        return EXPLAIN(why, ERR_UNAVAILABLE, "no token for the source could be obtained from the OAuth issuer: %.*s",
+                       (int)text.n, (const char *)text.p);
     }
     token_keep(s, t, key, buf_slice(out), life_ms);
     return OK;

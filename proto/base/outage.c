@@ -9,8 +9,8 @@
 #define RETRY_MS (300 * MINUTE_MS) /* longer than the default of relay.retry_max */
 
 METRIC_TOP(metric_outages, "pillarbox_outage_seconds",
-           "Time from the first to the latest failure of an ongoing outage in which clients are refused or no mail can "
-           "be sent, by cause.",
+           "Duration of an ongoing outage, from its first to its latest failure, by cause. An outage means that "
+           "clients are refused or that no mail can be sent.",
            "cause");
 
 /* Without traffic nobody knows whether a cause persists. Both times count from the latest failure. */

@@ -7,10 +7,10 @@ static const struct balance_words unknown = {"unknown", "this version of the pro
 static const struct balance_words reasons[] = {
     [PB__MOVE_REASON__MOVE_ADOPTED] = {"adopted",
                                        "the shard's membership was already changing when its first plan was made"},
-    [PB__MOVE_REASON__MOVE_PINNED] = {"pinned", "an operator has pinned the shard"},
+    [PB__MOVE_REASON__MOVE_PINNED] = {"pinned", "an operator has pinned the shard to specific nodes"},
     [PB__MOVE_REASON__MOVE_REMOVED] = {"removed", "the node was removed"},
     [PB__MOVE_REASON__MOVE_DRAINING] = {"draining", "the node is draining"},
-    [PB__MOVE_REASON__MOVE_AWAY] = {"away", "the node is away"},
+    [PB__MOVE_REASON__MOVE_AWAY] = {"away", "the node is away (down for longer than cluster.replace_after)"},
     [PB__MOVE_REASON__MOVE_REPLICAS] = {"replicas", "the shard needs a different number of replicas"},
     [PB__MOVE_REASON__MOVE_SPREAD] = {"spread", "replicas share a zone or host"},
     [PB__MOVE_REASON__MOVE_FILL] = {"fill", "the source node is fuller than the target node"},
@@ -23,12 +23,15 @@ static const struct balance_words obstacles[] = {
     [PB__OBSTACLE__OBSTACLE_NODE_SILENT] = {"node-silent", "the node is down or has not reported; balancing is paused"},
     [PB__OBSTACLE__OBSTACLE_SHARD_SILENT] = {"shard-silent",
                                              "no leader has reported the shard's size; balancing is paused"},
-    [PB__OBSTACLE__OBSTACLE_NO_ROOM] = {"no-room", "no node has room for a replica without using its storage.reserve"},
+    [PB__OBSTACLE__OBSTACLE_NO_ROOM] = {"no-room",
+                                        "no node has free space for a replica without using its storage.reserve"},
     [PB__OBSTACLE__OBSTACLE_STOPPED] = {"stopped", "balancing is stopped until `balance start` is run"},
-    [PB__OBSTACLE__OBSTACLE_FILL] = {"fill", "the node is over 10 percentage points fuller than another, and no move "
-                                             "helps: shards are too large, or pins, zones or disk sizes prevent it"},
-    [PB__OBSTACLE__OBSTACLE_LEADERS] = {"leaders", "the number of shards that the node leads differs from the mean by "
-                                                   "over 25 %: it has too few replicas, or pins prevent a change"},
+    [PB__OBSTACLE__OBSTACLE_FILL] =
+        {"fill", "the node is over 10 percentage points fuller than another node, and no move helps: the shards are "
+                 "too large, or pinned shards, zones or disk sizes prevent a move"},
+    [PB__OBSTACLE__OBSTACLE_LEADERS] = {"leaders",
+                                        "the number of shards that the node leads differs from the mean by over 25 %: "
+                                        "the node has too few replicas, or pinned shards prevent a change"},
     [PB__OBSTACLE__OBSTACLE_LOAD] = {"load",
                                      "the node gets far more requests than the mean, and no exchange of leaders helps: "
                                      "one shard receives most of the requests, or has moved within the last hour"},

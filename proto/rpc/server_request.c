@@ -54,7 +54,7 @@ static bool reply_failure_is_due(struct err_origin origin)
 static void reply_failure_log(const struct rpc_request *req, enum err status)
 {
     if (reply_failure_is_due(err_origin_of(status))) {
-        log_warn("rpc.failed", "a request was answered with an error", LOG_U64("method", req->head.method),
+        log_warn("rpc.failed", "an RPC request was answered with an error", LOG_U64("method", req->head.method),
                  LOG_U64("shard", req->head.shard.v), LOG_ERR(status));
     }
 }

@@ -23,7 +23,9 @@
 
 #define METRIC_CONNECTIONS(var, labels)                                                                                \
     METRIC_GAUGE_L(var, "pillarbox_rpc_connections",                                                                   \
-                   "Number of RPC connections from callers, by port and wire protocol (sp for nng, or old).", labels)
+                   "Number of RPC connections from other processes, by port and wire protocol. The protocol is `sp` "  \
+                   "(that of the nng library) or `old`.",                                                              \
+                   labels)
 METRIC_CONNECTIONS(metric_calls_sp, "port=\"calls\",wire=\"sp\"");
 METRIC_CONNECTIONS(metric_calls_old, "port=\"calls\",wire=\"old\"");
 METRIC_CONNECTIONS(metric_hints_sp, "port=\"hints\",wire=\"sp\"");

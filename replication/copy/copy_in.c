@@ -160,7 +160,7 @@ enum err copy_in_begin(const struct copy_host *h, struct group *g, struct node_i
     c->replica = g->partial;
     c->progress_ms = now_ms;
     g->copy_in = c;
-    log_info("replica.copy", "copying the replica from another node to catch up", LOG_U64("shard", g->shard.v),
+    log_info("replica.copy", "copying a shard's replica from another node to catch up", LOG_U64("shard", g->shard.v),
              LOG_U64("from", from.v), LOG_U64("resumed", g->partial != 0));
     pull_batches(h, g, false, now_ms);
     return OK;
@@ -303,7 +303,8 @@ enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, ui
     /* While the library waits for a snapshot it votes for nobody, and the others may need that vote. */
     bool no_leader = is_rebuild(g) || raft_driver_silent_ms(g->raft, now_ms) > MOVE_ON_MS;
     if (now_ms > c->progress_ms + GIVE_UP_MS || (stands_still && no_leader)) {
-        log_warn("replica.copy", "the copy of the replica was abandoned because it made no progress",
+        log_warn("replica.copy",
+                 "copying a shard's replica from another node was abandoned because it made no progress",
                  LOG_U64("shard", g->shard.v), LOG_U64("from", c->from.v));
         return COPY_IN_FAILED;
     }
@@ -450,7 +451,8 @@ bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms
     g->copy_usage = c->usage;
     if (c->is_refused) {
         log_warn("replica.copy",
-                 "the copy of the replica was rejected: the source's rows do not match what was written",
+                 "a copy of a shard's replica was rejected, because the rows on the sending node do not match what was "
+                 "written there",
                  LOG_U64("shard", g->shard.v), LOG_U64("from", c->from.v));
         g->partial = 0;
         return false;
@@ -459,8 +461,8 @@ bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms
         pull_batches(h, g, false, now_ms);
         return false;
     }
-    log_info("replica.copy", "the replica has caught up by copying from another node", LOG_U64("shard", g->shard.v),
-             LOG_U64("from", c->from.v), LOG_U64("index", c->meta.applied));
+    log_info("replica.copy", "a shard's replica has caught up by copying from another node",
+             LOG_U64("shard", g->shard.v), LOG_U64("from", c->from.v), LOG_U64("index", c->meta.applied));
     __atomic_store_n(&g->replica, c->replica, __ATOMIC_RELEASE); /* readers look (volume_state_prefix) */
     g->meta = c->meta;
     return true;

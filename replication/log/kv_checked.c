@@ -254,7 +254,7 @@ static enum err own_rows_correct(struct kv_checked *s)
             return OK;
         }
         TRY(row_required(kv_checked_correct(s, &f)));
-        log_warn("replica.repaired", "a single-bit error in one of the volume's metadata rows was corrected");
+        log_warn("replica.repaired", "a single-bit error in a metadata row of this node's store was corrected");
     }
     return ERR_HERE(ERR_CORRUPT);
 }

@@ -147,7 +147,7 @@ static void check_meta(struct walk *w, struct slice key)
 {
     const struct replica_walk *r = &w->replica;
     if (key.n == KEY_HEAD_BYTES && r->has_meta && r->entries_next != r->meta.log_last + 1) {
-        problem(w, "meta row: the log ends earlier than this row records", key);
+        problem(w, "meta row: the replication log ends earlier than this row records", key);
     }
 }
 
@@ -155,7 +155,7 @@ static void check_configuration(struct walk *w, struct slice key, struct slice r
 {
     struct log_change change;
     if (log_configuration_decode(key, row, &change) != OK || raft_configuration_decodes(change.configuration) != OK) {
-        problem(w, "configuration: wrong checksum or content", key);
+        problem(w, "Raft configuration: wrong checksum or content", key);
     }
 }
 
@@ -163,7 +163,7 @@ static void check_range(struct walk *w, struct slice key, struct slice row)
 {
     struct log_range range;
     if (log_range_decode(key, row, &range) != OK) {
-        problem(w, "term range: wrong checksum or length", key);
+        problem(w, "range of log entries of one Raft term: wrong checksum or length", key);
     }
 }
 
@@ -182,7 +182,7 @@ static enum err check_piece(struct walk *w, struct slice key, struct slice row)
     bool dead;
     w->replica.piece_rows++;
     if (body_piece_row_decode(key, row, &piece) != OK) {
-        problem(w, "piece of a staged body: wrong checksum or length", key);
+        problem(w, "piece of a partly uploaded message body: wrong checksum or length", key);
         return OK;
     }
     key_state_prefix(get_be32(key.p), prefix);
@@ -197,7 +197,7 @@ static enum err check_piece(struct walk *w, struct slice key, struct slice row)
         w->check->piece_row(w->check->ctx, get_be64(key.p + KEY_HEAD_BYTES), &piece);
     }
     if (e == ERR_CORRUPT || (bytes != piece.bytes && !dead && !replica_is_loading(w, prefix))) {
-        problem(w, "piece of a staged body: its bytes are missing", key);
+        problem(w, "piece of a partly uploaded message body: its bytes are missing", key);
     }
     return OK;
 }
@@ -211,7 +211,7 @@ static void end_replica(struct walk *w)
     }
     key_state_prefix(w->replica.number, prefix);
     if (!replica_is_loading(w, prefix)) {
-        problem(w, "pieces of staged bodies are not referenced by anything", repl_key_slice(&meta));
+        problem(w, "pieces of partly uploaded message bodies are not referenced by anything", repl_key_slice(&meta));
     }
 }
 
@@ -219,7 +219,7 @@ static void check_dead(struct walk *w, struct slice key, struct slice row)
 {
     w->totals->dead_bodies++;
     if (key.n != KEY_BODY_BYTES || row.n != 8) {
-        problem(w, "dead body: wrong key or length", key);
+        problem(w, "message body marked for deletion: wrong key or length", key);
     }
 }
 
@@ -256,7 +256,7 @@ static enum err begin_replica(struct walk *w, uint32_t number, struct slice key)
     e = log_index_load(w->t, number, &r->meta, &index);
     log_index_fini(&index);
     if (e == ERR_CORRUPT) {
-        problem(w, "replica: term ranges, configurations and meta row disagree", key);
+        problem(w, "replica: the Raft term ranges, the Raft configurations and the meta row disagree", key);
         return OK;
     }
     return e;
@@ -268,7 +268,7 @@ static enum err check_volume_row(struct walk *w, struct slice key, struct slice 
     struct volume_owner owner;
     if (key.p[4] == 'I') {
         if (key.n != KEY_HEAD_BYTES || volume_owner_decode(row, &owner) != OK) {
-            problem(w, "volume row: the volume's owner cannot be read", key);
+            problem(w, "volume row: the row that says which node owns the store cannot be read", key);
         }
         return OK;
     }
@@ -276,14 +276,14 @@ static enum err check_volume_row(struct walk *w, struct slice key, struct slice 
         return OK; /* the first three are verified by their readers; a replica to be deleted needs no rows */
     }
     if (key.p[4] != 'R' || key.n != KEY_HEAD_BYTES + 4 || row.n != 4 || get_be32(row.p) == 0) {
-        problem(w, "volume row: unknown or of a wrong length", key);
+        problem(w, "volume row: the row is of an unknown kind or has the wrong length", key);
         return OK;
     }
     struct shard_id shard = {.v = get_be32(key.p + KEY_HEAD_BYTES)};
     struct repl_meta meta;
     enum err e = log_meta_get(w->t, get_be32(row.p), &meta);
     if (e == ERR_NOTFOUND) {
-        problem(w, "volume row: the shard's replica has no rows", key);
+        problem(w, "volume row: the store lists a replica of a shard, but the replica has no rows", key);
         return OK;
     }
     if (e != OK && e != ERR_CORRUPT) {

@@ -129,7 +129,8 @@ enum err archive_owner_explain(size_t bucket, const struct archive_owner *o, str
 {
     char id[33];
     if (!o->exists) {
-        return EXPLAIN(why, ERR_AUTHZ, "the bucket of %s is not claimed: run `pillarbox ctl archive claim`",
+        return EXPLAIN(why, ERR_AUTHZ,
+                       "the bucket of %s is not claimed by any cluster: run `pillarbox ctl archive claim`",
                        archive_bucket_name(bucket));
     }
     if (!o->is_readable) {

@@ -193,7 +193,9 @@ static enum err check_without_records(struct archiver *x)
     struct archive_records records;
     TRY(archive_records_list(x->buckets.at[0], &records, &x->why));
     if (records.newest.epoch > x->claim.claimed_ms || u128_eq(&records.newest.cluster, &x->host.cluster_id)) {
-        return EXPLAIN(&x->why, ERR_AUTHZ, "a cluster at a higher level uses the archive; finish the upgrade");
+        return EXPLAIN(
+            &x->why, ERR_AUTHZ,
+            "a cluster at a higher level (feature version) uses the archive; finish the upgrade of this cluster");
     }
     return OK;
 }
@@ -203,8 +205,8 @@ enum err archiver_claim_check(struct archiver *x)
     if (x->reads_only) {
         x->verdict = ARCHIVE_READ_ONLY;
         x->claim_status = EXPLAIN(&x->why, ERR_AUTHZ,
-                                  "the archive is read-only for a standby site, a drill, a cluster with cluster.copy, "
-                                  "and a cluster that is being restored or upgraded");
+                                  "the archive is read-only for a standby site, a failover drill, a cluster with "
+                                  "cluster.copy set, and a cluster that is being restored or upgraded");
     } else if (x->has_records) {
         x->claim_status = check_with_records(x);
     } else if ((x->claim_status = check_without_records(x)) == OK) {
@@ -243,8 +245,8 @@ static enum err urls_check(struct archiver *x)
         if (c->read(c->ctx, (struct shard_id){shard}, rpc_archive_status(&req, &m), &arena) == OK && m->messages > 0) {
             return EXPLAIN(
                 &x->why, ERR_INVAL,
-                "this cluster has archived mail, but no pack was found at archive.url. "
-                "Correct the URL. Only if the packs are permanently lost, run `pillarbox ctl archive claim --force`");
+                "this cluster has archived mail, but no pack (archive object) was found at archive.url. Correct the "
+                "URL. Only if the packs are permanently lost, run `pillarbox ctl archive claim --force`");
         }
     }
     return OK;
@@ -289,8 +291,8 @@ static enum err claim_round(struct archiver *x, const struct archive_claim *clai
     if (!force && has_only_former_buckets(x, &o)) {
         return EXPLAIN(
             &x->why, ERR_AUTHZ,
-            "the directory's leader has an archive.url that the cluster no longer uses, and that lacks newer "
-            "packs. Correct the URL. Only if the current buckets are lost, use --force");
+            "the node that leads the directory shard has an archive.url that the cluster no longer uses; that bucket "
+            "lacks newer packs (archive objects). Correct the URL. Only if the current buckets are lost, use --force");
     }
     if (!force && o.verdict == ARCHIVE_OWNED) {
         return OK;

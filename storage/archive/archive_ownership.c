@@ -17,7 +17,8 @@ static enum err state_read(struct archiver *x, struct ownership_state *out)
     SCOPED_ARENA(arena, ARCHIVE_ARENA_BYTES);
     const enum err e = archive_setting_read(&x->host.cluster, PB__SETTING_KIND__SETTING_OWNERSHIP, &arena, &setting);
     if (e != OK) {
-        return EXPLAIN(&x->why, ERR_UNAVAILABLE, "cannot read the archive's owner from the directory: %s", err_text(e));
+        return EXPLAIN(&x->why, ERR_UNAVAILABLE,
+                       "cannot read from the directory shard which cluster owns the archive: %s", err_text(e));
     }
     *out = (struct ownership_state){.version = setting.version, .heartbeat = {.epoch = 1, .cluster = *cluster}};
     const Pb__ArchiveOwnership *s = setting.ownership;
@@ -66,7 +67,8 @@ enum err ownership_store(struct archiver *x, struct ownership_state state)
     const enum err e = x->host.write(x->host.cluster.ctx, &write, NULL);
     if (e != OK && e != ERR_STALE) {
         x->verdict = ARCHIVE_UNKNOWN;
-        return EXPLAIN(&x->why, ERR_UNAVAILABLE, "cannot record the archive's owner in the directory: %s", err_text(e));
+        return EXPLAIN(&x->why, ERR_UNAVAILABLE,
+                       "cannot record in the directory shard which cluster owns the archive: %s", err_text(e));
     }
     return e;
 }
@@ -104,7 +106,8 @@ static enum err copy_mark_read(struct archiver *x, uint64_t *out)
     if (origin_read(x, 0, &leader) != OK || leader.was_copied ||
         archive_setting_read(&x->host.cluster, PB__SETTING_KIND__SETTING_COPY_MARK, &arena, &setting) != OK) {
         return EXPLAIN(&x->why, ERR_UNAVAILABLE,
-                       "cannot determine yet whether this cluster is a copy; retry when all shards have a leader");
+                       "cannot determine yet whether this cluster is a copy of another cluster; retry when all shards "
+                       "have a leader");
     }
     if (setting.copy_mark != NULL && !planted(PLANT_ARCHIVE_COPY_UNSEEN)) {
         *out = setting.copy_mark->id;

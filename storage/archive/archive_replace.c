@@ -134,7 +134,7 @@ static enum err holes_compare(const struct replacement *r, struct archive_window
         TRY(archive_frame_read(&pack->reader, r->x->account, r->location, frame, &uploaded));
         if (!slice_eq(buf_slice(&stored), buf_slice(&uploaded))) {
             return EXPLAIN(&r->x->why, ERR_HERE(ERR_CORRUPT),
-                           "%s differs from a stored message, so that message was not archived",
+                           "the archive object %s differs from a stored message, so that message was not archived",
                            archive_object_of(&pack->range.pack).key);
         }
     }
@@ -239,7 +239,9 @@ static enum err email_recall(struct archiver *x, uint64_t number)
         return OK;
     }
     if (!x->host.has_room(x->host.cluster.ctx)) {
-        return EXPLAIN(&x->why, ERR_FULL, "the recall has stopped: less than a quarter of a node's disk is free");
+        return EXPLAIN(&x->why, ERR_FULL,
+                       "the recall has stopped: less than a quarter of a node's disk is free, so no more mail is "
+                       "copied back from the archive");
     }
     TRY(email_store(&r));
     x->report.messages++;

@@ -48,7 +48,8 @@ static enum err sample_fetch(struct archiver *x, const struct archive_pack *pack
         const enum err e = x->buckets.at[i]->get_range(x->buckets.at[i], range, &byte, &x->why);
         TRY(store_optional(e));
         if (e == ERR_NOTFOUND && may_lack == 0) {
-            return EXPLAIN(&x->why, e, "%s: %s is missing; check the URL", archive_bucket_name(i), object.key);
+            return EXPLAIN(&x->why, e, "%s: %s is missing from the archive bucket; check the URL",
+                           archive_bucket_name(i), object.key);
         }
         may_lack -= e == ERR_NOTFOUND;
     }

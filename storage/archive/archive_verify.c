@@ -7,8 +7,9 @@
 
 #define BATCH_PACKS_MAX 256
 
-METRIC_COUNTER(metric_cold_objects, "pillarbox_archive_cold_objects_total",
-               "Number of checks that found a copy of a pack in a storage class that cannot be read immediately.");
+METRIC_COUNTER(
+    metric_cold_objects, "pillarbox_archive_cold_objects_total",
+    "Number of checks that found a copy of an archive pack in an S3 storage class that cannot be read immediately.");
 
 /* Packs of one account. */
 struct batch {

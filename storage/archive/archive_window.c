@@ -97,7 +97,7 @@ enum err archive_window_fetch(struct archive_window *w, struct buf *why)
     buf_reset(&w->bytes);
     w->repeats = 0;
     TRY(failure);
-    return EXPLAIN(why, ERR_COLD, "%s is missing or damaged", archive_object_of(&missed->pack).key);
+    return EXPLAIN(why, ERR_COLD, "the archive object %s is missing or damaged", archive_object_of(&missed->pack).key);
 }
 
 enum err archive_window_fetch_pack(struct archive_window *w, size_t bucket, const struct archive_pack *pack,

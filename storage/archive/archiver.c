@@ -59,7 +59,9 @@ void archiver_fail(struct archiver *x, enum err e)
     x->report.failures++;
     if (x->why.len == 0) {
         (void)!buf_printf(&x->why, "shard %" PRIu32 ", account %" PRIu64 ": %s", x->shard.v, x->account.v,
-                          e == ERR_LOCKED ? "the account is being moved; try again later" : err_text(e));
+                          e == ERR_LOCKED
+                              ? "the account is being moved to another shard; try again when the move has finished"
+                              : err_text(e));
     }
     archiver_note(x);
 }

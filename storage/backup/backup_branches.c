@@ -46,7 +46,8 @@ enum err backup_branches_add(struct backup_branches *all, const struct chain_sum
         }
     }
     if (all->n == BACKUP_BRANCHES_MAX) {
-        return EXPLAIN(why, ERR_LIMIT, "the chains are from more than %d clusters: delete those of former clusters",
+        return EXPLAIN(why, ERR_LIMIT,
+                       "the backup chains are from more than %d clusters: delete the chains of former clusters",
                        BACKUP_BRANCHES_MAX);
     }
     all->at[all->n++] = (struct branch_summary){*chain, chain->began_s};
@@ -161,7 +162,9 @@ const struct branch_summary *backup_branches_choose_at(const struct backup_branc
 enum err backup_branches_explain(const struct backup_branches *all, const char *place, struct buf *why)
 {
     size_t listed = 0;
-    TRY(buf_printf(why, "%s has chains of several clusters or copies, and each may have mail that the others lack:\n",
+    TRY(buf_printf(why,
+                   "%s has chains of several clusters or copies of a cluster, and each backup chain may have mail that "
+                   "the others lack:\n",
                    place));
     for (const struct branch_summary *b = all->at; b < all->at + all->n && listed < LISTED_MAX; b++) {
         char path[BACKUP_PATH_BYTES_MAX];

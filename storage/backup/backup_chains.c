@@ -95,7 +95,7 @@ static enum err chain_name_add(void *ctx, const struct bucket_item *item)
         return OK;
     }
     if (x->found->n == BACKUP_CHAINS_MAX) {
-        return EXPLAIN(x->why, ERR_LIMIT, "%s: has more than %d chains", x->found->folder, BACKUP_CHAINS_MAX);
+        return EXPLAIN(x->why, ERR_LIMIT, "%s: has more than %d backup chains", x->found->folder, BACKUP_CHAINS_MAX);
     }
     x->found->began_s[x->found->n++] = began_s;
     return OK;

@@ -150,7 +150,7 @@ static enum err parse_branch(struct parsing *p, struct backup_branch *b)
         b->id == 0 || !number(&line, UINT64_MAX, &b->run) || !number(&line, UINT64_MAX, &b->token) ||
         !number(&line, UINT64_MAX, &b->parent) || !number(&line, UINT64_MAX, &b->parent_run) ||
         !number(&line, UINT64_MAX, &b->claim) || !number(&line, 1, &adopts) || line.n != 0) {
-        return damaged(p, "the backup's branch is expected");
+        return damaged(p, "a `branch` line is expected in the backup manifest");
     }
     b->adopts = adopts != 0;
     return OK;
@@ -172,11 +172,11 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
     }
     if (!next_line(p, &line) || !slice_eq_str(piece_cut(&line, ' '), "cluster") ||
         u128_from_hex(line, &s->cluster) != OK) {
-        return damaged(p, "the cluster's id is expected");
+        return damaged(p, "the cluster's id is expected in the backup manifest");
     }
     if (!next_line(p, &line) || !slice_eq_str(piece_cut(&line, ' '), "shards") || !number(&line, SHARDS_MAX, &shards) ||
         shards == 0 || line.n != 0) {
-        return damaged(p, "the number of shards is expected");
+        return damaged(p, "the number of shards is expected in the backup manifest");
     }
     s->shards = (uint32_t)shards;
     s->unsure = ((version - BACKUP_MANIFEST_VERSION) & BACKUP_MANIFEST_PLUS_UNSURE) != 0;
@@ -195,7 +195,7 @@ static enum err parse_end(struct parsing *p, struct slice line, uint32_t crc, co
         return damaged(p, "the manifest is damaged: its checksum is wrong");
     }
     if (p->at != p->text.n) {
-        return damaged(p, "unexpected data follows the end");
+        return damaged(p, "unexpected data follows the end of the manifest");
     }
     return OK;
 }
@@ -219,7 +219,7 @@ static enum err parse_lines(struct parsing *p, struct backup_set *s)
             continue;
         }
         if (!slice_eq_str(kind, "file")) {
-            return damaged(p, "a file line is expected");
+            return damaged(p, "a `file` line is expected in the backup manifest");
         }
         TRY(parse_file(p, line, s));
     }

@@ -123,7 +123,7 @@ static enum err known_table(void *ctx, const struct key *prefix, struct slice re
     if ((rest.p[0] == SHARD_REVOCATIONS && (rest.n != 9 || value.n != sizeof(struct revocation))) ||
         (rest.p[0] == SHARD_DOMAIN_REMOVALS && (rest.n != 3 || value.n != sizeof(struct domain_removal)) &&
          !departures_row_valid(slice_sub(rest, 1, rest.n), value))) {
-        check_problem_row(r, prefix, rest, "a revocation has an unknown format");
+        check_problem_row(r, prefix, rest, "a record of revoked logins or removed names has an unknown format");
     }
     if (rest.p[0] == SHARD_ACCOUNTS && (rest.n < 10 || !is_account_table(rest.p[9]))) {
         check_problem_row(r, prefix, rest, "an account's row belongs to no known table");

@@ -49,7 +49,7 @@ enum err check_abuse(struct check_run *r)
     for (enum client_record_kind kind = 0; kind < CLIENT_RECORD_KINDS; kind++) {
         if (w.keys[kind] != w.heads[kind].records || w.times[kind] != w.heads[kind].records) {
             abuse_rows_key(&k, &r->store, kind, ABUSE_TABLE_HEAD);
-            check_problem(r, &k, "the stored number of allowlist or greylist records differs from their rows");
+            check_problem(r, &k, "the stored number of allowlist or greylist records differs from the actual number");
         }
     }
     return OK;

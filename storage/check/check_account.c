@@ -40,7 +40,7 @@ static enum err subscription_row(void *ctx, const struct key *prefix, struct sli
     struct subscriptions *s = ctx;
     s->n++;
     if (rest.n != 9 || get_be64(rest.p) != hash_stable(value.p, value.n)) {
-        check_problem_row(s->a->run, prefix, rest, "a subscription is stored under another name's hash");
+        check_problem_row(s->a->run, prefix, rest, "a folder subscription is stored under the hash of another name");
     }
     return OK;
 }
@@ -52,12 +52,12 @@ static enum err check_subscriptions(struct check_account *a, const struct key *r
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_SUBSCRIBED);
     TRY(check_walk(a->run, &prefix, &s, subscription_row));
     if (s.n != a->row.subscriptions) {
-        check_problem(a->run, row_key, "the number of subscriptions is wrong");
+        check_problem(a->run, row_key, "an account's stored number of subscriptions is wrong");
     }
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_SUBSCRIBED_NAMES);
     TRY(check_walk(a->run, &prefix, &s, indexed_row));
     if (s.indexed != 0 && s.indexed < s.n) {
-        check_problem(a->run, &prefix, "the index of subscriptions lacks a name");
+        check_problem(a->run, &prefix, "the index of subscriptions lacks a name that is subscribed");
     }
     return OK;
 }
@@ -66,12 +66,13 @@ static enum err dedupe_row(void *ctx, const struct key *prefix, struct slice res
 {
     struct check_account *a = ctx;
     if (rest.n != 22 || (get_be16(rest.p + 20) == 0 && value.n < 4)) {
-        check_problem_row(a->run, prefix, rest, "a dedupe record cannot be read");
+        check_problem_row(a->run, prefix, rest, "a record for detecting repeated requests cannot be read");
         return OK;
     }
     uint32_t bucket = get_be32(rest.p);
     if (bucket < a->row.dedupe_from || bucket > a->row.dedupe_to) {
-        check_problem_row(a->run, prefix, rest, "a dedupe record is outside the account's bounds");
+        check_problem_row(a->run, prefix, rest,
+                          "a record for detecting repeated requests is outside the time range stored for its account");
     }
     return OK;
 }
@@ -114,7 +115,8 @@ static enum err fence_timeouts_row_check(void *ctx, const struct key *prefix, st
 {
     struct check_account *a = ctx;
     if (rest.n != 0 || value.n != sizeof(struct fence_timeouts_row)) {
-        check_problem_row(a->run, prefix, rest, "a count of abandoned moves cannot be read");
+        check_problem_row(a->run, prefix, rest,
+                          "an account's count of abandoned moves to another shard cannot be read");
     }
     return OK;
 }
@@ -134,13 +136,13 @@ static void check_totals_of(struct check_account *a, const struct key *row_key)
         staged = &none;
     }
     if (a->row.staged_bytes != staged->value || a->row.uploads != staged->refs) {
-        check_problem(a->run, row_key, "the account's uploads are counted wrong");
+        check_problem(a->run, row_key, "an account's stored number or size of unfinished uploads is wrong");
     }
     if (!check_is_whole(a)) {
         return;
     }
     if (a->row.used_messages != a->live_messages || a->row.used_bytes != a->live_bytes) {
-        check_problem(a->run, row_key, "the account's use is counted wrong");
+        check_problem(a->run, row_key, "an account's stored quota usage (messages or bytes) is wrong");
     }
 }
 
@@ -194,7 +196,8 @@ static enum err check_arrival(struct check_run *r, struct account_id id, const s
     }
     if (e == ERR_CORRUPT || (e == OK) != arrives ||
         (arrives && (arrival.ready != 0) != (row->state == ACCOUNT_ARRIVED))) {
-        check_problem(r, row_key, "an account is marked as arriving but has no arrival row, or the reverse");
+        check_problem(r, row_key,
+                      "an account is marked as arriving from another shard but has no arrival row, or the reverse");
     }
     return OK;
 }
@@ -209,7 +212,8 @@ static enum err check_fence(struct check_run *r, struct account_id id, const str
     }
     TRY(check_found(move_get(&r->store, id, &move), &found));
     if (!found || move.state != MOVE_FENCED) {
-        check_problem(r, row_key, "an account is fenced, but no move is in progress");
+        check_problem(r, row_key,
+                      "an account's writes are blocked for a move to another shard, but no move is in progress");
     }
     return OK;
 }
@@ -346,7 +350,7 @@ enum err check_tree(struct check_account *a)
     TRY(check_walk(a->run, &k, &w, node_row));
     if (w.nodes != a->row.nodes || w.nodes != w.node_rows) {
         key_account(&k, &a->run->store, a->id, ACCOUNT_ROW);
-        check_problem(a->run, &k, "the number of folders is wrong");
+        check_problem(a->run, &k, "an account's stored number of folders is wrong");
     }
     return check_reached(a);
 }

@@ -47,13 +47,13 @@ static enum err annotation_row(void *ctx, const struct key *prefix, struct slice
         return annotation_totals_get(&w->a->run->store, w->a->id, &w->totals);
     }
     if (annotation_piece_decode(slice_sub(rest, 4, rest.n), &piece) != OK || !name_is_stored_form(piece.name)) {
-        check_problem_row(w->a->run, prefix, rest, "an annotation cannot be read");
+        check_problem_row(w->a->run, prefix, rest, "an IMAP METADATA annotation cannot be read");
         return OK;
     }
     annotation_use_add(&w->sum, &piece, value);
     TRY(piece_has_owner(w->a, prefix, rest, piece.number, &held));
     if (!held) {
-        check_problem_row(w->a->run, prefix, rest, "an annotation lacks its folder or its first piece");
+        check_problem_row(w->a->run, prefix, rest, "an IMAP METADATA annotation lacks its folder or its first piece");
     }
     return OK;
 }
@@ -65,7 +65,7 @@ enum err check_annotations(struct check_account *a)
     key_account(&k, &a->run->store, a->id, ACCOUNT_ANNOTATIONS);
     TRY(check_walk(a->run, &k, &w, annotation_row));
     if (w.sum.entries != w.totals.entries || w.sum.bytes != w.totals.bytes) {
-        check_problem(a->run, &k, "the totals of annotations are wrong");
+        check_problem(a->run, &k, "an account's stored totals of IMAP METADATA annotations are wrong");
     }
     return OK;
 }

@@ -38,18 +38,20 @@ static enum err archive_row(void *ctx, const struct key *prefix, struct slice re
     struct archive_pack pack;
     bool fits;
     if (!archive_row_is_valid(rest, value)) {
-        check_problem_row(w->a->run, prefix, rest, "a row of the archive cannot be read");
+        check_problem_row(w->a->run, prefix, rest, "a row that describes archived mail cannot be read");
     } else if (rest.p[0] == ARCHIVE_LOCATIONS && get_be16(rest.p + 9) == 0) {
         TRY(check_found(location_count(w, get_be64(rest.p + 1)), &fits));
         if (!fits) {
-            check_problem_row(w->a->run, prefix, rest, "a location in the archive lacks its email or its pack");
+            check_problem_row(
+                w->a->run, prefix, rest,
+                "the record of an email's location in the archive refers to a missing email or archive pack");
         }
     } else if (rest.p[0] == ARCHIVE_PACKS) {
         const struct counted *c = counts_get(&w->packs, get_le64(rest.p + 1), get_le64(rest.p + 9));
         TRY_ALLOC(c);
         memcpy(&pack, value.p, sizeof(pack));
         if (pack.emails != c->refs || pack.live_bytes != c->value) {
-            check_problem_row(w->a->run, prefix, rest, "a pack's count of emails is wrong");
+            check_problem_row(w->a->run, prefix, rest, "an archive pack's stored count of emails is wrong");
         }
     }
     return OK;
@@ -72,7 +74,8 @@ enum err check_archived_email(struct check_run *r, const struct email_row *email
     SCOPED_ARENA(arena, ARCHIVE_ARENA_BYTES);
     TRY(check_found(archive_location_get(&r->store, email, &arena, &l), &fits));
     if (!fits) {
-        check_problem_row(r, prefix, rest, "the stub and the archived parts of an email do not add up to its size");
+        check_problem_row(r, prefix, rest,
+                          "the local part and the archived parts of an email do not add up to the email's size");
     }
     return OK;
 }

@@ -83,12 +83,12 @@ static enum err audit_tables_check(struct audit_walk *w)
     key_shard(&k, &w->run->store, SHARD_AUDIT);
     TRY(check_walk(w->run, &k, w, audit_row_check));
     if (w->in_lists != w->listed) {
-        check_problem(w->run, &k, "the indexes of the audit log differ from its lines");
+        check_problem(w->run, &k, "the indexes of the audit log do not match the log's entries");
     }
     struct hmap_iter it = hmap_iter_make(&w->owners.map);
     for (struct hmap_node *n = hmap_iter_next(&it); n != NULL; n = hmap_iter_next(&it)) {
         if (HMAP_ENTRY(n, struct counted, node)->value != 0) {
-            check_problem(w->run, &k, "the size of an owner's audit lines differs from their rows");
+            check_problem(w->run, &k, "the stored size of an owner's audit log entries differs from their actual size");
         }
     }
     return OK;

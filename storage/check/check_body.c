@@ -45,7 +45,7 @@ static enum err referrer_count(void *ctx, const struct key *prefix, struct slice
     struct counted *body = counts_get(&c->bodies, ref.index, ref.ordinal);
     TRY_ALLOC(body);
     if (body->refs > 0 && (body->value != ref.bytes || body->blob != ref.blob)) {
-        check_problem_row(c->run, prefix, rest, "a body is referenced with two different sizes or formats");
+        check_problem_row(c->run, prefix, rest, "a message body is referenced with two different sizes or formats");
     }
     body->refs++;
     body->value = ref.bytes;
@@ -62,12 +62,12 @@ static enum err ref_row(void *ctx, const struct key *prefix, struct slice rest, 
     }
     struct counted *body = counts_find(&c->bodies, get_be64(rest.p), get_be16(rest.p + 8));
     if (body == NULL || value.n != 4) {
-        check_problem_row(c->run, prefix, rest, "a reference count exists for a body that nothing refers to");
+        check_problem_row(c->run, prefix, rest, "a reference count exists for a message body that nothing refers to");
         return OK;
     }
     body->seen = true;
     if (get_le32(value.p) != body->refs || body->refs < 2) {
-        check_problem_row(c->run, prefix, rest, "a body's reference count is wrong");
+        check_problem_row(c->run, prefix, rest, "a message body's reference count is wrong");
     }
     return OK;
 }
@@ -126,18 +126,18 @@ static enum err check_body(struct check_run *r, const struct counted *b)
     check_body_key(r, 'Q', b->a, (uint16_t)b->b, &k);
     TRY(check_get(r, &k, &v, &dead));
     if (dead) {
-        check_problem(r, &k, "a body that is referred to is marked dead");
+        check_problem(r, &k, "a message body that is still referenced is marked for deletion");
     }
     check_body_key(r, 'B', b->a, (uint16_t)b->b, &k);
     if (b->refs >= 2 && !b->seen) {
-        check_problem(r, &k, "a body with several references has no count");
+        check_problem(r, &k, "a message body with several references has no reference count");
     }
     enum err e = content_body_bytes(&r->store, ref_of(b), &bytes);
     if (e == ERR_CORRUPT && b->blob) {
         return log_damage(r, b, &k);
     }
     if (e == ERR_CORRUPT || (e == OK && bytes != b->value)) {
-        check_problem(r, &k, "a body's size differs from the size in its reference");
+        check_problem(r, &k, "a message body's size differs from the size in its reference");
         return OK;
     }
     if (e != OK || r->cfg->skip_bodies) {

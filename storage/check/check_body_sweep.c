@@ -66,7 +66,7 @@ static enum err body_count_row(void *ctx, const struct key *prefix, struct slice
     struct check_run *r = ctx;
     (void)value;
     if (rest.n != 10) {
-        check_problem_row(r, prefix, rest, "a reference count exists for a body that nothing refers to");
+        check_problem_row(r, prefix, rest, "a reference count exists for a message body that nothing refers to");
     } else {
         check_bucket_of(r, get_be64(rest.p))->sum += hash_table_key(rest.p, rest.n);
     }

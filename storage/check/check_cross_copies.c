@@ -23,12 +23,13 @@ static enum err source_row(void *ctx, const struct key *prefix, struct slice res
         TRY(check_found(cross_copy_get(&a->run->store, &name, &arena, &row), &found));
     }
     if (!found || uidset_decode(&uids, pb_slice(row->start->uids), OP_UIDS_MAX) != OK) {
-        check_problem_row(a->run, prefix, rest, "a cross copy cannot be read");
+        check_problem_row(a->run, prefix, rest, "the record of a COPY or MOVE between accounts cannot be read");
     }
     cross_copy_list_key(&listed, &a->run->store, a->id);
     TRY(check_get(a->run, &listed, &value, &found));
     if (!found) {
-        check_problem_row(a->run, prefix, rest, "a cross copy is missing from the shard's list");
+        check_problem_row(a->run, prefix, rest,
+                          "a COPY or MOVE between accounts is missing from the shard's list of such operations");
     }
     return OK;
 }
@@ -45,7 +46,7 @@ static enum err receipt_row(void *ctx, const struct key *prefix, struct slice re
         TRY(check_found(receipt_get(&a->run->store, &name, &arena, &row), &found));
     }
     if (!found) {
-        check_problem_row(a->run, prefix, rest, "a receipt of a cross copy cannot be read");
+        check_problem_row(a->run, prefix, rest, "the receipt of a COPY or MOVE between accounts cannot be read");
     }
     return OK;
 }
@@ -71,13 +72,14 @@ static enum err email_row(void *ctx, const struct key *prefix, struct slice rest
     bool found;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     if (rest.n != RECEIPT_EMAIL_KEY_BYTES || value.n != sizeof(uint64_t)) {
-        check_problem_row(a->run, prefix, rest, "an email of a cross copy cannot be read");
+        check_problem_row(a->run, prefix, rest, "an email of a COPY or MOVE between accounts cannot be read");
         return OK;
     }
     const struct cross_key name = name_of(a, rest);
     TRY(check_found(receipt_get(&a->run->store, &name, &arena, &row), &found));
     if (!found || row->decision != NULL) {
-        check_problem_row(a->run, prefix, rest, "an email still belongs to a cross copy that has ended");
+        check_problem_row(a->run, prefix, rest,
+                          "an email still belongs to a COPY or MOVE between accounts that has ended");
     }
     return email_count(a, get_le64(value.p));
 }

@@ -50,10 +50,12 @@ static enum err check_email(struct email_walk *w, const struct key *prefix, stru
     if (refs != NULL) {
         refs->seen = true;
     } else if (counts_covers(&a->emails, email, 0)) {
-        check_count_problem(a->run, prefix, rest, "an email is stored that no message refers to");
+        check_count_problem(a->run, prefix, rest,
+                            "an email's content is stored, but no message in a folder refers to it");
     }
     if (refs != NULL && refs->value != email_bytes(&row)) {
-        check_count_problem(a->run, prefix, rest, "an email's size differs from the size of its messages");
+        check_count_problem(a->run, prefix, rest,
+                            "an email's size differs from the size of the messages that refer to it");
     }
     TRY(check_email_record(w, prefix, rest, email));
     if (email_is_archived(&row)) {
@@ -81,7 +83,7 @@ static enum err check_chunk(struct check_run *r, const struct key *prefix, struc
         TRY(check_get(r, &k, &before, &found));
     }
     if (!found || before.n != KV_CHUNK_BYTES) {
-        check_problem_row(r, prefix, rest, "a chunk of an email does not continue the previous chunk");
+        check_problem_row(r, prefix, rest, "a stored chunk of an email does not continue the previous chunk");
     }
     return OK;
 }
@@ -97,7 +99,7 @@ static enum err check_email_row(void *ctx, const struct key *prefix, struct slic
     if (rest.n == 9) {
         return check_chunk(w->a->run, prefix, rest);
     }
-    check_problem_row(w->a->run, prefix, rest, "an email has an invalid key");
+    check_problem_row(w->a->run, prefix, rest, "an email's row has an invalid database key");
     return OK;
 }
 
@@ -132,7 +134,7 @@ static enum err check_email_ref_row(void *ctx, const struct key *prefix, struct 
     }
     struct counted *refs = rest.n == 8 ? counts_find(&a->emails, email, 0) : NULL;
     if (refs == NULL || value.n != 4 || get_le32(value.p) != refs->refs || refs->refs < 2) {
-        check_count_problem(a->run, prefix, rest, "an email's count is wrong");
+        check_count_problem(a->run, prefix, rest, "an email's reference count is wrong");
     } else {
         refs->counted = true;
     }
@@ -166,9 +168,11 @@ static void check_counted(struct check_account *a)
         key_account(&k, &a->run->store, a->id, ACCOUNT_EMAILS);
         key_u64(&k, x->a);
         if (!x->seen) {
-            check_count_problem(a->run, &k, slice_str(""), "a message's email is missing");
+            check_count_problem(a->run, &k, slice_str(""),
+                                "a message refers to an email (its content) that is missing");
         } else if (x->refs > 1 && !x->counted) {
-            check_count_problem(a->run, &k, slice_str(""), "an email with several messages has no count");
+            check_count_problem(a->run, &k, slice_str(""),
+                                "an email that several messages refer to has no reference count");
         }
     }
     it = hmap_iter_make(&a->threads.map);

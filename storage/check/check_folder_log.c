@@ -34,7 +34,8 @@ static enum err log_row(void *ctx, const struct key *prefix, struct slice rest, 
     }
     c->bytes += value.n + FOLDER_LOG_ROW_BYTES;
     if (rest.n != FOLDER_LOG_KEY_BYTES || get_be64(rest.p) <= c->head.floor || get_be64(rest.p) > c->a->row.modseq) {
-        check_problem_row(c->a->run, prefix, rest, "a folder event is outside the MODSEQ range of the folder log");
+        check_problem_row(c->a->run, prefix, rest,
+                          "an entry in the log of folder changes is outside that log's MODSEQ range");
         return OK;
     }
     return event_check(&c->a->run->store, prefix, rest);
@@ -47,7 +48,7 @@ enum err check_folder_log(struct check_account *a)
     key_account(&k, &a->run->store, a->id, ACCOUNT_FOLDER_LOG);
     TRY(check_walk(a->run, &k, &c, log_row));
     if (c.bytes != c.head.bytes || c.head.floor > a->row.modseq) {
-        check_problem(a->run, &k, "the folder log is counted wrong");
+        check_problem(a->run, &k, "the stored totals of the log of folder changes are wrong");
     }
     return OK;
 }

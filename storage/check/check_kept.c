@@ -19,7 +19,8 @@ static enum err check_time(struct check_account *a, const struct key *prefix, st
     key_u64(&k, a->id.v);
     TRY(check_get(a->run, &k, &v, &found));
     if (!found) {
-        check_problem_row(a->run, prefix, rest, "a kept message is missing from the shard's time index");
+        check_problem_row(a->run, prefix, rest,
+                          "an expunged message that is kept for restoring is missing from the shard's time index");
     }
     return OK;
 }
@@ -31,7 +32,9 @@ static enum err take_email(struct kept_check *c, const struct kept_row *row, con
     TRY_ALLOC(email);
     email->refs++;
     if (email->refs > 1 && email->value != row->size) {
-        check_count_problem(c->a->run, prefix, rest, "a kept message's size differs from the size of its copies");
+        check_count_problem(
+            c->a->run, prefix, rest,
+            "the size of an expunged message that is kept for restoring differs from the size of its copies");
     }
     email->value = row->size;
     c->have.messages++;
@@ -66,11 +69,12 @@ static enum err check_message(struct kept_check *c, const struct key *prefix, st
         return take_part(c, prefix, rest);
     }
     if (!found) {
-        check_problem_row(c->a->run, prefix, rest, "a kept message cannot be read");
+        check_problem_row(c->a->run, prefix, rest, "an expunged message that is kept for restoring cannot be read");
         return OK;
     }
     if (at.uid == 0 || at.mailbox == 0 || (!c->parts && at.mailbox >= c->a->row.next_mailbox)) {
-        check_problem_row(c->a->run, prefix, rest, "a kept message names a mailbox or UID that never existed");
+        check_problem_row(c->a->run, prefix, rest,
+                          "an expunged message that is kept for restoring names a mailbox or UID that never existed");
     }
     TRY(take_email(c, &kept.row, prefix, rest));
     return check_time(c->a, prefix, rest);
@@ -86,7 +90,9 @@ static enum err check_piece(struct kept_check *c, const struct key *prefix, stru
     key_u16(&before, (uint16_t)(get_be16(rest.p + 16) - 1));
     TRY(check_get(c->a->run, &before, &v, &found));
     if (!found || v.n != KV_CHUNK_BYTES) {
-        check_problem_row(c->a->run, prefix, rest, "a piece of a kept message does not continue the previous piece");
+        check_problem_row(
+            c->a->run, prefix, rest,
+            "a piece of an expunged message that is kept for restoring does not continue the previous piece");
     }
     return OK;
 }
@@ -96,7 +102,8 @@ static enum err kept_message_row(void *ctx, const struct key *prefix, struct sli
     struct kept_check *c = ctx;
     (void)value;
     if (rest.n != 18) {
-        check_problem_row(c->a->run, prefix, rest, "a kept message has an invalid key");
+        check_problem_row(c->a->run, prefix, rest,
+                          "an expunged message that is kept for restoring has an invalid database key");
         return OK;
     }
     if (get_be16(rest.p + 16) == 0) {
@@ -109,7 +116,7 @@ static void check_totals_row(struct check_run *r, const struct key *k, bool foun
                              const struct kept_totals *have)
 {
     if (!found || said->messages != have->messages || said->bytes != have->bytes) {
-        check_problem(r, k, "kept messages are counted wrong");
+        check_problem(r, k, "the stored totals of expunged messages that are kept for restoring are wrong");
     }
 }
 
@@ -143,7 +150,8 @@ static enum err time_row(void *ctx, const struct key *prefix, struct slice rest,
         TRY(store_range_empty(&r->store, &k, &empty));
     }
     if (empty) {
-        check_problem_row(r, prefix, rest, "the time index of kept messages has an entry without messages");
+        check_problem_row(r, prefix, rest,
+                          "the time index of restorable expunged messages has an entry without messages");
     }
     return OK;
 }

@@ -29,7 +29,7 @@ static enum err login_name_row(void *ctx, const struct key *prefix, struct slice
     bool found;
     TRY(check_found(login_name_verify(&r->store, rest, value), &found));
     if (!found) {
-        check_problem_row(r, prefix, rest, "a login name is indexed that its user does not have");
+        check_problem_row(r, prefix, rest, "the index of login names has a name that the indexed user does not have");
     }
     return OK;
 }

@@ -106,7 +106,7 @@ static enum err compare_summary(struct check_mailbox *m)
         summary_key(&prefix, &m->a->run->store, m->a->id, m->id, (enum summary_set)set);
         TRY(check_walk(m->a->run, &prefix, &stored, stored_set_row));
         if (!sets_equal(&stored.runs, &m->summary[set])) {
-            check_problem(m->a->run, &prefix, "the summary differs from the messages");
+            check_problem(m->a->run, &prefix, "a mailbox's summary differs from its messages");
         }
     }
     return OK;
@@ -212,13 +212,14 @@ static enum err overflow_row(void *ctx, const struct key *prefix, struct slice r
     m->overflow_rows++;
     if (rest.n != 4 || (value.n != FLAG_OVERFLOW_BYTES && value.n != sizeof(none)) ||
         memcmp(value.p, none, value.n) == 0) {
-        mailbox_problem(m, prefix, rest, "a message's keyword overflow row cannot be read");
+        mailbox_problem(m, prefix, rest, "the row that holds a message's additional keywords cannot be read");
         return OK;
     }
     TRY(check_found(message_get(&m->a->run->store, m->a->id, m->id, get_be32(rest.p), &row), &found));
     if (!found || (row.flags & FLAG_OVERFLOW) == 0) {
-        mailbox_problem(m, prefix, rest,
-                        "a keyword overflow row exists for a message that is missing or not marked as having one");
+        mailbox_problem(
+            m, prefix, rest,
+            "a row of additional keywords exists for a message that is missing or is not marked as having such a row");
     }
     return OK;
 }
@@ -298,8 +299,8 @@ static void compare(struct check_mailbox *m)
         "the number of \\Deleted messages is wrong",
         "the number of \\Recent messages is wrong",
         "the mailbox's size is wrong",
-        "the change index is incomplete",
-        "keyword overflow rows are missing",
+        "the mailbox's index of changes by MODSEQ is incomplete",
+        "rows that hold messages' additional keywords are missing",
         "the number of rows of expunge history is wrong",
         "the number of keywords is wrong",
         "the number of messages with a keyword is wrong",

@@ -136,7 +136,8 @@ static enum err origin_row(void *ctx, const struct key *prefix, struct slice res
     (void)value;
     TRY(check_found(origin_verify(r, rest), &found));
     if (!found) {
-        check_problem_row(r, prefix, rest, "an alias's origin cannot be read, or its alias does not exist");
+        check_problem_row(r, prefix, rest,
+                          "the record of an alias's origin cannot be read, or the alias does not exist");
     }
     return OK;
 }
@@ -152,7 +153,7 @@ static enum err alias_part_row(void *ctx, const struct key *prefix, struct slice
         TRY(check_found(dir_alias_part_get(&r->store, get_be64(rest.p), &arena, &targets), &readable));
     }
     if (!readable) {
-        check_problem_row(r, prefix, rest, "a staged part of a list cannot be read");
+        check_problem_row(r, prefix, rest, "a stored part of an unfinished update to a list's members cannot be read");
     }
     return OK;
 }

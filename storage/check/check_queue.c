@@ -24,7 +24,7 @@ static enum err check_has_parcel(struct check_account *a, uint64_t email, const 
     key_u64(&parcels, email);
     TRY(store_range_empty(&a->run->store, &parcels, &none));
     if (none && (check_is_whole(a) || a->id.v == 0)) { /* a purge deletes the parcels first */
-        check_problem_row(a->run, prefix, rest, "a queued message has no parcels");
+        check_problem_row(a->run, prefix, rest, "a queued message has no queue entries for its recipients");
     }
     return OK;
 }
@@ -53,7 +53,7 @@ static enum err queued_piece(void *ctx, const struct key *prefix, struct slice r
     struct check_account *a = ctx;
     struct queued_row row;
     if (rest.n != QUEUED_KEY_BYTES) {
-        check_problem_row(a->run, prefix, rest, "a queued message has an invalid key");
+        check_problem_row(a->run, prefix, rest, "a queued message has an invalid database key");
         return OK;
     }
     if (get_be16(rest.p + 8) == 0) {
@@ -76,7 +76,7 @@ static enum err check_indexed(struct check_run *r, const struct parcel *p)
     queue_index_key(&k, &r->store, &entry);
     TRY(check_get(r, &k, &value, &found));
     if (!found) {
-        check_problem(r, &k, "a parcel is missing from the queue's index");
+        check_problem(r, &k, "a queue entry is missing from the queue's index");
     }
     return OK;
 }
@@ -92,7 +92,8 @@ static enum err check_turn(struct check_account *a, const struct parcel *p, cons
     bool in_line = p->row.state == PARCEL_WAITING && p->row.due_ms == QUEUE_DUE_NEVER && queue.turn != 0;
     if (queue.turn != p->id.email && !in_line) {
         check_problem_row(a->run, prefix, rest,
-                          "mail for a remote account is neither next to be sent nor waiting in line");
+                          "mail for an account that is still on its old server is neither next to be sent nor waiting "
+                          "behind other mail");
     }
     return OK;
 }
@@ -104,13 +105,15 @@ static enum err source_queue_row(void *ctx, const struct key *prefix, struct sli
     struct parcel p;
     bool found;
     if (rest.n != 0 || value.n != sizeof(queue)) {
-        check_problem_row(a->run, prefix, rest, "the state of a remote account's mail cannot be read");
+        check_problem_row(a->run, prefix, rest,
+                          "the state of queued mail for an account that is still on its old server cannot be read");
         return OK;
     }
     TRY(source_queue_get(&a->run->store, a->id, &queue));
     TRY(check_found(parcel_get(&a->run->store, source_queue_parcel(a->id, queue.turn), &p), &found));
     if (queue.turn != 0 && check_is_whole(a) && (!found || !parcel_is_source_mail(&p.row))) {
-        check_problem_row(a->run, prefix, rest, "a remote account's next message to be sent is not in the queue");
+        check_problem_row(a->run, prefix, rest,
+                          "the next message to be sent to an account's old server is not in the queue");
     }
     return OK;
 }
@@ -128,7 +131,7 @@ static enum err parcel_row_check(void *ctx, const struct key *prefix, struct sli
     TRY(parcel_unpack(&p, &arena, &content));
     TRY(check_found(queued_get_row(&a->run->store, a->id, p.id.email, &message), &found));
     if (!is_partial(a) && (!found || p.id.number >= message.next_parcel)) {
-        check_problem_row(a->run, prefix, rest, "a parcel belongs to no queued message");
+        check_problem_row(a->run, prefix, rest, "a queue entry belongs to no queued message");
     }
     TRY(check_turn(a, &p, prefix, rest));
     return check_indexed(a->run, &p);
@@ -140,12 +143,13 @@ static enum err list_step_row(void *ctx, const struct key *prefix, struct slice 
     struct queued_row message;
     bool found;
     if (rest.n != LIST_STEP_KEY_BYTES || value.n % 8 != 0) {
-        check_problem_row(a->run, prefix, rest, "a step of a list's expansion cannot be read");
+        check_problem_row(a->run, prefix, rest, "a progress record of a mailing list's expansion cannot be read");
         return OK;
     }
     TRY(check_found(queued_get_row(&a->run->store, a->id, get_be64(rest.p), &message), &found));
     if (!found && !is_partial(a)) {
-        check_problem_row(a->run, prefix, rest, "a step of a list's expansion belongs to no queued message");
+        check_problem_row(a->run, prefix, rest,
+                          "a progress record of a mailing list's expansion belongs to no queued message");
     }
     return OK;
 }
@@ -158,7 +162,8 @@ static enum err hold_row(void *ctx, const struct key *prefix, struct slice rest,
     (void)value;
     TRY(check_found(hold_next(&a->run->store, a->id.v, &listed), &found));
     if (rest.n != 0 || !found || listed.v != a->id.v) {
-        check_problem_row(a->run, prefix, rest, "a hold is missing from the shard's list");
+        check_problem_row(a->run, prefix, rest,
+                          "an account whose outgoing mail is held is missing from the shard's list of such accounts");
     }
     return OK;
 }
@@ -189,7 +194,7 @@ static enum err check_queued_bytes_row(struct check_account *a)
     TRY(check_found(queued_bytes_get(&a->run->store, a->id, &bytes), &found));
     if (!found || (check_is_whole(a) && bytes != a->queued_bytes)) {
         key_account(&k, &a->run->store, a->id, ACCOUNT_QUEUED_BYTES);
-        check_problem(a->run, &k, "the bytes of queued mail are counted wrong");
+        check_problem(a->run, &k, "an account's stored total size of queued mail is wrong");
     }
     return OK;
 }
@@ -226,7 +231,7 @@ static enum err index_row(void *ctx, const struct key *prefix, struct slice rest
     struct queue_index_entry want = queue_index_entry_of(p.id, &p.row);
     if (is.site != want.site || is.subqueue != want.subqueue || is.due_ms != want.due_ms ||
         is.aged_ms != want.aged_ms) {
-        check_problem_row(r, prefix, rest, "a row of the queue's index does not match its parcel");
+        check_problem_row(r, prefix, rest, "a row of the queue's index does not match its queue entry");
     }
     return OK;
 }
@@ -239,7 +244,8 @@ static enum err listed_hold_row(void *ctx, const struct key *prefix, struct slic
         TRY(hold_get(&r->store, (struct account_id){get_be64(rest.p)}, &hold));
     }
     if (!hold.on) {
-        check_problem_row(r, prefix, rest, "the shard lists a hold that does not exist");
+        check_problem_row(r, prefix, rest,
+                          "the shard lists a hold on an account's outgoing mail, but the hold does not exist");
     }
     return OK;
 }
@@ -256,7 +262,7 @@ enum err check_queue_shard(struct check_run *r)
     TRY(check_found(queue_totals_get(&r->store, &totals), &found));
     if (!found || memcmp(&totals, &r->queue, sizeof(totals)) != 0) {
         key_shard(&k, &r->store, SHARD_QUEUE_TOTAL);
-        check_problem(r, &k, "the queue is counted wrong");
+        check_problem(r, &k, "the stored totals of the shard's mail queue are wrong");
     }
     return OK;
 }

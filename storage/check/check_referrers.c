@@ -25,7 +25,7 @@ static enum err derived_note(const struct store *s, const struct key *k, void *c
     (void)s;
     TRY(check_get(w->run, k, &value, &found));
     if (!found && w->state == DIR_REFERRERS_WHOLE) {
-        check_problem(w->run, k, "the index of referrers lacks an alias or a grant");
+        check_problem(w->run, k, "the index of aliases and grants by target address lacks an alias or a grant");
     }
     if (found && counts_get(&w->derived, hash_stable(rest.p, rest.n), rest.n) == NULL) {
         return ERR_NOMEM;
@@ -40,7 +40,9 @@ static enum err referrer_row(void *ctx, const struct key *prefix, struct slice r
     const uint64_t hash = hash_stable(rest.p, rest.n);
     if (!is_state && counts_covers(&w->derived, hash, rest.n) &&
         (value.n != 0 || counts_find(&w->derived, hash, rest.n) == NULL)) {
-        check_count_problem(w->run, prefix, rest, "the index of referrers has an entry that matches no alias or grant");
+        check_count_problem(
+            w->run, prefix, rest,
+            "the index of aliases and grants by target address has an entry that matches no alias or grant");
     }
     return OK;
 }
@@ -64,7 +66,9 @@ static enum err check_referrers_part(void *ctx, struct counts_part part)
     dir_key(&w.table, &r->store, DIRECTORY_REFERRERS);
     TRY(check_found(referrers_derive(&w), &readable));
     if (!readable) {
-        check_problem(r, &w.table, "the index of referrers cannot be compared with aliases and grants");
+        check_problem(
+            r, &w.table,
+            "the index of aliases and grants by target address cannot be compared with the aliases and grants");
         return OK;
     }
     return check_walk(r, &w.table, &w, referrer_row);

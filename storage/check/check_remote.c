@@ -66,20 +66,21 @@ static enum err pop3_row(void *ctx, const struct key *prefix, struct slice rest,
     const struct check_remote *c = ctx;
     struct pop3_entry entry;
     if (rest.n != 8 || pop3_entry_decode(value, &entry) != OK) {
-        check_problem_row(c->a->run, prefix, rest, "a POP3 entry cannot be read");
+        check_problem_row(c->a->run, prefix, rest, "the imported POP3 UIDL or position of a message cannot be read");
         return OK;
     }
-    return imported_message_require(c, prefix, rest, "a POP3 entry has no imported message");
+    return imported_message_require(c, prefix, rest,
+                                    "an imported POP3 UIDL or position belongs to no imported message");
 }
 
 static enum err estimate_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     const struct check_remote *c = ctx;
     if (rest.n != 8 || value.n != SIZE_ESTIMATE_BYTES) {
-        check_problem_row(c->a->run, prefix, rest, "a size estimate cannot be read");
+        check_problem_row(c->a->run, prefix, rest, "the size estimate of an imported message cannot be read");
         return OK;
     }
-    return imported_message_require(c, prefix, rest, "a size estimate has no imported message");
+    return imported_message_require(c, prefix, rest, "a size estimate belongs to no imported message");
 }
 
 /* check_mailboxes reports a row that cannot be read. */
@@ -125,7 +126,8 @@ enum err check_remote(struct check_account *a)
     TRY(check_found(remote_get(&a->run->store, a->id, 0, &arena, &c.remote), &readable));
     if (!readable || (c.remote != NULL && c.remote->remote && (c.remote->source[0] == '\0' || c.remote->period == 0))) {
         key_account(&k, &a->run->store, a->id, ACCOUNT_REMOTE);
-        check_problem(a->run, &k, "an account's source and freeze state cannot be read");
+        check_problem(a->run, &k,
+                      "an account's migration state (its old server, and whether it is frozen) cannot be read");
         return OK;
     }
     for (size_t i = 0; i < sizeof(walks) / sizeof(walks[0]); i++) {

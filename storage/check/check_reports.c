@@ -36,7 +36,8 @@ static enum err report_row(void *ctx, const struct key *prefix, struct slice res
     dir_report_rows_key(&rows, &w->run->store, report);
     TRY(check_walk(w->run, &rows, w, dmarc_row));
     if (w->messages + report->omitted != report->count) {
-        check_problem_row(w->run, prefix, rest, "the rows of a DMARC report do not add up");
+        check_problem_row(w->run, prefix, rest,
+                          "the counts in the rows of a DMARC report do not add up to the report's totals");
     }
     return OK;
 }
@@ -55,7 +56,7 @@ static enum err room_row(void *ctx, const struct key *prefix, struct slice rest,
 {
     struct reports_walk *w = ctx;
     if (rest.n != sizeof(uint32_t) + sizeof(uint16_t) || value.n != sizeof(uint64_t)) {
-        check_problem_row(w->run, prefix, rest, "a count of the reports' bytes cannot be read");
+        check_problem_row(w->run, prefix, rest, "the stored total size of the DMARC reports cannot be read");
     }
     return OK;
 }

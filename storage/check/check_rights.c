@@ -66,7 +66,7 @@ static enum err grantee_row(void *ctx, const struct key *prefix, struct slice re
     const struct counted *counted = counts_find(&w->grantees, get_be64(rest.p), 0);
     w->sum.grantees++;
     if (counted == NULL || counted->refs != row.folders) {
-        check_problem_row(w->a->run, prefix, rest, "a grantee's count of folders is wrong");
+        check_problem_row(w->a->run, prefix, rest, "the stored number of folders that are shared with a user is wrong");
     }
     return OK;
 }
@@ -96,7 +96,8 @@ enum err check_rights(struct check_account *a)
     TRY(check_walk(a->run, &k, &w, grantee_row));
     TRY(check_found(rights_totals_get(&a->run->store, a->id, &totals), &readable));
     if (!readable || totals.rows != w.sum.rows || totals.grantees != w.sum.grantees || w.referred != w.sum.grantees) {
-        check_problem(a->run, &k, "the totals of rights are wrong, or a grantee is missing");
+        check_problem(a->run, &k,
+                      "an account's stored totals of folder access rights are wrong, or a grantee is missing");
     }
     return OK;
 }

@@ -37,7 +37,7 @@ static void check_script_rows(const struct scripts_walk *w, const struct key *pr
         struct key k = *prefix;
         key_u64(&k, s->version);
         if (w->found_bytes[i] != s->filled_bytes) {
-            check_problem(w->run, &k, "a Sieve script lacks a piece");
+            check_problem(w->run, &k, "a part of a stored Sieve script is missing");
         }
         if (script_is_draft(s)) {
             continue;

@@ -34,7 +34,7 @@ static enum err setting_row(void *ctx, const struct key *prefix, struct slice re
     struct settings_walk *w = ctx;
     (void)value;
     if (slice_find(rest, 0) + 1 + PIECE_BYTES != rest.n) {
-        check_problem_row(w->run, prefix, rest, "a setting has an invalid key");
+        check_problem_row(w->run, prefix, rest, "a stored setting has an invalid database key");
         return OK;
     }
     if (get_be16(rest.p + rest.n - PIECE_BYTES) != 0) {
@@ -43,7 +43,7 @@ static enum err setting_row(void *ctx, const struct key *prefix, struct slice re
     w->count++;
     enum err e = setting_verify(w, (const char *)rest.p);
     if (e == ERR_CORRUPT) {
-        check_problem_row(w->run, prefix, rest, "a setting cannot be read");
+        check_problem_row(w->run, prefix, rest, "a stored setting cannot be read");
         return OK;
     }
     if (e == ERR_NOTFOUND) {
@@ -77,7 +77,7 @@ static enum err check_written(const struct settings_walk *w, const struct key *p
         return e;
     }
     if (e == ERR_CORRUPT || n != w->count) {
-        check_problem(w->run, prefix, "the list of settings by version is wrong");
+        check_problem(w->run, prefix, "the index of stored settings by version is wrong");
     }
     return OK;
 }
@@ -94,7 +94,7 @@ enum err check_settings(struct check_run *r)
         TRY(check_walk(r, &prefix, &w, setting_row));
         TRY(check_found(dir_setting_count(&r->store, k->id, &count), &readable));
         if (!readable || count != w.count) {
-            check_problem(r, &prefix, "a count of settings is wrong");
+            check_problem(r, &prefix, "a stored count of settings differs from the actual number");
         }
         if (dir_setting_followed(k->id)) {
             TRY(check_written(&w, &prefix));

@@ -36,7 +36,7 @@ static enum err check_handoff(struct check_run *r, const struct key *prefix, str
     SCOPED_BUF(value, SIZE_MAX / 2);
     TRY(store_get_long(&r->store, &k, &value));
     if (handoff_decode(buf_slice(&value), &head, &op) != OK || !handoff_readable(&head, op)) {
-        check_problem(r, &k, "a handoff cannot be read");
+        check_problem(r, &k, "a pending delivery to another shard (a handoff) cannot be read");
         return OK;
     }
     check_body_take(r, handoff_body(&head));
@@ -53,7 +53,9 @@ static enum err check_handoff_piece(struct check_run *r, const struct key *prefi
     key_u16(&before, (uint16_t)(get_be16(rest.p + 12) - 1));
     TRY(check_get(r, &before, &v, &found));
     if (!found || v.n != KV_CHUNK_BYTES) {
-        check_problem_row(r, prefix, rest, "a piece of a handoff does not continue the previous piece");
+        check_problem_row(
+            r, prefix, rest,
+            "a piece of a pending delivery to another shard (a handoff) does not continue the previous piece");
     }
     return OK;
 }
@@ -63,7 +65,8 @@ static enum err handoff_row(void *ctx, const struct key *prefix, struct slice re
     struct check_run *r = ctx;
     (void)value;
     if (rest.n != 14) {
-        check_problem_row(r, prefix, rest, "a handoff has an invalid key");
+        check_problem_row(r, prefix, rest,
+                          "a pending delivery to another shard (a handoff) has an invalid database key");
         return OK;
     }
     if (get_be16(rest.p + 12) == 0) {
@@ -75,7 +78,7 @@ static enum err handoff_row(void *ctx, const struct key *prefix, struct slice re
 static enum err check_shard_receipt_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     if (!handoff_receipt_row_is_valid(rest, value)) {
-        check_problem_row(ctx, prefix, rest, "a receipt of a handoff cannot be read");
+        check_problem_row(ctx, prefix, rest, "the receipt of a delivery from another shard (a handoff) cannot be read");
     }
     return OK;
 }
@@ -104,7 +107,7 @@ static enum err staged_row(void *ctx, const struct key *prefix, struct slice res
     }
     upload->value = row.staged;
     if (row.staged > row.size) {
-        check_problem_row(r, prefix, rest, "more is staged than was reserved");
+        check_problem_row(r, prefix, rest, "an unfinished upload has more bytes than were reserved for it");
     }
     return OK;
 }
@@ -119,7 +122,7 @@ static enum err staged_mail_row(void *ctx, const struct key *prefix, struct slic
     (void)value;
     struct counted *upload = rest.n == 10 ? counts_find(&r->uploads, get_be64(rest.p), 0) : NULL;
     if (upload == NULL) {
-        check_problem_row(r, prefix, rest, "a staged message has no reservation");
+        check_problem_row(r, prefix, rest, "an unfinished message upload has no space reservation");
         return OK;
     }
     TRY(store_optional(stage_mail_get(&r->store, upload->a, &request)));
@@ -129,7 +132,8 @@ static enum err staged_mail_row(void *ctx, const struct key *prefix, struct slic
     }
     const Pb__OpAppend *op = e == OK ? (const Pb__OpAppend *)m : NULL;
     if (op == NULL || op->body == NULL || op->body->size != upload->value) {
-        check_problem_row(r, prefix, rest, "a staged message cannot be read, or its size differs from its body's");
+        check_problem_row(r, prefix, rest,
+                          "an unfinished message upload cannot be read, or its size differs from the size of its body");
         return OK;
     }
     upload->blob = (op->packed & PACKED_BODY) != 0;
@@ -147,8 +151,9 @@ static enum err cross_copies_row(void *ctx, const struct key *prefix, struct sli
         TRY(cross_copy_none(&r->store, (struct account_id){get_be64(rest.p)}, &none));
     }
     if (none) {
-        check_problem_row(r, prefix, rest,
-                          "a row is neither a valid cause record nor an entry for an account with cross copies");
+        check_problem_row(
+            r, prefix, rest,
+            "the shard's list of accounts with a COPY or MOVE to another account in progress has an invalid row");
     }
     return OK;
 }
@@ -158,21 +163,23 @@ static enum err copy_row(void *ctx, const struct key *prefix, struct slice rest,
     struct check_run *r = ctx;
     struct copy_record record;
     if (rest.n != 24 || copy_record_decode(value, &record) != OK) {
-        check_problem_row(r, prefix, rest, "a copy record cannot be read");
+        check_problem_row(r, prefix, rest, "the record of an IMAP COPY or MOVE cannot be read");
         return OK;
     }
     struct account_row account;
     struct account_id a = {get_be64(rest.p)};
     enum err e = account_get(&r->store, a, &account);
     if (e == ERR_NOTFOUND) {
-        check_problem_row(r, prefix, rest, "a copy record belongs to an account that does not exist");
+        check_problem_row(r, prefix, rest,
+                          "the record of an IMAP COPY or MOVE belongs to an account that does not exist");
         return OK;
     }
     TRY(e);
     uint32_t last = 0;
     for (uint32_t i = 0; i < record.n; i++) {
         if (record.runs[i].first <= last || record.runs[i].last < record.runs[i].first) {
-            check_problem_row(r, prefix, rest, "the UIDs of a copy record are not in ascending order");
+            check_problem_row(r, prefix, rest,
+                              "the UIDs in the record of an IMAP COPY or MOVE are not in ascending order");
             return OK;
         }
         last = record.runs[i].last;
@@ -237,12 +244,16 @@ static enum err arrival_row_check(void *ctx, const struct key *prefix, struct sl
     struct arrival_row row;
     struct account_row account;
     if (rest.n != 8 || arrival_decode(value, &row) != OK) {
-        check_problem_row(r, prefix, rest, "an arrival record cannot be read, or its account does not exist");
+        check_problem_row(r, prefix, rest,
+                          "the record of an account that is arriving from another shard cannot be read, or the account "
+                          "does not exist");
         return OK;
     }
     enum err e = account_get(&r->store, (struct account_id){get_be64(rest.p)}, &account);
     if (e == ERR_NOTFOUND) {
-        check_problem_row(r, prefix, rest, "an arrival record cannot be read, or its account does not exist");
+        check_problem_row(r, prefix, rest,
+                          "the record of an account that is arriving from another shard cannot be read, or the account "
+                          "does not exist");
         return OK;
     }
     return e;
@@ -267,16 +278,17 @@ static enum err name_row(void *ctx, const struct key *prefix, struct slice rest,
     bool exists = false;
     if (dir_key_split(DIRECTORY_NAMES, rest, &name, &seq) != OK || dir_account_decode(value, &account) != OK ||
         account.shard.v == 0 || account.shard.v > SHARDS_MAX) {
-        check_problem_row(d->run, prefix, rest, "a name in the directory cannot be read");
+        check_problem_row(d->run, prefix, rest, "a user's name in the directory shard cannot be read");
         return OK;
     }
     d->counts[account.shard.v]++;
     if (account.account.v >= d->stored.next_account) {
-        check_problem_row(d->run, prefix, rest, "an account id is above the directory's counter");
+        check_problem_row(d->run, prefix, rest,
+                          "an account id is higher than the last id that the directory shard has assigned");
     }
     TRY(dir_domain_exists(&d->run->store, name.domain, &exists));
     if (!exists) {
-        check_problem_row(d->run, prefix, rest, "a name belongs to a domain that does not exist");
+        check_problem_row(d->run, prefix, rest, "a user's name belongs to a domain that does not exist");
     }
     return OK;
 }
@@ -349,7 +361,8 @@ static enum err check_cluster(struct check_run *r)
     TRY(check_found(read_cluster(r), &readable));
     if (!readable) {
         dir_key(&k, &r->store, DIRECTORY_CLUSTER);
-        check_problem(r, &k, "the cluster's settings or a pinned shard cannot be read");
+        check_problem(r, &k,
+                      "the cluster's settings, or the record that pins a shard to specific nodes, cannot be read");
     }
     return OK;
 }
@@ -362,7 +375,7 @@ static enum err check_directory(struct check_run *r)
     TRY(check_found(dir_counts_get(&r->store, LEVEL_FIRST, &d.stored), &readable));
     if (!readable) {
         dir_key(&k, &r->store, DIRECTORY_CONFIG);
-        check_problem(r, &k, "the directory's counters cannot be read");
+        check_problem(r, &k, "the directory shard's counters cannot be read");
         return OK;
     }
     dir_key(&k, &r->store, DIRECTORY_NAMES);
@@ -373,7 +386,7 @@ static enum err check_directory(struct check_run *r)
     TRY(dir_counts_agree(&r->store, &d.stored, d.counts, &agree));
     if (!agree) {
         dir_key(&k, &r->store, DIRECTORY_CONFIG);
-        check_problem(r, &k, "the counts of accounts by shard are wrong");
+        check_problem(r, &k, "the stored number of accounts per shard is wrong");
     }
     TRY(check_settings(r));
     TRY(check_referrers(r));

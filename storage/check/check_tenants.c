@@ -25,7 +25,7 @@ static enum err domain_counts_check(struct tenants_walk *w, const struct key *pr
     uint64_t budget = UINT64_MAX;
     TRY(dir_domain_count(&w->run->store, name, &budget, &usage));
     if (memcmp(&usage, &w->domain.usage, sizeof(usage)) != 0) {
-        check_problem_row(w->run, prefix, name, "the counts of a domain are wrong");
+        check_problem_row(w->run, prefix, name, "the stored usage totals of a domain are wrong");
     }
     return OK;
 }
@@ -49,7 +49,8 @@ static enum err hosted_domain_row(void *ctx, const struct key *prefix, struct sl
         TRY(tenants_row_exists(w->run, &k, rest, &sound));
     }
     if (!sound || w->domain.generation > w->serials.last) {
-        check_problem_row(w->run, prefix, rest, "a domain cannot be read, or its owner does not list it");
+        check_problem_row(w->run, prefix, rest,
+                          "a domain cannot be read, or is missing from its owner's list of domains");
     } else if (w->domain.counted) {
         return domain_counts_check(w, prefix, rest);
     }
@@ -84,7 +85,8 @@ static enum err reservation_row(void *ctx, const struct key *prefix, struct slic
         TRY(check_found(dir_domain_get(&w->run->store, name.domain, &w->domain), &found));
     }
     if (!found || !w->domain.counted) {
-        check_problem_row(w->run, prefix, rest, "a quota reservation belongs to no user in a counted domain");
+        check_problem_row(w->run, prefix, rest,
+                          "a quota reservation belongs to no user, or to a user whose domain has no usage totals");
     }
     return OK;
 }
@@ -146,7 +148,7 @@ static enum err tenant_row(void *ctx, const struct key *prefix, struct slice res
     dir_tenant_domains_key(&k, &w->run->store, t.id);
     TRY(check_walk(w->run, &k, w, owned_domain_row));
     if (memcmp(&w->sum, &t.usage, sizeof(t.usage)) != 0) {
-        check_problem_row(w->run, prefix, rest, "the counts of a tenant are wrong");
+        check_problem_row(w->run, prefix, rest, "the stored usage totals of a tenant are wrong");
     }
     return OK;
 }

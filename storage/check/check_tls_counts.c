@@ -17,7 +17,7 @@ static enum err tls_count_row(void *ctx, const struct key *prefix, struct slice 
     w->rows++;
     TRY(check_found(dir_tls_count_decode(rest, value, &arena, &count), &readable));
     if (!readable) {
-        check_problem_row(w->run, prefix, rest, "a TLS count cannot be read");
+        check_problem_row(w->run, prefix, rest, "a count of TLS results for TLS reports cannot be read");
     }
     return OK;
 }
@@ -32,7 +32,7 @@ enum err check_tls_counts(struct check_run *r)
     TRY(check_walk(r, &prefix, &w, tls_count_row));
     TRY(check_found(dir_tls_counts_rows(&r->store, &rows), &readable));
     if (!readable || rows != w.rows) {
-        check_problem(r, &prefix, "the number of TLS counts is wrong");
+        check_problem(r, &prefix, "the stored number of TLS result counts for TLS reports is wrong");
     }
     return OK;
 }

@@ -51,7 +51,7 @@ static enum err token_table_row(void *ctx, const struct key *prefix, struct slic
         TRY(check_found(token_index_verify(&r->store, prefix, rest), &sound));
     }
     if (!sound) {
-        check_problem_row(r, prefix, rest, "a token lacks some of its rows, its scope or its mailbox");
+        check_problem_row(r, prefix, rest, "an API token lacks some of its rows, its scope or its mailbox");
     }
     return OK;
 }

@@ -18,7 +18,7 @@ static enum err trace_row_check(void *ctx, const struct key *prefix, struct slic
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     TRY(trace_row_decode(rest, value, &row));
     if (w->end != 0 && row.start != w->end) {
-        check_problem_row(w->run, prefix, rest, "a trace row does not continue the previous row");
+        check_problem_row(w->run, prefix, rest, "a row of the message trace does not continue the previous row");
     }
     w->end = row.end;
     return trace_row_event(&row, &arena, &event);
@@ -27,7 +27,8 @@ static enum err trace_row_check(void *ctx, const struct key *prefix, struct slic
 static enum err dropped_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     if (rest.n != 0 || value.n != sizeof(uint64_t)) {
-        check_problem_row(ctx, prefix, rest, "the row that records when traces were dropped has an invalid size");
+        check_problem_row(ctx, prefix, rest,
+                          "the row that records when message traces were deleted has an invalid size");
     }
     return OK;
 }

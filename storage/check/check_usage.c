@@ -6,7 +6,7 @@
 static enum err mail_count_check(void *run, const struct key *prefix, struct slice rest, struct slice value)
 {
     if (!mail_counts_row_valid(rest, value)) {
-        check_problem_row(run, prefix, rest, "a count of mail cannot be read");
+        check_problem_row(run, prefix, rest, "a domain's count of received and sent mail cannot be read");
     }
     return OK;
 }

@@ -72,7 +72,7 @@ enum err check_webhooks(struct check_run *r)
     }
     for (size_t i = 0; i < w.all.n; i++) {
         if (w.all.at[i]->waiting != 0 || w.all.at[i]->delivered != 0 || w.all.at[i]->failed != 0) {
-            check_problem(r, &k, "a webhook's counts differ from its deliveries");
+            check_problem(r, &k, "a webhook's stored counts do not match its deliveries");
         }
     }
     return OK;

@@ -598,7 +598,8 @@ static enum err metas_verify(const char *path, uint64_t file_bytes, struct buf *
     const bool sound = cache_verify_metas(fd, file_bytes);
     close(fd);
     if (!sound) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: its first pages are damaged, or it was cut short", path);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: the file's first pages are damaged, or the file was cut short",
+                       path);
     }
     return OK;
 }
@@ -618,7 +619,7 @@ static enum err file_verify(const struct kv_cache_config *cfg, struct buf *why)
     }
     TRY(kv_pages_verify(cfg->path, &(struct kv_pages_config){.stop = cfg->stop}, &totals, why));
     if (totals.findings > 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: its pages are damaged", cfg->path);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: the file's pages are damaged", cfg->path);
     }
     return OK;
 }

@@ -7,7 +7,8 @@
 #include "storage/kv/lmdb_internal.h"
 #include "storage/kv/map_guard.h"
 
-#define STORE_FAILED_TEXT "the store failed; the process stops and restarts from the disk"
+#define STORE_FAILED_TEXT                                                                                              \
+    "the store failed; the process stops, and reloads its state from disk when it is started again"
 #define WATCHED_MAX 8 /* a program has one volume open, or two */
 
 __thread volatile bool lmdb_in_call;

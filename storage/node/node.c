@@ -264,9 +264,10 @@ static enum err level_check(const struct node *n)
     if (level <= LEVEL_NOW) {
         return OK;
     }
-    enum err e = buf_printf(
-        n->why, "%s: the cluster is at level %u, but this program supports only level %d; run a newer version",
-        n->data_dir, level, LEVEL_NOW);
+    enum err e = buf_printf(n->why,
+                            "%s: the cluster is at level %u (feature version), but this program supports only level "
+                            "%d; run a newer version",
+                            n->data_dir, level, LEVEL_NOW);
     (void)e; /* a courtesy */
     return ERR_UNSUPPORTED;
 }

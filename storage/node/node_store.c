@@ -78,11 +78,10 @@ static enum err owner_check(const struct node_common *n, struct kv *kv, struct b
     }
     char hex[33];
     u128_hex(&have.cluster, hex);
-    (void)!buf_printf(
-        why,
-        "%s: volume.mdb is the store of node %llu of cluster %s, not of the node in node.id: put the right "
-        "one back",
-        n->data_dir, (unsigned long long)have.node.v, hex);
+    (void)!buf_printf(why,
+                      "%s: volume.mdb is the store of node %llu of cluster %s, not of the node in node.id: put the "
+                      "right one back in this directory",
+                      n->data_dir, (unsigned long long)have.node.v, hex);
     return ERR_HERE(ERR_CORRUPT);
 }
 
@@ -167,11 +166,11 @@ enum err node_store_whole(const struct node_common *n, struct buf *why)
     if (found >= n->replicas_always) {
         return OK;
     }
-    enum err e =
-        buf_printf(why,
-                   "%s: the store has %zu of %u replicas, and this node's votes in the missing ones are lost; put the "
-                   "store back, or empty the directory and let the node rejoin (`pillarbox ctl node add --replace`)",
-                   n->data_dir, found, n->replicas_always);
+    enum err e = buf_printf(
+        why,
+        "%s: the store has %zu of %u replicas, and this node's Raft votes in the missing replicas are lost; put the "
+        "store back, or empty the directory and let the node rejoin (`pillarbox ctl node add --replace`)",
+        n->data_dir, found, n->replicas_always);
     (void)e; /* a courtesy */
     return ERR_HERE(ERR_CORRUPT);
 }

@@ -30,7 +30,7 @@
 #define WHY_BYTES_MAX 2048
 
 METRIC_GAUGE(metric_ready, "pillarbox_node_ready",
-             "1 while this node is ready, which means that it is safe to stop the next node.");
+             "1 while this node is ready, which means that it is safe to stop another node, as in a rolling restart.");
 
 static const char *const fault_texts[READY_FAULTS] = {
     [READY_NO_LEADER] = "no leader is known",
@@ -392,7 +392,8 @@ static bool members_evaluate(struct readiness *r, struct buf *why)
     }
     const bool ready = r->ready ? !serious : readiness_mono_ms(r) - r->last_fault_ms >= WELL_MS;
     if (ready && !r->ready) {
-        log_info("node.ready", "this node is fully participating in all its shards; it is safe to stop the next node");
+        log_info("node.ready", "this node is fully participating in all its shards; it is safe to stop the next node "
+                               "in a rolling restart");
     } else if (!ready && r->ready) {
         log_warn("node.unready", "this node is no longer ready; do not stop any other node",
                  LOG_SLICE("why", buf_slice(why)));

@@ -123,7 +123,7 @@ void imap_full_record_format(struct imap_fetch_run *run, uint32_t uid, size_t fi
         }
         enum err e = imap_full_record_use(run, uid, part_of(field), copy_piece, &p);
         if (e != OK) {
-            log_warn("imap.whole", "a message's structure could not be read completely; closing the connection",
+            log_warn("imap.whole", "a message's MIME structure could not be read completely; closing the connection",
                      LOG_STR("user", run->s->account.name), LOG_STR("ip", conn_peer_ip(run->s->conn)),
                      LOG_U64("uid", uid), LOG_ERR(e));
             run->out->err = ERR_CLOSED;

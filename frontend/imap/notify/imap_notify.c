@@ -8,8 +8,9 @@
 
 extern const struct imap_fetch_item imap_fetch_modseq;
 
-METRIC_COUNTER(metric_overflows, "pillarbox_imap_notify_overflows_total",
-               "Number of IMAP sessions whose NOTIFY was ended because they had fallen behind.");
+METRIC_COUNTER(
+    metric_overflows, "pillarbox_imap_notify_overflows_total",
+    "Number of IMAP sessions whose NOTIFY was ended because the session could not keep up with the changes.");
 
 static void notify_timer_fired(struct loop *l, struct loop_timer *t)
 {

@@ -14,7 +14,7 @@ void imap_session_enter(struct imap_session *s, enum imap_state state)
         s->state = state;
         return;
     }
-    log_error("imap.state", "a command attempted an invalid session state transition", LOG_U64("from", s->state),
+    log_error("imap.state", "an IMAP command attempted an invalid session state transition", LOG_U64("from", s->state),
               LOG_U64("to", state), LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
               LOG_U64("conn", conn_id(s->conn)));
     imap_bye(s, "[SERVERBUG] Internal error", "state");

@@ -111,7 +111,8 @@ static enum err look_at_source(struct source_delivery *d, const Pb__Source *sour
 {
     const struct header_search search = search_for(d->parcel);
     bool found = false;
-    TRY(buf_append_str(&d->why, "the source may have it from an earlier attempt, and cannot be asked: "));
+    TRY(buf_append_str(
+        &d->why, "the source (the old server) may have the message from an earlier attempt, and cannot be asked: "));
     enum err e =
         source_search(d->parcel->relay->config.sources, source, user, &search, &d->session.dial, &found, &d->why);
     relay_session_close(&d->session);

@@ -274,7 +274,8 @@ static void commit_refused(struct relay_shard *s, size_t n_results, enum err e)
         s->n_single = n_results;
         return;
     }
-    log_warn("relay.unreported", "storage refused a delivery result, so its mail may be sent again",
+    log_warn("relay.unreported",
+             "storage refused to record the result of a delivery attempt, so the message may be sent again",
              LOG_U64("shard", s->id), LOG_ERR(e));
     relay_lock_delivered_clear(&s->relay->lock,
                                LIST_ENTRY(s->pending.next, struct relay_parcel, commit_node)->lock_slot);
@@ -284,8 +285,9 @@ static void commit_refused(struct relay_shard *s, size_t n_results, enum err e)
 static void commit_failed(struct relay_shard *s, enum err e)
 {
     if (!s->failing) {
-        log_warn("relay.report", "a shard does not accept delivery results, so its mail waits", LOG_U64("shard", s->id),
-                 LOG_ERR(e));
+        log_warn("relay.report",
+                 "a shard does not accept the results of delivery attempts, so the shard's queued mail waits",
+                 LOG_U64("shard", s->id), LOG_ERR(e));
     }
     s->failing = true;
     fiber_sleep(relay_tick_ms(s->relay));

@@ -169,7 +169,8 @@ static void learn_from_failure(struct relay_site *s, const struct relay_parcel *
     s->failure = relay_status_reply(&s->failure_arena, why->status, why->text, why->host, why->remote);
     s->failure_reuse = reach == RELAY_REFUSED ? p->route.hops[0].reuse : 0;
     if (!was_dead && s->concurrency.dead_ms != 0) {
-        log_warn("relay.site_dead", "a destination site accepts no mail; it is only probed occasionally",
+        log_warn("relay.site_dead",
+                 "a destination (a smarthost or a set of MX hosts) accepts no mail; it is only probed occasionally",
                  LOG_STR("site", p->route.site_name), LOG_STR("why", why->text));
     }
 }

@@ -65,7 +65,7 @@ static void note_request(struct relay_site *site, const struct relay_parcel *p, 
         relay_concurrency_halve(&site->concurrency, relay_mono_ms(r));
     }
     relay_metrics_count_pause();
-    log_warn("relay.slow_down", "a receiving server asked for slower delivery, so mail for it is paused",
+    log_warn("relay.slow_down", "a receiving server asked for slower delivery, so delivery to that server is paused",
              LOG_STR("site", p->route.site_name), LOG_STR("host", hop->host), LOG_STR("user", p->query.originator),
              LOG_STR("status", session->signal_status), LOG_STR("scope", scope_names[scope]));
 }

@@ -89,7 +89,7 @@ enum err relay_lock_dir_open(struct relay_lock_dir *dir, const char *path, struc
     *dir = (struct relay_lock_dir){.fd = -1};
     TRY(file_read(BOOT_ID_PATH, &boot_id, why));
     if (boot_id.len == 0 || boot_id.len > sizeof(dir->boot_id)) {
-        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s has no boot id", BOOT_ID_PATH);
+        return EXPLAIN(why, ERR_HERE(ERR_IO), "the file %s contains no valid boot id", BOOT_ID_PATH);
     }
     memcpy(dir->boot_id, buf_slice(&boot_id).p, boot_id.len);
     if (mkdir(path, 0700) == 0 || errno == EEXIST) {
@@ -100,7 +100,10 @@ enum err relay_lock_dir_open(struct relay_lock_dir *dir, const char *path, struc
     }
     if (fstat(dir->fd, &st) != 0 || st.st_uid != geteuid() || (st.st_mode & S_IWOTH) != 0) {
         fd_close(&dir->fd);
-        return EXPLAIN(why, ERR_HERE(ERR_IO), "%s: another user can write to it", path);
+        return EXPLAIN(why, ERR_HERE(ERR_IO),
+                       "%s: another user can write to it; the folder must belong to this process's user and must not "
+                       "be world-writable",
+                       path);
     }
     (void)flock(dir->fd, LOCK_SH | LOCK_NB); /* systemd-tmpfiles leaves a locked directory alone */
     return OK;

@@ -18,7 +18,7 @@ METRIC_GAUGE(metric_connections, "pillarbox_relay_connections", "Number of open 
 METRIC_GAUGE(metric_nodes, "pillarbox_relay_nodes",
              "Number of storage nodes that respond to requests for queued mail, counted once for each relay thread.");
 METRIC_GAUGE(metric_parcels, "pillarbox_relay_parcels",
-             "Number of parcels that this process has currently taken from the queue for delivery.");
+             "Number of queue entries that this process is currently delivering.");
 METRIC_HISTOGRAM(metric_delay, "pillarbox_relay_delay_seconds",
                  "Time from a message's acceptance to its delivery by the relay.");
 

@@ -42,7 +42,7 @@ void relay_ownership_note_unreached(struct relay_site *s, const char *why)
         return;
     }
     r->withdrawn_until_ms = relay_mono_ms(r) + WITHDRAWN_MS;
-    log_warn("relay.unreachable", "this relay cannot reach any mail server", LOG_U64("sites", r->unreached_sites),
-             LOG_STR("why", why),
+    log_warn("relay.unreachable", "this relay (outgoing SMTP client) cannot reach any mail server",
+             LOG_U64("sites", r->unreached_sites), LOG_STR("why", why),
              LOG_STR("remedy", "check DNS, and whether port 25 is blocked; or set relay.smarthost"));
 }

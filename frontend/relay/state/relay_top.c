@@ -12,11 +12,14 @@
 #define MINUTES 5
 
 METRIC_TOP(top_deferred, "pillarbox_relay_site_deferred",
-           "Number of recipients deferred in the last 5 minutes, by destination site.", "site");
+           "Number of recipients deferred in the last 5 minutes, by destination (a smarthost or a set of MX hosts).",
+           "site");
 METRIC_TOP(top_delivered, "pillarbox_relay_site_delivered",
-           "Number of recipients delivered in the last 5 minutes, by destination site.", "site");
+           "Number of recipients delivered in the last 5 minutes, by destination (a smarthost or a set of MX hosts).",
+           "site");
 METRIC_TOP(top_failed, "pillarbox_relay_site_failed",
-           "Number of recipients that failed in the last 5 minutes, by destination site.", "site");
+           "Number of recipients that failed in the last 5 minutes, by destination (a smarthost or a set of MX hosts).",
+           "site");
 
 struct site_counts {
     uint64_t site;

@@ -42,22 +42,22 @@ static const char *outcome(const struct smtp_envelope *e, const struct line *l, 
         return "message refused";
     }
     if (e->discarded) {
-        return "message discarded, as a filter asks";
+        return "message discarded at a content filter's request";
     }
     if (t->waits) {
-        return "message waits for room in the mailbox";
+        return "message waits for room in the recipient's full mailbox";
     }
     if (t->status != OK) {
-        return "message accepted, but this mailbox has refused its copy";
+        return "message accepted, but this recipient's mailbox has refused its copy";
     }
     if (t->queued || (t->sieve != NULL && t->sieve->unfiltered)) {
-        return "message queued for a remote or held account";
+        return "message queued because the account is still on its old server, or is frozen for a migration step";
     }
     if (t->sieve != NULL && !t->sieve->stores) {
-        return "message not stored, as a script asks";
+        return "message not stored, at a Sieve script's request";
     }
     if (e->options.release_ms != 0) {
-        return "message waits for its release";
+        return "message waits until the release time that its sender requested";
     }
     if (t->junk) {
         return "message stored as junk";
@@ -79,7 +79,7 @@ static void log_remote(const struct smtp_session *s, struct line l, struct smtp_
     if (l.st->code >= 400) {
         l.text = "message refused";
     } else if (s->envelope.discarded) {
-        l.text = "message discarded, as a filter asks";
+        l.text = "message discarded at a content filter's request";
     } else if (s->envelope.mails[r->mail].loops) {
         l.event = "smtp.no_copy";
         l.text = "this address has forwarded the message before";
@@ -95,8 +95,8 @@ static void log_remote(const struct smtp_session *s, struct line l, struct smtp_
 static void log_missed(const struct smtp_session *s, struct line *l, const struct smtp_missed *m)
 {
     l->event = "smtp.no_copy";
-    l->text = m->elsewhere ? "an alias names an address elsewhere to which no mail can be sent"
-                           : "an alias names an address that nobody has";
+    l->text = m->elsewhere ? "an alias points to an external address to which no mail can be sent"
+                           : "an alias points to an address that does not exist";
     l->account = m->address;
     l->alias = "";
     write_line(s, l);

@@ -26,10 +26,12 @@ static struct metric counters[SMTP_METRIC_COUNT][ROLES] = {
         ROLE_COUNTERS("pillarbox_smtp_refused_total", "Number of messages refused with a 5xx reply after the data."),
     [SMTP_METRIC_RECIPIENTS_REFUSED] =
         ROLE_COUNTERS("pillarbox_smtp_recipients_refused_total", "Number of RCPT commands refused."),
-    [SMTP_METRIC_RECIPIENTS_RELAYED] = ROLE_COUNTERS("pillarbox_smtp_recipients_relayed_total",
-                                                     "Number of RCPT commands accepted for a relayed domain."),
-    [SMTP_METRIC_SENDERS_BLOCKED] = ROLE_COUNTERS("pillarbox_smtp_senders_blocked_total",
-                                                  "Number of recipients whose own block list blocked the sender."),
+    [SMTP_METRIC_RECIPIENTS_RELAYED] =
+        ROLE_COUNTERS("pillarbox_smtp_recipients_relayed_total",
+                      "Number of RCPT commands accepted for a domain whose mail is relayed to another server."),
+    [SMTP_METRIC_SENDERS_BLOCKED] =
+        ROLE_COUNTERS("pillarbox_smtp_senders_blocked_total",
+                      "Number of recipients who had the message's sender on their own block list."),
     [SMTP_METRIC_BYTES] =
         ROLE_COUNTERS("pillarbox_smtp_bytes_total", "Bytes of message content received by SMTP and LMTP."),
     [SMTP_METRIC_AUTH_FAILURES] =

@@ -98,7 +98,7 @@ static const char *dial_back(const struct rpc_hello *h, struct links_node *n)
         return "the address in the hello message is invalid";
     }
     if (links_dial(n, url) != OK) {
-        return "no memory to dial back";
+        return "not enough memory to connect back to the peer";
     }
     return NULL;
 }
@@ -146,7 +146,7 @@ static const char *hello_check(struct links_accepted *a, struct slice bytes, str
     struct rpc_hello h;
     enum err e = rpc_hello_decode(bytes, &h);
     if (e == ERR_UNSUPPORTED) {
-        return "the hello message is of another version";
+        return "the peer's hello message is of another version";
     }
     if (e != OK) {
         return "the first message is not a valid hello";
@@ -204,7 +204,7 @@ static void frame_run(struct links_accepted *a, nng_msg *m)
     struct rpc_links *l = a->links;
     if (nng_msg_len(m) > RPC_LINKS_FRAME_BYTES_MAX) {
         nng_msg_free(m);
-        accepted_refuse(a, "a frame that is too long");
+        accepted_refuse(a, "the peer sent a frame that is too long");
         return;
     }
     struct rpc_links_frame *f = frame_make(a, m);

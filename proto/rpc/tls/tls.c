@@ -81,7 +81,7 @@ void rpc_tls_failure_text(const SSL *ssl, char *out, size_t n)
         reason = "TLS failed";
     }
     if (!rpc_tls_peer_trusted(SSL_get_app_data(ssl))) {
-        (void)snprintf(out, n, "the CA of the other side was removed");
+        (void)snprintf(out, n, "the CA of the other side was removed from the trusted CAs");
     } else if (verdict == X509_V_OK || verdict == X509_V_ERR_INVALID_CALL) { /* or no certificate came */
         (void)snprintf(out, n, "%s", reason);
     } else {

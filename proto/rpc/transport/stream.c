@@ -83,7 +83,8 @@ static bool prefix_parse(struct rpc_stream *s)
     size_t n;
     enum err e = rpc_prefix_decode(s->wire, in_unread(s), &prefix, &n);
     if (e != OK) {
-        s->violation = e == ERR_LIMIT ? "it sent a message of more than 1 MiB" : "it sent a malformed message";
+        s->violation =
+            e == ERR_LIMIT ? "the peer sent a message of more than 1 MiB" : "the peer sent a malformed message";
         return false;
     }
     if (n == 0) {
@@ -135,7 +136,7 @@ static bool greeting_parse(struct rpc_stream *s)
         s->in_from += RPC_GREETING_BYTES;
         s->greeted = true;
     } else {
-        s->violation = "its greeting is that of another protocol";
+        s->violation = "the peer's greeting belongs to another protocol";
     }
     if (fits && s->ops.on_open != NULL) {
         s->ops.on_open(s->user);

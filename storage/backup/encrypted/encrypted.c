@@ -120,7 +120,7 @@ enum err encrypted_load(const struct backup_objects *o, uint64_t until_ms, struc
     SCOPED(manifest_fini) struct manifest m = {.head.n_keys = 0};
     TRY(manifest_choose(o, until_ms, &m, why));
     if (m.head.unfinished) {
-        return backup_objects_explain(o, "", ERR_STALE, "its full backup is not finished", why);
+        return backup_objects_explain(o, "", ERR_STALE, "this chain's full backup is not finished", why);
     }
     return encrypted_gather(&m, io, why);
 }

@@ -29,8 +29,8 @@ static enum err rival_check(const struct encrypted_run *r, struct buf *why)
                                       why);
     }
     if (order < 0) {
-        return backup_objects_explain(&r->set->objects, "", ERR_HERE(ERR_IO), "its newest manifest has disappeared",
-                                      why);
+        return backup_objects_explain(&r->set->objects, "", ERR_HERE(ERR_IO),
+                                      "the backup's newest manifest has disappeared", why);
     }
     return OK;
 }
@@ -53,7 +53,7 @@ static enum err manifest_add(struct encrypted_run *r, struct manifest_head *head
     const unsigned long long number = manifest_name_number(&r->newest);
     if (number >= NUMBER_MAX) {
         return backup_objects_explain(&set->objects, "", ERR_HERE(ERR_CORRUPT),
-                                      "has reached the highest possible manifest number", why);
+                                      "the backup has reached the highest possible manifest number", why);
     }
     snprintf(head->name.text, sizeof(head->name.text), "%010llu-%s", number % NUMBER_MAX + 1, set->objects.run);
     keys_list(r, head);
@@ -245,7 +245,8 @@ enum err encrypted_run_commit(struct encrypted_run *r, struct buf *why)
         TRY(taken_add(r, &next.set));
     }
     if (next.head.files_before + next.set.n > BACKUP_FILES_MAX) {
-        return backup_objects_explain(&r->set->objects, "", ERR_LIMIT, "has too many files: begin a new backup", why);
+        return backup_objects_explain(&r->set->objects, "", ERR_LIMIT,
+                                      "the backup has too many files: begin a new backup", why);
     }
     return finished_add(r, &next.head, &next.set, why);
 }

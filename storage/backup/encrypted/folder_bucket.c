@@ -166,7 +166,7 @@ static enum err name_visit(struct folder_walk *w, struct folder_level *level, co
         return errno == ENOENT ? OK : backup_io_explain(root_of(w->bucket), w->why);
     }
     if ((size_t)snprintf(w->key + level->key_bytes, room, "%s%.*s", name, S_ISDIR(st.st_mode), "/") >= room) {
-        return EXPLAIN(w->why, ERR_HERE(ERR_IO), "%s: a path in it is too long", root_of(w->bucket));
+        return EXPLAIN(w->why, ERR_HERE(ERR_IO), "%s: a path in this folder is too long", root_of(w->bucket));
     }
     if (S_ISDIR(st.st_mode) && !w->listing->shallow) {
         return level_enter(w);

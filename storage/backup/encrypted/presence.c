@@ -81,7 +81,8 @@ enum err presence_check(const struct presence *p, struct buf *why)
         }
         const enum err e = p->lost == NULL ? ERR_HERE(ERR_CORRUPT) : p->lost(p->ctx, f->file);
         if (e != OK) {
-            return backup_objects_explain(x.objects, f->stem, e, "an object of this file is missing or truncated", why);
+            return backup_objects_explain(
+                x.objects, f->stem, e, "one of the objects that make up this backup file is missing or truncated", why);
         }
     }
     return OK;

@@ -154,7 +154,7 @@ enum err stream_bucket_receive(backup_read_fn read, void *ctx, const struct back
     }
     TRY(read(ctx, &more, 1, &n));
     if (n > 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), STREAM "unexpected data follows the end");
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), STREAM "unexpected data follows the end of the backup");
     }
     *out_objects = objects;
     return OK;

@@ -176,7 +176,7 @@ static enum err shard_rebase(struct shard_pass *s, const struct series *goal)
 static enum err ahead_explain(struct buf *why)
 {
     return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
-                   "the bucket has lost a backup run that the standby site has partly loaded");
+                   "the backup bucket has lost a backup run that the standby site has partly loaded");
 }
 
 static enum err shard_load(struct shard_pass *s, const struct series *goal)
@@ -223,13 +223,16 @@ static enum err shard_close(const struct backup_connection *l, struct shard_id s
 static enum err state_check(const struct pass *x, const struct failover_status *now, struct buf *why)
 {
     if (failover_is_promoted(&now->row)) {
-        return EXPLAIN(why, ERR_STALE, "the site has been promoted");
+        return EXPLAIN(why, ERR_STALE, "the standby site has been promoted, so it loads no more backups");
     }
     if (now->row.state != FAILOVER_STANDBY_SITE && (now->phase != RESTORING_NONE || !now->empty)) {
-        return EXPLAIN(why, ERR_NONEMPTY, "a standby site must begin as a new cluster, without a domain or a restore");
+        return EXPLAIN(why, ERR_NONEMPTY,
+                       "a standby site must begin as a new cluster: it must have no domain, and no backup may have "
+                       "been restored into it");
     }
     if (now->row.state != FAILOVER_NONE && !u128_eq(&now->row.cluster, &x->row.cluster) && !x->cfg->load.afresh) {
-        return EXPLAIN(why, ERR_EXISTS, "the standby site follows another cluster");
+        return EXPLAIN(why, ERR_EXISTS,
+                       "the standby site follows another cluster than the one that wrote these backups");
     }
     return OK;
 }

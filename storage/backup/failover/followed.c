@@ -85,8 +85,8 @@ static enum err first_choice_check(const struct backup_objects *root, const stru
     }
     u128_hex(&successor, hex);
     return EXPLAIN(why, ERR_LOCKED,
-                   "the promoted site %s has no finished backup in %s yet, and the chains there lack its mail: run "
-                   "`pillarbox ctl backup rotate` at that site",
+                   "the promoted site %s has no finished backup in %s yet, and the existing backup chains lack the "
+                   "mail that it has received: run `pillarbox ctl backup rotate` on the promoted cluster",
                    hex, root->url);
 }
 
@@ -207,7 +207,7 @@ enum err followed_refresh(struct followed *f, struct u128 cluster, struct buf *w
     }
     if (f->n == 0) {
         return backup_objects_explain(&f->root, "", ERR_NOTFOUND,
-                                      "has no finished chain of `backup rotate` that this site can follow", why);
+                                      "has no finished chain of `backup rotate` that this standby site can load", why);
     }
     return OK;
 }

@@ -146,7 +146,8 @@ static enum err late_shard_survey(struct late_search *x, struct shard_id shard, 
     if (row.state == FAILOVER_DRILL ||
         (row.state != FAILOVER_REPLACED && restoring_gate(&r.store, METHOD_DELIVER) == ERR_UNAVAILABLE)) {
         return EXPLAIN(x->why, ERR_INVAL,
-                       "those disks belong to a standby site, a drill or a restore, and have no late mail");
+                       "the given data directories belong to a standby site, a drill or a restore, and have no late "
+                       "mail (mail that arrived after the last backup that the promoted site loaded)");
     }
     if (!u128_is_zero(&row.cluster)) {
         *io_followed = row.cluster;
@@ -162,7 +163,7 @@ static enum err shard_explain(struct late_search *x, struct shard_id shard, enum
     if (e == OK || x->why->len > 0) {
         return e;
     }
-    return EXPLAIN(x->why, e, "shard %u of the old site: %s", shard.v, err_text(e));
+    return EXPLAIN(x->why, e, "shard %u of the old site (the cluster that was replaced): %s", shard.v, err_text(e));
 }
 
 static enum err sites_compare(struct late_search *x, struct late_found *io)

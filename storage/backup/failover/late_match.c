@@ -76,14 +76,16 @@ enum err late_matches_read(struct late_search *x, struct u128 followed)
         TRY(new_site_read(x, followed));
     }
     if (x->matches.len == 0) {
-        return EXPLAIN(x->why, ERR_INVAL, "this cluster was not promoted to replace the cluster on those disks");
+        return EXPLAIN(
+            x->why, ERR_INVAL,
+            "this cluster was not promoted to replace the cluster to which the given data directories belong");
     }
     qsort(x->matches.base, x->matches.len / sizeof(struct match), sizeof(struct match), match_compare);
     if (x->cfg->only.v != 0 && match_find(x, x->cfg->only, 0) != NULL) {
-        return EXPLAIN(
-            x->why, ERR_EXISTS,
-            "this cluster has account %llu, or can restore it, so its mail cannot be delivered to another account",
-            (unsigned long long)x->cfg->only.v);
+        return EXPLAIN(x->why, ERR_EXISTS,
+                       "account %llu exists in this cluster or can be restored, so its mail cannot be delivered to "
+                       "another account",
+                       (unsigned long long)x->cfg->only.v);
     }
     if (x->inherited.len > 0) {
         qsort(x->inherited.base, x->inherited.len / sizeof(struct u128), sizeof(struct u128), digest_compare);

@@ -31,7 +31,8 @@ static enum err shard_stop(const struct backup_connection *l, struct shard_id sh
     step.failover.urgent = true;
     TRY(failover_step_send(l, x->phases, shard, &step, &at, why));
     if (at.full != 0 && at.index == 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "shard %u has loaded only part of its full backup", shard.v);
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
+                       "shard %u of the standby site has loaded only part of its full backup", shard.v);
     }
     return OK;
 }

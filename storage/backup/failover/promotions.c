@@ -147,12 +147,15 @@ enum err promotions_add(const struct backup_objects *root, const struct u128 *cl
         const struct promotion own = {
             u64_max(h.latest.number, (restores.latest.number + AHEAD_UIDS) / UIDS_PER_NUMBER) + 1, *cluster, *replaced};
         if (own.number > NUMBER_MAX) {
-            return backup_objects_explain(root, FOLDER, ERR_LIMIT, "has used up all promotion numbers", why);
+            return backup_objects_explain(root, FOLDER, ERR_LIMIT,
+                                          "has used up all numbers for recording promotions of standby sites", why);
         }
         TRY(backup_objects_put(root, record_name(FOLDER, &own, name), slice_str("promoted"), why));
     }
     return backup_objects_explain(root, FOLDER, ERR_LOCKED,
-                                  "another site is being promoted, or the bucket does not keep the record", why);
+                                  "cannot record the promotion: another site is being promoted, or the backup bucket "
+                                  "does not keep the record that was written",
+                                  why);
 }
 
 enum err promotions_copy_for_keys(const struct backup_objects *root, struct buf *why)
@@ -206,7 +209,8 @@ enum err promotions_add_restore(const struct backup_objects *root, const struct 
         }
         const struct promotion own = {position_next(from, highest, least), *cluster, *source};
         if (own.number > POSITION_MAX) {
-            return backup_objects_explain(root, RESTORES, ERR_LIMIT, "has used up all numbers for restores", why);
+            return backup_objects_explain(root, RESTORES, ERR_LIMIT, "has used up all numbers for recording restores",
+                                          why);
         }
         TRY(root->bucket->put(root->bucket, record_name(RESTORES, &own, name), slice_str("restored\n"), why));
     }

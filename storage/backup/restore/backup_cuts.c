@@ -103,8 +103,8 @@ static enum err refusal_explain(const struct backup_effect *unmet, uint64_t late
 {
     char text[BACKUP_TIME_BYTES];
     TRY(buf_printf(why,
-                   "shard %u: its backup files have a gap or damage just after that time. The missing data may belong "
-                   "to operations that shard %u performed earlier, so mail could be lost or doubled: ",
+                   "shard %u: its backup files have a gap or damage just after the requested time. The missing data "
+                   "may belong to operations that shard %u performed earlier, so mail could be lost or doubled: ",
                    unmet->cause.shard, unmet->shard));
     if (later_ms == BACKUP_NOW) {
         return EXPLAIN(why, ERR_INVAL, "choose a time ten minutes earlier, or give no time");

@@ -119,7 +119,8 @@ static enum err other_explain(const Pb__OpRestoreResult *running, struct buf *wh
         TRY(buf_printf(why, " (--until @%llu.%03llu)", (unsigned long long)running->until_ms / 1000,
                        (unsigned long long)running->until_ms % 1000));
     }
-    return EXPLAIN(why, ERR_EXISTS, ". Repeat that command, or discard its progress with --afresh");
+    return EXPLAIN(why, ERR_EXISTS,
+                   ". Repeat the command that started that restore, or discard its progress with --afresh");
 }
 
 /* Apply decides the same once more, since another run may come between. */

@@ -76,10 +76,10 @@ static enum err check_level(struct backup_shard *x, const struct store *s)
     SCOPED_ARENA(arena, ARENA_BYTES);
     TRY(dir_cluster_get(s, &arena, &cluster));
     if (cluster.level > LEVEL_NOW) {
-        return EXPLAIN(
-            x->why, ERR_UNSUPPORTED,
-            "the cluster was at level %u of a later version of Pillarbox; this version supports up to level %d",
-            cluster.level, LEVEL_NOW);
+        return EXPLAIN(x->why, ERR_UNSUPPORTED,
+                       "the cluster was at level %u (feature version) of a later version of Pillarbox; this version "
+                       "supports up to level %d",
+                       cluster.level, LEVEL_NOW);
     }
     x->out->level = (uint8_t)cluster.level;
     return OK;
@@ -181,8 +181,8 @@ static void set_prefix(struct backup_shard *x)
 
 static enum err own_missing(struct backup_shard *x)
 {
-    return EXPLAIN(x->why, ERR_NOTFOUND, "this node has no data for shard %u; it can only be restored from a backup",
-                   x->shard.v);
+    return EXPLAIN(x->why, ERR_NOTFOUND,
+                   "this node has no data for shard %u; that shard can only be restored from a backup", x->shard.v);
 }
 
 enum err backup_shard_adopt(struct backup_shard *x)

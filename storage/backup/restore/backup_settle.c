@@ -40,8 +40,8 @@ enum err backup_step_send(const struct backup_connection *l, struct shard_id sha
     enum err e = l->call(l, shard, rpc_restore(step, &reply), NULL);
     if (e == ERR_FULL) {
         return EXPLAIN(why, e,
-                       "shard %u: a node that holds it is full after %llu bytes were loaded; add nodes or disk space, "
-                       "and run the command again",
+                       "shard %u: a node that holds the shard is full after %llu bytes were loaded; add nodes or disk "
+                       "space, and run the command again",
                        shard.v, (unsigned long long)step->offset);
     }
     if (e != OK) {

@@ -231,14 +231,15 @@ const char *backup_handoffs_doubt(struct backup_handoffs *h, struct shard_id sha
         return NULL;
     }
     if (backup_handoffs_is_due(h, shard)) {
-        return "handoffs between shards keep completing while the shards are being saved";
+        return "mail deliveries between shards (handoffs) keep completing while the shards are being saved";
     }
     if (backup_handoffs_may_have_passed_on(h, shard)) {
         return "it forwards mail to accounts that have moved";
     }
     if (s->has_gap && (s->has_handoffs || tip->kind == BACKUP_LOG) &&
         u64_minus(latest_ms, tip->wall_ms) > DEDUPE_BUCKET_MS) {
-        return "its handoffs were saved more than five minutes before other shards";
+        return "its handoffs (pending deliveries to other shards) were saved more than five minutes before other "
+               "shards";
     }
     return NULL;
 }

@@ -56,7 +56,7 @@ static bool is_gap(enum err e)
 static const char *gap_text(enum err e)
 {
     if (e == GAP_RENEWED) {
-        return "its last full backup lacks rows that are no longer damaged";
+        return "the shard's last full backup omitted damaged rows, which are no longer damaged";
     }
     if (e == ERR_CORRUPT) {
         return "an entry of its log is damaged";
@@ -335,8 +335,9 @@ static enum err rounds_close(struct taking *t)
         }
     }
     return EXPLAIN(t->why, ERR_STALE,
-                   "accounts move faster than the shards are saved, or mail between accounts does, %d times in a row; "
-                   "raise storage.sole_log on a single node, or try again when fewer accounts are moving",
+                   "no consistent backup after %d rounds: accounts move faster than the shards are saved, or mail "
+                   "between accounts moves that fast; raise storage.sole_log on a single node, or try again when fewer "
+                   "accounts are moving",
                    ROUNDS_MAX);
 }
 
@@ -415,7 +416,7 @@ static enum err run_take(const struct backup_connection *l, const struct backup_
     SCOPED(taking_fini) struct taking t = {.run = {.cfg = cfg, .taken = *io}, .connection = l, .why = why};
     pthread_mutex_init(&t.run.lock, NULL);
     if (cfg->set->n + cfg->set->shards >= BACKUP_FILES_MAX) {
-        return EXPLAIN(why, ERR_LIMIT, "%s: a backup has at most %d files: begin a new one", cfg->dir,
+        return EXPLAIN(why, ERR_LIMIT, "%s: a backup can have at most %d files: begin a new backup", cfg->dir,
                        BACKUP_FILES_MAX);
     }
     t.run.causes = mem_calloc(SHARDS_MAX + 1, sizeof(*t.run.causes));

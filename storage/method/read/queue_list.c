@@ -74,7 +74,8 @@ static enum err item_pack(struct queue_list_page *p, const struct parcel *parcel
     Pb__QueueRef ref = PB__QUEUE_REF__INIT;
     char stopped[] = "the queue is stopped: see `pillarbox ctl queue status`";
     char paused[] = "the provider has stopped the queue";
-    char in_line[] = "the message is waiting for the account's earlier mail, or for the end of the account's freeze";
+    char in_line[] = "the message is waiting for the account's earlier mail, or for the end of the account's freeze (a "
+                     "migration step)";
     ref.account = parcel->id.account.v;
     ref.email = parcel->id.email;
     ref.parcel = parcel->id.number;

@@ -33,7 +33,7 @@ static enum err bucket_ask(struct cold_source *s, struct cold_download *d, struc
     d->tried_ms = clock_mono_ms(s->clock);
     const enum err e = archive_hedge_get(&s->hedge, &get, out, why);
     if (get.bucket != d->bucket) {
-        log_warn("archive.slow", "a bucket is slow, so reads use the other one for a minute",
+        log_warn("archive.slow", "an archive bucket is slow, so reads use the other archive bucket for a minute",
                  LOG_STR("bucket", archive_bucket_name(d->bucket)));
         d->bucket = get.bucket;
     }

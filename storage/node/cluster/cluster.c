@@ -17,8 +17,8 @@
 #define TICK_MS 1000
 
 METRIC_COUNTER(metric_losses, "pillarbox_leader_losses_total",
-               "Number of times that this node has held elections for missing leaders. Each outage counts once, when "
-               "all shards have a leader again.");
+               "Number of outages in which this node held Raft elections because shards had no leader. An outage is "
+               "counted when all shards have a leader again.");
 
 /* Values of pillarbox_elections. */
 struct elections {

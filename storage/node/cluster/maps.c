@@ -19,9 +19,13 @@
 #define ARENA_BYTES ((size_t)16 << 20)
 
 METRIC_COUNTER_L(metric_sent, "pillarbox_map_bytes_total",
-                 "Bytes of cluster maps and tables exchanged with other processes, by direction.", "way=\"sent\"");
+                 "Bytes of cluster metadata (the shard map and the tables of nodes and shards) exchanged with other "
+                 "processes, by direction.",
+                 "way=\"sent\"");
 METRIC_COUNTER_L(metric_received, "pillarbox_map_bytes_total",
-                 "Bytes of cluster maps and tables exchanged with other processes, by direction.", "way=\"received\"");
+                 "Bytes of cluster metadata (the shard map and the tables of nodes and shards) exchanged with other "
+                 "processes, by direction.",
+                 "way=\"received\"");
 
 /* A call to a node. */
 struct ask {

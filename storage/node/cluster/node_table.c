@@ -145,7 +145,7 @@ void node_table_refresh(struct node_table *t, bool rows_too)
     t->failed_ms = 0;
     if (e != OK) {
         t->failed_ms = clock_mono_ms(t->node->clock);
-        log_warn("node.table", "the node table could not be read; it will be tried again", LOG_ERR(e));
+        log_warn("node.table", "the cluster's table of nodes could not be read; the read will be retried", LOG_ERR(e));
     }
 }
 
@@ -164,7 +164,10 @@ static void file_write(struct node_table *t, enum err e, const struct buf *bytes
     if (e == OK) {
         t->saved = version;
     } else if (!t->unsaved) {
-        log_warn("node.tables_file", "node.tables could not be written; it will be tried again", LOG_ERR(e));
+        log_warn("node.tables_file",
+                 "the file node.tables, which caches the cluster's tables of nodes and shards, could not be written; "
+                 "the write will be retried",
+                 LOG_ERR(e));
     }
     t->unsaved = e != OK;
 }
@@ -214,7 +217,7 @@ void node_table_take(struct node_table *t, struct tables *fresh, uint64_t versio
     enum err e = node_table_fetched_take(t, fresh, version);
     tables_fini(fresh);
     if (e != OK) {
-        log_warn("node.table", "the node table could not be read; it will be tried again", LOG_ERR(e));
+        log_warn("node.table", "the cluster's table of nodes could not be read; the read will be retried", LOG_ERR(e));
     }
 }
 
@@ -245,7 +248,10 @@ enum err node_table_new(const struct node_common *n, uint8_t level, struct node_
     pthread_mutex_init(&t->lock, NULL);
     enum err e = file_take(t);
     if (e != OK && e != ERR_NOTFOUND && e != ERR_STALE) { /* `cluster recover` leaves the old cluster's file */
-        log_warn("node.tables_file", "node.tables cannot be used; the tables are fetched again", LOG_ERR(e));
+        log_warn("node.tables_file",
+                 "the file node.tables, which caches the cluster's tables of nodes and shards, cannot be used; the "
+                 "tables are fetched from the cluster again",
+                 LOG_ERR(e));
     }
     node_table_refresh(t, true);
     *out = t;

@@ -6,14 +6,15 @@
 #include "replication/log/kv_checked.h"
 #include "replication/volume_health.h"
 
-METRIC_GAUGE(metric_found, "pillarbox_damage_found",
-             "Number of damaged rows, damaged bodies and diverged replica states found since the process started.");
+METRIC_GAUGE(
+    metric_found, "pillarbox_damage_found",
+    "Number of damaged database rows, damaged message bodies and diverged replicas found since the process started.");
 METRIC_GAUGE(metric_repaired, "pillarbox_damage_repaired",
-             "Number of damaged rows and bodies repaired since the process started.");
+             "Number of damaged database rows and message bodies repaired since the process started.");
 METRIC_GAUGE(metric_rebuilt, "pillarbox_replicas_rebuilt",
              "Number of replicas rebuilt from another node since the process started.");
 METRIC_GAUGE(metric_unrepaired, "pillarbox_damage_unrepaired",
-             "Number of damaged rows and bodies for which no intact copy is available.");
+             "Number of damaged database rows and message bodies for which no intact copy is available.");
 METRIC_GAUGE(metric_checksums, "pillarbox_store_checksums", "1 if all rows of the store have checksums.");
 METRIC_GAUGE_L(metric_repairing, "pillarbox_replicas_unsound",
                "Number of this node's replicas that are not healthy, by state.", "health=\"repairing\"");

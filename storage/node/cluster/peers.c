@@ -252,8 +252,8 @@ static void peers_rows_follow(struct peers *p)
         }
         enum err e = rpc_links_peer(p->links, r.id, r.removed ? NULL : r.peer);
         if (e != OK && e != ERR_CLOSED) {
-            log_warn("peers.dial", "a node cannot be dialed", LOG_U64("node", r.id.v), LOG_STR("address", r.peer),
-                     LOG_ERR(e));
+            log_warn("peers.dial", "cannot connect to another storage node's peer address", LOG_U64("node", r.id.v),
+                     LOG_STR("address", r.peer), LOG_ERR(e));
         }
     }
 }

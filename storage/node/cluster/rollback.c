@@ -32,7 +32,10 @@ enum err rollback_new(const struct node_common *n, struct rollback **out)
         return e;
     }
     if (e != OK && e != ERR_NOTFOUND) {
-        log_warn("node.stamps", "node.stamps cannot be used and will be recreated", LOG_ERR(e));
+        log_warn("node.stamps",
+                 "the file node.stamps, which is used to detect an outdated data directory, cannot be used and will be "
+                 "recreated",
+                 LOG_ERR(e));
     }
     r->node = n;
     pthread_mutex_init(&r->lock, NULL);
@@ -67,7 +70,8 @@ void rollback_head_take(struct rollback *r, struct node_id from, const uint8_t h
     pthread_mutex_unlock(&r->lock);
     if (is_news) {
         log_error("node.rolled_back",
-                  "the data directory is an older copy: this node does not vote until it has caught up with the others",
+                  "the data directory is an older copy, such as a restored snapshot: this node does not vote until it "
+                  "has caught up with the other nodes",
                   LOG_U64("seen_by", from.v));
     }
 }
@@ -98,10 +102,14 @@ void rollback_save(struct rollback *r)
     bool has_healed = false;
     const enum err e = stamps_write(r, &has_healed);
     if (e != OK && !r->has_failed) {
-        log_warn("node.stamps", "node.stamps could not be written; it will be tried again", LOG_ERR(e));
+        log_warn("node.stamps",
+                 "the file node.stamps, which is used to detect an outdated data directory, could not be written; the "
+                 "write will be retried",
+                 LOG_ERR(e));
     }
     r->has_failed = e != OK;
     if (has_healed) {
-        log_info("node.caught_up", "all replicas of the older data directory have caught up, and vote again");
+        log_info("node.caught_up", "this node was started on an older copy of its data directory; all its replicas "
+                                   "have now caught up, and vote again");
     }
 }

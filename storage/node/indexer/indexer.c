@@ -20,9 +20,10 @@ _Static_assert(TEXT_DELETES_MAX <= KV_CACHE_DELETES_MAX, "a transaction's cost m
 
 METRIC_GAUGE(metric_growing, "pillarbox_index_on", "1 while this node keeps its full-text index up to date.");
 METRIC_GAUGE(metric_file, "pillarbox_index_file_bytes", "Size of the full-text index file.");
-METRIC_GAUGE(metric_jobs, "pillarbox_index_jobs", "Number of accounts and shards waiting for the indexer.");
+METRIC_GAUGE(metric_jobs, "pillarbox_index_jobs", "Number of accounts and shards waiting for the full-text indexer.");
 METRIC_HISTOGRAM(metric_step, "pillarbox_index_step_seconds",
-                 "Duration of indexing steps. The rate of the sum is the indexer's utilisation.");
+                 "Duration of the steps of the full-text indexer. The per-second rate of the histogram's sum is the "
+                 "fraction of time that the indexer is busy.");
 METRIC_COUNTER(metric_uncovered, "pillarbox_index_uncovered_total",
                "Number of messages that searches looked up in the full-text index but that were not indexed.");
 METRIC_COUNTER(metric_excluded, "pillarbox_index_excluded_total",

@@ -153,7 +153,7 @@ static void record_state(struct move_run *t)
 static void record_failure(const struct move_run *t, const struct sent *s)
 {
     if (s->step.status != OK && t->row.state != MOVE_COPYING) {
-        log_info("move.waits", "a step of an account move failed and will be retried",
+        log_info("move.waits", "a step of an account's move to another shard failed and will be retried",
                  LOG_U64("account", t->mover.account.v), LOG_U64("shard", s->request.shard.v),
                  LOG_U64("method", s->request.method), LOG_ERR(ERR_RECEIVED(s->step.status)));
     }
@@ -183,10 +183,10 @@ static void log_end(const struct move_run *t)
                  LOG_U64("from", t->shard.v), LOG_U64("to", t->row.to));
     } else {
         metric_inc(&metric_aborted);
-        log_warn(
-            "move.given_up",
-            "an account move was abandoned because it blocked writes for too long, or because the account was removed",
-            LOG_U64("account", t->mover.account.v), LOG_U64("from", t->shard.v), LOG_U64("to", t->row.to));
+        log_warn("move.given_up",
+                 "an account's move to another shard was abandoned because it blocked writes for too long, or because "
+                 "the account was removed",
+                 LOG_U64("account", t->mover.account.v), LOG_U64("from", t->shard.v), LOG_U64("to", t->row.to));
     }
 }
 
@@ -279,7 +279,8 @@ static enum err account_pass(struct account_moves *m, struct shard_id shard, str
 static void retry_log(struct shard_id shard, enum err e)
 {
     if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOTFOUND) {
-        log_warn("move.retry", "account moves failed and will be retried", LOG_U64("shard", shard.v), LOG_ERR(e));
+        log_warn("move.retry", "moves of accounts to other shards failed and will be retried",
+                 LOG_U64("shard", shard.v), LOG_ERR(e));
     }
 }
 

@@ -17,13 +17,14 @@
 METRIC_GAUGE(metric_buckets, "pillarbox_archive_buckets", "Number of archive buckets configured on this node.");
 METRIC_GAUGE(metric_unreachable, "pillarbox_archive_unreachable",
              "1 while this node's requests to an archive bucket are failing.");
-METRIC_GAUGE(metric_unclaimed, "pillarbox_archive_unclaimed", "1 while this cluster has not claimed its archive.");
-METRIC_GAUGE(
-    metric_archive_doubt, "pillarbox_archive_owner_in_doubt",
-    "1 while deletion of packs is suspended, because this cluster is a copy or a copy of it has used the archive.");
-METRIC_GAUGE(
-    metric_wrong_buckets, "pillarbox_archive_wrong_buckets",
-    "1 while this node's archive buckets differ from the cluster's, or lack a pack that this node has spot-checked.");
+METRIC_GAUGE(metric_unclaimed, "pillarbox_archive_unclaimed",
+             "1 while this cluster has not claimed its archive buckets with `ctl archive claim`.");
+METRIC_GAUGE(metric_archive_doubt, "pillarbox_archive_owner_in_doubt",
+             "1 while deletion of archive packs is suspended, because this cluster runs on copied data directories or "
+             "because a copy of this cluster has used the archive.");
+METRIC_GAUGE(metric_wrong_buckets, "pillarbox_archive_wrong_buckets",
+             "1 while this node's archive buckets differ from the buckets that the cluster uses, or while a spot check "
+             "finds an archive pack missing from them.");
 METRIC_GAUGE(metric_messages, "pillarbox_archive_messages",
              "Number of archived messages in the shards that this node leads.");
 METRIC_GAUGE(metric_archive_job_bytes, "pillarbox_archive_bytes",
@@ -37,9 +38,9 @@ METRIC_GAUGE(metric_lost, "pillarbox_archive_lost_packs",
 METRIC_COUNTER(metric_uploaded, "pillarbox_archive_packed_bytes_total",
                "Total size of the archive packs that this node has created.");
 METRIC_COUNTER(metric_repaired, "pillarbox_archive_repaired_total",
-               "Number of packs repaired by copying them from one archive bucket to the other.");
+               "Number of archive packs repaired by copying them from one archive bucket to the other.");
 METRIC_COUNTER(metric_failures, "pillarbox_archive_failures_total",
-               "Number of failures while packing, checking, recalling or deleting archived mail.");
+               "Number of failures while archiving mail, or while checking, deleting or copying back archived mail.");
 
 struct archive_job {
     struct worker worker;

@@ -19,7 +19,8 @@ static enum err idn_duplicate_log(const struct store *s, struct slice domain)
     TRY(dir_domain_find(s, &arena, domain, &ours));
     if (ours.n > 1) {
         log_warn("directory.twins",
-                 "a domain exists twice, in its Unicode and its ASCII spelling; each has its own users and aliases",
+                 "a domain exists twice, in its Unicode and its ASCII (punycode) form; each form has its own users and "
+                 "aliases",
                  LOG_SLICE("domain", ours.list[0]), LOG_SLICE("twin", ours.list[1]));
     }
     return OK;
@@ -52,6 +53,7 @@ void idn_duplicates_log(const struct node_common *n)
 {
     enum err e = domains_check(n);
     if (e != OK && e != ERR_NOTFOUND) { /* the walk ends with ERR_NOTFOUND */
-        log_warn("directory.twins", "cannot check the domains for duplicate spellings", LOG_ERR(e));
+        log_warn("directory.twins", "cannot check whether any domain exists in both its Unicode and its ASCII form",
+                 LOG_ERR(e));
     }
 }

@@ -77,14 +77,14 @@ static enum err identity_parse(const char *path, const char *text, struct node_i
     uint64_t format;
     uint64_t shards;
     if (slice_u64(line_value(text, "pillarbox-data"), &format) != OK) {
-        return explain(why, ERR_HERE(ERR_CORRUPT), path, "not a Pillarbox data directory's node.id");
+        return explain(why, ERR_HERE(ERR_CORRUPT), path, "not a valid node.id file of a Pillarbox data directory");
     }
     if (format != NODE_DIR_FORMAT && format != NODE_DIR_FORMAT_LEVEL) {
         return explain(why, ERR_UNSUPPORTED, path, "written by another version of Pillarbox");
     }
     uint64_t level = LEVEL_FIRST;
     if (format == NODE_DIR_FORMAT_LEVEL && slice_u64(line_value(text, "level"), &level) != OK) {
-        return explain(why, ERR_HERE(ERR_CORRUPT), path, "damaged: a level is expected");
+        return explain(why, ERR_HERE(ERR_CORRUPT), path, "damaged: a `level` line is expected");
     }
     if (level < LEVEL_FIRST || level > LEVEL_NOW) {
         return explain(why, ERR_UNSUPPORTED, path,
@@ -93,7 +93,8 @@ static enum err identity_parse(const char *path, const char *text, struct node_i
     if (u128_from_hex(line_value(text, "cluster"), &id.cluster) != OK ||
         slice_u64(line_value(text, "node"), &id.node.v) != OK || id.node.v == 0 ||
         slice_u64(line_value(text, "shards"), &shards) != OK || shards == 0 || shards > SHARDS_MAX) {
-        return explain(why, ERR_HERE(ERR_CORRUPT), path, "damaged: cluster, node and shards are expected");
+        return explain(why, ERR_HERE(ERR_CORRUPT), path,
+                       "damaged: the lines `cluster`, `node` and `shards` are expected");
     }
     id.shards = (uint32_t)shards;
     id.made = slice_eq_str(line_value(text, "made"), "yes");
@@ -235,8 +236,8 @@ static enum err first_identity(const char *path, const struct node_identity *id,
 {
     if (dir_has_store(path)) {
         return explain(why, ERR_HERE(ERR_CORRUPT), path,
-                       "has a store (volume.mdb, volume.mdb-*) but no node.id: put the file back, or move all of the "
-                       "store away");
+                       "has a store (volume.mdb, volume.mdb-*) but no node.id: put node.id back, or move all of the "
+                       "store's files away");
     }
     return identity_add(path, id, why);
 }
@@ -245,8 +246,8 @@ static enum err fresh_identity(uint32_t shards, struct node_identity *out, struc
 {
     if (shards > SHARDS_FIRST_MAX) {
         return EXPLAIN(why, ERR_LIMIT,
-                       "a cluster begins with at most %d shards (storage.shards); `pillarbox ctl shard add` adds more, "
-                       "up to %d",
+                       "a cluster can begin with at most %d shards (storage.shards); `pillarbox ctl shard add` adds "
+                       "more, up to %d",
                        SHARDS_FIRST_MAX, SHARDS_MAX);
     }
     *out =
@@ -452,7 +453,7 @@ enum err node_dir_claim_token(const char *path, struct u128 *out, struct buf *wh
     TRY(path_join(file, path, "node.claim"));
     if (!slice_eq_str(line_value(text, "pillarbox-claim"), "1") ||
         u128_from_hex(line_value(text, "token"), out) != OK) {
-        return explain(why, ERR_HERE(ERR_CORRUPT), file, "damaged: a token is expected");
+        return explain(why, ERR_HERE(ERR_CORRUPT), file, "damaged: a `token` line is expected");
     }
     return OK;
 }
@@ -470,8 +471,8 @@ enum err node_dir_open(const char *path, uint32_t shards, struct node_identity *
     TRY(node_dir_read(path, out, why));
     if (out->made && !dir_has(path, "volume.mdb")) {
         return explain(why, ERR_HERE(ERR_CORRUPT), path,
-                       "its store (volume.mdb) is gone, and with it the votes of this node; put it back beside the "
-                       "volume.mdb-* files that belong to it, or empty the directory and let the node rejoin "
+                       "its store (volume.mdb) is gone, and with it this node's Raft votes; put volume.mdb back beside "
+                       "the volume.mdb-* files that belong to it, or empty the directory and let the node rejoin "
                        "(`pillarbox ctl node add --replace`)");
     }
     return OK;

@@ -124,7 +124,8 @@ static void line_write(const struct line *l, enum err status)
     if (status == OK) {
         log_write(LOG_LEVEL_INFO, "audit.done", "an operator's command was carried out", l->fields, l->n);
     } else {
-        log_write(LOG_LEVEL_WARN, "audit.unsure", "an operator's command may have been carried out", l->fields, l->n);
+        log_write(LOG_LEVEL_WARN, "audit.unsure",
+                  "an operator's command ended with an unknown result; it may have been carried out", l->fields, l->n);
     }
 }
 

@@ -53,10 +53,10 @@ static bool is_frontend_as_node(const struct rpc_request *r)
 static const char *refusal_text(enum rpc_caller caller)
 {
     if (caller == RPC_CALLER_MX) {
-        return "refused a request that an MX frontend does not need for receiving mail";
+        return "refused an RPC request from an MX frontend, which may only make the requests needed for receiving mail";
     }
     if (caller == RPC_CALLER_RELAY) {
-        return "refused a request that a relay does not need for sending mail";
+        return "refused an RPC request from a relay, which may only make the requests needed for sending mail";
     }
     if (caller == RPC_CALLER_API) {
         return "refused a request from the API that only operators may make";

@@ -121,7 +121,8 @@ static void note_refusal(struct mx_mail *x, const Pb__QueueMessage *m, enum err 
         x->next_log_ms = now_ms + LOG_PAUSE_MS;
         log_warn("mx.mail_refused", "a message from an MX frontend was not queued", LOG_STR("id", m->id),
                  LOG_STR("originator", m->originator),
-                 LOG_STR("why", e == ERR_STALE ? "no forward or rule asks for it" : "a key limits.mx_* is exceeded"));
+                 LOG_STR("why", e == ERR_STALE ? "no forward or Sieve rule asks for the message"
+                                               : "one of the limits.mx_* settings is exceeded"));
     }
 }
 

@@ -44,12 +44,14 @@ METRIC_GAUGE(metric_queue, "pillarbox_storage_read_queue", "Number of read reque
 METRIC_COUNTER(metric_cold, "pillarbox_archive_read_failures_total",
                "Number of reads that failed to fetch an archived attachment.");
 
-METRIC_COUNTER_L(metric_replica_answered, "pillarbox_directory_replica_reads_total",
-                 "Number of directory reads sent to this replica instead of the leader, by result.",
-                 "result=\"answered\"");
-METRIC_COUNTER_L(metric_replica_declined, "pillarbox_directory_replica_reads_total",
-                 "Number of directory reads sent to this replica instead of the leader, by result.",
-                 "result=\"declined\"");
+METRIC_COUNTER_L(
+    metric_replica_answered, "pillarbox_directory_replica_reads_total",
+    "Number of reads of the directory shard that were sent to this node's replica instead of the leader, by result.",
+    "result=\"answered\"");
+METRIC_COUNTER_L(
+    metric_replica_declined, "pillarbox_directory_replica_reads_total",
+    "Number of reads of the directory shard that were sent to this node's replica instead of the leader, by result.",
+    "result=\"declined\"");
 
 struct readers {
     const struct node_common *node;
@@ -179,7 +181,7 @@ static void cold_wait(struct reader_thread *rd, struct rpc_request *r)
         e = cold_reads_fetch(n->cold_reads, &rd->archive, &wait);
     } else if (rd->archive.damaged) {
         const struct archive_object object = archive_object_of(&rd->archive.missed.pack);
-        log_warn("archive.damaged", "a pack is damaged; run `pillarbox ctl archive verify --read`",
+        log_warn("archive.damaged", "an archive pack is damaged; run `pillarbox ctl archive verify --read`",
                  LOG_STR("object", object.key));
     }
     if (e != OK) {

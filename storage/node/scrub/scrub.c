@@ -224,7 +224,10 @@ static void file_update(struct scrub *s, uint64_t by_ms)
     }
     enum err e = file_save(s, &state, &position);
     if (e != OK && !s->unsaved) {
-        log_warn("scrub.file", "node.scrub could not be written; it will be tried again", LOG_ERR(e));
+        log_warn(
+            "scrub.file",
+            "the file node.scrub, which records the scrub's progress, could not be written; the write will be retried",
+            LOG_ERR(e));
     }
     s->unsaved = e != OK;
 }
@@ -412,7 +415,10 @@ enum err scrub_new(const struct node_common *n, const struct node_config *cfg, s
         position_load(s);
         s->save_ms = UINT64_MAX;
     } else if (e != ERR_NOTFOUND) {
-        log_warn("scrub.file", "node.scrub cannot be used, so a new scrub pass starts now", LOG_ERR(e));
+        log_warn(
+            "scrub.file",
+            "the file node.scrub, which records the scrub's progress, cannot be used, so a new scrub pass starts now",
+            LOG_ERR(e));
         pass_replace(s, scrub_wall_ms(s));
     }
     memcpy(s->damaged, s->was_damaged, sizeof(s->damaged));

@@ -28,7 +28,7 @@ _Static_assert(DIR_NODES_FEW_MAX <= RAFT_SERVERS_MAX && DIR_DIRECTORY_REPLICAS_M
                "the directory's replicas fit into a group");
 
 METRIC_GAUGE(metric_settled, "pillarbox_shards_settled",
-             "Number of shards led by this node that have their intended replicas, all of them up and caught up.");
+             "Number of shards led by this node whose intended replicas all exist, are up and have caught up.");
 METRIC_GAUGE(metric_voters, "pillarbox_shards_voters",
              "Total number of voting replicas in the shards that this node leads.");
 METRIC_GAUGE(metric_one_host, "pillarbox_shards_sharing_host",

@@ -14,7 +14,8 @@
 #define GAP_MS_MAX 5
 #define QUIET_MS (RPC_HINT_QUIET_S * 1000)
 
-METRIC_GAUGE(metric_led, "pillarbox_shards_led", "Number of shards that this node leads, including the directory.");
+METRIC_GAUGE(metric_led, "pillarbox_shards_led",
+             "Number of shards that this node leads, including the directory shard.");
 
 struct hinted {
     uint64_t seq;

@@ -8,10 +8,11 @@
 METRIC_GAUGE(metric_restoring, "pillarbox_cluster_restoring",
              "1 while a backup is being restored into the cluster. The cluster serves no clients during that time.");
 METRIC_GAUGE(metric_lag, "pillarbox_standby_site_lag_seconds",
-             "How far a standby site is behind the cluster that it follows. -1 until its first load is complete, and 0 "
-             "in other clusters.");
-METRIC_GAUGE(metric_lag_max, "pillarbox_standby_site_lag_max_seconds",
-             "Value of --lag-max on a standby site. 0 in other clusters.");
+             "How far a standby site (a second cluster that loads the backups) is behind the primary cluster. -1 until "
+             "its first load is complete, and 0 if this cluster is not a standby site.");
+METRIC_GAUGE(
+    metric_lag_max, "pillarbox_standby_site_lag_max_seconds",
+    "Maximum lag that was configured for this standby site with --lag-max. 0 if this cluster is not a standby site.");
 METRIC_GAUGE(metric_replaced, "pillarbox_cluster_replaced",
              "1 once the cluster has learned that a standby site was promoted to replace it.");
 METRIC_GAUGE(metric_drill, "pillarbox_cluster_drill",
@@ -61,7 +62,8 @@ bool restores_skip(const struct node_common *n, struct shard_id shard)
 {
     enum err e = skip_step(n, shard);
     if (e != OK && e != ERR_LOCKED && e != ERR_NOT_LEADER) {
-        log_warn("restore.skip", "cannot advance a shard's log past the backup's indexes; it will be tried again",
+        log_warn("restore.skip",
+                 "cannot advance a shard's Raft log past the indexes used in the restored backup; this will be retried",
                  LOG_U64("shard", shard.v), LOG_ERR(e));
     }
     return e != OK;

@@ -15,26 +15,26 @@ METRIC_GAUGE(metric_used, "pillarbox_store_used_bytes",
              "Bytes of the store's file that are in use. The rest of the file is reused for new data.");
 METRIC_GAUGE(metric_disk, "pillarbox_store_disk_free_bytes", "Free space on the file system that holds the store.");
 METRIC_GAUGE(metric_free, "pillarbox_store_free_bytes",
-             "Bytes that can still be added to the store, including the reserve.");
+             "Bytes that can still be added to the store, including storage.reserve.");
 METRIC_GAUGE(metric_full, "pillarbox_store_full",
              "1 while less than storage.reserve is free and mail is therefore refused.");
 METRIC_GAUGE(metric_refusals, "pillarbox_store_full_refusals",
              "Number of writes refused for lack of space since the process started.");
 METRIC_GAUGE(metric_commits, "pillarbox_store_commits", "Number of commits synced to disk since the process started.");
 METRIC_GAUGE(metric_entries, "pillarbox_store_entries",
-             "Number of log entries stored and applied since the process started.");
+             "Number of Raft log entries stored and applied since the process started.");
 METRIC_GAUGE(metric_elections, "pillarbox_elections",
              "Number of elections that this node has begun since the process started, including those that the other "
              "voters rejected.");
 METRIC_GAUGE(metric_copied, "pillarbox_copy_sent_bytes",
              "Bytes sent to copy whole replicas to other nodes since the process started.");
 METRIC_GAUGE(metric_caught_up, "pillarbox_catch_up_sent_bytes",
-             "Bytes of log entries sent to replicas that were behind.");
+             "Bytes of Raft log entries sent to replicas that were behind.");
 METRIC_GAUGE(metric_log, "pillarbox_store_log_bytes",
-             "Approximate space used by the shards' logs, including deleted mail.");
+             "Approximate space used by the shards' Raft logs, including deleted mail that the logs still contain.");
 METRIC_GAUGE(metric_log_cut, "pillarbox_store_logs_cut",
-             "1 while logs are trimmed earlier than storage.log_retention because disk space is low.");
-METRIC_GAUGE(metric_shards, "pillarbox_shards", "Number of shards in the cluster, including the directory.");
+             "1 while the shards' Raft logs are trimmed earlier than storage.log_retention because disk space is low.");
+METRIC_GAUGE(metric_shards, "pillarbox_shards", "Number of shards in the cluster, including the directory shard.");
 METRIC_DURATION(metric_longest_turn, "pillarbox_storage_longest_turn_cpu_seconds",
                 "Longest CPU time that one iteration of the writer thread's loop has taken since the process started.");
 

@@ -13,16 +13,17 @@ METRIC_COUNTER_L(metric_leaders, "pillarbox_balance_moves_total",
                  "Number of replica moves and leadership moves that the balancer has started on this node.",
                  "what=\"leader\"");
 METRIC_GAUGE(metric_pending, "pillarbox_balance_moves_pending",
-             "Number of balancing moves in progress or planned. Reported by the directory's leader.");
+             "Number of replica moves and leadership moves that the balancer has in progress or planned. Reported by "
+             "the directory shard's leader.");
 METRIC_GAUGE(metric_blocked, "pillarbox_balance_blocked",
              "1 if no node has space for a replica, or if disk usage or leadership cannot be balanced. Reported by the "
-             "directory's leader.");
+             "directory shard's leader.");
 METRIC_GAUGE(metric_stopped, "pillarbox_balance_stopped",
-             "1 while balancing is stopped by `ctl balance stop`. Reported by the directory's leader.");
+             "1 while balancing is stopped by `ctl balance stop`. Reported by the directory shard's leader.");
 METRIC_GAUGE(metric_used, "pillarbox_cluster_used_bytes",
-             "Bytes in use in the stores of all nodes. Reported by the directory's leader.");
+             "Bytes in use in the stores of all nodes. Reported by the directory shard's leader.");
 METRIC_GAUGE(metric_capacity, "pillarbox_cluster_capacity_bytes",
-             "Total capacity of the stores of all nodes. Reported by the directory's leader.");
+             "Total capacity of the stores of all nodes. Reported by the directory shard's leader.");
 
 static void gauges_set(const Pb__ReadBalanceResult *o, bool blocked)
 {
@@ -58,8 +59,9 @@ void balance_log_moves(const struct round *r)
             further[m->reason]++;
             continue;
         }
-        log_info("balance.move", "the balancer has started a move", LOG_STR("what", m->leader ? "leader" : "replica"),
-                 LOG_U64("shard", m->shard), LOG_U64("from", m->from), LOG_U64("to", m->to), LOG_U64("bytes", m->bytes),
+        log_info("balance.move", "the balancer has started to move a shard's replica or leadership to another node",
+                 LOG_STR("what", m->leader ? "leader" : "replica"), LOG_U64("shard", m->shard),
+                 LOG_U64("from", m->from), LOG_U64("to", m->to), LOG_U64("bytes", m->bytes),
                  LOG_STR("reason", balance_reason_words(m->reason).name));
     }
     for (unsigned reason = 0; reason <= PB__MOVE_REASON__MOVE_LOAD; reason++) {

@@ -7,14 +7,18 @@
 
 #define REDUNDANT(var, over)                                                                                           \
     METRIC_GAUGE_L(var, "pillarbox_cluster_redundant",                                                                 \
-                   "1 if the cluster spans several zones or hosts, as the label says, and shards have several "        \
-                   "voters. Reported by the directory's leader.",                                                      \
+                   "1 if shards have several voters and the cluster spans several failure domains. The label says "    \
+                   "whether zones or hosts are meant. Reported by the directory shard's leader.",                      \
                    "over=\"" over "\"")
 
-METRIC_TOP(metric_zones, "pillarbox_zone_shards_at_risk",
-           "Number of shards that would stop if the zone were lost. Reported by the directory's leader.", "zone");
-METRIC_TOP(metric_hosts, "pillarbox_host_shards_at_risk",
-           "Number of shards that would stop if the host were lost. Reported by the directory's leader.", "host");
+METRIC_TOP(
+    metric_zones, "pillarbox_zone_shards_at_risk",
+    "Number of shards that would stop if the zone in the label were lost. Reported by the directory shard's leader.",
+    "zone");
+METRIC_TOP(
+    metric_hosts, "pillarbox_host_shards_at_risk",
+    "Number of shards that would stop if the host in the label were lost. Reported by the directory shard's leader.",
+    "host");
 REDUNDANT(metric_over_zones, "zones");
 REDUNDANT(metric_over_hosts, "hosts");
 

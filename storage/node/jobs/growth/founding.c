@@ -9,7 +9,7 @@
 #include "storage/node/jobs/propose_wait.h"
 
 METRIC_GAUGE(metric_adding, "pillarbox_shards_adding",
-             "Number of newly added shards that are not serving yet. Reported by the directory's leader.");
+             "Number of newly added shards that are not serving yet. Reported by the directory shard's leader.");
 
 static const struct shard_id directory = {0};
 

@@ -12,7 +12,8 @@
 
 #define OP_BYTES 32
 
-METRIC_GAUGE(metric_splits, "pillarbox_splits", "Number of splits in progress in the shards that this node leads.");
+METRIC_GAUGE(metric_splits, "pillarbox_splits",
+             "Number of shard splits in progress in the shards that this node leads.");
 METRIC_COUNTER(metric_ended, "pillarbox_splits_total", "Number of shard splits that this node has completed.");
 METRIC_COUNTER(metric_left_behind, "pillarbox_splits_left_behind_total",
                "Number of accounts that this node's shard splits could not move and left in their old shard.");
@@ -79,10 +80,10 @@ static enum err left_behind_log(const struct worker *by, const struct dir_split 
     s.t = t;
     TRY(shard_size_remaining(&s, split->first, split->last, split->stays, &remaining));
     for (size_t i = 0; i < remaining.n_left_behind; i++) {
-        log_warn(
-            "split.left_behind",
-            "a split left an account in its old shard, because attempts to move it blocked its writes for too long",
-            LOG_U64("account", remaining.left_behind[i]), LOG_U64("shard", split->from.v));
+        log_warn("split.left_behind",
+                 "a shard split left an account in its old shard, because attempts to move the account blocked its "
+                 "writes for too long",
+                 LOG_U64("account", remaining.left_behind[i]), LOG_U64("shard", split->from.v));
     }
     metric_add(&metric_left_behind, (int64_t)remaining.n_left_behind);
     return OK;
@@ -109,7 +110,7 @@ static enum err split_drive(const struct worker *by, struct split_run *r)
     TRY(step_read(by, &r->splitter, &step));
     moves_start(by, split, &step);
     if (step.state == SPLITTER_LEFT_SOME) {
-        log_warn("split.waits", "some accounts of a split have not moved; they will be tried again",
+        log_warn("split.waits", "a shard split has not moved some accounts yet; their moves will be retried",
                  LOG_U64("from", split->from.v), LOG_U64("to", split->to.v), LOG_U64("passes", r->splitter.passes));
     }
     if (step.state != SPLITTER_OVER) {

@@ -72,7 +72,9 @@ static enum err account_repair(const struct worker *by, uint64_t account, struct
     op.shard = named.v;
     struct proposal_spec spec = {.shard = last, .account = {account}, .method = METHOD_ACCOUNT_FORWARD};
     TRY(propose_op_and_wait(by, &spec, &op.base));
-    log_info("handoff.located", "the new shard of a handoff's moved account was found in the directory",
+    log_info("handoff.located",
+             "the recipient of a delivery between shards has moved, and the recipient's new shard was found in the "
+             "directory shard",
              LOG_U64("account_id", account), LOG_U64("shard", last.v), LOG_U64("to", named.v));
     return OK;
 }

@@ -17,7 +17,8 @@
                    "state=\"" state "\"")
 #define OLDEST(var, state)                                                                                             \
     METRIC_GAUGE_L(var, "pillarbox_handoffs_oldest_seconds",                                                           \
-                   "Time for which the oldest handoff between shards has been due, by state.", "state=\"" state "\"")
+                   "Time for which the oldest pending mail delivery between shards (handoff) has been due, by state.", \
+                   "state=\"" state "\"")
 
 WAITING(metric_due, "handoff");
 WAITING(metric_scheduled, "scheduled");

@@ -16,10 +16,11 @@
 #define PAGE_BYTES_MAX (64 * 1024)
 
 METRIC_COUNTER(metric_released, "pillarbox_handoff_receipts_released_total",
-               "Number of handoff receipts deleted because their handoffs had finished.");
+               "Number of receipts deleted because their mail delivery between shards (handoff) had finished. A "
+               "receipt lets a shard recognise a repeated delivery.");
 METRIC_COUNTER(metric_postponed, "pillarbox_handoff_receipts_postponed_total",
-               "Number of handoff receipts whose deletion was postponed because a replica had not yet recorded the end "
-               "of the handoff.");
+               "Number of receipts for mail deliveries between shards (handoffs) whose deletion was postponed, because "
+               "a replica had not yet recorded the end of the delivery.");
 
 /* A source's answer. */
 struct ended_page {

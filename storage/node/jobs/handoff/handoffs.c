@@ -17,8 +17,8 @@
 #define QUOTA_TRY_MS_MAX (512 * QUOTA_TRY_MS)
 #define HELD_LOOK_MS 3000 /* for the release of one that is held beyond its time */
 
-METRIC_COUNTER_L(metric_delivered, "pillarbox_handoffs_total", "Number of mail handoffs between shards, by result.",
-                 "result=\"delivered\"");
+METRIC_COUNTER_L(metric_delivered, "pillarbox_handoffs_total",
+                 "Number of mail deliveries from one shard to another (handoffs), by result.", "result=\"delivered\"");
 
 #define BATCH 64
 #define BATCH_BODY_BYTES (4 * 1024 * 1024)

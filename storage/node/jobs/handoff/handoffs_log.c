@@ -7,8 +7,8 @@
 #include "storage/apply/delivery/alias_members.h"
 #include "storage/apply/delivery/sending.h"
 
-METRIC_COUNTER_L(metric_refused, "pillarbox_handoffs_total", "Number of mail handoffs between shards, by result.",
-                 "result=\"refused\"");
+METRIC_COUNTER_L(metric_refused, "pillarbox_handoffs_total",
+                 "Number of mail deliveries from one shard to another (handoffs), by result.", "result=\"refused\"");
 
 static enum err record_of(const Pb__OpDeliver *op, struct buf *scratch, struct msg_record *out)
 {
@@ -55,7 +55,9 @@ static void log_recipient(const struct handoff_outcome *c, const Pb__OpDeliver *
     }
     if (e == OK && c->unverified) {
         struct slice id = message_id(op, &scratch);
-        log_warn("handoff.unverified", "a late handoff without a receipt was delivered, possibly as a duplicate",
+        log_warn("handoff.unverified",
+                 "a delayed message from another shard was delivered, possibly as a duplicate: no record shows whether "
+                 "an earlier attempt succeeded",
                  LOG_STR("id", op->id), LOG_SLICE("message_id", id), LOG_STR("recipient", r->address),
                  LOG_U64("account_id", r->account), LOG_STR("from", op->reverse_path));
     }
@@ -87,9 +89,11 @@ static enum err log_recipients(const struct handoff_outcome *c, struct arena *ar
         if (i >= res->n_recipients) {
             log_recipient(c, &op, op.recipients[i], ERR_RECEIVED(c->status));
         } else if (res->recipients[i]->queued) {
-            log_info("handoff.queued", "mail was queued for a remote or frozen account", LOG_STR("id", op.id),
-                     LOG_STR("recipient", op.recipients[i]->address), LOG_U64("account_id", op.recipients[i]->account),
-                     LOG_STR("from", op.reverse_path));
+            log_info(
+                "handoff.queued",
+                "mail was queued because the account is still on its old server, or is frozen for a migration step",
+                LOG_STR("id", op.id), LOG_STR("recipient", op.recipients[i]->address),
+                LOG_U64("account_id", op.recipients[i]->account), LOG_STR("from", op.reverse_path));
         } else if (!res->recipients[i]->waits && !res->recipients[i]->skipped) {
             log_recipient(c, &op, op.recipients[i], err_from_wire(res->recipients[i]->err));
         }

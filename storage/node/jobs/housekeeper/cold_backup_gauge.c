@@ -8,8 +8,8 @@
 #define LOCATIONS_ARENA_BYTES ((size_t)16 << 20)
 
 METRIC_GAUGE(metric_cold_locations, "pillarbox_backup_cold_locations",
-             "Number of backup locations with a chain in a storage class that cannot be read immediately. Reported by "
-             "the directory's leader.");
+             "Number of backup locations that have a backup chain in an S3 storage class that cannot be read "
+             "immediately. Reported by the directory shard's leader.");
 
 /* Returns ERR_NOTFOUND after the last location, and if another node leads the directory. */
 static enum err cold_locations_count(const struct worker *by, int64_t *io_count)

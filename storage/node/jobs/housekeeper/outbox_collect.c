@@ -193,7 +193,9 @@ void outbox_collect_tick(const struct worker *by, struct outbox_sent *sent, cons
         enum err e = outbox_collect_kind(by, sent, kind, stop);
         if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER && e != ERR_TIMEOUT && e != ERR_CLOSED &&
             e != ERR_UNSUPPORTED) {
-            log_warn("audit.collect", "cannot process the rows of an outbox now; they will be stored or dropped later",
+            log_warn("audit.collect",
+                     "cannot send a shard's pending rows, such as audit entries, to the directory shard now; the rows "
+                     "will be stored or dropped later",
                      LOG_STR("kind", outbox_defs[kind].row->short_name), LOG_ERR(e));
         }
     }

@@ -10,10 +10,10 @@
 #define ABANDONED_MS (UINT64_C(8) * 24 * 3600 * 1000) /* A place without a run for this long no longer counts. */
 
 METRIC_GAUGE(metric_is_copy, "pillarbox_cluster_copy",
-             "1 if cluster.copy declares this node to be part of a test copy.");
+             "1 if the configuration key cluster.copy declares that this node belongs to a test copy of a cluster.");
 METRIC_GAUGE(metric_backup_doubt, "pillarbox_backup_owner_in_doubt",
-             "Number of backup locations that hold backups of several clusters, between which a restore cannot choose. "
-             "Reported by the directory's leader.");
+             "Number of backup locations that hold backups of several clusters, so that a restore cannot tell which to "
+             "use. Reported by the directory shard's leader.");
 
 /* ERR_NOTFOUND: no run is recorded, or another node leads the directory. */
 static enum err doubts_count(const struct worker *by, int64_t *io_count)

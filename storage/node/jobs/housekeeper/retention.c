@@ -83,7 +83,8 @@ static bool drop_step(const struct worker *by, struct shard_id shard, const Pb__
 {
     enum err e = drop_and_read(by, shard, drop, kept);
     if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER) {
-        log_warn("keep.drop", "cannot delete the kept copies of expunged messages; it will be retried",
+        log_warn("keep.drop",
+                 "cannot delete the expunged messages that were kept for restoring; the deletion will be retried",
                  LOG_U64("shard", shard.v), LOG_ERR(e));
     }
     return e == OK;
@@ -155,7 +156,8 @@ void retention_tick(const struct worker *by, const bool *stop)
     enum err e = drop_some(by, kept, n_shards, stop);
     if (e != OK) {
         log_warn("keep.look",
-                 "cannot check whether kept copies of expunged messages are due for deletion; it will be retried",
+                 "cannot check whether expunged messages that are kept for restoring are due for deletion; the check "
+                 "will be retried",
                  LOG_ERR(e));
     }
     mem_free(kept);

@@ -47,7 +47,8 @@ static bool skip_call_finish(struct skip_call *call, bool is_overdue)
         return e == OK;
     }
     log_error("cluster.uids_not_skipped",
-              "this shard could not skip UIDs; if its data directories are an old copy, it may assign UIDs again",
+              "this shard could not advance its IMAP UID counters; if the cluster runs on an old copy of its data "
+              "directories, the shard may reuse UIDs",
               LOG_U64("shard", call->cursor->shard.v), LOG_U64("from_account", call->cursor->next_account), LOG_ERR(e));
     call->cursor->next_account = 0;
     return true;

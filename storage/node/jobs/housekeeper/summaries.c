@@ -42,7 +42,8 @@ static enum err pass_step(const struct worker *by, struct shard_id shard, struct
 static void pass_end(struct shard_id shard, struct summaries_pass *p, uint64_t now_ms)
 {
     if (p->steps > 0) {
-        log_info("summaries.made", "finished building summaries for the shard's older mailboxes",
+        log_info("summaries.made",
+                 "finished building the missing mailbox summaries (indexes of UIDs and flags) in this shard",
                  LOG_U64("shard", shard.v), LOG_U64("steps", p->steps));
     }
     *p = (struct summaries_pass){.term = p->term, .rest_ms = now_ms + REST_MS};
@@ -57,7 +58,9 @@ static void pass_run(const struct worker *by, struct shard_id shard, struct summ
     if (e == ERR_NOTFOUND) {
         pass_end(shard, p, end_ms);
     } else if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER && e != ERR_FULL) {
-        log_warn("summaries.retry", "cannot build summaries for older mailboxes; it will be retried",
+        log_warn("summaries.retry",
+                 "cannot build the missing mailbox summaries (indexes of UIDs and flags) in this shard; this will be "
+                 "retried",
                  LOG_U64("shard", shard.v), LOG_ERR(e));
     }
 }

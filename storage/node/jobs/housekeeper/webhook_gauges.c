@@ -7,7 +7,7 @@
 #include "proto/base/scope.h"
 #include "storage/webhooks/status.h"
 
-#define EVENTS_HELP "Number of undelivered events of all webhooks, by state. Reported by the directory's leader."
+#define EVENTS_HELP "Number of undelivered events of all webhooks, by state. Reported by the directory shard's leader."
 METRIC_GAUGE_L(metric_waiting, "pillarbox_webhook_events", EVENTS_HELP, "state=\"waiting\"");
 METRIC_GAUGE_L(metric_failed, "pillarbox_webhook_events", EVENTS_HELP, "state=\"failed\"");
 METRIC_GAUGE(metric_failing, "pillarbox_webhooks_failing",

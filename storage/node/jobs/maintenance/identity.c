@@ -30,8 +30,10 @@ bool identity_save_made(const struct node_common *n, struct node_identity *io_id
     SCOPED_BUF(why, 1024);
     enum err e = node_dir_made(n->data_dir, io_id, &why);
     if (e != OK) {
-        log_warn("node.made", "node.id could not be completed; it will be tried again",
-                 LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
+        log_warn(
+            "node.made",
+            "cannot record in the file node.id that this node's replicas have been created; the write will be retried",
+            LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }
     return true;
 }
@@ -59,7 +61,9 @@ void identity_save_level(const struct node_common *n, uint8_t level, struct node
     SCOPED_BUF(why, 1024);
     enum err e = node_dir_level(n->data_dir, level, io_id, &why);
     if (e != OK) {
-        log_warn("cluster.level", "the cluster's level could not be recorded in node.id; it will be tried again",
+        log_warn("cluster.level",
+                 "the cluster's level (feature version) could not be recorded in the file node.id; the write will be "
+                 "retried",
                  LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }
     identity_follow_level(n, io_id);

@@ -41,7 +41,8 @@ static void level_raise(const struct worker *by, uint8_t level, uint32_t first_r
     if (propose_op_and_wait(by, &spec, &set.base) != OK) {
         return; /* the next second tries again */
     }
-    log_info("cluster.level", "all nodes support this version's new features, so the cluster's level was raised",
+    log_info("cluster.level",
+             "all nodes support this version's new features, so the cluster's level (feature version) was raised",
              LOG_U64("cluster_level", level));
 }
 

@@ -77,7 +77,7 @@ static void shard_pass(struct maintenance *c, uint32_t number, bool tick)
         return;
     }
     if (e != OK && e != ERR_UNAVAILABLE && e != ERR_QUOTA) {
-        log_warn("courier.retry", "handoffs between shards failed and will be retried", LOG_U64("shard", number),
+        log_warn("courier.retry", "mail deliveries between shards failed and will be retried", LOG_U64("shard", number),
                  LOG_ERR(e));
     }
     pthread_mutex_lock(&c->lock);

@@ -52,7 +52,7 @@ void own_row_tick(struct own_row *r, const struct worker *by)
     enum err e = row_propose(r, by);
     if (e != OK && !temporary(e) && !r->refused) {
         r->refused = true;
-        log_warn("node.row", "this node's addresses were refused by the node table", LOG_STR("peer", r->peer),
-                 LOG_ERR(e));
+        log_warn("node.row", "this node's network addresses could not be recorded in the cluster's table of nodes",
+                 LOG_STR("peer", r->peer), LOG_ERR(e));
     }
 }

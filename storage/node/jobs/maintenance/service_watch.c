@@ -14,12 +14,12 @@
 METRIC_GAUGE(metric_frontends, "pillarbox_frontends",
              "Number of frontends that report to this node, excluding MX frontends.");
 METRIC_TOP(metric_reach, "pillarbox_service_reach",
-           "Where the processes that report to this node offer each service: 0 means nowhere, 1 on loopback only, and "
-           "2 on the network.",
+           "How widely each service, such as IMAP, is offered by the processes that report to this node: 0 means "
+           "nowhere, 1 on loopback only, and 2 on the network.",
            "protocol");
 METRIC_TOP(metric_expected_reach, "pillarbox_service_expected_reach",
-           "Widest value of pillarbox_service_reach that each service has had since it was last retired. 0 except on "
-           "the directory's leader.",
+           "Highest value of pillarbox_service_reach that each service has had since `ctl service retire` was last run "
+           "for it. Always 0 except on the directory shard's leader.",
            "protocol");
 
 static void reach_export(struct metric_top *metric, struct service_set set)

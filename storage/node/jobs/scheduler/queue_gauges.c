@@ -17,19 +17,24 @@ METRIC_GAUGE(metric_messages, "pillarbox_queue_messages", "Number of messages in
 METRIC_GAUGE(metric_bytes, "pillarbox_queue_bytes", "Total size of the messages in the outgoing queue.");
 METRIC_GAUGE(metric_notices, "pillarbox_queue_notices",
              "Number of delivery results for which a DSN is still to be sent.");
-METRIC_GAUGE(metric_undeliverable, "pillarbox_queue_undeliverable",
-             "Number of failed parcels that are held because nobody can be notified of the failure.");
+METRIC_GAUGE(
+    metric_undeliverable, "pillarbox_queue_undeliverable",
+    "Number of failed queue entries that are held in the queue because nobody can be notified of the failure.");
 METRIC_GAUGE(metric_held_parcels, "pillarbox_queue_held_parcels",
-             "Number of parcels for other servers that are held until an operator releases them.");
+             "Number of queue entries for other servers that are held until an operator releases them.");
 METRIC_GAUGE(metric_oldest, "pillarbox_queue_oldest_seconds", "Age of the oldest message in the outgoing queue.");
 METRIC_GAUGE(metric_stopped, "pillarbox_queue_stopped_shards",
              "Number of shards led by this node whose queue is stopped.");
-METRIC_GAUGE(metric_relays, "pillarbox_queue_relays",
-             "Number of relays that fetch mail from this node. While it is 0, no mail is sent.");
-METRIC_GAUGE(metric_unserved, "pillarbox_queue_unserved_parcels",
-             "Number of parcels that are waiting because no relay is available to send them.");
+METRIC_GAUGE(
+    metric_relays, "pillarbox_queue_relays",
+    "Number of relays (outgoing SMTP clients) that fetch queued mail from this node. While it is 0, no mail is sent.");
+METRIC_GAUGE(
+    metric_unserved, "pillarbox_queue_unserved_parcels",
+    "Number of queue entries that are waiting because no relay (outgoing SMTP client) is available to send them.");
 METRIC_TOP(metric_sites, "pillarbox_queue_site_parcels",
-           "Number of ready and waiting parcels for each of the ten destination sites with the most parcels.", "site");
+           "Number of ready and waiting queue entries for each of the ten destinations (smarthosts or sets of MX "
+           "hosts) with the most entries.",
+           "site");
 
 static void totals_set(const struct queue_totals *totals)
 {
@@ -63,7 +68,7 @@ void queue_gauges_set(const struct queue_stats *c, uint64_t wall_ms, bool *io_st
     metric_set(&metric_relays, c->relays);
     metric_set(&metric_unserved, (int64_t)c->unserved);
     if (c->stopped_shards > 0 && !*io_stopped) {
-        log_warn("queue.stopped", "the queue is stopped: no mail leaves until `pillarbox ctl queue start`",
+        log_warn("queue.stopped", "the queue is stopped: no mail leaves until `pillarbox ctl queue start` is run",
                  LOG_U64("shards", c->stopped_shards));
     }
     *io_stopped = c->stopped_shards > 0;

@@ -37,7 +37,9 @@ void relay_hosts_thread_load(const struct relay_hosts_thread *t, struct schedule
 {
     const enum err e = list_load(t, sched, now);
     if (e != OK && e != ERR_NOTFOUND) {
-        log_warn("node.relays", "node.relays cannot be used and will be recreated", LOG_ERR(e));
+        log_warn("node.relays",
+                 "the file node.relays, which lists the known relay processes, cannot be used and will be recreated",
+                 LOG_ERR(e));
     }
 }
 
@@ -102,7 +104,10 @@ static struct saved_list *list_write(struct relay_hosts_thread *t, struct saved_
         return NULL;
     }
     if (unwritten == NULL) {
-        log_warn("node.relays", "node.relays could not be written; it will be tried again", LOG_ERR(e));
+        log_warn("node.relays",
+                 "the file node.relays, which lists the known relay processes, could not be written; the write will be "
+                 "retried",
+                 LOG_ERR(e));
     }
     return list;
 }

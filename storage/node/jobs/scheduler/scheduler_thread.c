@@ -162,7 +162,8 @@ static void on_suspect(void *ctx, const struct scheduler_suspect *s)
 {
     (void)ctx;
     log_warn("queue.suspect",
-             "several relays in a row stopped responding after they took this message; its next attempt is postponed",
+             "several relays in a row stopped responding after they took this message from the queue; the message's "
+             "next delivery attempt is postponed",
              LOG_STR("id", s->id), LOG_STR("domain", s->domain), LOG_U64("shard", s->shard.v),
              LOG_U64("attempts", s->silent), LOG_U64("wait_s", s->wait_ms / 1000));
 }
@@ -173,7 +174,8 @@ static void on_failed(void *ctx, struct shard_id shard, enum err why)
     uint64_t now_ms = clock_mono_ms(t->node->clock);
     if (why != ERR_NOT_LEADER && term_led(t, shard) != 0 && now_ms >= t->quiet_until_ms) {
         t->quiet_until_ms = now_ms + FAILURE_LOG_MS;
-        log_warn("queue.dispatch_failed", "a shard's queue could not be read or written; it is tried again",
+        log_warn("queue.dispatch_failed",
+                 "a shard's mail queue could not be read or written; the operation will be retried",
                  LOG_U64("shard", shard.v), LOG_ERR(why));
     }
 }
