@@ -293,26 +293,26 @@ class Products(Tokens):
             self.assertIn(outcome, self.outcome(name, self.jwt(claims(name, azp="webmail"))), name)
         self.assertIn("--claim email --allow-unverified-email", self.ctl("issuer", "list"))
         logout = claims("authentik-name", events={"http://schemas.openid.net/event/backchannel-logout": {}})
-        self.assertEqual(self.outcome("authentik-name", self.jwt(logout)), "it is not an access token")
+        self.assertEqual(self.outcome("authentik-name", self.jwt(logout)), "the token is not an access token")
         name = "authentik-asked"
         answer = claims(name, email_verified=True, client_id="webmail", scope="openid email offline_access")
         self.assertEqual(self.outcome(name, self.jwt(answer), answer), "ok")
         self.assertIn("audience", self.outcome(name, self.jwt(answer | {"aud": "wiki"}), answer | {"aud": "wiki"}))
-        self.assertEqual(self.outcome(name, "r" * 128, answer | {"at_hash": "77QmUPtjPfzWtF2AnpK9RQ"}), "it is a refresh token")
+        self.assertEqual(self.outcome(name, "r" * 128, answer | {"at_hash": "77QmUPtjPfzWtF2AnpK9RQ"}), "the token is a refresh token, not an access token")
 
     def test_authelia(self):
         name = "authelia-asked"
         answer = {"sub": "f81d4fae", "client_id": "webmail", "scope": "openid email offline_access", "username": "ann"}
         ann = {"sub": "f81d4fae", "email": f"ann@{name}.test", "email_verified": True}
-        for n, (userinfo, outcome) in enumerate((((200, ann), "ok"), ((200, ann | {"email": f"bob@{name}.test"}), "it is for"),
+        for n, (userinfo, outcome) in enumerate((((200, ann), "ok"), ((200, ann | {"email": f"bob@{name}.test"}), "the token is for"),
                                                  ((200, ann | {"sub": "another"}), "another subject"), ((200, {"sub": "f81d4fae"}), "no claim"),
-                                                 ((200, ann | {"email_verified": False}), "not verified"), ((403, {}), "refuses it"),
+                                                 ((200, ann | {"email_verified": False}), "not verified"), ((403, {}), "refuses the token"),
                                                  ((404, {}), "no claim"), ((502, {}), "later"))):
             self.assertIn(outcome, self.outcome(name, f"authelia_at_{n}.x", answer, userinfo), userinfo)
         self.asked.clear()
         self.assertEqual(self.outcome(name, "authelia_at_0.x"), "ok")
         self.assertIn("audience", self.outcome(name, "authelia_at_wiki.x", answer | {"client_id": "wiki"}, (200, ann)))
-        self.assertEqual(self.outcome(name, "authelia_rt_0.x", answer | ann, (200, ann)), "it is a refresh token")
+        self.assertEqual(self.outcome(name, "authelia_rt_0.x", answer | ann, (200, ann)), "the token is a refresh token, not an access token")
         name = "authelia-jwt"
         token = self.jwt(self.claims(name, aud=[], client_id="webmail", groups="g" * 10000), "at+jwt")
         userinfo = (200, ann | {"email": f"ann@{name}.test"})
@@ -324,7 +324,7 @@ class Products(Tokens):
         name = "authelia-asked"
         for n, scope in enumerate(("openid email offline", "email offline_access", "openid email")):
             answer = {"sub": "f81d4fae", "client_id": "webmail", "scope": scope, "email": f"ann@{name}.test"}
-            self.assertIn("it may be a refresh token", self.outcome(name, f"{n:r>43}.{'s' * 43}", answer), scope)
+            self.assertIn("the token may be a refresh token", self.outcome(name, f"{n:r>43}.{'s' * 43}", answer), scope)
             self.assertEqual(self.outcome(name, f"{n:a>43}.{'s' * 43}", answer, (200, {})), "ok")
         self.assertEqual(self.outcome(name, f"{'u' * 43}.{'s' * 43}", answer, (404, {})), "ok")
         told = eventually(lambda: self.events("auth.token_unconfirmed"), "the warning")
@@ -335,9 +335,9 @@ class Products(Tokens):
         ann = {"sub": "f81d4fae", "email": f"ann@{name}.test"}
         common = self.claims(name, client_id="webmail", aud=["webmail"], token_type="Bearer")
         for token, more, outcome in ((f"ory_at_key.{'h' * 43}", {"token_use": "access_token", "ext": ann}, "ok"),
-                                     (f"key.{'h' * 43}", {"token_use": "refresh_token", "token_type": "", "ext": ann}, "it is a refresh token"),
+                                     (f"key.{'h' * 43}", {"token_use": "refresh_token", "token_type": "", "ext": ann}, "the token is a refresh token, not an access token"),
                                      (self.jwt(common | {"at_hash": "x"}), {"token_use": "access_token", "ext": ann}, "ok"),
-                                     ("ChlkZXg", {"token_use": "refresh_token", "ext": ann}, "it is a refresh token"),
+                                     ("ChlkZXg", {"token_use": "refresh_token", "ext": ann}, "the token is a refresh token, not an access token"),
                                      ("zitadel-access", {"scope": "openid email offline_access"} | ann, "ok")):
             self.assertEqual(self.outcome(name, token, common | more, (200, ann)), outcome, token)
         self.assertIn("not active", self.outcome(name, "zitadel-refresh"))
@@ -347,17 +347,17 @@ class Products(Tokens):
         answer = {"client_id": "webmail", "email": f"ann@{name}.test"}
         offline = {"scope": "openid offline_access"}
         for n, (more, userinfo, outcome) in enumerate((({"aud": None}, None, "ok"), ({"aud": [], "token_use": "access_token"} | offline, None, "ok"),
-                                                       ({"token_type": "Bearer", "token_use": "refresh_token"}, None, "it is a refresh token"),
-                                                       (offline, (200, {}), "ok"), (offline, None, "it may be a refresh token"))):
+                                                       ({"token_type": "Bearer", "token_use": "refresh_token"}, None, "the token is a refresh token, not an access token"),
+                                                       (offline, (200, {}), "ok"), (offline, None, "the token may be a refresh token"))):
             self.assertIn(outcome, self.outcome(name, f"opaque-{n}", answer | more, userinfo), more)
 
     def test_a_refresh_token_of_oidc_provider_with_any_scope(self):
         name = "authelia-asked"
         for n, scope in enumerate(("openid email", "offline_access mail", "mail")):
             answer = self.claims(name, client_id="webmail", scope=scope, email=f"ann@{name}.test")
-            self.assertIn("it may be a refresh token", self.outcome(name, f"{n:r>43}", answer), scope)
+            self.assertIn("the token may be a refresh token", self.outcome(name, f"{n:r>43}", answer), scope)
             self.assertEqual(self.outcome(name, f"{n:a>43}", answer | {"token_type": "Bearer"}), "ok")
-        self.assertIn("it may be a refresh token", self.outcome(name, "another-length", answer | {"scope": "openid"}))
+        self.assertIn("the token may be a refresh token", self.outcome(name, "another-length", answer | {"scope": "openid"}))
 
     def test_the_log_has_the_audience_of_a_token_and_tells_of_signed_userinfo(self):
         name = "authelia-jwt"

@@ -153,7 +153,7 @@ class Filing(SieveCase):
             for octets in [note(user) for _ in range(5)]:
                 list(pool.map(lambda client: client.sendmail(STRANGER, [user], octets), clients))
         self.assertEqual(self.where(user), {"INBOX": 5})
-        self.server.await_log("message not stored, as a script asks")
+        self.server.await_log("message not stored, at a Sieve script's request")
 
     def test_a_full_mailbox_does_none_of_the_actions_so_the_next_try_does_all(self):
         target, sender = fresh(), fresh()

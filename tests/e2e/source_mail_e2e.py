@@ -149,7 +149,7 @@ class Passing(SourceCase):
         self.assertEqual(mail.get_all("Return-Path"), [f"<{STRANGER}>"])
         self.assertEqual(mail.get_payload(), body.decode())
         self.assertIn("using TLS", mail["Received"])
-        self.server.await_log("message queued for a remote or held account")
+        self.server.await_log("message queued because the account is still on its old server, or is frozen for a migration step")
         self.assertEqual(self.events("anna+bills@example.test"), ["accepted", "delivered"])
 
     def test_a_sender_that_is_not_ascii_is_not_returned(self) -> None:

@@ -122,7 +122,7 @@ TEST_F(ClusterReload, ARemovedCaLetsNobodyInAndItsConnectionsLastForTheGracePeri
     EXPECT_TRUE(open.carries());
     ASSERT_EQ(OK, server.use(node, {&node_ca}, {&next_ca}));
     EXPECT_FALSE(open.carries());
-    EXPECT_STREQ("the CA of the other side was removed", rpc_tls_session_failure(open.server));
+    EXPECT_STREQ("the CA of the other side was removed from the trusted CAs", rpc_tls_session_failure(open.server));
 }
 
 TEST_F(ClusterReload, ACallerEndsItsConnectionToANodeOfARemovedCa)

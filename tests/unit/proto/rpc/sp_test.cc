@@ -339,7 +339,7 @@ TEST_P(Sp, AnotherProtocolIsToldWhatThePortSpeaksAndIsTurnedAway)
     EXPECT_EQ("PBXRPC1\n", refusal(calls, "PBXRPC2\n"));
     srv.close();
     std::string log = testing::internal::GetCapturedStderr();
-    EXPECT_NE(std::string::npos, log.find("its greeting is that of another protocol")) << log;
+    EXPECT_NE(std::string::npos, log.find("the peer's greeting belongs to another protocol")) << log;
 }
 
 TEST_P(Sp, AMessageThatIsTooLongOrHasNoRequestIdEndsTheConnectionAtOnce)

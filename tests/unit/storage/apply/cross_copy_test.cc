@@ -388,7 +388,7 @@ TEST_F(CrossCopies, the_check_finds_a_listed_account_that_has_none)
     ASSERT_EQ(OK, kv_begin(one.kv, true, &st.t));
     ASSERT_EQ(OK, store_put(&st, &k, slice_str("")));
     ASSERT_EQ(OK, kv_commit(st.t));
-    EXPECT_NE(std::string::npos, one.check().find("an account with cross copies"));
+    EXPECT_NE(std::string::npos, one.check().find("list of accounts with a COPY or MOVE"));
 }
 
 TEST_F(CrossCopies, a_step_is_refused_when_the_earlier_ones_were_undone)

@@ -790,12 +790,13 @@ TEST_F(Import, the_check_finds_each_kind_of_damage)
         std::vector<uint32_t> key;
         std::string value;
         const char *finding;
-    } cases[] = {{ACCOUNT_POP3, {inbox, 1}, "1234u", "a POP3 entry has no imported message"},
-                 {ACCOUNT_POP3, {inbox, 1}, "1234 ", "a POP3 entry cannot be read"},
-                 {ACCOUNT_ESTIMATES, {inbox, 1}, "1234", "a size estimate has no imported message"},
-                 {ACCOUNT_ESTIMATES, {inbox, 1}, "123", "a size estimate cannot be read"},
-                 {ACCOUNT_IMPORTED_FILES, {1, 2, 3}, "123", "the record of an imported file cannot be read"},
-                 {ACCOUNT_IMPORTED, {7}, "x", "an imported folder cannot be read"}};
+    } cases[] = {
+        {ACCOUNT_POP3, {inbox, 1}, "1234u", "an imported POP3 UIDL or position belongs to no imported message"},
+        {ACCOUNT_POP3, {inbox, 1}, "1234 ", "the imported POP3 UIDL or position of a message cannot be read"},
+        {ACCOUNT_ESTIMATES, {inbox, 1}, "1234", "a size estimate belongs to no imported message"},
+        {ACCOUNT_ESTIMATES, {inbox, 1}, "123", "the size estimate of an imported message cannot be read"},
+        {ACCOUNT_IMPORTED_FILES, {1, 2, 3}, "123", "the record of an imported file cannot be read"},
+        {ACCOUNT_IMPORTED, {7}, "x", "an imported folder cannot be read"}};
     for (const auto &c : cases) {
         struct key k;
         write_rows([&](const struct store *st) {

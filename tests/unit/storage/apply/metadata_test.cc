@@ -208,8 +208,8 @@ TEST(MetadataCheck, finds_a_missing_piece_and_wrong_totals)
     key_u16(&k, 1);
     ASSERT_EQ(OK, store_del_must(&st, &k));
     ASSERT_EQ(OK, kv_commit(st.t));
-    EXPECT_NE(std::string::npos, s.check().find("an annotation lacks its folder or its first piece"));
-    EXPECT_NE(std::string::npos, s.check().find("the totals of annotations are wrong"));
+    EXPECT_NE(std::string::npos, s.check().find("METADATA annotation lacks its folder or its first piece"));
+    EXPECT_NE(std::string::npos, s.check().find("totals of IMAP METADATA annotations are wrong"));
 }
 
 std::string due(const Pb__ScriptEvent *event)

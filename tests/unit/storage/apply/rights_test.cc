@@ -689,7 +689,7 @@ TEST(RightsCheck, finds_each_missing_row)
         ASSERT_EQ(OK, kv_begin(s.kv, true, &st.t));
         ASSERT_EQ(OK, store_del_must(&st, &k));
         ASSERT_EQ(OK, kv_commit(st.t));
-        EXPECT_NE(std::string::npos, s.check().find("the totals of rights are wrong")) << lost;
+        EXPECT_NE(std::string::npos, s.check().find("totals of folder access rights are wrong")) << lost;
     }
 }
 

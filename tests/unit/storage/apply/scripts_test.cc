@@ -344,7 +344,7 @@ TEST(ScriptsCheck, finds_each_kind_of_damage)
              on->name = const_cast<char *>("off");
              return script_put(s, {kAlice}, on);
          }},
-        {"a Sieve script lacks a piece",
+        {"a part of a stored Sieve script is missing",
          [](const struct store *s, struct script *on) {
              on->version++;
              return script_put(s, {kAlice}, on);

@@ -400,7 +400,9 @@ TEST_F(Handoffs, ARunWarnsIfARecordMayHaveExpiredBehindAShortLog)
         tick(600000);
     };
     take(false);
-    EXPECT_EQ("1: its handoffs were saved more than five minutes before other shards\n", warnings);
+    EXPECT_EQ(
+        "1: its handoffs (pending deliveries to other shards) were saved more than five minutes before other shards\n",
+        warnings);
 }
 
 TEST_F(Handoffs, ATimeBetweenTheClocksOfBothShardsLosesNone)

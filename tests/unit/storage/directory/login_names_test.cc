@@ -122,8 +122,8 @@ TEST_F(LoginNames, TheCheckFindsARowTooFewAndOneTooMany)
     key.back() = '2';
     ASSERT_EQ(OK, kv_put(t, slice_make(key.data(), key.size()), slice_str("ann@a.test")));
     ASSERT_EQ(OK, kv_commit(t));
-    EXPECT_NE(std::string::npos, s.check().find("a setting cannot be read"));
-    EXPECT_NE(std::string::npos, s.check().find("a login name is indexed that its user does not have"));
+    EXPECT_NE(std::string::npos, s.check().find("a stored setting cannot be read"));
+    EXPECT_NE(std::string::npos, s.check().find("a name that the indexed user does not have"));
 }
 
 } // namespace

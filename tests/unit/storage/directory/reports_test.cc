@@ -247,7 +247,7 @@ TEST_F(Reports, check_finds_rows_that_do_not_belong)
     overwrite(DIRECTORY_REPORT_ROOM, "\xff\xff", "x");
     overwrite(DIRECTORY_REPORTS, "stray", "x");
     for (const char *words :
-         {"do not add up", "does not exist", "the reports' bytes", "another row that cannot be read"}) {
+         {"do not add up", "does not exist", "size of the DMARC reports", "another row that cannot be read"}) {
         EXPECT_NE(std::string::npos, s.check().find(words)) << words;
     }
 }

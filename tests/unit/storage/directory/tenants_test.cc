@@ -289,8 +289,8 @@ TEST_F(Tenants, TheCheckFindsWrongCounts)
         ASSERT_EQ(OK, dir_tenant_update(&store, &t));
         ASSERT_EQ(OK, dir_domain_put(&store, slice_str("b.test"), &d));
         ASSERT_EQ(OK, kv_commit(store.t));
-        EXPECT_EQ(users == 1, s.check().find("counts of a tenant") != std::string::npos);
-        EXPECT_EQ(users == 1, s.check().find("counts of a domain") != std::string::npos);
+        EXPECT_EQ(users == 1, s.check().find("totals of a tenant") != std::string::npos);
+        EXPECT_EQ(users == 1, s.check().find("totals of a domain") != std::string::npos);
     }
 }
 

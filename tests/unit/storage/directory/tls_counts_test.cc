@@ -133,8 +133,8 @@ TEST_F(TlsCounts, a_bad_count_refuses_its_batch)
 TEST_F(TlsCounts, check_finds_a_row_that_is_none)
 {
     overwrite(DIRECTORY_TLS_COUNTS, "stray", 7);
-    EXPECT_NE(std::string::npos, s.check().find("a TLS count cannot be read"));
-    EXPECT_NE(std::string::npos, s.check().find("the number of TLS counts is wrong"));
+    EXPECT_NE(std::string::npos, s.check().find("a count of TLS results for TLS reports cannot be read"));
+    EXPECT_NE(std::string::npos, s.check().find("TLS result counts for TLS reports is wrong"));
 }
 
 } // namespace

@@ -426,7 +426,7 @@ TEST_F(Traces, the_check_finds_a_row_that_is_missing_or_damaged)
     std::string second = std::string(s.prefix, s.prefix + sizeof(s.prefix)) + std::next(s.state().begin())->first;
     struct slice key = slice_make(second.data(), second.size());
     write([&](const struct store *st) { EXPECT_EQ(OK, kv_del(st->t, key)); });
-    EXPECT_NE(std::string::npos, s.check().find("a trace row does not continue"));
+    EXPECT_NE(std::string::npos, s.check().find("the message trace does not continue"));
     write([&](const struct store *st) { EXPECT_EQ(OK, kv_put(st->t, key, slice_str("8 bytes.\xff"))); });
     EXPECT_NE(std::string::npos, s.check().find("cannot be read"));
 }

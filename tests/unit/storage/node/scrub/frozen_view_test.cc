@@ -242,7 +242,7 @@ TEST_F(CheckOnFrozenView, AWrongCountIsFoundAmongConcurrentWrites)
     ASSERT_EQ(kv_begin(kv, true, &t), OK);
     ASSERT_EQ(kv_put(t, bytes(rows_of(t, counts).rbegin()->first), bytes(std::string("\3\0\0\0", 4))), OK);
     ASSERT_EQ(kv_commit(kv_txn_take(&t)), OK);
-    EXPECT_EQ(check_while_mail_flows(), "a body's reference count is wrong");
+    EXPECT_EQ(check_while_mail_flows(), "a message body's reference count is wrong");
 }
 
 } // namespace
