@@ -147,7 +147,7 @@ class Signatures(SigningCase):
             path.write_bytes(content)
             self.server.ctl("dkim", "import", "moved.test", selector, str(path))
         self.server.ctl("dkim", "import", "moved.test", "mail", "-", stdin=rsa.decode())
-        refused = [(ed, "another key"), (public, "public one"), (rsa[:300], "no whole"), (b"", "no whole"), (rsa + ed, "several"),
+        refused = [(ed, "another key"), (public, "public one"), (rsa[:300], "no complete"), (b"", "no complete"), (rsa + ed, "several"),
                    (openssl("genrsa", "512"), "512 bits"), (openssl("pkey", "-aes128", "-passout", "pass:word", stdin=rsa), "passphrase")]
         for content, reason in refused:
             path.write_bytes(content)

@@ -309,7 +309,7 @@ class Warnings(FilesCase):
         self.server.ctl("user", "quota", address, "1GiB", "3")
         self.server.ctl("vacation", "set", address, "--text", "Away.", "--until", "2020-01-01")
         notes = self.run_import(address)["notes"]
-        self.assertRegex(notes, "noted_shop@example.test, which is refused.*over its quota, with 3 of 3 messages")
+        self.assertRegex(notes, "noted_shop@example.test, which this cluster refuses.*over its quota, with 3 of 3 messages")
         self.assertNotIn("vacation", notes)
 
 
