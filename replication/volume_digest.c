@@ -108,7 +108,8 @@ void volume_digest_lost_write(struct volume *v, struct group *g, uint32_t rows_d
 {
     const bool is_alone = group_is_alone(g);
     if (!g->health.has_lost_write || is_alone) {
-        log_error("replica.lost_write", "the rows of this node's replica do not match what was written to the replica",
+        log_error("replica.lost_write",
+                  "this node's replica of a shard is damaged: its database rows differ from what was written to it",
                   LOG_U64("shard", g->shard.v), LOG_U64("index", g->meta.applied));
         volume_count(&v->health.found, 1);
         g->stats.usage.digest = rows_digest + (is_alone ? 0 : row_digest_of((uint32_t)g->node.v));

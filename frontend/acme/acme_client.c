@@ -119,7 +119,7 @@ enum err acme_client_url(struct acme_client *c, struct slice text, char out[HTTP
     if (http_url_parse(text, &url) != OK) {
         c->failure_scope = ACME_SCOPE_AUTHORITY;
         return EXPLAIN(c->why, ERR_HERE(ERR_PROTOCOL),
-                       "the server's reply is not ACME: a URL is missing, or not HTTPS");
+                       "the server's reply is not ACME (RFC 8555): a required URL is missing or is not HTTPS");
     }
     (void)snprintf(out, HTTP_URL_BYTES, "%.*s", (int)text.n, (const char *)text.p);
     return OK;

@@ -34,7 +34,8 @@ enum err acme_http_authority(struct acme *a, const char *url, struct slice jose,
 {
     struct http_url where;
     if (http_url_parse(slice_str(url), &where) != OK) {
-        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "the ACME server names a URL that is missing, or not HTTPS");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL),
+                       "a URL that the ACME server must provide is missing or is not HTTPS");
     }
     struct http_client_request r = {.host = where.host,
                                     .host_field = where.authority,

@@ -27,7 +27,7 @@ static enum err poll_while(struct acme_client *c, const char *url, const char *s
     do {
         uint64_t wait_ms = u64_max(pause_ms, (uint64_t)c->retry_after_s * 1000);
         if (acme_mono_ms() + wait_ms > deadline_ms) {
-            return EXPLAIN(c->why, ERR_TIMEOUT, "the certificate order has been %s for too long", status);
+            return EXPLAIN(c->why, ERR_TIMEOUT, "the certificate order has had the status '%s' for too long", status);
         }
         TRY(fiber_job_sleep(&c->acme->job, wait_ms));
         TRY(acme_client_post(c, url, ""));

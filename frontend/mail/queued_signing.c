@@ -85,8 +85,8 @@ static enum err reply_sign(const struct signing *s)
     enum err e = reply_check(s, &owner, &authors);
     if (e == ERR_PERM || e == ERR_INVAL || e == ERR_LIMIT) {
         log_warn("relay.not_signed",
-                 "a reply queued by an MX frontend was not DKIM-signed, because it is not an automatic reply from the "
-                 "user for whom it was queued",
+                 "a message that an MX frontend queued as a user's automatic reply was not DKIM-signed, because it is "
+                 "not a valid automatic reply from that user",
                  LOG_STR("id", m->id), LOG_STR("user", m->originator));
         m->reverse_path = "";
         return OK;

@@ -111,7 +111,7 @@ enum err submit_content_add_id(struct submit_content *c, const char *id, const c
 void submit_content_log_unsealed(const struct submit_content *c, const char *id, const char *originator, enum err e)
 {
     if (e != OK) {
-        log_warn("smtp.not_sealed", "a message is forwarded without an ARC set", LOG_STR("id", id),
+        log_warn("smtp.not_sealed", "a message is forwarded without ARC signature headers", LOG_STR("id", id),
                  LOG_STR("alias", originator), LOG_STR("ip", c->client_ip), LOG_ERR(e));
     }
 }

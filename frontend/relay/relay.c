@@ -54,10 +54,10 @@ static void relay_drain(struct relay *r)
 {
     while (r->n_parcels > 0 || loop_fibers(r->loop) > 1) {
         if (!r->abandoned && r->n_parcels > 0 && relay_mono_ms(r) >= r->drain_deadline_ms + LAST_COMMITS_MS) {
-            log_warn(
-                "relay.unreported",
-                "storage has not accepted the results of some delivery attempts, so those messages may be sent again",
-                LOG_U64("parcels", r->n_parcels));
+            log_warn("relay.unreported",
+                     "the relay is stopping before storage has recorded the results of some delivery attempts "
+                     "(`parcels` is their number), so those messages may be sent again",
+                     LOG_U64("parcels", r->n_parcels));
             r->abandoned = true;
         }
         relay_tick(r);

@@ -180,8 +180,8 @@ static void dead_main(void *arg)
         }
         if (failure != OK && !failing) {
             log_warn("relay.report",
-                     "a shard does not accept a dead relay's delivery results, so the mail that the relay had taken "
-                     "waits in the queue",
+                     "the delivery results that a crashed relay left cannot be written to a shard; the mail that the "
+                     "relay had taken stays in the queue while the write is retried",
                      LOG_ERR(failure));
         }
         failing = failure != OK;

@@ -173,7 +173,8 @@ static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResu
         enum err e = relay_intake_accept(p->relay, &p->owners, answer->work[i], holder, asked_ms);
         if (e != OK) {
             log_error("relay.take",
-                      "the relay cannot accept a queue entry from storage; the entry is retried when its lease expires",
+                      "the relay cannot start delivering a queue entry that it fetched from storage; the entry is "
+                      "retried when its lease expires",
                       LOG_U64("node", p->node), LOG_ERR(e));
         }
     }

@@ -32,7 +32,8 @@ static enum err check_confirmation(void *ctx, const struct http_response *respon
 {
     (void)ctx;
     if ((response->status != 200 && response->status != 204) || slice_trim(buf_slice(response->body)).n > 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_IO), "the answer is not an S3 confirmation (check the URL's endpoint)");
+        return EXPLAIN(why, ERR_HERE(ERR_IO),
+                       "the server's answer is not a valid S3 success response (check the URL's endpoint)");
     }
     return OK;
 }

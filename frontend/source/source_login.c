@@ -121,9 +121,9 @@ enum err source_log_in(struct sources *s, const Pb__Source *source, const struct
         return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no server for %s configured", login->protocol->name);
     }
     if (login->password.n == 0 && source->user[0] == '\0') {
-        return EXPLAIN(
-            why, ERR_UNSUPPORTED,
-            "the source has no master user configured, and the user's password is not available for logging in to it");
+        return EXPLAIN(why, ERR_UNSUPPORTED,
+                       "cannot log in to the source (the account's old server): the source has no master user "
+                       "configured, and the user's password is not available");
     }
     if (s->cfg.logins_max != 0 && waiting >= s->cfg.logins_max) {
         return EXPLAIN(why, ERR_OVERLOAD,

@@ -18,7 +18,7 @@ static enum err state_read(struct archiver *x, struct ownership_state *out)
     const enum err e = archive_setting_read(&x->host.cluster, PB__SETTING_KIND__SETTING_OWNERSHIP, &arena, &setting);
     if (e != OK) {
         return EXPLAIN(&x->why, ERR_UNAVAILABLE,
-                       "cannot read from the directory shard which cluster owns the archive: %s", err_text(e));
+                       "cannot read the archive's ownership record from the directory shard: %s", err_text(e));
     }
     *out = (struct ownership_state){.version = setting.version, .heartbeat = {.epoch = 1, .cluster = *cluster}};
     const Pb__ArchiveOwnership *s = setting.ownership;
@@ -68,7 +68,7 @@ enum err ownership_store(struct archiver *x, struct ownership_state state)
     if (e != OK && e != ERR_STALE) {
         x->verdict = ARCHIVE_UNKNOWN;
         return EXPLAIN(&x->why, ERR_UNAVAILABLE,
-                       "cannot record in the directory shard which cluster owns the archive: %s", err_text(e));
+                       "cannot write the archive's ownership record to the directory shard: %s", err_text(e));
     }
     return e;
 }
@@ -217,7 +217,7 @@ static enum err other_owner_explain(const struct ownership *o, struct buf *why)
     }
     return EXPLAIN(
         why, ERR_AUTHZ,
-        "the bucket of %s is claimed by another copy of this cluster. If this one serves your users, " FORCE_ADVICE,
+        "the bucket of %s is claimed by another copy of this cluster. If this copy serves your users, " FORCE_ADVICE,
         archive_bucket_name(o->bucket));
 }
 

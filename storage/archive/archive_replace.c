@@ -181,7 +181,8 @@ static enum err copies_count(struct archiver *x, struct archive_window *w, struc
             pack->copies++;
         } else if (e == ERR_NOTFOUND || e == ERR_CORRUPT) {
             archiver_fail(x, EXPLAIN(&x->why, e,
-                                     "the bucket of %s has lost or changed the upload %s; its mail stays on the nodes",
+                                     "the bucket of %s has lost or changed the uploaded object %s; the mail in that "
+                                     "object stays on the storage nodes",
                                      archive_bucket_name(i), archive_object_of(&pack->name).key));
         } else if (clock_wall_ms(x->host.clock) > archive_close_due_ms(x, pack) + GIVE_UP_MS) {
             archiver_fail(x, e);

@@ -71,7 +71,7 @@ enum err archive_window_fetch(struct archive_window *w, struct buf *why)
     const size_t why_bytes = why->len;
     enum err failure = OK;
     if (w->buckets->n == 0 || missed->bytes == 0) {
-        return EXPLAIN(why, ERR_COLD, "an attachment is archived, and archive.url is not set");
+        return EXPLAIN(why, ERR_COLD, "cannot read an archived attachment, because archive.url is not set");
     }
     if (!is_same_pack(missed, &w->repeat) || missed->offset != w->repeat.offset || missed->bytes != w->repeat.bytes) {
         w->repeat = *missed;

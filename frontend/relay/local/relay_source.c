@@ -138,7 +138,9 @@ static enum err pass_to_source(struct source_delivery *d, const char *source_nam
     }
     enum err e = source_find(d->backend, source_name, d->arena, &source);
     if (e == ERR_NOTFOUND || (e == OK && source->lmtp == NULL)) {
-        return EXPLAIN(&d->why, ERR_UNSUPPORTED, "the mailbox is moving, and its source takes no mail by LMTP");
+        return EXPLAIN(
+            &d->why, ERR_UNSUPPORTED,
+            "the account is being migrated, and no LMTP server is configured for its source (the old server)");
     }
     TRY(e);
     TRY(source_user(d->backend, p->account_name, d->arena, &user));

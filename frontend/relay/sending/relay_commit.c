@@ -286,7 +286,8 @@ static void commit_failed(struct relay_shard *s, enum err e)
 {
     if (!s->failing) {
         log_warn("relay.report",
-                 "a shard does not accept the results of delivery attempts, so the shard's queued mail waits",
+                 "the results of delivery attempts cannot be written to a shard; the shard's queued mail waits until "
+                 "they can be written",
                  LOG_U64("shard", s->id), LOG_ERR(e));
     }
     s->failing = true;

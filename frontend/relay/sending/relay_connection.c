@@ -170,7 +170,8 @@ static void learn_from_failure(struct relay_site *s, const struct relay_parcel *
     s->failure_reuse = reach == RELAY_REFUSED ? p->route.hops[0].reuse : 0;
     if (!was_dead && s->concurrency.dead_ms != 0) {
         log_warn("relay.site_dead",
-                 "a destination (a smarthost or a set of MX hosts) accepts no mail; it is only probed occasionally",
+                 "a destination (a smarthost or a set of MX hosts) is not accepting mail; delivery to it is paused, "
+                 "apart from an occasional test attempt",
                  LOG_STR("site", p->route.site_name), LOG_STR("why", why->text));
     }
 }

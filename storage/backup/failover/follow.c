@@ -176,7 +176,7 @@ static enum err shard_rebase(struct shard_pass *s, const struct series *goal)
 static enum err ahead_explain(struct buf *why)
 {
     return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
-                   "the backup bucket has lost a backup run that the standby site has partly loaded");
+                   "the standby site has loaded part of a backup run that is no longer in the backup bucket");
 }
 
 static enum err shard_load(struct shard_pass *s, const struct series *goal)
@@ -231,8 +231,7 @@ static enum err state_check(const struct pass *x, const struct failover_status *
                        "been restored into it");
     }
     if (now->row.state != FAILOVER_NONE && !u128_eq(&now->row.cluster, &x->row.cluster) && !x->cfg->load.afresh) {
-        return EXPLAIN(why, ERR_EXISTS,
-                       "the standby site follows another cluster than the one that wrote these backups");
+        return EXPLAIN(why, ERR_EXISTS, "these backups were not written by the cluster that the standby site follows");
     }
     return OK;
 }

@@ -76,15 +76,14 @@ enum err late_matches_read(struct late_search *x, struct u128 followed)
         TRY(new_site_read(x, followed));
     }
     if (x->matches.len == 0) {
-        return EXPLAIN(
-            x->why, ERR_INVAL,
-            "this cluster was not promoted to replace the cluster to which the given data directories belong");
+        return EXPLAIN(x->why, ERR_INVAL,
+                       "this cluster was not promoted to replace the cluster that wrote the given data directories");
     }
     qsort(x->matches.base, x->matches.len / sizeof(struct match), sizeof(struct match), match_compare);
     if (x->cfg->only.v != 0 && match_find(x, x->cfg->only, 0) != NULL) {
         return EXPLAIN(x->why, ERR_EXISTS,
-                       "account %llu exists in this cluster or can be restored, so its mail cannot be delivered to "
-                       "another account",
+                       "account %llu exists in this cluster or can be restored; only the mail of an account that is "
+                       "permanently gone can be delivered to another account",
                        (unsigned long long)x->cfg->only.v);
     }
     if (x->inherited.len > 0) {

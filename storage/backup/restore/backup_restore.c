@@ -77,8 +77,8 @@ static enum err check_level(struct backup_shard *x, const struct store *s)
     TRY(dir_cluster_get(s, &arena, &cluster));
     if (cluster.level > LEVEL_NOW) {
         return EXPLAIN(x->why, ERR_UNSUPPORTED,
-                       "the cluster was at level %u (feature version) of a later version of Pillarbox; this version "
-                       "supports up to level %d",
+                       "the data to restore is at level %u (feature version), which needs a later version of "
+                       "Pillarbox; this version supports up to level %d",
                        cluster.level, LEVEL_NOW);
     }
     x->out->level = (uint8_t)cluster.level;

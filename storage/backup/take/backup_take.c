@@ -335,9 +335,9 @@ static enum err rounds_close(struct taking *t)
         }
     }
     return EXPLAIN(t->why, ERR_STALE,
-                   "no consistent backup after %d rounds: accounts move faster than the shards are saved, or mail "
-                   "between accounts moves that fast; raise storage.sole_log on a single node, or try again when fewer "
-                   "accounts are moving",
+                   "no consistent backup after %d rounds: accounts, or mail between accounts, kept moving between "
+                   "shards faster than the shards could be saved; try again when fewer accounts are moving, or, on a "
+                   "single node, raise storage.sole_log",
                    ROUNDS_MAX);
 }
 

@@ -95,8 +95,10 @@ static enum err header_check(struct index_file *f, struct kv *kv, struct buf *wh
     TRY(kv_begin(kv, false, &t));
     if (kv_get(t, slice_str(HEADER_KEY), &have) != OK || have.n != HEADER_BYTES ||
         memcmp(have.p, want, HEADER_OWNER_BYTES) != 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT), "%s: the index belongs to another store or another version",
-                       f->path);
+        return EXPLAIN(
+            why, ERR_HERE(ERR_CORRUPT),
+            "%s: the index belongs to another store (volume.mdb), or was built by another version of Pillarbox",
+            f->path);
     }
     f->swept_ms = get_le64(have.p + HEADER_OWNER_BYTES);
     return OK;

@@ -194,8 +194,8 @@ void outbox_collect_tick(const struct worker *by, struct outbox_sent *sent, cons
         if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER && e != ERR_TIMEOUT && e != ERR_CLOSED &&
             e != ERR_UNSUPPORTED) {
             log_warn("audit.collect",
-                     "cannot send a shard's pending rows, such as audit entries, to the directory shard now; the rows "
-                     "will be stored or dropped later",
+                     "cannot send a shard's pending records, such as audit entries, to the directory shard now; "
+                     "sending will be retried",
                      LOG_STR("kind", outbox_defs[kind].row->short_name), LOG_ERR(e));
         }
     }

@@ -46,6 +46,8 @@ void referrers_fill_tick(const struct worker *by)
     enum err e = steps_take(by, clock_mono_ms(by->node->clock) + WORK_MS);
     if (e != OK && e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER && e != ERR_FULL) {
         log_warn("directory.index_retry",
-                 "indexing aliases and grants by the addresses that they name failed and will be retried", LOG_ERR(e));
+                 "cannot build the index that finds aliases and grants by the addresses that they refer to; this will "
+                 "be retried",
+                 LOG_ERR(e));
     }
 }

@@ -59,10 +59,10 @@ static void mark_node(const struct worker *by, struct node_id id, bool away)
         return; /* the next second tries again */
     }
     if (away) {
-        log_warn(
-            "node.away",
-            "a node has been down for cluster.replace_after; other nodes take over its replicas if they have space",
-            LOG_U64("node", id.v));
+        log_warn("node.away",
+                 "a node has been down for longer than cluster.replace_after; other nodes take over its replicas if "
+                 "they have space",
+                 LOG_U64("node", id.v));
     } else {
         log_warn("node.back", "a node that had been down for longer than cluster.replace_after has returned",
                  LOG_U64("node", id.v));
