@@ -204,7 +204,7 @@ class Passing(SourceCase):
         subjects = [f"{n} {'file' if n % 2 else 'keep'}" for n in range(20)]
         for subject in subjects:
             self.write(user, subject)
-        self.wait_why("takes no mail by LMTP")
+        self.wait_why("no LMTP server is configured for its source")
         self.server.ctl("account", "switch", user)
         self.assertEqual(self.subjects_here(user), subjects[0::2])
         self.assertEqual(self.subjects_here(user, "Filed"), subjects[1::2])
