@@ -14,10 +14,10 @@ bool verb_freed_address_warn(struct verb *v, const char *address)
         return false;
     }
     address = verb_safe(&v->arena, address);
-    verb_warn(
-        v,
-        "mail for %s goes to %.*s from now on, because the first address is treated as a subaddress of the second name",
-        address, (int)r->name_bytes, address);
+    verb_warn(v,
+              "mail for %s goes to %.*s from now on, because the address is treated as a subaddress (like user+tag) of "
+              "that shorter name",
+              address, (int)r->name_bytes, address);
     return true;
 }
 
@@ -65,6 +65,7 @@ void verb_taken_address_warn(struct verb *v, const char *address)
     }
     address = verb_safe(&v->arena, address);
     verb_warn(v,
-              "mail for %s does not go to %.*s, although the first address looks like a subaddress of the second name",
+              "mail for %s does not go to %.*s, although the address looks like a subaddress (like user+tag) of that "
+              "shorter name",
               address, (int)shorter->name_bytes, address);
 }

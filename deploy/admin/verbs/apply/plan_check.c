@@ -99,8 +99,10 @@ static enum err unlisted_check(struct verb *v, const struct verb_plan *p, enum s
     {
         if (verb_plan_leaves(p, kind, name) && !verb_state_is_forward(entry) &&
             !verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(name))) {
-            return verb_fail(v, ERR_NONEMPTY, NULL, "the domain of %s would be pruned, although that %s would remain",
-                             verb_safe(&v->arena, name), verb_state_kinds[kind].name);
+            return verb_fail(
+                v, ERR_NONEMPTY, NULL,
+                "the domain of %s would be pruned (removed), but it is still needed, because that %s would remain",
+                verb_safe(&v->arena, name), verb_state_kinds[kind].name);
         }
     }
     return OK;
@@ -182,8 +184,10 @@ static enum err amount_check(struct verb *v, const struct verb_plan *p, const ch
         return OK;
     }
     verb_code(v, code);
-    return verb_fail(v, ERR_LIMIT, NULL, "limits.%s is %" PRIu64 ", and the tenant would have %" PRIu64, member, limit,
-                     total - a.less);
+    return verb_fail(v, ERR_LIMIT, NULL,
+                     "the tenant's limit limits.%s is %" PRIu64
+                     ", but after applying the document the tenant would have %" PRIu64,
+                     member, limit, total - a.less);
 }
 
 /* An alias domain counts as an alias, and a forward does not. */

@@ -197,9 +197,10 @@ static enum err only_place_remove(struct verb *v, Pb__OpSettingSet *op, void *us
     *hash = b->places[0]->hash;
     if (b->n_places > 1 || *hash == LOCATION_OTHERS) {
         return verb_fail(v, ERR_NONEMPTY, "forget_backups",
-                         "several backup locations are registered, and the backups that you keep there would lose "
-                         "their archived attachments. List the locations with `pillarbox ctl backup locations`, and "
-                         "run `pillarbox ctl backup forget LOCATION` for each location that you no longer use");
+                         "cannot unregister the backup location, because several backup locations are registered, and "
+                         "backups in those that you still use would lose their archived attachments. List the "
+                         "locations with `pillarbox ctl backup locations`, and run `pillarbox ctl backup forget "
+                         "LOCATION` for each location that you no longer use");
     }
     return location_place_remove(v, op, hash);
 }

@@ -28,8 +28,9 @@ bool verb_outage_of_majority(struct verb *v, const Pb__ReadMapResult *map, struc
     }
     const char *down = verb_text_of(&v->arena, down_describe, map);
     verb_warn_plain(v,
-                    "there is no majority: of %zu nodes %s do not answer node %" PRIu64
-                    ". Start those nodes; if they are permanently lost, see `pillarbox ctl cluster recover`",
+                    "there is no majority: the cluster has %zu nodes, and the following do not answer: %s (as seen "
+                    "from node %" PRIu64
+                    "). Start those nodes; if they are permanently lost, see `pillarbox ctl cluster recover`",
                     verb_members(map), down != NULL ? down : "some", map->node);
     return true;
 }

@@ -150,7 +150,10 @@ static enum err damage_rows(struct verb *v, uint64_t node)
     TRY(verb_damage_list(v, node, &damage, &n));
     enum err e = verb_damage_names(v, damage, n, &names, &n_names);
     if (e != OK) {
-        verb_warn(v, "node %" PRIu64 ": cannot determine whose mail some of the damage affects: %s", node, err_text(e));
+        verb_warn(v,
+                  "node %" PRIu64
+                  " has damaged data, and the lookup of the affected users failed, so some of them are not listed: %s",
+                  node, err_text(e));
     }
     for (size_t i = 0; i < n; i++) {
         bool named = false;
@@ -180,12 +183,11 @@ static void slow_scrub_warn(struct verb *v, const Pb__ReadScrubResult *r)
 {
     char rate[VERB_SIZE_TEXT_BYTES];
     if (r != NULL && r->needed_rate != 0) {
-        verb_warn(
-            v,
-            "node %" PRIu64
-            " cannot read its store within storage.scrub_interval at %s per second; set storage.scrub_rate to %" PRIu64
-            " MiB, or increase storage.scrub_interval",
-            r->node, verb_size_text(r->rate, rate), (r->needed_rate >> 20) + 1);
+        verb_warn(v,
+                  "node %" PRIu64 " cannot read its store once per storage.scrub_interval, because its scrub (the "
+                                  "check for damaged data) reads only %s per second; set storage.scrub_rate to %" PRIu64
+                  " MiB, or increase storage.scrub_interval",
+                  r->node, verb_size_text(r->rate, rate), (r->needed_rate >> 20) + 1);
     }
 }
 

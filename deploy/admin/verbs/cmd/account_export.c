@@ -176,8 +176,8 @@ static void left_out_warn(struct verb *v, unsigned left_out)
     }
     PROPERTY_FOREACH (p, left_out & ~PROPERTIES_MERGED) {
         verb_warn(v,
-                  "the user property %s is not in a passwd-file, so it was not exported; use --format csv, tsv or "
-                  "jsonl to export it",
+                  "the passwd-file format cannot hold the user property %s, so it was not exported; use --format csv, "
+                  "tsv or jsonl to export it",
                   p->name);
     }
 }
@@ -199,10 +199,10 @@ static enum err account_export_run(struct verb *v)
     verb_progress_end(&x.progress);
     TRY(e);
     if (x.n_aliases_left > 0) {
-        verb_warn(
-            v,
-            "aliases are not in a passwd-file, so %zu aliases were not exported; use --format virtual to export them",
-            x.n_aliases_left);
+        verb_warn(v,
+                  "the passwd-file format cannot hold aliases, so %zu aliases were not exported; use --format virtual "
+                  "to export them",
+                  x.n_aliases_left);
     }
     left_out_warn(v, x.settings & ~export_properties(x.format));
     if (x.n_unfit > 0) {

@@ -509,10 +509,11 @@ static enum err level_check(struct verb *v)
     }
     enum err e = verb_given(v, "prune") ? verb_require(v, FEATURE_PRUNE) : OK;
     if (e == ERR_UNSUPPORTED) {
-        return verb_fail(v, e, "prune",
-                         "nothing was written; --prune needs level %d of the cluster's features, which is not "
-                         "available while some node runs an older version (see `pillarbox ctl cluster status`)",
-                         LEVEL_PRUNE);
+        return verb_fail(
+            v, e, "prune",
+            "nothing was written; --prune needs level %d of the cluster's feature set, so all nodes must be upgraded "
+            "first; some node still runs an older version (see `pillarbox ctl cluster status`)",
+            LEVEL_PRUNE);
     }
     return e;
 }

@@ -208,8 +208,8 @@ static enum err account_move(struct verb *v)
     }
     if (now.v != w.to) {
         return verb_fail_on(v, ERR_UNAVAILABLE, NULL, w.name,
-                            "the move was given up, and the account remains in shard %u; the reason is in the log of "
-                            "the node that leads that shard",
+                            "the cluster has aborted the move of the account, which remains in shard %u; the reason is "
+                            "in the log of the node that leads that shard",
                             now.v);
     }
     VERB_FIELDS(v, {"shard", .number = now.v});

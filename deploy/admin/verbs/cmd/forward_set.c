@@ -29,7 +29,9 @@ static enum err targets_take(struct verb *v, const char *user, const struct verb
     }
     for (size_t i = 0; i < given.n; i++) {
         if (verb_name_same(v, given.list[i], user)) {
-            return verb_fail(v, ERR_INVAL, "target", "%s is the user's own address; keep a copy instead", user);
+            return verb_fail(v, ERR_INVAL, "target",
+                             "%s is the user's own address, so it cannot be a forwarding target; keep a copy instead",
+                             user);
         }
         if (verb_targets_find(v, old, given.list[i]) == old->n) { /* a target that the forward has already may stay */
             TRY(verb_forward_domain_check(v, "target", given.list[i]));

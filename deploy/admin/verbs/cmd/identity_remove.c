@@ -4,8 +4,9 @@
 static enum err grant_remove(struct verb *v, Pb__Identities *identities, char *address, size_t at)
 {
     if (at == identities->n_grants) {
-        return verb_fail_on(v, ERR_NOTFOUND, "address", address,
-                            "the user has no such grant of a sender address (see `pillarbox ctl identity list`)");
+        return verb_fail_on(
+            v, ERR_NOTFOUND, "address", address,
+            "the user has not been granted permission to send as this address (see `pillarbox ctl identity list`)");
     }
     identities->n_grants--;
     memmove(&identities->grants[at], &identities->grants[at + 1], (identities->n_grants - at) * sizeof(char *));

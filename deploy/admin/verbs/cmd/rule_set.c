@@ -83,7 +83,8 @@ static enum err forward_check(struct verb_sieve *s, const char *target)
         return verb_fail(v, ERR_PERM, "forward", "this server does not allow rules to forward mail");
     }
     if (verb_name_same(v, target, s->owner)) {
-        return verb_fail(v, ERR_INVAL, "forward", "%s is the user's own address", s->owner);
+        return verb_fail(v, ERR_INVAL, "forward", "%s is the user's own address, so a rule cannot forward mail to it",
+                         s->owner);
     }
     return verb_forward_domain_check(v, "forward", target);
 }

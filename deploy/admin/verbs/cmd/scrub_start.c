@@ -124,7 +124,7 @@ static void archive_scrub_begin(struct verb *v)
     }
     const enum err e = packs_check_begin(v);
     if (e != OK) {
-        verb_warn(v, "cannot start checking all of the archived attachments: %s", err_text(e));
+        verb_warn(v, "cannot start the full check of the archived attachments: %s", err_text(e));
         return;
     }
     verb_advise(v, "The nodes also download and check the archive's packs. `pillarbox ctl health` shows what they "

@@ -341,8 +341,9 @@ static void options_warn(struct verb *v, const Pb__Source *s)
                      "the users' own passwords (the import's option --passwords)");
     }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] != '\0') {
-        verb_warn(v, "without --user, an import cannot log in to the old server unless it is given --passwords; it "
-                     "then reads only the files in --maildir, which must be the old server's own files");
+        verb_warn(
+            v, "without --user, an import can log in to the old server only if it is given --passwords; without that "
+               "option, the import reads only the files in --maildir, which must be the old server's own files");
     }
     if (s->login_format[0] != '\0' && strstr(s->login_format, "%u") == NULL && strstr(s->login_format, "%d") == NULL) {
         verb_warn(v, "--login-format has neither %%u nor %%d, so users with the same local part in different domains "

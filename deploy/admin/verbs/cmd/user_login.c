@@ -66,8 +66,8 @@ static enum err source_name_warn(struct verb *v, const Pb__ResolvedTarget *user,
     TRY(verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &r));
     if (r->remote != NULL && r->remote->remote) {
         verb_warn(v,
-                  "the account is remote (still served by the old server), so with the changed login name its sessions "
-                  "now open the mailbox of %s at the source %s",
+                  "the account is still served by the old server, and its login name has changed, so the user's "
+                  "sessions now open the mailbox of %s at the source %s (the old server)",
                   verb_safe(&v->arena, name), r->remote->source);
     }
     return OK;

@@ -247,9 +247,10 @@ static void source_loss_warn(struct verb *v, const struct restoring *r)
     if (name_casefold_same(&v->arena, slice_str(r->name), slice_str(r->found->name), &same) == OK && !same &&
         verb_account_read(v, r->shard, (struct account_id){r->found->account}, &row) == OK && row->remote != NULL &&
         row->remote->period > 0) {
-        verb_warn_on(v, r->name,
-                     "the account has no source (old server) under its new address; if it was remote, that is, not yet "
-                     "fully migrated, the restored account contains only the mail that was already imported");
+        verb_warn_on(
+            v, r->name,
+            "the account has no source (old server) under its new address; if it was remote (still being migrated from "
+            "the old server), the restored account contains only the mail that was already imported");
     }
 }
 

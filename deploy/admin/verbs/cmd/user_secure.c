@@ -81,8 +81,8 @@ static enum err new_password_make(struct verb *v, const Pb__Credentials *has, Pb
     TRY(verb_password_take(v, "password", &password));
     TRY(verb_password_is_set(&password, has, &same));
     if (same) {
-        verb_warn(
-            v, "the user has this password already; unless you are repeating an interrupted run, set a different one");
+        verb_warn(v, "the new password is the same as the user's current password; unless you are repeating an "
+                     "interrupted run, set a different password");
     }
     return verb_password_make(v, &password, out);
 }

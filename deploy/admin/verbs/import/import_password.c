@@ -37,8 +37,9 @@ static void key_load(struct verb *v, struct verb_import *job)
         job->key = digest_key_of(slice_trim(buf_slice(&secret)));
     } else if (job->update && !job->dry_run) {
         verb_warn(v,
-                  "without an import key, each import hashes clear-text passwords again, and replaces hashes that were "
-                  "upgraded at login with the file's unsalted hashes; the key is unavailable: %.*s",
+                  "the key file with which imports recognise unchanged passwords is unavailable, so each import hashes "
+                  "clear-text passwords again, and replaces hashes that were upgraded at login with the imported "
+                  "file's unsalted hashes: %.*s",
                   (int)why.len, (const char *)buf_slice(&why).p);
     }
 }

@@ -248,10 +248,11 @@ static enum err renumbering_refuse(struct verb *v, const char *sign)
 {
     TRY_ALLOC(sign);
     verb_code(v, "renumbered_rows");
-    return verb_fail(v, ERR_INVAL, "file",
-                     "nothing was written; %s, and the ids may only be row numbers; for a staff list add --skip-column "
-                     "id, and for a hosting panel's export add --trust-ids",
-                     verb_safe(&v->arena, sign));
+    return verb_fail(
+        v, ERR_INVAL, "file",
+        "nothing was written; %s, which suggests that the file's ids are row numbers and do not identify users; if the "
+        "file is a staff list, add --skip-column id; if it is a hosting panel's export, add --trust-ids",
+        verb_safe(&v->arena, sign));
 }
 
 static enum err holder_numbering_check(struct verb *v, const struct verb_import *job, const struct numbering *file,

@@ -62,7 +62,8 @@ enum err verb_masters_follow(struct verb *v, const char *from, const char *to, b
     }
     if (strangers) {
         verb_warn(v,
-                  "the master users of %s are not given access to %s, because the second domain has users of its own",
+                  "the master users of the old domain %s are not given access to %s, because that new domain already "
+                  "has users of its own",
                   from, to);
         return OK;
     }

@@ -278,8 +278,9 @@ static enum err change_fail_unfound(struct verb *v, const struct queue_change *c
         }
     }
     if (handoffs > 0) {
-        return verb_fail_on(v, ERR_LOCKED, "id", filter.id,
-                            "the message is waiting for a local mailbox, and cannot be changed by this command");
+        return verb_fail_on(
+            v, ERR_LOCKED, "id", filter.id,
+            "the message is queued for delivery to a local mailbox, and cannot be changed by this command");
     }
     return verb_missing(v, ERR_NOTFOUND, filter.id,
                         verb_form(v) == FORM_DATA ? "no such mail is in the queue" : VERB_QUEUE_NO_MESSAGE);
@@ -353,7 +354,8 @@ static enum err state_check(struct verb *v, const struct queue_change *ch)
     }
     if ((actions[ch->how].handoff_states & (1u << ch->filter.state)) == 0) {
         return verb_refuse(v, "state",
-                           "mail in this state is delivered automatically, and cannot be changed by this command");
+                           "the `state` filter selects queued mail for local mailboxes, which is delivered "
+                           "automatically and cannot be changed by this command");
     }
     if (!selects_whole_messages(&ch->filter)) {
         return verb_refuse(

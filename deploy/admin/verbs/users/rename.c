@@ -136,8 +136,8 @@ static enum err source_refuse(struct verb *v, const char *name, const char *sour
                          verb_safe(&v->arena, name));
     }
     return verb_fail(v, ERR_LOCKED, NULL,
-                     "the source %s knows %s by this address, and still has the user's mail; rename the user after "
-                     "`pillarbox ctl account switch`",
+                     "the old server (source %s) still has the mail of %s, and stores it under this address; rename "
+                     "the user after you have finished the migration with `pillarbox ctl account switch`",
                      source, verb_safe(&v->arena, name));
 }
 
