@@ -167,7 +167,7 @@ class Signatures(SigningCase):
             self.server.ctl("alias", "add", alias, target)
         self.server.ctl("identity", "add", user, "@Büro.test", "a@b.test", "A@B.test", "c@b.test")
         self.server.ctl("identity", "remove", user, "C@b.test")
-        self.assertIn("no such grant", self.fails(1, "identity", "remove", user, "a@b.test", "near@example.test"))
+        self.assertIn("has not been granted permission", self.fails(1, "identity", "remove", user, "a@b.test", "near@example.test"))
         self.assertIn("no such user", self.fails(1, "identity", "add", "near@example.test", "a@b.test"))
         for bad in ("b.test", "a b@b.test", "<a@b.test>", "a\r\n@b.test"):
             self.fails(1, "identity", "add", user, bad)

@@ -134,7 +134,7 @@ class Sessions(ProxyCase):
         self.server.ctl("domain", "add", "old.test")
         user = self.remote_user("first@old.test")
         for command in ("user", "rename", user[0], self.old.add_user("second")), ("domain", "rename", "old.test", "example.test"):
-            with self.assertRaisesRegex(pillarbox.ServerError, "the source old knows first@old.test by this address"):
+            with self.assertRaisesRegex(pillarbox.ServerError, "source old. still has the mail of first@old.test, and stores it under this address"):
                 self.server.ctl(*command)
         self.imap(*user).must("LOGOUT")
         self.server.ctl("user", "add", "local@example.test", stdin="pw-local\n")
