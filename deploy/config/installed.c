@@ -47,6 +47,7 @@ bool installed_denied(const char *command, const char *path, int permission)
     if (access(path, permission) == 0 || errno != EACCES) {
         return false;
     }
-    fprintf(stderr, "pillarbox %s: this user may not use %s: run the command with sudo\n", command, path);
+    fprintf(stderr, "pillarbox %s: permission denied: this user may not use %s: run the command with sudo\n", command,
+            path);
     return true;
 }

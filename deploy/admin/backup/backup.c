@@ -309,7 +309,7 @@ static enum err encrypted_write(struct backup *b, const Pb__ReadMapResult *map, 
     }
     TRY(encrypted_run_begin(&run, clock_wall_ms(clock_system()), rng_system(), why));
     if (why->len > 0) {
-        verb_warn(b->verb, "%.*s; that run is saved again by this backup", (int)why->len,
+        verb_warn(b->verb, "%.*s; the data of that earlier run is saved again by this backup", (int)why->len,
                   (const char *)buf_slice(why).p);
         buf_reset(why);
     }

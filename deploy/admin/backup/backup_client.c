@@ -84,10 +84,10 @@ static bool moves_go_on(struct backup_client *l, struct shard_id shard, struct s
     }
     if (!w->told && now_ms >= w->began_ms + SHORT_TIMEOUT_MS) {
         w->told = true;
-        verb_warn(
-            &l->verb,
-            "shard %u waits for space on the nodes' disks while replicas move (see `pillarbox ctl balance status`)",
-            shard.v);
+        verb_warn(&l->verb,
+                  "shard %u is waiting for free space on the nodes' disks while replicas are moved between nodes (see "
+                  "`pillarbox ctl balance status`)",
+                  shard.v);
     }
     return true;
 }

@@ -41,8 +41,8 @@ static void full_tell(struct verb *v, const struct backup_set *set, const struct
 {
     struct slice rest = buf_slice(&set->lacks);
     struct slice text;
-    verb_warn(v, "shard %u: number of damaged rows that the backup lacks: %llu", full->shard.v,
-              (unsigned long long)full->left_out);
+    verb_warn(v, "shard %u: number of database rows that the backup lacks because they are damaged: %llu",
+              full->shard.v, (unsigned long long)full->left_out);
     while (backup_set_lack_next(&rest, full, &text)) {
         const char *line = arena_slice_str(&v->arena, text);
         if (line != NULL) {

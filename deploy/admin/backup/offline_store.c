@@ -16,7 +16,8 @@ enum err offline_store_open(const struct kv_lmdb_config *cfg, struct kv **out, s
     enum err e = kv_checked_open(inner, out);
     if (e != OK) {
         kv_close(inner);
-        return EXPLAIN(why, e, "%s: the store's first rows cannot be read: %s", cfg->path, err_text(e));
+        return EXPLAIN(why, e, "%s: the store's internal bookkeeping records cannot be read: %s", cfg->path,
+                       err_text(e));
     }
     return OK;
 }

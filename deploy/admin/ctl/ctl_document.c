@@ -51,7 +51,7 @@ enum err ctl_document_open(struct verb *v, struct ctl_document *d, const char *p
     }
     d->to_terminal = isatty(fd);
     if (secret && S_ISREG(st.st_mode) && (st.st_mode & 077) != 0 && fchmod(fd, st.st_mode & 0700) != 0) {
-        verb_warn(v, "other users can read the output file, and its mode cannot be changed");
+        verb_warn(v, "other users of this machine can read the output file, and its mode cannot be changed");
     }
     return OK;
 }

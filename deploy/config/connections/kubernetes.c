@@ -223,8 +223,10 @@ static enum err status_check(const struct kubernetes_object *o, uint64_t status,
         return EXPLAIN(why, ERR_NOTFOUND, "there is no %s %s in Kubernetes", o->kind, o->name);
     }
     if (status == 401 || status == 403) {
-        return EXPLAIN(why, ERR_PERM, "the service account may not get %s%s of %s (HTTP %" PRIu64 ")", o->resource,
-                       o->subresource, o->name, status);
+        return EXPLAIN(why, ERR_PERM,
+                       "Kubernetes denies permission: the pod's service account may not get %s%s of %s (HTTP %" PRIu64
+                       ")",
+                       o->resource, o->subresource, o->name, status);
     }
     if (status != 200) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "the Kubernetes API server answers HTTP %" PRIu64, status);

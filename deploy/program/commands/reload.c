@@ -92,7 +92,9 @@ static bool process_reload(const struct control_name *name)
         return false;
     }
     if (outcome == CONTROL_DENIED) {
-        fprintf(stderr, "pillarbox reload: process %" PRIu64 " belongs to another user; run the command with sudo\n",
+        fprintf(stderr,
+                "pillarbox reload: the server process %" PRIu64
+                " belongs to another Unix user; run the command with sudo\n",
                 name->pid);
         return false;
     }

@@ -64,8 +64,8 @@ static void say_refusal(struct claimant *j, const char *seed, enum err e)
             LOG_U64("knows", LEVEL_NOW), LOG_STR("seed", seed));
     } else if (e == ERR_EXISTS) {
         log_warn("cluster.wait",
-                 "a node with another data directory has this peer address in the cluster; if that data directory is "
-                 "lost, run `pillarbox ctl node add --replace`",
+                 "this node cannot join, because a cluster member with another data directory has this peer address; "
+                 "if that data directory is lost, run `pillarbox ctl node add --replace`",
                  LOG_STR("peer", j->self.peer), LOG_STR("seed", seed));
     } else if (e == ERR_PERM) {
         log_warn("cluster.wait",

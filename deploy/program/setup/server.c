@@ -64,7 +64,8 @@ static enum err process_ask(struct setup *s, const struct control_name *name, en
         return EXPLAIN(&s->why, e, "process %" PRIu64 " did not answer: %s", name->pid, err_text(e));
     }
     if (outcome == CONTROL_DENIED) {
-        return EXPLAIN(&s->why, ERR_PERM, "the server runs as another user; run the command with sudo");
+        return EXPLAIN(&s->why, ERR_PERM,
+                       "the server runs as a different Unix user than setup; run the command with sudo");
     }
     if (outcome == CONTROL_PARTLY) {
         printf("%.*s", (int)out_report->len, (const char *)buf_slice(out_report).p);

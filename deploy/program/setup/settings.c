@@ -143,9 +143,10 @@ static enum err key_write(struct edit *e, const char *key, const char *value)
     struct setup *s = e->setup;
     enum err edited = config_edit(e->text, key, value);
     if (edited != OK) {
-        return EXPLAIN(&s->why, edited,
-                       "%s has a form that setup cannot edit; set %s to '%s' in the file by hand, and run setup again",
-                       s->file, key, value);
+        return EXPLAIN(
+            &s->why, edited,
+            "setup cannot edit the YAML syntax used in %s; set %s to '%s' in the file by hand, and run setup again",
+            s->file, key, value);
     }
     return OK;
 }

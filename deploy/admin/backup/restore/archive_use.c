@@ -104,8 +104,8 @@ void archive_use_claim(struct verb *v, bool again)
     } else {
         reason = e == ERR_AUTHZ ? reason : err_text(e);
         verb_warn(v,
-                  "the archive is not claimed (%.*s), so this cluster can read the archive but not write to it. Run "
-                  "this command again when the archive's buckets are reachable",
+                  "the archive is not claimed by this cluster (%.*s), so the cluster can read the archive but not "
+                  "write to it. Run this command again when the archive's buckets are reachable",
                   (int)strcspn(reason, "\n"), reason);
     }
 }

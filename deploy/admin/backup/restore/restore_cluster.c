@@ -198,8 +198,8 @@ void restore_say(struct verb *v, const char *what, const struct backup_restored 
     }
     if (totals->lost > 0) {
         verb_warn(v,
-                  "some accounts were moving between shards at the restored time, so no shard has them: %llu, such as "
-                  "%s. Create these accounts again, and restore each with --account and a different --until",
+                  "accounts that are not restored, because they were moving between shards at the restored time: %llu, "
+                  "such as %s. Create these accounts again, and restore each with --account and a different --until",
                   (unsigned long long)totals->lost, totals->lost_name);
     }
 }

@@ -236,9 +236,9 @@ static enum err outcome_say(struct repair_run *m, const struct known_damage_line
         verb_say(m->verb, "still damaged: %s", after.at[i]);
     }
     if (after.n > 0 && m->offered_unproven_body) {
-        verb_warn(m->verb,
-                  "too little of a damaged message may be left on the nodes to confirm that the backup has the same "
-                  "message. If the backup was taken by this cluster, and not by a copy of it, add --force");
+        verb_warn(m->verb, "a damaged message was not repaired, possibly because too little of it is left on the nodes "
+                           "to confirm that the backup has the same message. If the backup was taken by this cluster, "
+                           "and not by a copy of it, add --force");
     }
     if (after.n > 0) {
         return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),

@@ -59,7 +59,9 @@ static enum err site_open(struct site *s, const struct restore_asked *a, const c
 {
     buf_init(&s->why, BACKUP_WHY_BYTES_MAX);
     if (a->place != NULL && a->place->kind != PLACE_BUCKET) {
-        return EXPLAIN(&s->why, ERR_INVAL, "a standby site must follow a bucket, but %s is not a bucket URL", a->from);
+        return EXPLAIN(&s->why, ERR_INVAL,
+                       "a standby site can only follow backups that are in a bucket, but %s is not a bucket URL",
+                       a->from);
     }
     if (a->place != NULL) {
         TRY(place_key_check(a->place, &s->why));
@@ -156,7 +158,7 @@ static enum err news_load(struct follower *f)
     }
     if (s->followed.choice.is_outdated) {
         return EXPLAIN(&s->why, ERR_INVAL,
-                       "the newest backup chain is of another cluster than the one that this standby site follows. Use "
+                       "the newest backup chain does not belong to the cluster that this standby site follows. Use "
                        "--afresh to discard the standby site's mail and follow the other cluster instead");
     }
     return OK;
@@ -442,8 +444,10 @@ static void promotion_say(struct site *s, const struct promote_asked *asked, con
         verb_say(s->verb, "next: send the traffic here, and start this site's own `backup rotate`");
     }
     if (loaded->totals.lost > 0) {
-        verb_warn(s->verb, "some accounts were moving between shards, so no shard has them: %llu, such as %s",
-                  (unsigned long long)loaded->totals.lost, loaded->totals.lost_name);
+        verb_warn(
+            s->verb,
+            "accounts that are missing, because they were moving between shards during the backup: %llu, such as %s",
+            (unsigned long long)loaded->totals.lost, loaded->totals.lost_name);
     }
 }
 
@@ -466,7 +470,8 @@ static void archive_take(struct site *s, bool again)
     verb_flush(s->verb);
     buf_reset(&s->why);
     if (again && archive_use_keep(s->verb, &(uint64_t){0}) != ERR_UNSUPPORTED && successor_check(s) != OK) {
-        verb_warn(s->verb, "the archive is not claimed: %.*s", (int)s->why.len, (const char *)buf_slice(&s->why).p);
+        verb_warn(s->verb, "the archive is not claimed by this cluster: %.*s", (int)s->why.len,
+                  (const char *)buf_slice(&s->why).p);
     } else {
         archive_use_claim(s->verb, again);
     }

@@ -252,7 +252,7 @@ enum err pack_check_finish(struct pack_check *c, const char *dir)
         return OK;
     }
     if (n.unhashed > 0) {
-        verb_warn(c->verb, "%s: number of archive packs that could be checked only by their size: %" PRIu64, dir,
+        verb_warn(c->verb, "%s: number of archive objects that could be checked only by their size: %" PRIu64, dir,
                   n.unhashed);
     }
     if (n.lost > 0) {

@@ -63,16 +63,17 @@ static enum err adoption_check(struct verb *v)
     TRY(verb_archive_order(v, (struct shard_id){0}, order, 0, &r));
     if (!r->owner) {
         return verb_fail(v, ERR_AUTHZ, "adopt",
-                         "only the cluster that has claimed the archive buckets may adopt stray packs (see `pillarbox "
-                         "ctl archive claim`)");
+                         "only the cluster that has claimed the archive buckets may adopt stray packs, which are "
+                         "archive objects that it has no record of (see `pillarbox ctl archive claim`)");
     }
     TRY(verb_map(v, &map));
     if (map->wall_ms < r->adopt_from_ms) {
         local_time_format((int64_t)(r->adopt_from_ms / 1000), from);
-        return verb_fail(v, ERR_LOCKED, "adopt",
-                         "cannot adopt stray packs before %s: this cluster is a promoted standby site, and mail that "
-                         "is still on the former primary site's disks may need those archive objects",
-                         from);
+        return verb_fail(
+            v, ERR_LOCKED, "adopt",
+            "cannot adopt stray packs (archive objects that the cluster has no record of) before %s: this cluster is a "
+            "promoted standby site, and mail that is still on the former primary site's disks may need those objects",
+            from);
     }
     return OK;
 }

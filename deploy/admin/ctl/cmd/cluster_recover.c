@@ -110,12 +110,12 @@ static enum err replica_adopt(struct recovery *r, struct shard_id shard, struct 
     enum err e = restore_adopt(&cfg, &none, out);
     if (e == ERR_NOTFOUND && shard.v == 0) {
         return EXPLAIN(&r->why, e,
-                       "this node has no directory (shard 0, which stores domains, aliases and settings), so the "
+                       "this node has no directory shard (shard 0, which stores domains, aliases and settings), so the "
                        "cluster can only be restored from a backup");
     }
     if (e == ERR_NOTFOUND) {
         return EXPLAIN(&r->why, e,
-                       "this node stores nothing of shard %u, so that shard can only be restored from a backup",
+                       "this node stores no data of shard %u, so that shard can only be restored from a backup",
                        shard.v);
     }
     return e;

@@ -216,10 +216,11 @@ static enum err restore_from(struct verb *v, struct backup_set *set, struct rest
         return restore_cluster(v, set, a);
     }
     if (a->has_damaged_rows) {
-        return verb_fail(v, ERR_HERE(ERR_CORRUPT), NULL,
-                         "%s lacks rows that were damaged, and a replicated cluster cannot run without them: restore "
-                         "an older backup, or restore this backup into the empty data directory of a single server",
-                         a->from);
+        return verb_fail(
+            v, ERR_HERE(ERR_CORRUPT), NULL,
+            "the backup %s lacks database rows that were damaged, and a replicated cluster cannot run without them: "
+            "restore an older backup, or restore this backup into the empty data directory of a single server",
+            a->from);
     }
     set->progress.add = NULL; /* it shows its own */
     return restore_running(v, set, a);

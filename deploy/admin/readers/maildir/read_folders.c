@@ -101,8 +101,10 @@ static enum err find_inbox_path(struct folder_search *s)
         return OK;
     }
     if (tree_has(root, "mailboxes")) {
-        return EXPLAIN(s->why, ERR_UNSUPPORTED, "%s: this is not a Maildir; mdbox and sdbox can only be read by --imap",
-                       root->path);
+        return EXPLAIN(
+            s->why, ERR_UNSUPPORTED,
+            "%s: this is not a Maildir; mdbox and sdbox can only be imported over IMAP (`source add --imap`)",
+            root->path);
     }
     return EXPLAIN(s->why, ERR_NOTFOUND, "%s: this is not a Maildir, because it has no directory named cur",
                    root->path);

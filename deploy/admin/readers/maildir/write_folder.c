@@ -114,8 +114,8 @@ static enum err refuse_foreign_mail(const struct folder_writing *f, size_t which
     for (const char *name = tree_next(&names); name != NULL; name = tree_next(&names)) {
         if (name[0] != '.' && !is_exported_file(name)) {
             return EXPLAIN(f->w->why, ERR_NONEMPTY,
-                           "%s is left unchanged, because it contains mail that no export wrote: %s/%s", f->dir.path,
-                           message_dirs[which], name);
+                           "%s is left unchanged, because it contains a message file that no export wrote: %s/%s",
+                           f->dir.path, message_dirs[which], name);
         }
     }
     return OK;

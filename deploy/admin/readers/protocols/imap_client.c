@@ -283,7 +283,9 @@ static enum err session_replace(struct imap_client *c, struct buf *why)
 static enum err session_ensure(struct imap_client *c, struct buf *why)
 {
     if (c->given_up) {
-        return EXPLAIN(why, ERR_THROTTLED, "IMAP: reading was skipped, because the server throttles requests");
+        return EXPLAIN(why, ERR_THROTTLED,
+                       "IMAP: no more mail is read for this account, because the old server throttles requests for "
+                       "longer than --wait allows");
     }
     if (c->link.dial != NULL) {
         return OK;

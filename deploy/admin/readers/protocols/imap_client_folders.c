@@ -85,7 +85,7 @@ static enum err namespaces_read(struct folder_walk *w, struct buf *why)
     }
     const struct imap_namespace *n = main_namespace(w);
     if (w->n_namespaces == 0 || n->kind != IMAP_NAMESPACE_PERSONAL) {
-        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "IMAP: the server reports no personal namespace");
+        return EXPLAIN(why, ERR_HERE(ERR_PROTOCOL), "IMAP: the old server reports no personal namespace");
     }
     char separator[2] = "/";
     if (n->separator != '\0') {
@@ -94,7 +94,8 @@ static enum err namespaces_read(struct folder_walk *w, struct buf *why)
     const struct server_words prefix = server_words_of(n->prefix);
     if (namespace_parse(prefix.text, separator, &w->names, &reason) != OK) {
         return EXPLAIN(
-            why, ERR_INVAL, "IMAP: the old server's namespace prefix \"%s\" and separator \"%s\" cannot be kept: %s",
+            why, ERR_INVAL,
+            "IMAP: the old server's namespace prefix \"%s\" and separator \"%s\" cannot be used in Pillarbox: %s",
             prefix.text, server_words_of(slice_str(separator)).text, server_words_of(buf_slice(&reason)).text);
     }
     return OK;

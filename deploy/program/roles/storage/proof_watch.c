@@ -32,9 +32,10 @@ struct proof_watch {
 static void proof_log(const Pb__HostedDomain *d, uint64_t claimant, const char *why)
 {
     if (why != NULL) {
-        log_warn("domain.proof_failed",
-                 "the ownership of a pending domain was proven in DNS, but the domain cannot be updated yet",
-                 LOG_STR("domain", d->name), LOG_STR("why", why));
+        log_warn(
+            "domain.proof_failed",
+            "the ownership of a pending domain was proven in DNS, but the proof cannot be recorded in the cluster yet",
+            LOG_STR("domain", d->name), LOG_STR("why", why));
     } else if (claimant != 0) {
         log_info("domain.yielded",
                  "another tenant has proven that it owns a pending domain; the former tenant's addresses in that "

@@ -245,8 +245,10 @@ enum err octets_decode(struct octets *o, struct slice file, struct slice *out, s
 {
     const struct file_format *format = file_format_of(file);
     if (format != NULL && format->decode == NULL) {
-        return EXPLAIN(why, ERR_UNSUPPORTED, "the file is %s, so it can only be read by --imap of `source add`",
-                       format->name);
+        return EXPLAIN(
+            why, ERR_UNSUPPORTED,
+            "the file is %s, so it can only be read by --imap (an option of `source add`), through the old IMAP server",
+            format->name);
     }
     const enum err e = decode_file(o, format, file, out);
     if (e == ERR_CORRUPT && format != NULL) {

@@ -221,10 +221,10 @@ static enum err expand_component(struct expansion *x, struct slice component)
     const struct slice name = slice_sub(buf_slice(x->out), start, x->out->len);
     const bool leaves = name.n == 0 || slice_eq_str(name, ".") || slice_eq_str(name, "..");
     if (!slice_eq(name, component) && (leaves || slice_find(name, '/') < name.n)) {
-        return EXPLAIN(
-            x->why, ERR_INVAL,
-            "the user's address yields \"%.*s\" for the path component %.*s, and that result is not the name of a file",
-            (int)name.n, (const char *)name.p, (int)component.n, (const char *)component.p);
+        return EXPLAIN(x->why, ERR_INVAL,
+                       "for this user's address, the path pattern yields \"%.*s\" in place of %.*s, which is not the "
+                       "name of a file",
+                       (int)name.n, (const char *)name.p, (int)component.n, (const char *)component.p);
     }
     return OK;
 }
