@@ -37,7 +37,7 @@ const QUESTIONS = {
   'out of office': 'vacation.html#',
   'whitelist a sender': 'recipients.html#blocking-and-allowing-senders',
   'where are the logs': 'trouble.html#logs',
-  uninstall: 'install.html#remove',
+  uninstall: 'install.html#uninstall',
   'attachment size': 'configure.html#',
   'system requirements': 'sizing.html#',
   'block ip address': 'abuse.html#blocking-an-ip-address',

@@ -103,7 +103,7 @@ class Short(ArchiveCase):
         self.start(1, {"archive.keep": "1s"})
         health.finds(self.server, "PillarboxArchiveUnclaimed")
         self.assertEqual((self.archive("run", code=1).stderr.count("is not claimed"), self.first.objects), (1, {}))
-        status, _, one, rest = follow("Turn it on")
+        status, _, one, rest = follow("Enable the archive")
         self.assertRegex(status, r"(?s)owner\tno\n.*attachment_percent\t99\n")
         self.assertEqual([one, rest], ["messages: 1, packs uploaded: 1, packs deleted: 0, failures: 0\n"] * 2)
         self.assert_status(owner=True, packs=2, open=0, messages=2, single=2, bytes=sum(map(len, packs(self.first).values())))
@@ -122,7 +122,7 @@ class Short(ArchiveCase):
         self.assertIn("adopted\t1\n", follow("Backups, restores and copies of the cluster")[1])
 
         self.server.ctl("backup", "rotate", f"{self.server.folder}/chains")
-        self.assertEqual(follow("Recall")[0], "messages recalled: 1\n")
+        self.assertEqual(follow("Copy attachments back to the nodes")[0], "messages recalled: 1\n")
         time.sleep(1.1)
         self.archive("run")
         self.assert_status(messages=0, packs=0, recalled=True)

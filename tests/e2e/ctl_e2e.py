@@ -184,7 +184,7 @@ class Users(Ctl):
         shown = json.loads(re.search(r"(?s)```json(.*?)```", page)[1])
         line, = (line for line in audit_lines(self.server.processes[0].log()) if (line["verb"], line["subject"]) == ("user quota", A))
         self.assertEqual((list(line), line["before"], line["after"]), (list(shown), shown["before"], shown["after"]))
-        table = page[page.index("## All about one user"):page.index("## Who uses")]
+        table = page[page.index("## Show a user's details"):page.index("## Who uses")]
         named = {name for row in re.findall(r"(?m)^\| (`.*?) \|", table) for name in re.findall(r"`(\w+)`", row)}
         self.assertEqual(named, set(self.ask("user", "show", A)))
 

@@ -108,7 +108,7 @@ class FirstCluster(machine.PageCase):
         self.log_in(NODES[1])
 
         def ready():
-            said = self.follow("4. Look at the cluster", check=False)
+            said = self.follow("4. Check the cluster", check=False)
             return said.count("member") == 3 and len(re.findall(r"example.org\s+valid", said)) == 2 and said
         print(eventually(ready, "three members and two certificates"))
         eventually(lambda: "handshake" not in sh("curl -sS imaps://mail.example.org", check=False), "the frontend to load it")

@@ -273,10 +273,10 @@ class Move(machine.PageCase):
             self.follow("Dovecot 2.4")
         self.follow("Both versions")
         machine.wait_port(OLD_PORTS["imap"])
-        printed = self.follow("Add the source", edit=lambda commands: commands.replace("--try", f"{self.source_options} --try"))
+        printed = self.follow("Register the old server as a source", edit=lambda commands: commands.replace("--try", f"{self.source_options} --try"))
         self.assertNotIn("pillarbox ctl", printed, "a warning")
         self.follow("Import the accounts")
-        self.assertIn("MX", self.follow("Point the names and the MX"))
+        self.assertIn("MX", self.follow("Point the host names and MX records at Pillarbox"))
         self.point_names_at(NEW)
         self.clients_go_on()
         with self.session(ALICE, sock=socket.create_connection((NEW, NEW_PORTS["imap"]), source_address=(CUSTOMER, 0))):
@@ -287,19 +287,19 @@ class Move(machine.PageCase):
         sh("sed -i s/nologin// /etc/dovecot/users")
         eventually(lambda: "nologin" not in sh(f"doveadm auth lookup {SUSPENDED}"), "Dovecot to read its file")
         self.follow("Import the mail")
-        self.follow("Compare")
+        self.follow("Compare the copy with the old server")
         self.change(BOB, 1)
         self.alice_goes_on(1)
         with self.assertRaisesRegex(AssertionError, "status 1 "):
-            self.follow("Compare")
+            self.follow("Compare the copy with the old server")
         self.follow("Import the mail")
-        self.follow("Compare")
+        self.follow("Compare the copy with the old server")
 
     def switch_while_clients_run(self):
         self.alice_goes_on(2)
         idler = self.session(ALICE)
         with ThreadPoolExecutor() as pool:
-            switch = pool.submit(lambda: self.follow("Switch"))
+            switch = pool.submit(lambda: self.follow("Switch accounts to Pillarbox"))
             for _ in range(60):
                 self.send(ALICE)
                 self.fetch(check=False)  # the switch may end their sessions
@@ -318,7 +318,7 @@ class Move(machine.PageCase):
         with self.session(INFO) as c:
             self.assertRegex(b"\n".join(c.must('LIST "" "Other Users*"')), rb"bob@example.test.Sent")
         self.assertEqual(self.state(CAROL), "remote")
-        self.follow("All the others")
+        self.follow("Switch the remaining accounts")
         for user in (BOB, INFO, CAROL, DAVE):
             self.assertEqual(self.state(user), "local")
             self.assertEqual(self.view(user), self.view(user, OLD_PORTS))
@@ -330,19 +330,19 @@ class Move(machine.PageCase):
     def fetch_late_mail(self):
         self.deliver_at_dovecot(ALICE)
         self.deliver_at_dovecot(ALICE, "news")
-        self.follow("Fetch late mail")
-        self.follow("Fetch late mail")
+        self.follow("Import mail that arrives after the switch")
+        self.follow("Import mail that arrives after the switch")
         self.clients_go_on()
 
     def go_back(self):
         before = self.view(ALICE)
-        self.follow("The way back", edit=lambda commands: commands.replace("/Maildir >", f"/Maildir {self.export_options} >"))
+        self.follow("Move an account back to Dovecot", edit=lambda commands: commands.replace("/Maildir >", f"/Maildir {self.export_options} >"))
         self.send(ALICE)
-        self.follow("Install the files")
+        self.follow("Install the exported files")
         if self.layout == "mdbox":
             other = dovecot.by_version("# 2.4", "# 2.3")
-            self.follow("Convert them, for mdbox or sdbox", edit=lambda commands: re.sub(f".*{other}\n", "", commands))
-        self.follow("Give the account back")
+            self.follow("Convert the export to mdbox or sdbox", edit=lambda commands: re.sub(f".*{other}\n", "", commands))
+        self.follow("Return the account to Dovecot")
         self.wait_for_queue()
         after = self.view(ALICE, OLD_PORTS)
         inbox = after["folders"]["INBOX"]
@@ -353,7 +353,7 @@ class Move(machine.PageCase):
         self.alice_goes_on(4)
 
     def finish(self):
-        self.follow("All the others")
+        self.follow("Switch the remaining accounts")
         self.assertEqual(self.view(ALICE), self.view(ALICE, OLD_PORTS))
         self.follow("Remove the source")
         self.assertEqual(sh("doveadm log errors"), "")

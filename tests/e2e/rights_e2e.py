@@ -131,7 +131,7 @@ class Methods(Case):
 
     def test_each_kind_has_the_methods_that_the_page_lists(self):
         password = {"account": self.account(self.new_user("ann")), "credentials": {"argon2id": b"$argon2id$"}}
-        page, self.samples = table_under("Methods"), {**SAMPLES, "credentials_set": [password]}
+        page, self.samples = table_under("RPC methods that each process may call"), {**SAMPLES, "credentials_set": [password]}
         self.assertEqual(set(page) - set(METHODS), {"all others"})
         found = {method: [self.right(kind, method) for kind in KINDS] for method in METHODS}
         self.assertEqual({method: rights for method, rights in found.items() if rights != page.get(method, page["all others"])}, {})
@@ -146,7 +146,7 @@ class Methods(Case):
                     "write": may(kind, "setting_set", {"setting": setting(name, ""), "compare": True})}
             return ", ".join(way for way in ways if ways[way]) or "no"
 
-        page = table_under("Settings")
+        page = table_under("Cluster settings that MX frontends and relays can access")
         found = {name.lower(): [right(kind, name) for kind in KINDS[:2]] for name in SETTING_KINDS}
         self.assertEqual({name: rights for name, rights in found.items() if rights != page.get(name, page["all others"])}, {})
 

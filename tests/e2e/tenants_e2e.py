@@ -200,7 +200,7 @@ class Orders(Tenants):
     def recipe(self):
         """Runs the manual's order as it stands, against the API that runs already."""
         page = (Path(__file__).parents[2] / "deploy/docs/operating/api.md").read_text()
-        begin, order = re.findall(r"(?:^    .*\n)+", page.split("## An order")[1], re.M)[:2]
+        begin, order = re.findall(r"(?:^    .*\n)+", page.split("## Example: provisioning a customer")[1], re.M)[:2]
         script = f'pillarbox() {{ [ "$1" = api ] || "{self.server.program}" ctl --data "{self.server.data}" "${{@:2}}"; }}\n'
         script += (begin + order).replace("127.0.0.1:2088", f"127.0.0.1:{self.api.port}")
         return subprocess.run(["bash", "-c", script], capture_output=True, text=True, timeout=300, env={**os.environ, "no_proxy": "*"})
