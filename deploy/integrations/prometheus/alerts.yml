@@ -266,7 +266,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The standby site {{ if lt $value 0.0 }}has not completed its first load{{ else }}is {{ $value | humanizeDuration }} behind{{ end }}"
-          description: Check the output of `pillarbox ctl restore --follow` at this site, and of `pillarbox ctl backup rotate` at the first site.
+          description: Check the output of `pillarbox ctl restore --follow` at this site, and of `pillarbox ctl backup rotate` at the primary site.
 
       - alert: PillarboxSiteReplaced
         expr: max without (instance) (pillarbox_cluster_replaced) == 1

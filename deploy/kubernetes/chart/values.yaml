@@ -430,7 +430,7 @@ rehearsal:
 # The follower pod and the promotion pod use the resources and the pod settings of `restore`.
 standbySite:
   enabled: false
-  # An alert fires when this site lags behind the first site by more than this.
+  # An alert fires when this site lags behind the primary site by more than this.
   lagMax: 5min
   # A Secret with read-only bucket credentials for the follower. If empty, backup.bucket.secretName is used.
   # A promotion always uses backup.bucket.secretName.

@@ -221,7 +221,7 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_STANDBY_SITE_LAGS] =
         {"standby_site_lags", "PillarboxStandbySiteLags", HEALTH_WARNING, "backup",
          "All users: promoting this standby site would take longer, or would lose the most recent mail.",
-         "Check the output of `restore --follow` at this standby site, and of `backup rotate` at the first site (the "
+         "Check the output of `restore --follow` at this standby site, and of `backup rotate` at the primary site (the "
          "primary cluster).",
          NULL},
     [CHECK_ARCHIVE_READS_FAILING] = {"archive_reads_failing", "PillarboxArchiveReadsFailing", HEALTH_WARNING, "archive",
@@ -316,9 +316,8 @@ const struct health_check health_checks[CHECKS] = {
                              "Run three or more nodes, run `pillarbox ctl cluster replicas 3`, and do not pin any "
                              "shard to fewer than three nodes.",
                              "pillarbox ctl shard status"},
-    [CHECK_STANDBY_SITE] =
-        {"standby_site", NULL, HEALTH_NOTE, "backup", "Nobody. The first site (the primary cluster) serves the users.",
-         "If the first site (the primary cluster) is lost, see `pillarbox ctl help cluster promote`.", NULL},
+    [CHECK_STANDBY_SITE] = {"standby_site", NULL, HEALTH_NOTE, "backup", "Nobody. The primary site serves the users.",
+                            "If the primary site is lost, see `pillarbox ctl help cluster promote`.", NULL},
     [CHECK_DRILL] = {"drill", NULL, HEALTH_NOTE, "backup",
                      "All users: during the drill, this standby site is not available for a failover.",
                      "When the drill is over, empty the data directories, and follow the backup bucket again with "

@@ -253,7 +253,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 
 {{- define "pillarbox.checkStandbySite" -}}
 {{- if not (.Values.backup.bucket).url -}}
-  {{- fail "standbySite.enabled needs backup.bucket.url, the bucket into which the first site backs up." -}}
+  {{- fail "standbySite.enabled needs backup.bucket.url, the bucket into which the primary site backs up." -}}
 {{- else if (.Values.rehearsal).enabled -}}
   {{- fail "standbySite.enabled and rehearsal.enabled cannot both be set. To test a standby site, use `ctl cluster promote --drill`." -}}
 {{- else if .Values.restore.enabled -}}
