@@ -193,9 +193,9 @@ static enum err check_without_records(struct archiver *x)
     struct archive_records records;
     TRY(archive_records_list(x->buckets.at[0], &records, &x->why));
     if (records.newest.epoch > x->claim.claimed_ms || u128_eq(&records.newest.cluster, &x->host.cluster_id)) {
-        return EXPLAIN(
-            &x->why, ERR_AUTHZ,
-            "a cluster at a higher level (feature version) uses the archive; finish the upgrade of this cluster");
+        return EXPLAIN(&x->why, ERR_AUTHZ,
+                       "this cluster cannot write to the archive, because a cluster at a higher level (feature "
+                       "version) uses the archive; finish the upgrade of this cluster");
     }
     return OK;
 }
@@ -205,8 +205,8 @@ enum err archiver_claim_check(struct archiver *x)
     if (x->reads_only) {
         x->verdict = ARCHIVE_READ_ONLY;
         x->claim_status = EXPLAIN(&x->why, ERR_AUTHZ,
-                                  "the archive is read-only for a standby site, a failover drill, a cluster with "
-                                  "cluster.copy set, and a cluster that is being restored or upgraded");
+                                  "the archive is read-only for this cluster, because the cluster is a standby site, "
+                                  "is in a failover drill, has cluster.copy set, or is being restored or upgraded");
     } else if (x->has_records) {
         x->claim_status = check_with_records(x);
     } else if ((x->claim_status = check_without_records(x)) == OK) {
@@ -289,10 +289,10 @@ static enum err claim_round(struct archiver *x, const struct archive_claim *clai
         return ownership_explain(&o, &x->why);
     }
     if (!force && has_only_former_buckets(x, &o)) {
-        return EXPLAIN(
-            &x->why, ERR_AUTHZ,
-            "the node that leads the directory shard has an archive.url that the cluster no longer uses; that bucket "
-            "lacks newer packs (archive objects). Correct the URL. Only if the current buckets are lost, use --force");
+        return EXPLAIN(&x->why, ERR_AUTHZ,
+                       "archive.url on the node that leads the directory shard names a bucket that the cluster no "
+                       "longer uses, and that lacks the newer packs (archive objects). Correct archive.url on that "
+                       "node. Use --force to return to the old bucket only if the current buckets are lost");
     }
     if (!force && o.verdict == ARCHIVE_OWNED) {
         return OK;

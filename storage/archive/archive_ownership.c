@@ -215,10 +215,10 @@ static enum err other_owner_explain(const struct ownership *o, struct buf *why)
     if (!u128_eq(&owner.claim.cluster, &o->state.heartbeat.cluster)) {
         return archive_owner_explain(o->bucket, &owner, why);
     }
-    return EXPLAIN(
-        why, ERR_AUTHZ,
-        "the bucket of %s is claimed by another copy of this cluster. If this copy serves your users, " FORCE_ADVICE,
-        archive_bucket_name(o->bucket));
+    return EXPLAIN(why, ERR_AUTHZ,
+                   "the bucket of %s is claimed by another copy of this cluster. If your users are served by the "
+                   "cluster that reports this error, " FORCE_ADVICE,
+                   archive_bucket_name(o->bucket));
 }
 
 enum err ownership_explain(const struct ownership *o, struct buf *why)
@@ -231,14 +231,14 @@ enum err ownership_explain(const struct ownership *o, struct buf *why)
     }
     if (o->verdict == ARCHIVE_COPIED) {
         return EXPLAIN(why, ERR_AUTHZ,
-                       "this cluster runs on copied data directories, so it only reads the archive. If it has replaced "
-                       "the original, " FORCE_ADVICE);
+                       "this cluster runs on copied data directories, so it can read the archive but not write to it. "
+                       "If this cluster has replaced the cluster that it was copied from, " FORCE_ADVICE);
     }
     if (o->verdict == ARCHIVE_UNCLAIMED) {
         return archive_owner_explain(o->bucket, &(struct archive_owner){.exists = false}, why);
     }
-    return EXPLAIN(
-        why, ERR_AUTHZ,
-        "this node's buckets differ from those that the cluster uses, so it only reads the archive. Give all "
-        "nodes the same archive.url and archive.second_url, and then run `pillarbox ctl archive claim`");
+    return EXPLAIN(why, ERR_AUTHZ,
+                   "this node's buckets differ from the archive buckets that the cluster uses, so the node can read "
+                   "the archive but not write to it. Give all nodes the same archive.url and archive.second_url, and "
+                   "then run `pillarbox ctl archive claim`");
 }

@@ -134,7 +134,8 @@ static enum err holes_compare(const struct replacement *r, struct archive_window
         TRY(archive_frame_read(&pack->reader, r->x->account, r->location, frame, &uploaded));
         if (!slice_eq(buf_slice(&stored), buf_slice(&uploaded))) {
             return EXPLAIN(&r->x->why, ERR_HERE(ERR_CORRUPT),
-                           "the archive object %s differs from a stored message, so that message was not archived",
+                           "a message was not archived, because its uploaded copy in the archive object %s differs "
+                           "from the message on the storage nodes",
                            archive_object_of(&pack->range.pack).key);
         }
     }

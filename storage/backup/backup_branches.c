@@ -47,7 +47,8 @@ enum err backup_branches_add(struct backup_branches *all, const struct chain_sum
     }
     if (all->n == BACKUP_BRANCHES_MAX) {
         return EXPLAIN(why, ERR_LIMIT,
-                       "the backup chains are from more than %d clusters: delete the chains of former clusters",
+                       "the backup location contains chains from more than %d clusters, which is the limit; delete the "
+                       "chains of clusters that no longer exist",
                        BACKUP_BRANCHES_MAX);
     }
     all->at[all->n++] = (struct branch_summary){*chain, chain->began_s};

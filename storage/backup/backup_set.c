@@ -172,8 +172,8 @@ static enum err explain_unreached(const struct backup_set *s, const struct backu
     backup_time_text(reached->wall_ms, begin);
     backup_time_text(later->wall_ms + 999, end); /* the first whole second that can be restored */
     return EXPLAIN(why, ERR_INVAL,
-                   "shard %u: the time falls in a gap of the backup, from %s to %s; choose a time before or "
-                   "after the gap",
+                   "shard %u: cannot restore to the requested time, because it falls in a gap of the backup, from %s "
+                   "to %s; choose a time before or after the gap",
                    reached->shard.v, begin, end);
 }
 

@@ -77,23 +77,24 @@ static void unsure_tell(void *ctx, struct shard_id shard, const char *reason)
 {
     const struct choice *c = ctx;
     struct verb *v = c->asked->verb;
-    verb_warn(v, "shard %u: a replication log is too short to last for one backup run, and %s. %s", shard.v, reason,
-              log_pin_explain(c->pin, &v->arena));
+    verb_warn(v,
+              "shard %u: a replication log was too short to hold all changes made during this backup run, and %s. %s",
+              shard.v, reason, log_pin_explain(c->pin, &v->arena));
 }
 
 enum err backup_verdict(struct verb *v, const struct backup_set *set)
 {
     lacks_tell(v, set, BACKUP_NOW);
     if (set->unsure) {
-        return verb_fail(
-            v, ERR_STALE, NULL,
-            "the backup is kept, but " BACKUP_UNSURE
-            ". Add an incremental backup of all shards (`--incremental`); a successful one repairs the backup");
+        return verb_fail(v, ERR_STALE, NULL,
+                         "the backup is kept, but " BACKUP_UNSURE
+                         ". To repair the backup, add an incremental backup of all shards to it (`--incremental`)");
     }
     if (backup_set_lacks(set)) {
-        return verb_fail(v, ERR_HERE(ERR_CORRUPT), NULL,
-                         "the backup is kept, but it lacks some data, because that data is damaged in the cluster. "
-                         "Keep your older backups, and see `pillarbox ctl restore --damaged`");
+        return verb_fail(
+            v, ERR_HERE(ERR_CORRUPT), NULL,
+            "the backup is kept, but it is incomplete, because some data in the cluster is damaged. Keep your older "
+            "backups: `pillarbox ctl restore --damaged` may be able to repair the damage from them");
     }
     return OK;
 }
@@ -191,10 +192,11 @@ static enum err run_register(struct backup *b, struct buf *why)
         return EXPLAIN(why, ERR_PERM, BRANCH_COPY_TEXT);
     }
     if (last.branch.id != 0 && !branch_runs_may_continue(&runs, &last)) {
-        return EXPLAIN(why, ERR_PERM,
-                       "%s: another copy of this cluster has written this backup. Take a full backup to another "
-                       "location, or run `pillarbox ctl backup rotate`, which starts a new backup chain",
-                       b->dir);
+        return EXPLAIN(
+            why, ERR_PERM,
+            "%s: cannot add to this backup, because another copy of this cluster has written it. Take a full backup to "
+            "another location, or run `pillarbox ctl backup rotate`, which starts a new backup chain",
+            b->dir);
     }
     if (b->branch.id != 0) {
         *next = b->branch;
@@ -217,7 +219,9 @@ static enum err plain_continue(struct backup *b, struct buf *why)
     }
     if (b->place->keys.n > 0) {
         return EXPLAIN(why, ERR_INVAL,
-                       "%s: this backup is not encrypted, but backup.key_file is set; begin a new backup", b->dir);
+                       "%s: this backup is not encrypted, but backup.key_file is set, and encrypted data cannot be "
+                       "added to an unencrypted backup; begin a new backup",
+                       b->dir);
     }
     return OK;
 }
@@ -277,10 +281,10 @@ static enum err replacement_check(const struct place *p, struct verb *v, const s
     verb_warn(v, "the standby site %s has been promoted, and has replaced this cluster", hex);
     TRY(backup_client_open(&client, v, 0));
     TRY(failover_replace(&client.connection, why));
-    return EXPLAIN(
-        why, ERR_PERM,
-        "this cluster has been replaced by a standby site, so it now refuses mail with 451, and its queue is stopped. "
-        "Keep its disks, from which `pillarbox ctl cluster late-mail` can recover the newest mail");
+    return EXPLAIN(why, ERR_PERM,
+                   "this cluster has been replaced by a standby site. It now refuses mail with SMTP code 451, and its "
+                   "queue is stopped. Keep this cluster's disks: `pillarbox ctl cluster late-mail` can recover from "
+                   "them the mail that arrived too late to reach the standby site");
 }
 
 static enum err encrypted_take(struct backup *b, const Pb__ReadMapResult *map, struct encrypted_run *run,

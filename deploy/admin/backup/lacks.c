@@ -41,7 +41,7 @@ static void full_tell(struct verb *v, const struct backup_set *set, const struct
 {
     struct slice rest = buf_slice(&set->lacks);
     struct slice text;
-    verb_warn(v, "shard %u: number of database rows that the backup lacks because they are damaged: %llu",
+    verb_warn(v, "shard %u: the backup lacks %llu database rows, because they were damaged in the cluster",
               full->shard.v, (unsigned long long)full->left_out);
     while (backup_set_lack_next(&rest, full, &text)) {
         const char *line = arena_slice_str(&v->arena, text);

@@ -219,10 +219,10 @@ enum err place_backups(const struct place *p, struct backup_chains *out, struct 
         TRY(place_chains(p, out, why));
     }
     if (is_backup && out->n > 0) {
-        verb_warn(
-            p->verb,
-            "%s is a backup itself, so the backup chains in its subfolders are ignored. The newest ignored chain is %s",
-            p->where, place_path(p, out->began_s[0], path));
+        verb_warn(p->verb,
+                  "%s is a backup itself, not just a folder of backup chains, so the backup chains in its subfolders "
+                  "are ignored. The newest ignored chain is %s",
+                  p->where, place_path(p, out->began_s[0], path));
     }
     if (is_backup || out->n == 0) {
         out->n = 1;
@@ -256,7 +256,9 @@ enum err place_load(const struct place *p, uint64_t chain, uint64_t until_ms, st
 void place_warn_plain(const struct place *p, const char *dir, const struct backup_set *set)
 {
     if (p->keys.n > 0 && !backup_set_is_encrypted(set)) {
-        verb_warn(p->verb, "%s is not encrypted, so the keys in backup.key_file cannot prove who wrote this backup",
+        verb_warn(p->verb,
+                  "the backup %s is not encrypted, so its origin cannot be verified with the keys in backup.key_file; "
+                  "anyone with write access could have changed it",
                   dir);
     }
 }

@@ -172,8 +172,8 @@ enum err place_owner_resolve(struct place_owner *o, struct buf *why)
     }
     if (has_branch) {
         return EXPLAIN(why, ERR_PERM,
-                       "a copy of this cluster with a higher feature level has written to %s; finish the upgrade, or "
-                       "back up to another location",
+                       "cannot back up to %s, because a copy of this cluster with a higher feature level has written "
+                       "backups there; finish the upgrade of this cluster, or back up to another location",
                        o->place->where);
     }
     return OK;

@@ -114,9 +114,9 @@ enum err rotation_record_end(const struct place *p, uint64_t oldest_s, uint64_t 
     TRY(verb_setting_change(p->verb, PB__SETTING_KIND__SETTING_BACKUP, "*", record_edit, &r));
     if (r.is_merged && verb_archive_is_on(p->verb)) {
         verb_warn(p->verb,
-                  "backups have been written to more than %d locations, so the archive never deletes the packs (bucket "
-                  "objects) that no message needs any more. Use `pillarbox ctl backup forget` instead of "
-                  "--forget-backups for the locations that you no longer use",
+                  "the archive can no longer delete unused packs (bucket objects): backups have been written to more "
+                  "than %d locations, which is too many to track which packs they need. Unregister each location that "
+                  "you no longer use with `pillarbox ctl backup forget`, not with --forget-backups",
                   PLACES_MAX);
     }
     return OK;

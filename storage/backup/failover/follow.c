@@ -176,7 +176,8 @@ static enum err shard_rebase(struct shard_pass *s, const struct series *goal)
 static enum err ahead_explain(struct buf *why)
 {
     return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
-                   "the standby site has loaded part of a backup run that is no longer in the backup bucket");
+                   "the standby site is ahead of the backups: it has loaded data from a backup run that is no longer "
+                   "in the backup bucket");
 }
 
 static enum err shard_load(struct shard_pass *s, const struct series *goal)
@@ -269,7 +270,8 @@ static enum err pass_survey(const struct backup_connection *l, struct pass *x, c
     }
     if (lacks_rows) {
         return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
-                       "the backup omits damaged rows, and a standby site's replicas cannot be built without them");
+                       "the standby site cannot load this backup: the backup omits damaged rows of the database, and "
+                       "replicas cannot be built without those rows");
     }
     return OK;
 }

@@ -85,8 +85,9 @@ static enum err first_choice_check(const struct backup_objects *root, const stru
     }
     u128_hex(&successor, hex);
     return EXPLAIN(why, ERR_LOCKED,
-                   "the promoted site %s has no finished backup in %s yet, and the existing backup chains lack the "
-                   "mail that it has received: run `pillarbox ctl backup rotate` on the promoted cluster",
+                   "the promoted site %s has no finished backup in %s yet. The backup chains there are from before its "
+                   "promotion, so they lack the mail that it has received since. Run `pillarbox ctl backup rotate` on "
+                   "the promoted site first",
                    hex, root->url);
 }
 

@@ -146,8 +146,9 @@ static enum err late_shard_survey(struct late_search *x, struct shard_id shard, 
     if (row.state == FAILOVER_DRILL ||
         (row.state != FAILOVER_REPLACED && restoring_gate(&r.store, METHOD_DELIVER) == ERR_UNAVAILABLE)) {
         return EXPLAIN(x->why, ERR_INVAL,
-                       "the given data directories belong to a standby site, a drill or a restore, and have no late "
-                       "mail (mail that arrived after the last backup that the promoted site loaded)");
+                       "the given data directories belong to a standby site, a drill or an unfinished restore, so they "
+                       "contain no late mail (mail that arrived after the last backup that the promoted site loaded). "
+                       "Give the data directories of the former primary site");
     }
     if (!u128_is_zero(&row.cluster)) {
         *io_followed = row.cluster;

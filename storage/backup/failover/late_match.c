@@ -77,13 +77,14 @@ enum err late_matches_read(struct late_search *x, struct u128 followed)
     }
     if (x->matches.len == 0) {
         return EXPLAIN(x->why, ERR_INVAL,
-                       "this cluster was not promoted to replace the cluster that wrote the given data directories");
+                       "the given data directories belong to a cluster that this cluster did not replace: this cluster "
+                       "was not promoted from a standby site of that cluster");
     }
     qsort(x->matches.base, x->matches.len / sizeof(struct match), sizeof(struct match), match_compare);
     if (x->cfg->only.v != 0 && match_find(x, x->cfg->only, 0) != NULL) {
         return EXPLAIN(x->why, ERR_EXISTS,
-                       "account %llu exists in this cluster or can be restored; only the mail of an account that is "
-                       "permanently gone can be delivered to another account",
+                       "cannot deliver the mail of account %llu to another account, because the account exists in this "
+                       "cluster or can be restored; --to is only for an account that is permanently gone",
                        (unsigned long long)x->cfg->only.v);
     }
     if (x->inherited.len > 0) {

@@ -132,7 +132,8 @@ static enum err cluster_admit(const struct backup_connection *l, struct loading 
     bool closed = now->phase != RESTORING_NONE && now->phase != RESTORING_OPEN;
     if (now->failover.len > 0) {
         return EXPLAIN(why, ERR_NONEMPTY,
-                       "the cluster is or was a standby site, or has been replaced by one: restore into a new cluster");
+                       "cannot restore into this cluster, because it is or was a standby site, or has been replaced by "
+                       "a standby site; restore into a new cluster");
     }
     if (now->phase != RESTORING_NONE && now->backup == x->name) {
         return OK;

@@ -335,9 +335,9 @@ static enum err rounds_close(struct taking *t)
         }
     }
     return EXPLAIN(t->why, ERR_STALE,
-                   "no consistent backup after %d rounds: accounts, or mail between accounts, kept moving between "
-                   "shards faster than the shards could be saved; try again when fewer accounts are moving, or, on a "
-                   "single node, raise storage.sole_log",
+                   "no consistent backup after %d rounds: the backup could not keep up with account moves and mail "
+                   "deliveries between shards. Try again when fewer accounts are moving. On a single node, you can "
+                   "instead raise storage.sole_log, so that the replication log holds more changes",
                    ROUNDS_MAX);
 }
 

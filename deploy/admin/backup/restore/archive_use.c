@@ -37,8 +37,9 @@ enum err archive_use_has_packs(struct verb *v, bool *out)
 void archive_use_warn_age(struct verb *v, uint64_t state_ms, uint64_t keep_ms)
 {
     if (u64_minus(clock_wall_ms(clock_system()), state_ms) > keep_ms) {
-        verb_warn(v, "the restored state is older than archive.keep, so some of its attachments may have been deleted "
-                     "from the archive. This does not apply to a backup chain that `backup rotate` still keeps");
+        verb_warn(v, "some archived attachments of the restored mail may be missing: the restored point in time is "
+                     "older than archive.keep, the period for which the archive keeps the attachments of deleted mail. "
+                     "You can ignore this warning if `backup rotate` still keeps the backup chain that you restored");
     }
 }
 
@@ -104,8 +105,8 @@ void archive_use_claim(struct verb *v, bool again)
     } else {
         reason = e == ERR_AUTHZ ? reason : err_text(e);
         verb_warn(v,
-                  "the archive is not claimed by this cluster (%.*s), so the cluster can read the archive but not "
-                  "write to it. Run this command again when the archive's buckets are reachable",
+                  "the archive is not claimed by this cluster (%.*s). Until the claim succeeds, the cluster can read "
+                  "the archive but not write to it. Run this command again when the archive's buckets are reachable",
                   (int)strcspn(reason, "\n"), reason);
     }
 }

@@ -322,7 +322,8 @@ static enum err cold_check(struct account_run *r)
     (void)!archive_use_keep(r->verb, &keep_ms); /* else ctl's own counts */
     archive_use_warn_age(r->verb, u64_min(r->asked->until_ms, backup_set_reach_ms(r->set)), keep_ms);
     return EXPLAIN(&r->why, ERR_COLD,
-                   "everything is restored except %llu of the messages, whose archived attachments cannot be read",
+                   "%llu of the messages could not be restored, because their archived attachments cannot be read; "
+                   "everything else was restored",
                    (unsigned long long)r->cold);
 }
 

@@ -144,8 +144,9 @@ static enum err others_check(struct verb *v, const struct restore_asked *a, stru
     TRY(no_cluster_check(&cfg, why));
     if (strcmp(cfg.cluster_start, "auto") == 0) {
         verb_warn(v,
-                  "the nodes have no cluster yet, so all shards are restored into %s. With --nodes N, the command "
-                  "instead waits for the cluster to form, and distributes the shards over the cluster's nodes",
+                  "the nodes have not formed a cluster yet, so all shards will be restored into the single data "
+                  "directory %s. To distribute the shards over several nodes instead, use --nodes N, which waits for "
+                  "the cluster to form",
                   a->data_dir);
     }
     return OK;
@@ -192,14 +193,16 @@ void restore_say(struct verb *v, const char *what, const struct backup_restored 
     restore_say_queue(v, totals);
     if (totals->broken > 0) {
         verb_warn(v,
-                  "parts of messages that were damaged when the backup was taken, and are not restored: %llu. Run "
-                  "`pillarbox ctl scrub start` to find the affected messages, and `scrub status` to list them",
+                  "%llu message parts could not be restored, because they were already damaged in the cluster before "
+                  "the backup was taken. Run `pillarbox ctl scrub start` to find the affected messages, and `scrub "
+                  "status` to list them",
                   (unsigned long long)totals->broken);
     }
     if (totals->lost > 0) {
         verb_warn(v,
-                  "accounts that are not restored, because they were moving between shards at the restored time: %llu, "
-                  "such as %s. Create these accounts again, and restore each with --account and a different --until",
+                  "%llu accounts (such as %s) were not restored, because they were moving between shards at the point "
+                  "in time that you restored. Create these accounts again, and then restore each with --account and a "
+                  "different time in --until",
                   (unsigned long long)totals->lost, totals->lost_name);
     }
 }

@@ -168,8 +168,9 @@ static enum err set_search(struct repair_run *m, const char *dir, const struct b
     m->needs_proof = origin == SET_UNKNOWN && !m->asked->force;
     if (m->is_foreign) {
         verb_warn(m->verb,
-                  "%s: another copy of this cluster may have written this backup, so it is not used to repair damaged "
-                  "message bodies. `pillarbox ctl restore --account` can restore the backup's messages under new UIDs",
+                  "%s: this backup will not be used to repair damaged message bodies, because another copy of this "
+                  "cluster may have written it. You can still restore its messages, under new UIDs, with `pillarbox "
+                  "ctl restore --account`",
                   dir);
     }
     for (size_t i = set->n; i > 0 && m->damage.n > 0; i--) {
@@ -236,14 +237,15 @@ static enum err outcome_say(struct repair_run *m, const struct known_damage_line
         verb_say(m->verb, "still damaged: %s", after.at[i]);
     }
     if (after.n > 0 && m->offered_unproven_body) {
-        verb_warn(m->verb, "a damaged message was not repaired, possibly because too little of it is left on the nodes "
-                           "to confirm that the backup has the same message. If the backup was taken by this cluster, "
-                           "and not by a copy of it, add --force");
+        verb_warn(m->verb, "a damaged message was not repaired. Possibly too little of it is left on the nodes to "
+                           "confirm that the message in the backup is the same one. If you are sure that this cluster "
+                           "took the backup, and not a copy of the cluster, add --force to skip that check");
     }
     if (after.n > 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
-                       "some damage is not repaired; add an incremental backup to the newest backup and try again, or "
-                       "try an older backup");
+        return EXPLAIN(
+            why, ERR_HERE(ERR_CORRUPT),
+            "some damage is not repaired, because this backup could not supply the data. If the data is newer than the "
+            "backup, add an incremental backup to the newest backup and try again. Otherwise try an older backup");
     }
     return OK;
 }
@@ -254,8 +256,9 @@ static enum err packs_restore(struct repair_run *m, bool had_other_damage, struc
     TRY(pack_repair(m->verb, m->asked, NULL, &counts));
     if (counts.left > 0) {
         return EXPLAIN(why, ERR_COLD,
-                       "some archived attachments are still lost: try a backup that began before they were archived, "
-                       "or recover the lost objects in the archive bucket");
+                       "some archived attachments are still lost, because they could not be recovered from this "
+                       "backup. Try a backup that began before the attachments were moved to the archive, or recover "
+                       "the lost objects in the archive bucket");
     }
     if (!m->has_own && (counts.repaired == 0 || had_other_damage)) {
         return EXPLAIN(why, ERR_INVAL, "%s: found no backup of this cluster", m->asked->from);

@@ -313,13 +313,13 @@ static enum err fit_check(struct fit *f, const struct restore_sizes *sizes, stru
         needed += f->nodes[i].bytes;
         room += f->nodes[i].room;
     }
-    return EXPLAIN(
-        why, ERR_FULL,
-        "the cluster is too small: the backup needs %llu bytes with all replicas, and the nodes have room for %llu. "
-        "Node %llu would get %llu bytes, and has room for %llu. Add nodes or disk space, or keep fewer replicas. The "
-        "estimate includes mail that the increments have deleted; use --force to try anyway",
-        (unsigned long long)needed, (unsigned long long)room, (unsigned long long)fullest->id,
-        (unsigned long long)fullest->bytes, (unsigned long long)fullest->room);
+    return EXPLAIN(why, ERR_FULL,
+                   "the cluster is too small: the backup needs %llu bytes with all replicas, and the nodes have room "
+                   "for %llu. Node %llu would get %llu bytes, and has room for %llu. Add nodes or disk space, or keep "
+                   "fewer replicas. The estimate may be too high, because it counts mail that was deleted after the "
+                   "full backup; use --force to try anyway",
+                   (unsigned long long)needed, (unsigned long long)room, (unsigned long long)fullest->id,
+                   (unsigned long long)fullest->bytes, (unsigned long long)fullest->room);
 }
 
 enum err restore_fit_check(struct backup_client *l, const struct restore_sizes *sizes, struct buf *why)

@@ -100,8 +100,8 @@ static void reload_tell(void *ctx, struct shard_id shard)
 {
     const struct running *r = ctx;
     verb_warn(r->verb,
-              "shard %u is loaded again from its latest full backup, because no saved replication log leads up to that "
-              "backup",
+              "shard %u is now being loaded again from its latest full backup, because the incremental backups do not "
+              "cover all changes between the standby site's data and that full backup",
               shard.v);
 }
 
@@ -265,8 +265,9 @@ static enum err silence_check(struct site *s)
     backup_time_text(now.last_ms, last);
     backup_time_text(now.overdue_ms, overdue);
     return EXPLAIN(&s->why, ERR_LOCKED,
-                   "backups still arrive from the primary site: the last run began at %s, and the next is overdue only "
-                   "at %s. If the primary site is down or isolated, use --force",
+                   "the standby site was not promoted, because backups still arrive from the primary site, which may "
+                   "therefore still be running. Its last backup run began at %s, and the next is not overdue until %s. "
+                   "If you are sure that the primary site is down or isolated, use --force",
                    last, overdue);
 }
 
@@ -282,9 +283,9 @@ static enum err followed_branch_check(struct site *s, const struct promote_asked
     }
     if (s->followed.choice.is_outdated && !asked->replaces_site) {
         return EXPLAIN(&s->why, ERR_LOCKED,
-                       "another cluster has taken over the backups in the bucket, and this standby site lacks that "
-                       "cluster's mail. Load the mail with `restore --follow --afresh`. If the other cluster was only "
-                       "a test, use --replace-site");
+                       "another cluster has taken over the backups in the bucket, and this standby site has not loaded "
+                       "that cluster's mail. Load it with `restore --follow --afresh` before you promote this site. If "
+                       "the other cluster was only a test, use --replace-site to promote this site without that mail");
     }
     return OK;
 }
@@ -300,8 +301,9 @@ static enum err rivals_check(struct site *s, const struct promote_asked *asked, 
     if (is_replaced && !u128_eq(&successor, own)) {
         u128_hex(&successor, hex);
         return EXPLAIN(&s->why, ERR_LOCKED,
-                       "the standby site %s has been promoted already, and has mail that this standby site lacks. Load "
-                       "that mail with `restore --follow --afresh`. If the promoted site is lost, use --replace-site",
+                       "another standby site, %s, has been promoted already, so this site lacks the mail that the "
+                       "promoted site has received since. Load that mail with `restore --follow --afresh`. If the "
+                       "promoted site is lost, use --replace-site to promote this site in its place",
                        hex);
     }
     TRY(followed_branch_check(s, asked));
@@ -345,8 +347,9 @@ static enum err following_end(struct site *s, const struct promote_asked *asked)
         return OK;
     }
     if (s->status.row.complete != s->status.attempt) {
-        verb_warn(s->verb, "the standby site has loaded only part of a backup run: mail and accounts that were in "
-                           "transit between shards may be missing or duplicated");
+        verb_warn(s->verb,
+                  "the standby site has loaded only part of a backup run, so its shards are at different points in "
+                  "time. Mail and accounts that were in transit between shards may be missing or duplicated");
     }
     return promote_stop_pass(s->connection, &s->why);
 }
@@ -377,8 +380,9 @@ static enum err declared_copy_check(struct site *s)
     TRY(cluster_origin_read(s->verb, &leader));
     if (leader.is_copy) {
         return EXPLAIN(&s->why, ERR_PERM,
-                       "cluster.copy declares this standby site to be a test copy, and a promotion would make the "
-                       "primary site stop serving. Use --drill, or remove cluster.copy and restart the nodes");
+                       "cannot promote this standby site, because cluster.copy declares it to be a test copy, and a "
+                       "promotion would make the real primary site stop serving. To test a failover, use --drill. For "
+                       "a real failover, remove cluster.copy and restart the nodes");
     }
     return OK;
 }
@@ -412,8 +416,8 @@ static enum err promotion_try(struct site *s, const struct promote_asked *asked,
         TRY(promotion_begin(s, asked, &cfg.ranges));
     } else if (state == FAILOVER_DRILL && !asked->drill) {
         return EXPLAIN(&s->why, ERR_INVAL,
-                       "the standby site is in a drill (a failover test), and cannot be promoted; empty its data "
-                       "directories, and run `restore --follow` again");
+                       "the standby site is in a drill (a failover test), and cannot be promoted. To make it a working "
+                       "standby site again, empty its data directories, and run `restore --follow`");
     } else if (state != FAILOVER_DRILL && (state != FAILOVER_PROMOTED || asked->drill)) {
         return EXPLAIN(&s->why, ERR_INVAL, "the cluster is not a standby site (see `pillarbox ctl help restore`)");
     }
@@ -444,10 +448,10 @@ static void promotion_say(struct site *s, const struct promote_asked *asked, con
         verb_say(s->verb, "next: send the traffic here, and start this site's own `backup rotate`");
     }
     if (loaded->totals.lost > 0) {
-        verb_warn(
-            s->verb,
-            "accounts that are missing, because they were moving between shards during the backup: %llu, such as %s",
-            (unsigned long long)loaded->totals.lost, loaded->totals.lost_name);
+        verb_warn(s->verb,
+                  "%llu accounts (such as %s) are missing from this site, because they were moving between shards "
+                  "during the backup",
+                  (unsigned long long)loaded->totals.lost, loaded->totals.lost_name);
     }
 }
 

@@ -72,8 +72,9 @@ enum err cold_backup_report(struct verb *v, const struct cold_backup *c, uint64_
     if (!cold_backup_is(c, written_chain)) {
         return OK;
     }
-    return verb_fail(v, ERR_COLD, NULL,
-                     "the new mail is saved, but a restore from this backup would fail. Remove the lifecycle rule that "
-                     "changes the storage class in the backup bucket, and take a new full backup, for example with "
-                     "`pillarbox ctl backup rotate URL --full-every 0`");
+    return verb_fail(
+        v, ERR_COLD, NULL,
+        "the new mail is saved in the backup, but a restore from this backup would fail, because older objects of the "
+        "backup have moved to a cold storage class. Remove the lifecycle rule that changes the storage class in the "
+        "backup bucket, and take a new full backup, for example with `pillarbox ctl backup rotate URL --full-every 0`");
 }

@@ -242,24 +242,25 @@ enum err pack_check_finish(struct pack_check *c, const char *dir)
     verb_say(c->verb, "archive packs: %" PRIu64 " needed, %" PRIu64 " unreadable, %" PRIu64 " not checked", n.needed,
              n.lost, n.unchecked);
     if (c->buckets->n == 0) {
-        verb_warn(c->verb,
-                  "%s: a restore also needs the archive, which could not be checked: ctl needs archive.url and a "
-                  "readable archive.credentials_file to check it",
-                  dir);
+        verb_warn(
+            c->verb,
+            "%s: a restore also needs the archive, which holds attachments that are not in this backup. The archive "
+            "could not be checked, because ctl needs archive.url and a readable archive.credentials_file to access it",
+            dir);
         if (c->reads) {
             return ERR_COLD;
         }
         return OK;
     }
     if (n.unhashed > 0) {
-        verb_warn(c->verb, "%s: number of archive objects that could be checked only by their size: %" PRIu64, dir,
-                  n.unhashed);
+        verb_warn(c->verb, "%s: %" PRIu64 " archive objects could be checked only by their size, not by their content",
+                  dir, n.unhashed);
     }
     if (n.lost > 0) {
-        verb_warn(
-            c->verb,
-            "%s: a restore of this backup, or of an earlier point in time from it, would lack archived attachments",
-            dir);
+        verb_warn(c->verb,
+                  "%s: some archive objects that this backup needs are unreadable, so a restore would lack archived "
+                  "attachments, either at the backup's latest point in time or at an earlier one",
+                  dir);
     }
     if (n.lost + n.unchecked > 0) {
         return ERR_COLD;

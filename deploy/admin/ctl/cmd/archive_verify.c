@@ -63,8 +63,9 @@ static enum err adoption_check(struct verb *v)
     TRY(verb_archive_order(v, (struct shard_id){0}, order, 0, &r));
     if (!r->owner) {
         return verb_fail(v, ERR_AUTHZ, "adopt",
-                         "only the cluster that has claimed the archive buckets may adopt stray packs, which are "
-                         "archive objects that it has no record of (see `pillarbox ctl archive claim`)");
+                         "cannot adopt stray packs (archive objects that the cluster has no record of), because this "
+                         "cluster does not own the archive; only the cluster that has claimed the archive buckets may "
+                         "adopt them (see `pillarbox ctl archive claim`)");
     }
     TRY(verb_map(v, &map));
     if (map->wall_ms < r->adopt_from_ms) {

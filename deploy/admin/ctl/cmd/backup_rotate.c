@@ -84,7 +84,8 @@ static enum err unreadable_newest_check(struct rotation *r, uint64_t began_s)
     }
     if (r->full_every_ms > 0) {
         return EXPLAIN(&r->why, ERR_COLD,
-                       ". No mail was saved. Remove the lifecycle rule that changes the storage class in the backup "
+                       ". No mail was saved in this run, because objects of the newest backup chain have moved to a "
+                       "cold storage class. Remove the lifecycle rule that changes the storage class in the backup "
                        "bucket, and start a new backup chain with --full-every 0");
     }
     return OK;
@@ -211,8 +212,8 @@ static enum err successor_check(struct rotation *r)
     enum err e = verb_list_visit(r->verb, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_found, NULL);
     if (e == OK) {
         return EXPLAIN(&r->why, ERR_INVAL,
-                       "this cluster has no domain, and %s contains backups of another cluster; restore those backups "
-                       "instead of backing up an empty cluster",
+                       "no backup was taken: this cluster has no domain, so it is empty, and %s contains backups of "
+                       "another cluster. If this cluster is meant to replace that cluster, restore those backups first",
                        r->folder);
     }
     if (e != ERR_EXISTS) {
@@ -299,13 +300,15 @@ static enum err room_make(struct rotation *r)
     }
     if (place_owner_is_disputed(&r->owner)) {
         return EXPLAIN(&r->why, ERR_FULL,
-                       "%s is full, and no backup chain is removed while two copies of this cluster have backups "
-                       "there: run `pillarbox ctl backup claim` on the copy that serves your users",
+                       "%s is full. Old backup chains cannot be removed to free space, because two copies of this "
+                       "cluster have backups there, and it is unclear whose backups must be kept. Run `pillarbox ctl "
+                       "backup claim` on the copy of the cluster that serves your users",
                        r->folder);
     }
     if (!oldest_may_go(r)) {
         return EXPLAIN(&r->why, ERR_FULL,
-                       "the backup location %s is full, and the last good backup chain is never removed; add space",
+                       "the backup location %s is full. No more space can be freed, because the last good backup chain "
+                       "is never removed; add space to the location",
                        r->folder);
     }
     return oldest_remove(r, "to make room");
@@ -368,9 +371,9 @@ static enum err full_take(struct rotation *r)
         TRY(dir_take(r, r->next_s, place_path(r->place, r->next_s, path), false));
     }
     if (r->resumes && !r->quick && !chain_verifies(r, r->next_s)) {
-        return EXPLAIN(
-            &r->why, ERR_HERE(ERR_CORRUPT),
-            "the resumed full backup failed verification; the next run begins a new chain with a new full backup");
+        return EXPLAIN(&r->why, ERR_HERE(ERR_CORRUPT),
+                       "the full backup that was resumed after an interruption has failed verification; the next run "
+                       "of `backup rotate` will begin a new chain with a new full backup");
     }
     memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
@@ -450,8 +453,8 @@ static enum err rotation_take(struct rotation *r)
     if (e == ERR_FULL && newest_lacks_encryption(r)) {
         TRY(unfinished_chain_remove(r));
         return EXPLAIN(&r->why, e,
-                       ". Add space: the existing backup chain is not encrypted, so no incremental backups can be "
-                       "added to it while backup.key_file is set");
+                       ". Add space for a new full backup. Incremental backups are not possible instead, because "
+                       "backup.key_file is set and the existing backup chain is not encrypted");
     }
     if (e == ERR_FULL && r->verified_s == newest_s) {
         rotation_warn(r, "an increment is taken instead");
@@ -483,9 +486,8 @@ static enum err time_record(struct rotation *r)
     }
     const enum err e = rotation_record_end(r->place, r->oldest_s, backup_set_reach_ms(&r->taken) / 1000);
     if (e == ERR_UNSUPPORTED || e == ERR_INVAL) { /* an older leader does not know the kind */
-        verb_warn(
-            r->verb,
-            "the backup is good, but its time is not recorded in the cluster, because a node runs an older version");
+        verb_warn(r->verb, "the backup is good, but the cluster could not record when it was taken, because a node "
+                           "runs an older version of Pillarbox");
         return OK;
     }
     if (e != OK) {

@@ -249,18 +249,19 @@ static enum err cluster_late_mail_run(struct verb *v)
              t.found.shards_read, t.found.shards, (unsigned long long)t.stored, (unsigned long long)t.queued,
              (unsigned long long)t.scheduled, (unsigned long long)t.existed, (unsigned long long)t.all_left);
     if (t.found.shards_read < t.found.shards) {
-        verb_warn(v, "the remaining shards are stored on other nodes; run this command for their data directories too");
+        verb_warn(v, "the given data directories do not contain all shards of the old cluster; run this command for "
+                     "the data directories of its other nodes too");
     }
     if (t.all_left > 0) {
-        return verb_fail(
-            v, ERR_NONEMPTY, NULL,
-            "some mail was not transferred; keep the old disks until the accounts listed above have their mail. An "
-            "account stays in that list even after you have transferred its mail with --account and --to");
+        return verb_fail(v, ERR_NONEMPTY, NULL,
+                         "some mail was not transferred; keep the old disks until the mail of the accounts listed "
+                         "above has been transferred. You can deliver an account's mail to another account with "
+                         "--account and --to, but later runs will still list the original account");
     }
     if (t.cfg.only.v != 0 && t.stored + t.queued + t.scheduled + t.existed == 0) {
-        return verb_fail(
-            v, ERR_NOTFOUND, "account",
-            "these disks have no mail of that account; check the number in --account and the data directories");
+        return verb_fail(v, ERR_NOTFOUND, "account",
+                         "the given data directories have no mail to transfer for the account in --account; check the "
+                         "account number and the data directories");
     }
     return OK;
 }

@@ -85,9 +85,9 @@ static enum err chain_load(const struct restore_asked *a, uint64_t chain, struct
         e = backup_verify_from(a->from, out, 0, &verified, why);
     }
     if (a->until_ms == BACKUP_NOW && (e == ERR_CORRUPT || e == ERR_NOTFOUND || e == ERR_IO || e == ERR_UNSUPPORTED)) {
-        return EXPLAIN(
-            why, e,
-            ". Give --until a time before the damage, or name the directory of an older backup chain in --from");
+        return EXPLAIN(why, e,
+                       ". Use --until to restore to a time before the backup was damaged, or name the directory of an "
+                       "older backup chain in --from");
     }
     if (e == ERR_AUTH) {
         return EXPLAIN(why, e,
@@ -216,11 +216,11 @@ static enum err restore_from(struct verb *v, struct backup_set *set, struct rest
         return restore_cluster(v, set, a);
     }
     if (a->has_damaged_rows) {
-        return verb_fail(
-            v, ERR_HERE(ERR_CORRUPT), NULL,
-            "the backup %s lacks database rows that were damaged, and a replicated cluster cannot run without them: "
-            "restore an older backup, or restore this backup into the empty data directory of a single server",
-            a->from);
+        return verb_fail(v, ERR_HERE(ERR_CORRUPT), NULL,
+                         "the backup %s lacks database rows, because they were already damaged when it was taken. A "
+                         "replicated cluster cannot run without those rows. Either restore an older backup, or restore "
+                         "this backup into the empty data directory of a single server",
+                         a->from);
     }
     set->progress.add = NULL; /* it shows its own */
     return restore_running(v, set, a);
@@ -268,7 +268,7 @@ static enum err restore_run(struct verb *v)
     if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
         verb_warn(v,
                   "%s: " BACKUP_UNSURE
-                  ". This does not affect a restore with --until, or a restore from a consistent backup",
+                  ". To avoid this risk, restore to a point in time with --until, or restore from a consistent backup",
                   a.from);
     }
     surrounding_place_open(v, &a, &around);

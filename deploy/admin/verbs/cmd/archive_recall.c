@@ -65,8 +65,8 @@ static enum err recall_undo(struct verb *v)
     TRY(mark_set(v, false));
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_ARCHIVE, "*", &all));
     if (all != NULL && all->archive != NULL && all->archive->recalled) {
-        verb_warn(v, "an earlier recall for all users is still in effect, so no mail is archived until you run "
-                     "`pillarbox ctl archive recall --all --undo`");
+        verb_warn(v, "an earlier recall for all users (`archive recall --all`) is still in effect, so no mail will be "
+                     "archived until you run `pillarbox ctl archive recall --all --undo`");
     }
     return OK;
 }

@@ -135,9 +135,10 @@ static void copies_warn(struct verb *v, const Pb__ReadArchiveStatusResult *t)
                      "run `pillarbox ctl archive verify` to list those packs");
     }
     if (t->single > 0) {
-        verb_warn(v, "some packs have only one copy in the archive, and backups do not contain the attachments in "
-                     "those packs; to create second copies, set archive.second_url, run `pillarbox ctl archive claim`, "
-                     "and then run `pillarbox ctl archive verify`");
+        verb_warn(v,
+                  "some packs (objects that contain attachments) have only one copy in the archive. Backups do not "
+                  "contain those attachments, so losing the bucket would lose them. To create second copies, set "
+                  "archive.second_url, run `pillarbox ctl archive claim`, and then run `pillarbox ctl archive verify`");
     }
 }
 

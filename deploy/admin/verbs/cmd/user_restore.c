@@ -187,11 +187,12 @@ static enum err kept_owner_check(struct verb *v, struct restoring *r)
         return ERR_PERM;
     }
     if (r->move.from != 0 && r->move.from != r->move.to && r->wanted == 0) {
-        return verb_fail(v, ERR_PERM, "account",
-                         "the account %" PRIu64
-                         " was another tenant's when it was removed; to transfer its mail to the tenant that now owns "
-                         "the address, select the account explicitly with --account",
-                         r->found->account);
+        return verb_fail(
+            v, ERR_PERM, "account",
+            "the account %" PRIu64
+            " was another tenant's when it was removed, so restoring it would transfer its mail to the tenant that now "
+            "owns the address. If you intend that, select the account explicitly with --account",
+            r->found->account);
     }
     return OK;
 }
@@ -233,10 +234,10 @@ static void shares_restore(struct verb *v, const struct restoring *r)
 {
     const struct account_ref owner = owner_of(r);
     if (verb_share_announce(v, &owner) != OK) {
-        verb_warn_on(
-            v, r->name,
-            "folders that this user shares with `anyone` (the whole domain) may not be listed for other users; to fix "
-            "the listing, share one of those folders with `anyone` again (see `pillarbox ctl share add`)");
+        verb_warn_on(v, r->name,
+                     "could not update the domain's list of shared folders, so other users may not see the folders "
+                     "that this user shares with `anyone` (the whole domain). To fix the list, share one of those "
+                     "folders with `anyone` again (see `pillarbox ctl share add`)");
     }
 }
 
@@ -247,10 +248,10 @@ static void source_loss_warn(struct verb *v, const struct restoring *r)
     if (name_casefold_same(&v->arena, slice_str(r->name), slice_str(r->found->name), &same) == OK && !same &&
         verb_account_read(v, r->shard, (struct account_id){r->found->account}, &row) == OK && row->remote != NULL &&
         row->remote->period > 0) {
-        verb_warn_on(
-            v, r->name,
-            "the account has no source (old server) under its new address; if it was remote (still being migrated from "
-            "the old server), the restored account contains only the mail that was already imported");
+        verb_warn_on(v, r->name,
+                     "the account was restored under a new address, which has no source (old server) to import mail "
+                     "from. If the account's migration from the old server had not finished, the restored account "
+                     "contains only the mail that was already imported");
     }
 }
 
