@@ -103,7 +103,8 @@ void volume_leave_stale(struct volume *v, struct group *g)
     }
     if (make_empty(v, g) == OK) {
         log_warn("replica.copy",
-                 "a stale replica was deleted before its new copy arrived, because the disk has no space for both",
+                 "this node deleted its stale replica of a shard before receiving a new copy of the shard, because the "
+                 "disk has no space for both",
                  LOG_U64("shard", g->shard.v));
     }
 }

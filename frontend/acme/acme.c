@@ -135,8 +135,8 @@ static enum err acme_init(struct acme *a, struct buf *why)
     TRY(acme_plan_init(&a->plan, a->cfg.names, a->cfg.directory, a->cfg.retry_ms));
     if (!acme_plan_extend(&a->plan, a->cfg.more_names)) {
         log_warn("acme.names_full",
-                 "the host names that https.listen needs cannot all be added to the ACME certificates, because "
-                 "acme.names already has too many labels",
+                 "some host names that https.listen needs were not added to the ACME certificates, because the list in "
+                 "acme.names has reached its maximum length",
                  LOG_STR("names", a->cfg.more_names));
     }
     TRY(tls_client_new(a->cfg.authorities, &a->tls_client, why));

@@ -95,8 +95,8 @@ enum err acme_name_points_here(struct acme *a, const char *name, struct buf *why
     if (response.status != 0 && (response.status != 200 || !slice_eq_str(buf_slice(&body), self_check.answer))) {
         buf_reset(why);
         return EXPLAIN(why, ERR_NOTFOUND,
-                       "an HTTP request to port %u does not give our token (a test value that this server publishes); "
-                       "the response had HTTP status %llu",
+                       "cannot confirm that the name points to this server: an HTTP request to port %u does not give "
+                       "our token (a test value that this server publishes); the response had HTTP status %llu",
                        a->cfg.port, (unsigned long long)response.status);
     }
     return e;

@@ -179,10 +179,11 @@ static void dead_main(void *arg)
             }
         }
         if (failure != OK && !failing) {
-            log_warn("relay.report",
-                     "the delivery results that a crashed relay left cannot be written to a shard; the mail that the "
-                     "relay had taken stays in the queue while the write is retried",
-                     LOG_ERR(failure));
+            log_warn(
+                "relay.report",
+                "a relay crashed before it stored its delivery results, and writing those results to a shard has now "
+                "failed; the write will be retried, and the crashed relay's mail stays in the queue until then",
+                LOG_ERR(failure));
         }
         failing = failure != OK;
         if (!r->draining) {

@@ -28,8 +28,9 @@ void relay_id_take(struct relay *r, const struct relay_lock_dir *dir)
 void relay_id_change(struct relay *r, uint64_t node)
 {
     log_warn("relay.named_dead",
-             "a frontend has reported this relay (outgoing SMTP client) as dead; the relay gives up the deliveries "
-             "that it has taken from the queue (`parcels` is their number), and continues under a new id",
+             "a frontend has reported this relay (outgoing SMTP client) as dead, although it is still running. The "
+             "relay abandons the deliveries that it has taken from the queue (`parcels` is their number), and "
+             "continues under a new id",
              LOG_U64("node", node), LOG_STR("dir", r->config.lock_dir), LOG_U64("parcels", r->n_parcels));
     LIST_FOREACH (it, &r->parcels) {
         struct relay_parcel *p = LIST_ENTRY(it, struct relay_parcel, of_relay);

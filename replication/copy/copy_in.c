@@ -451,8 +451,8 @@ bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms
     g->copy_usage = c->usage;
     if (c->is_refused) {
         log_warn("replica.copy",
-                 "a copy of a shard's replica was rejected, because the sending node's replica is damaged: its "
-                 "database rows differ from what was written to it",
+                 "this node rejected a copy of a shard from another node, because the sending node's replica is "
+                 "damaged: the rows in that replica's database differ from the rows that were written",
                  LOG_U64("shard", g->shard.v), LOG_U64("from", c->from.v));
         g->partial = 0;
         return false;

@@ -410,8 +410,8 @@ static enum err pin_last(struct lmdb_kv *kv, const char *path, struct buf *why)
         return complain(why, ERR_HERE(ERR_CORRUPT), path, "does not match its checkpoint");
     }
     return EXPLAIN(why, ERR_LOCKED,
-                   "%s: process %ld is reading it (mdb_stat or mdb_copy?), which prevents recovery after a crash; "
-                   "nothing is lost: end that process and start again",
+                   "%s: cannot recover this database after a crash, because process %ld is reading it (perhaps "
+                   "mdb_stat or mdb_copy); nothing is lost: end that process and start the server again",
                    path, (long)pid);
 }
 

@@ -122,8 +122,8 @@ static uint32_t pods_guess(struct survey *s, const struct join_survey *own)
     if (!s->told_of_no_ca) {
         s->told_of_no_ca = true;
         log_warn("cluster.pods_unknown",
-                 "cannot read the number of storage pods from Kubernetes, so the number is inferred from the seeds and "
-                 "the pod names",
+                 "cannot read the number of storage pods from Kubernetes, so the number is inferred from the "
+                 "configured seed addresses and the pod names",
                  LOG_SLICE("why", buf_slice(&s->pods_why)));
     }
     for (size_t i = 0; i < s->n_fixed; i++) {
@@ -364,8 +364,9 @@ static enum err survey_init(struct survey *s, struct buf *why)
 {
     if (cluster_addresses(s->cfg, &s->self) != OK) {
         return EXPLAIN(why, ERR_LIMIT,
-                       "one of cluster.peer_address, cluster.rpc_address and cluster.events_address, or the listen "
-                       "address that is its default, is longer than %d bytes",
+                       "an address of this node is too long: cluster.peer_address, cluster.rpc_address and "
+                       "cluster.events_address must each have at most %d bytes; where one of these keys is empty, the "
+                       "limit applies to the corresponding listen address",
                        CLUSTER_ADDRESS_BYTES_MAX - 1);
     }
     (void)target_add(s, s->self.rpc);

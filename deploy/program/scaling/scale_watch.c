@@ -183,8 +183,10 @@ static void hook_look(struct scale_watch *w)
 {
     const bool delayed = stop_mark_is_delayed(w->cfg->data_dir);
     if (delayed && !w->delayed) {
-        log_warn("kubernetes.stop_delayed", "this pod is being stopped, but keeps serving because a shard needs it for "
-                                            "its majority; bring the missing pods back before its grace period ends");
+        log_warn(
+            "kubernetes.stop_delayed",
+            "this pod is being stopped, but keeps serving, because other pods are missing and a shard would lose its "
+            "majority without this pod; bring the missing pods back before this pod's termination grace period ends");
     }
     w->delayed = delayed;
     metric_set(&metric_stop_delayed, delayed);

@@ -101,8 +101,8 @@ enum err relay_lock_dir_open(struct relay_lock_dir *dir, const char *path, struc
     if (fstat(dir->fd, &st) != 0 || st.st_uid != geteuid() || (st.st_mode & S_IWOTH) != 0) {
         fd_close(&dir->fd);
         return EXPLAIN(why, ERR_HERE(ERR_IO),
-                       "%s: another Unix user can write to it; the folder must belong to the user that runs this "
-                       "process and must not be world-writable",
+                       "%s: another Unix user can write to this folder; the folder must belong to the user that runs "
+                       "this process and must not be world-writable",
                        path);
     }
     (void)flock(dir->fd, LOCK_SH | LOCK_NB); /* systemd-tmpfiles leaves a locked directory alone */

@@ -283,8 +283,8 @@ static void backlog_tell(struct account_job *j)
 {
     if (!j->backlog_told) {
         verb_warn_on(j->run->verb, verb_safe(&j->verb->arena, j->account->name),
-                     "less than a quarter of a node's disk is free; waiting up to %d hours until more mail is "
-                     "archived, which frees disk space",
+                     "the import is paused, because less than a quarter of a node's disk is free; waiting up to %d "
+                     "hours until more mail is archived, which frees disk space",
                      BACKLOG_HOURS_MAX);
     }
     j->backlog_told = true;

@@ -284,8 +284,8 @@ static enum err session_ensure(struct imap_client *c, struct buf *why)
 {
     if (c->given_up) {
         return EXPLAIN(why, ERR_THROTTLED,
-                       "IMAP: no more mail is read for this account, because the old server throttles requests for "
-                       "longer than --wait allows");
+                       "IMAP: no more mail is read for this account in this run, because the old server throttles "
+                       "requests for longer than --wait allows; try again later, or increase --wait");
     }
     if (c->link.dial != NULL) {
         return OK;

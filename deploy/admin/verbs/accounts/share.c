@@ -217,10 +217,11 @@ enum err verb_share_announce(struct verb *v, const struct account_ref *owner)
     const char *domain = mail_address_domain(owner->name);
     enum err e = shares_announce(v->backend, owner, &v->arena);
     if (e == ERR_LIMIT || e == ERR_LOCKED) {
-        verb_warn_on(v, owner->name,
-                     "the folders that this user shares with `anyone` are not listed for other users (see `pillarbox "
-                     "ctl share anyone %s`)",
-                     domain);
+        verb_warn_on(
+            v, owner->name,
+            "this user shares folders with `anyone`, but could not be added to the domain's list of users who do so. "
+            "As a result, those folders are not listed for other users (see `pillarbox ctl share anyone %s`)",
+            domain);
         return OK;
     }
     if (e == ERR_UNSUPPORTED || e == ERR_NOTFOUND) { /* nobody shares yet; it is being removed */

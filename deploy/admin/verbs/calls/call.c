@@ -103,8 +103,9 @@ static void read_lines_store(struct verb *v, enum method method)
     const bool failed = verb_require(v, FEATURE_AUDIT) == OK && backend_call(v->backend, &req, &v->arena, &reply) != OK;
     verb_audit_forget(v->audit);
     if (failed && method != METHOD_SCRUB && !is_closed_by_failover(v)) {
-        verb_warn(v, "the directory shard has not confirmed that it stored this command's audit line; the line is "
-                     "recorded in the node's log");
+        verb_warn(v,
+                  "this command may be missing from the cluster's audit log, because the directory shard (shard 0) has "
+                  "not confirmed that it stored this command's audit line; the line is recorded in the node's log");
     }
 }
 

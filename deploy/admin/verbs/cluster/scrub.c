@@ -184,8 +184,9 @@ static void slow_scrub_warn(struct verb *v, const Pb__ReadScrubResult *r)
     char rate[VERB_SIZE_TEXT_BYTES];
     if (r != NULL && r->needed_rate != 0) {
         verb_warn(v,
-                  "node %" PRIu64 " cannot read its store once per storage.scrub_interval, because its scrub (the "
-                                  "check for damaged data) reads only %s per second; set storage.scrub_rate to %" PRIu64
+                  "node %" PRIu64
+                  " cannot finish its scrub (the check for damaged data) within storage.scrub_interval, because the "
+                  "scrub reads only %s per second; set storage.scrub_rate to %" PRIu64
                   " MiB, or increase storage.scrub_interval",
                   r->node, verb_size_text(r->rate, rate), (r->needed_rate >> 20) + 1);
     }

@@ -391,17 +391,18 @@ static enum err missing_check(struct verb *v, const struct verb_import_counts *c
         return OK;
     }
     if (is_too_many(users, c->users) && (c->users_missing > 0 || c->users_to_alias > 1)) {
-        return verb_fail(v, ERR_LIMIT, "disable_missing",
-                         "nothing was written; the file lacks %zu of the %zu users that exist in its domains, which is "
-                         "more than %d %%; if the file is complete, use --force to disable the missing users",
-                         users, c->users, MISSING_PERCENT_MAX);
+        return verb_fail(
+            v, ERR_LIMIT, "disable_missing",
+            "nothing was written, because the file may be incomplete: it lacks %zu of the %zu users that exist in its "
+            "domains, which is more than %d %%; if the file is complete, use --force to disable the missing users",
+            users, c->users, MISSING_PERCENT_MAX);
     }
     if (is_too_many(c->aliases_missing, c->aliases_imported)) {
-        return verb_fail(
-            v, ERR_LIMIT, verb_given(v, "prune") ? "prune" : "prune_aliases",
-            "nothing was written; the file lacks %zu of the %zu aliases and forwards that were imported earlier for "
-            "its domains, which is more than %d %%; if the file is complete, use --force to remove the missing ones",
-            c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
+        return verb_fail(v, ERR_LIMIT, verb_given(v, "prune") ? "prune" : "prune_aliases",
+                         "nothing was written, because the file may be incomplete: it lacks %zu of the %zu aliases and "
+                         "forwards that were imported earlier for its domains, which is more than %d %%; if the file "
+                         "is complete, use --force to remove the missing ones",
+                         c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
     }
     if (is_too_many(c->ids_changed, c->users)) {
         return verb_fail(
@@ -424,10 +425,10 @@ static enum err import_quotas_check(struct verb *v, const struct verb_import *jo
         const uint64_t bytes = verb_import_new_quota(job, e).bytes;
         if (bytes == 0 && e->values[PROPERTY_QUOTA].n == 0) {
             verb_code(v, "quota_limit");
-            return verb_fail_on(
-                v, ERR_LIMIT, NULL, e->address,
-                "each user needs a quota: add a column Quota to the file, or set the space of new users "
-                "in the domain's settings (see `pillarbox ctl domain default-quota`)");
+            return verb_fail_on(v, ERR_LIMIT, NULL, e->address,
+                                "each user needs a quota, because the tenant's total quota is limited: add a column "
+                                "Quota to the file, or set a default quota for new users in the domain's settings (see "
+                                "`pillarbox ctl domain default-quota`)");
         }
         if (bytes == 0) {
             return verb_tenant_refusal(v, ERR_QUOTA, e->address, (struct verb_growth){.quota_bytes = &bytes});
@@ -485,9 +486,9 @@ static enum err import_source_confirm(struct verb *v, const struct verb_import *
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, job->source, &source));
     if (source == NULL) {
         return verb_fail_on(v, ERR_NOTFOUND, "source", job->source,
-                            "the accounts were imported, but their source (the old server) was removed meanwhile from "
-                            "the cluster's settings; the users' logins will fail and their mail will wait until you "
-                            "add the source again with `pillarbox ctl source add`");
+                            "the accounts were imported, but their source (the old server) was removed from the "
+                            "cluster's settings during the import. The users' logins will fail and their mail will "
+                            "wait until you add the source again with `pillarbox ctl source add`");
     }
     return OK;
 }

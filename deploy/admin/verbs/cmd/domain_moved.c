@@ -144,9 +144,9 @@ static enum err mx_survey_end(struct verb *v, const struct mx_survey *s)
         return verb_fail_as(v, VERB_UNDECIDED, ERR_UNAVAILABLE);
     }
     return verb_fail(v, ERR_INVAL, NULL,
-                     "some domains have MX records that point to other servers, but local users' mail to those domains "
-                     "is still delivered here, to this cluster's mailboxes; to route it by the MX records, run "
-                     "`pillarbox ctl domain set DOMAIN --follow-mx`");
+                     "some domains have MX records that point to other servers, but mail that local users send to "
+                     "those domains is still delivered here, to this cluster's mailboxes. To send that mail to the "
+                     "servers in the MX records instead, run `pillarbox ctl domain set DOMAIN --follow-mx`");
 }
 
 static enum err domain_moved_run(struct verb *v)

@@ -415,8 +415,8 @@ static enum err settings_copy(struct verb *v, const struct renaming *r)
         }
         if (setting != NULL && opens_strangers_accounts(r, k->id)) {
             verb_warn(v,
-                      "the domain %s already has users of its own, so it does not get the %s (the setting for external "
-                      "authentication) of the old domain %s",
+                      "the new domain %s already has users of its own, so the %s (the setting for external "
+                      "authentication) is not copied to it from the old domain %s",
                       r->new_domain, setting->login_url != NULL ? "login URL" : "issuer", r->old_domain);
         } else if (setting != NULL) {
             TRY(verb_setting_copy(v, setting, r->new_domain));

@@ -21,8 +21,8 @@ static enum err rule_activate_edit(struct verb_sieve *s, struct verb_rules *io)
     if (other != NULL && strcmp(other, verb_text_or(v, "instead_of", "")) != 0) {
         verb_code(v, "script_active");
         return verb_fail(v, ERR_NONEMPTY, "instead_of",
-                         "the Sieve script \"%s\" is active; to deactivate that script and activate the user's rules, "
-                         "name it with --instead-of",
+                         "cannot activate the user's rules, because the Sieve script \"%s\" is active; to deactivate "
+                         "that script and activate the rules, pass the script's name with --instead-of",
                          verb_safe(&v->arena, other));
     }
     s->before = other != NULL ? arena_printf(&v->arena, "active=%s", other) : "";

@@ -96,9 +96,9 @@ static enum err check_poll(struct verb *v, uint64_t node, const struct verb_prog
         TRY(verb_scrub_report(v, node, verb_scrub(v, node, &status, io)));
         if ((*io)->check == NULL || (*io)->check->started_ms != started_ms) {
             return verb_fail(v, ERR_STALE, NULL,
-                             "node %" PRIu64
-                             " has restarted or begun another check, so the result of the requested shard check is not "
-                             "available; if that check finished, its result is in the node's log",
+                             "the result of the requested shard check is not available, because node %" PRIu64
+                             " has restarted or begun another check; if the requested check finished, its result is in "
+                             "the node's log",
                              node);
         }
     }

@@ -180,12 +180,12 @@ static enum err half_find(struct verb *v, struct shard_id shard, struct dir_spli
     req.parts = &half;
     TRY(verb_shard_size(v, shard, &req, &size));
     if (size->n_lasts != 1 || size->lasts[0] == 0) {
-        return verb_fail_on(
-            v, ERR_NOTFOUND, "shard", verb_text(v, "shard"),
-            size->accounts < 2
-                ? "the shard cannot be split, because it has fewer than two accounts"
-                : "the shard cannot be split: a split never moves the shard's largest account, and moves of the other "
-                  "accounts have failed too often (see `pillarbox ctl account move`)");
+        return verb_fail_on(v, ERR_NOTFOUND, "shard", verb_text(v, "shard"),
+                            size->accounts < 2
+                                ? "the shard cannot be split, because it has fewer than two accounts"
+                                : "the shard cannot be split, because none of its accounts can be moved: the largest "
+                                  "account always stays in the shard, and attempts to move the other accounts have "
+                                  "failed too often (see `pillarbox ctl account move`)");
     }
     *out = (struct dir_split){.from = shard, .first = 1, .last = size->lasts[0], .stays = size->largest};
     return OK;

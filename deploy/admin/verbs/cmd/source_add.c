@@ -333,17 +333,17 @@ static void options_warn(struct verb *v, const Pb__Source *s)
         verb_warn(v, "the path in --maildir has neither %%n nor %%u, so several accounts would get the same mail");
     }
     if ((s->imap == NULL || s->user[0] == '\0') && s->layout == PB__SOURCE__LAYOUT__FS && !verb_given(v, "separator")) {
-        verb_warn(v, "with LAYOUT=fs Dovecot announces the separator '/' for folder names unless it is configured "
-                     "otherwise, but this command assumes '.'; use --separator to specify the old server's separator");
+        verb_warn(v, "the folder separator may be wrong: this command assumes '.', but Dovecot with LAYOUT=fs "
+                     "announces the separator '/' by default; use --separator to specify the old server's separator");
     }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] == '\0') {
         verb_warn(v, "without --user, there is no master login to the old server, so mail can be imported only with "
                      "the users' own passwords (the import's option --passwords)");
     }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] != '\0') {
-        verb_warn(
-            v, "without --user, an import can log in to the old server only if it is given --passwords; without that "
-               "option, the import reads only the files in --maildir, which must be the old server's own files");
+        verb_warn(v, "without --user, there is no master login to the old server, so an import can log in only with "
+                     "the users' own passwords (the import's option --passwords). Without those passwords, the import "
+                     "reads only the files in --maildir, which must then be the old server's own files");
     }
     if (s->login_format[0] != '\0' && strstr(s->login_format, "%u") == NULL && strstr(s->login_format, "%d") == NULL) {
         verb_warn(v, "--login-format has neither %%u nor %%d, so users with the same local part in different domains "

@@ -48,9 +48,9 @@ static enum err source_unused_check(struct verb *v, struct source_users *users)
     TRY(verb_users_walk(v, "", source_user_count, users));
     if (users->n > 0) {
         return verb_fail_on(v, ERR_NONEMPTY, "name", users->source,
-                            "the source (the old server) cannot be removed, because it still has accounts that are "
-                            "remote or held: %zu, such as %s; finish migrating these accounts to this cluster first "
-                            "(see `pillarbox ctl account switch`)",
+                            "the source (the old server) cannot be removed, because %zu of its accounts, such as %s, "
+                            "are not fully migrated (they are remote or held); finish migrating these accounts to this "
+                            "cluster first (see `pillarbox ctl account switch`)",
                             users->n, verb_safe(&v->arena, users->first));
     }
     return OK;
@@ -85,8 +85,9 @@ static enum err source_remove_run(struct verb *v)
     const enum err e = source_unused_check(v, &users);
     if (e != OK &&
         verb_setting_change(v, PB__SETTING_KIND__SETTING_SOURCE, users.source, source_put_back, &packed) != OK) {
-        verb_warn(v, "the source (the old server) may still be in use, but it was removed and could not be restored; "
-                     "add it again with `pillarbox ctl source add`");
+        verb_warn(v,
+                  "the source (the old server) was removed, but a final check could not confirm that no account uses "
+                  "it, and the attempt to undo the removal failed; add it again with `pillarbox ctl source add`");
     }
     return e;
 }

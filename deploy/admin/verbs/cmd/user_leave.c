@@ -120,9 +120,10 @@ static enum err user_leave_run(struct verb *v)
     struct verb_leave l = {.dry_run = verb_given(v, "dry_run"), .remove = verb_given(v, "remove")};
     const Pb__ReadAccountResult *row;
     if (l.remove && verb_given(v, "reply")) {
-        return verb_refuse(v, "reply",
-                           "a removed mailbox cannot send an automatic reply; remove the mailbox later, when the reply "
-                           "is no longer needed");
+        return verb_refuse(
+            v, "reply",
+            "cannot both remove the mailbox and set an automatic reply, because a removed mailbox cannot send an "
+            "automatic reply; remove the mailbox later, when the reply is no longer needed");
     }
     TRY(leaver_find(v, &l));
     if (l.remove && verb_account_read(v, l.user.shard, l.user.id, &row) == ERR_NOTFOUND) {

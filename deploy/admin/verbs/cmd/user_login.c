@@ -66,8 +66,9 @@ static enum err source_name_warn(struct verb *v, const Pb__ResolvedTarget *user,
     TRY(verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &r));
     if (r->remote != NULL && r->remote->remote) {
         verb_warn(v,
-                  "the account is still served by the old server, and its login name has changed, so the user's "
-                  "sessions now open the mailbox of %s at the source %s (the old server)",
+                  "the user's login name has changed while the account is still served by the old server. The cluster "
+                  "uses that name to log in there, so the user's sessions now open the mailbox of %s at the source %s "
+                  "(the old server)",
                   verb_safe(&v->arena, name), r->remote->source);
     }
     return OK;

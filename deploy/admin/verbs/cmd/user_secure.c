@@ -102,15 +102,15 @@ static enum err new_password_take(struct verb *v, const Pb__Credentials *has, st
 static void rest_warn(struct verb *v, const struct verb_secure *s, const Pb__ReadAccountResult *row, bool administrator)
 {
     if (s->external && !s->dry_run) {
-        verb_warn(v, "the user has been disabled, because another server authenticates this user; secure the account "
-                     "there, and then enable the user");
+        verb_warn(v, "the user has been disabled, because another server authenticates this user and this command "
+                     "cannot change the password there; secure the account on that server, and then enable the user");
     }
     if (administrator && !s->dry_run) {
         verb_warn(v, "the user is an administrator; check the audit log for changes that the attacker has made");
     }
     if (row->remote != NULL && row->remote->remote) {
-        verb_warn(v, "the account is remote, so its old server has its own password, scripts and queue, which this "
-                     "command does not secure");
+        verb_warn(v, "the account is remote (its mail is still on the old server), and this command does not secure "
+                     "the password, scripts and mail queue on that server; secure them there yourself");
     }
 }
 
@@ -186,8 +186,8 @@ static enum err user_secure_run(struct verb *v)
         TRY(verb_secure_repeat(v, &s, pass_run, &queued));
     }
     if (queued.unheld > 0) {
-        verb_warn(v, "some waiting mail that was forwarded to local mailboxes cannot be held, because it also has "
-                     "other recipients or is waiting for free space");
+        verb_warn(v, "some mail that was forwarded to local mailboxes is still queued and may still be delivered. That "
+                     "mail cannot be held, because it also has other recipients or is waiting for free space");
     }
     verb_list(v, "shares");
     TRY(verb_share_rows(v, s.user, NULL));

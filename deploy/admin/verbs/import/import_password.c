@@ -36,11 +36,12 @@ static void key_load(struct verb *v, struct verb_import *job)
     if (v->caller->import_key(v, !job->dry_run, &secret, &why) == OK) {
         job->key = digest_key_of(slice_trim(buf_slice(&secret)));
     } else if (job->update && !job->dry_run) {
-        verb_warn(v,
-                  "the key file with which imports recognise unchanged passwords is unavailable, so each import hashes "
-                  "clear-text passwords again, and replaces hashes that were upgraded at login with the imported "
-                  "file's unsalted hashes: %.*s",
-                  (int)why.len, (const char *)buf_slice(&why).p);
+        verb_warn(
+            v,
+            "the import cannot recognise unchanged passwords, because its key file is unavailable. Each import will "
+            "therefore hash clear-text passwords again. If the imported file has unsalted hashes, they will replace "
+            "the stronger hashes that were stored when the users logged in. The key file's error is: %.*s",
+            (int)why.len, (const char *)buf_slice(&why).p);
     }
 }
 

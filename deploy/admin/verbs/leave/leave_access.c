@@ -19,7 +19,7 @@ static enum err setting_run(struct verb *v, const char *param, const struct verb
 {
     struct verb_nested_end end;
     if (nested->members == NULL) {
-        return verb_fail(v, ERR_INVAL, param, "the %s is not UTF-8", param);
+        return verb_fail(v, ERR_INVAL, param, "the text given for `%s` is not UTF-8", param);
     }
     const enum err e = verb_nested_run(v, nested, &end);
     if (e != OK) {

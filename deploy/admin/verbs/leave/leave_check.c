@@ -21,9 +21,9 @@ static enum err caller_check(struct verb *v, const struct verb_leave *l)
         return OK;
     }
     verb_code(v, "own_account");
-    return verb_fail(
-        v, ERR_PERM, "address",
-        "cannot run this for your own user, or for the user who created your token; ask another administrator");
+    return verb_fail(v, ERR_PERM, "address",
+                     "cannot mark your own user, or the user who created your token, as having left, because your "
+                     "token would stop working before the command finishes; ask another administrator");
 }
 
 static bool is_on_source(const Pb__ReadAccountResult *row)
@@ -38,7 +38,8 @@ static enum err local_require(struct verb *v, const char *param, const Pb__ReadA
     }
     verb_code(v, "remote_account");
     return verb_fail(v, ERR_LOCKED, param,
-                     "the mail of %s is still on its old server; wait until the account has been switched",
+                     "the mail of %s is still on its old server, so folders cannot be copied from or to that mailbox, "
+                     "and the mailbox cannot be removed; wait until the account has been switched to this cluster",
                      verb_safe(&v->arena, row->name));
 }
 
@@ -104,8 +105,10 @@ static enum err colleague_find(struct verb *v, struct verb_leave *l, uint64_t te
         l->user, {.id = {colleague->account}, .shard = {colleague->shard}}, verb_text_or(v, "folder", l->user.name)};
     snprintf(l->copy.to.name, sizeof(l->copy.to.name), "%s", colleague->name);
     if (strchr(l->copy.parent, '/') != NULL) {
-        return verb_fail(v, ERR_INVAL, "folder",
-                         "the user's address cannot be used as a folder name; specify a name with --folder");
+        return verb_fail(
+            v, ERR_INVAL, "folder",
+            "the copied folders need a parent folder, which is named after the leaving user's address by default, but "
+            "this address contains `/` and cannot be used as a folder name; specify a name with --folder");
     }
     return OK;
 }
@@ -132,8 +135,8 @@ static enum err colleague_check(struct verb *v, struct verb_leave *l, const Pb__
     }
     verb_code(v, "colleague_quota");
     return verb_fail(v, ERR_LIMIT, "folders_to",
-                     "the quota of %s is too small for %" PRIu64
-                     " more messages of %s in total; raise that quota first",
+                     "cannot copy the folders: the quota of %s is too small for the %" PRIu64
+                     " messages (%s in total) that must be copied; raise that quota first",
                      verb_safe(&v->arena, row->name), l->counts.missing, verb_size_text(l->counts.missing_bytes, size));
 }
 
@@ -144,12 +147,16 @@ static void new_mail_warn(struct verb *v, const struct verb_leave *l)
     const struct verb_texts targets = verb_texts(v, "forward");
     for (size_t i = 0; i < targets.n; i++) {
         if (verb_address_is_unread(v, targets.list[i], l->user.name)) {
-            verb_warn(v, "nobody will read the mail that is forwarded to %s", verb_safe(&v->arena, targets.list[i]));
+            verb_warn(v,
+                      "nobody will read the mail that is forwarded to %s, because no user who can sign in has access "
+                      "to the mailboxes that receive it",
+                      verb_safe(&v->arena, targets.list[i]));
         }
     }
     if (targets.n > 0 && verb_require(v, FEATURE_LEAVER_FORWARD) == ERR_UNSUPPORTED) {
-        verb_warn(v, "the forward also passes on mail that reaches the user through catch-alls, rules and lists that "
-                     "are added later; to prevent that, repeat this when all nodes run this version");
+        verb_warn(v, "some nodes run an older version, so the forward cannot be limited to the user's personal mail. "
+                     "If a catch-all, rule or list later sends mail to this user, that mail will be forwarded too. To "
+                     "prevent that, upgrade all nodes and repeat the operation");
     }
     if (targets.n == 0 && !l->remove && verb_mailbox_is_unread(v, l->user.name, l->user.name)) {
         verb_unread_warn(v, l->user.name);
@@ -159,12 +166,15 @@ static void new_mail_warn(struct verb *v, const struct verb_leave *l)
 static void stored_mail_warn(struct verb *v, const struct verb_leave *l)
 {
     if (l->copy.parent != NULL && verb_mailbox_is_unread(v, l->copy.to.name, l->user.name)) {
-        verb_warn(v, "nobody can read the folders that are copied to %s", verb_safe(&v->arena, l->copy.to.name));
+        verb_warn(v,
+                  "nobody can read the folders that are copied to %s, because no user who can sign in has access to "
+                  "that mailbox",
+                  verb_safe(&v->arena, l->copy.to.name));
     }
     if (l->deleted_messages > 0) {
         verb_warn(v,
-                  "messages that are deleted with the mailbox: %" PRIu64
-                  "; if the folders were copied earlier, that copy lacks the messages that have arrived since",
+                  "%" PRIu64 " messages will be deleted with the mailbox. If you copied the folders to another user "
+                             "earlier, any messages that arrived after that were not copied and will be lost",
                   l->deleted_messages);
     }
 }

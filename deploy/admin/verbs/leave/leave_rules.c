@@ -91,7 +91,7 @@ void verb_leave_rules(struct verb *v, const struct verb_leave *l, const struct v
     const enum err e = verb_users_settings_visit(
         v, verb_is_scoped(v) ? 0 : l->tenant, PB__SETTING_KIND__SETTING_HAS_SCRIPTS, colleague_scripts_check, &search);
     if (e != OK || search.in_domain > RULE_OWNERS_MAX || search.elsewhere > RULE_OWNERS_MAX) {
-        verb_warn(v, "some other users' mail rules were not searched, so rules that are not listed here may also "
-                     "redirect mail to this user");
+        verb_warn(v, "the list of mail rules that redirect mail to this user may be incomplete, because some other "
+                     "users' mail rules were not searched");
     }
 }

@@ -81,8 +81,8 @@ void verb_link_loopback_warn(struct verb *v)
 {
     SCOPED(config_fini) struct config config = {0};
     if (verb_config(v, &config) == OK && console_url_is_loopback(config.api_url)) {
-        verb_warn(v, "mailed links do not work on other machines, because api.url is a loopback address: the operator "
-                     "has to set it to the console's public address");
+        verb_warn(v, "mailed links will not work on other machines, because api.url is a loopback address; the "
+                     "operator must set api.url to the console's public address");
     }
 }
 

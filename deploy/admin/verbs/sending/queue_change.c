@@ -296,8 +296,9 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
     }
     if (ch->left > 0 && ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED) {
         verb_warn(v,
-                  "%" PRIu64 " recipients were not changed, because scheduled mail for other servers has the state "
-                  "`waiting`, not `scheduled`",
+                  "%" PRIu64
+                  " recipients were not changed, because they are on other servers. Scheduled mail for other servers "
+                  "has the state `waiting`, not `scheduled`; select the state `waiting` to change it",
                   ch->left);
     } else if (ch->left > 0) {
         verb_warn(v,
@@ -309,7 +310,8 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
         verb_warn(v,
                   "a held account stays held: its outgoing mail is not sent until the provider releases the account");
     } else if (ch->met_held_account) {
-        verb_warn(v, "a held account stays held: its outgoing mail is not sent until you run `pillarbox ctl queue "
+        verb_warn(v, "some of the selected mail belongs to an account that is on hold, and this command does not lift "
+                     "the hold. The account's outgoing mail will not be sent until you run `pillarbox ctl queue "
                      "release --from USER` (`pillarbox ctl queue status` lists the held accounts)");
     }
     if (ch->met_held_tenant) {

@@ -76,8 +76,9 @@ enum err verb_queue_release_accounts(struct verb *v, const char *from, uint64_t 
     verb_list(v, "released");
     enum err e = verb_queue_shards(v, release_shard, &r);
     if (r.total_stays) {
-        verb_warn(v, "the hold was caused by a combined sending limit of the domain or the cluster, and the count for "
-                     "that limit is not reset, so the next message may be held too (see `pillarbox ctl limit show`)");
+        verb_warn(v, "the account's next message may be held too. The hold was caused by a sending limit that all "
+                     "users of the domain or the cluster share, and the count for that limit is not reset when an "
+                     "account is released (see `pillarbox ctl limit show`)");
     }
     *out_n = r.accounts;
     return e;

@@ -310,8 +310,8 @@ static enum err unlimited_warn(struct verb *v, const struct verb_transfer *t)
     TRY(verb_tenant_by_id(v, t->to, &to));
     if (d->counted && d->counts->unlimited_users > 0 && to->limits->quota_bytes != 0) {
         verb_warn_on(v, t->domain,
-                     "users without a quota: %" PRIu64
-                     ". The tenant's quota limit does not apply to those users (see `domain default-quota --existing`)",
+                     "%" PRIu64 " users of this domain have no quota, so the tenant's quota limit does not apply to "
+                                "them; to give them a quota, see `domain default-quota --existing`",
                      d->counts->unlimited_users);
     }
     return OK;
@@ -341,10 +341,11 @@ enum err verb_transfer_check_rename(struct verb *v, const struct verb_transfer *
     if (old->tenant == arrival->to ? old->tenant != 0 : !verb_may_move(v)) { /* the second is refused as a move */
         return OK;
     }
-    return verb_fail(v, ERR_LOCKED, NULL,
-                     "mail for the old address would follow the MX records of the pending domain %s, whose ownership "
-                     "is not proven yet; assign both domains to the same tenant%s",
-                     arrival->domain,
-                     whole ? ", prove ownership of the pending domain first, or use --no-alias"
-                           : ", or prove ownership of the pending domain first");
+    return verb_fail(
+        v, ERR_LOCKED, NULL,
+        "cannot rename, because the new domain %s is pending (its ownership is not proven yet), and mail for the old "
+        "address would follow that domain's MX records; assign both domains to the same tenant%s",
+        arrival->domain,
+        whole ? ", prove ownership of the pending domain first, or use --no-alias"
+              : ", or prove ownership of the pending domain first");
 }

@@ -97,10 +97,11 @@ enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenan
     }
     TRY(rival_claim_open(v, d->name, tenant, &r));
     verb_code(v, "domain_taken");
-    return verb_fail_on(v, ERR_EXISTS, "domain", domain,
-                        "somebody else has ordered this domain, but has not proven ownership. The tenant now has a "
-                        "claim on it, and gets the domain once DNS has the TXT record %s with the text %s",
-                        r.name, r.value);
+    return verb_fail_on(
+        v, ERR_EXISTS, "domain", domain,
+        "somebody else has ordered this domain, but has not proven ownership. The tenant for which you tried to add "
+        "the domain now has a claim on it, and will get the domain once DNS has the TXT record %s with the text %s",
+        r.name, r.value);
 }
 
 void verb_proven_warn(struct verb *v, const char *domain)

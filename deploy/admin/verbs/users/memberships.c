@@ -416,8 +416,8 @@ static void membership_warn(struct verb *v, const struct membership *m, struct v
         unread = verb_mailbox_is_unread(v, m->alias, leaver);
     } else {
         verb_warn(v,
-                  "%s is the address of a user who left earlier, and it only forwards mail, so it stops working when "
-                  "that forward is removed; to keep the address, add it again as an alias",
+                  "%s is the address of a user who left earlier. The address has no mailbox and only forwards mail, so "
+                  "it will stop working when its forward is removed; to keep the address, add it again as an alias",
                   verb_safe(&v->arena, m->alias));
     }
     if (unread) {

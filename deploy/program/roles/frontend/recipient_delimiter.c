@@ -60,8 +60,9 @@ static enum err delimiters_follow(struct recipient_delimiter *r)
 {
     for (unsigned n = 0; !backend_ready(r->backend) || delimiters_compare(r) != OK; n++) {
         if (n == FOLLOW_QUIET_TRIES) {
-            log_warn("delimiter.differs", "the cluster does not use this process's value of smtp.recipient_delimiter, "
-                                          "because no frontend has stored that value in the cluster");
+            log_warn("delimiter.differs",
+                     "smtp.recipient_delimiter in this process's configuration has no effect yet: the cluster uses the "
+                     "value that a frontend stores in it, and no frontend has stored this value");
         }
         TRY(job_sleep(&r->job, RETRY_MS));
     }

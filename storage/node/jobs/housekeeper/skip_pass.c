@@ -46,10 +46,11 @@ static bool skip_call_finish(struct skip_call *call, bool is_overdue)
     if (e != ERR_CORRUPT && (e == OK || !is_overdue)) {
         return e == OK;
     }
-    log_error("cluster.uids_not_skipped",
-              "this shard could not advance its IMAP UID counters; if the cluster runs on an old copy of its data "
-              "directories, the shard may reuse UIDs",
-              LOG_U64("shard", call->cursor->shard.v), LOG_U64("from_account", call->cursor->next_account), LOG_ERR(e));
+    log_error(
+        "cluster.uids_not_skipped",
+        "this shard could not advance its IMAP UID counters. If the cluster was started from an old copy of its data "
+        "directories, new messages in this shard may get UIDs that mail clients have already seen for other messages",
+        LOG_U64("shard", call->cursor->shard.v), LOG_U64("from_account", call->cursor->next_account), LOG_ERR(e));
     call->cursor->next_account = 0;
     return true;
 }
