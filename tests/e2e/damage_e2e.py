@@ -138,7 +138,7 @@ class Rates(Case):
         self.restart()
         self.server.await_log('"scrub.too_slow"')
         self.assertEqual(self.metric("pillarbox_scrub_rate_bytes"), 64 << 10)
-        self.assertRegex(self.server.ctl("scrub", "status").stderr, r"node 1 cannot read its store .* set storage.scrub_rate to \d+ MiB,")
+        self.assertRegex(self.server.ctl("scrub", "status").stderr, r"node 1 cannot finish its scrub .* set storage.scrub_rate to \d+ MiB,")
 
 
 class Killed(Case):

@@ -60,7 +60,7 @@ class Rows(Case):
         self.ctl("backup", self.path("lacking"), status=1)
         other = pillarbox.Server(self.settings).start()
         self.addCleanup(other.stop)
-        self.assertIn("replicas cannot be built without them", self.ctl("restore", "--from", self.path("lacking"), status=1, server=other))
+        self.assertIn("A replicated cluster cannot run without those rows", self.ctl("restore", "--from", self.path("lacking"), status=1, server=other))
         for p in reversed(other.processes):
             self.assertEqual(p.terminate(), 0)
         shutil.rmtree(other.data)

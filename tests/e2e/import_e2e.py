@@ -510,7 +510,7 @@ class Holders(Panel):
         for name in "abc":
             self.server.ctl("user", "remove", f"{name}@{d}")
         self.sync(d, "a", "b 2", "c 4", options=source)
-        self.assertIn("it was remote", self.server.ctl("user", "restore", f"c@{d}", "--as", f"e@{d}").stderr)
+        self.assertIn("migration from the old server had not finished", self.server.ctl("user", "restore", f"c@{d}", "--as", f"e@{d}").stderr)
         self.assertEqual(self.remote(d), ["a", "b"])
         self.sync(d, "Ärger", options=source)
         self.server.ctl("user", "remove", f"ärger@{d}")

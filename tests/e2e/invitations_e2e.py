@@ -136,7 +136,7 @@ class BelowLevel11(api.ApiCase):
         self.assertEqual([u["invitation"] for u in self.provider.items("/users?domain=early.test")], ["invited"])
         self.server.ctl("recovery", "revoke")
         self.assertIsNone(self.provider.get(f"{at}/recovery")["invitation"])
-        self.assertIn("repeat this when all nodes", str(self.provider.post(f"{at}/leave", {"forward": ["ann@home.test"]})["warnings"]))
+        self.assertIn("upgrade all nodes and repeat the operation", str(self.provider.post(f"{at}/leave", {"forward": ["ann@home.test"]})["warnings"]))
         self.provider.patch(at, {"disabled": False})
 
 

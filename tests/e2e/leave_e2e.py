@@ -294,7 +294,7 @@ class OtherPeople(Case):
         self.fill(self.ann, "INBOX")
         shown = self.leave(remove=True, dry_run=True)
         self.assertEqual((shown["deleted_messages"], shown["deleted_bytes"]), (3, self.admin.get(self.at)["used_bytes"]))
-        self.assertIn("deleted with the mailbox: 3", shown["warnings"][0])
+        self.assertIn("3 messages will be deleted with the mailbox", shown["warnings"][0])
         self.assertEqual(self.leave(remove=True, folders_to=self.bob, dry_run=True)["deleted_messages"], 0)
 
     def test_the_address_of_an_earlier_leaver_is_no_own_alias_even_in_a_renamed_domain(self):

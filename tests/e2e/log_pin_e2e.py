@@ -77,9 +77,9 @@ class LogPin(case.ServerCase):
 
     def test_an_unsure_run_fails_and_its_restore_warns_until_an_increment_succeeds(self) -> None:
         _, said = self.backup(self.dir, older=True)
-        self.assertIn("shard 1: a replication log is too short to last for one backup run, and it forwards mail to accounts that have moved. "
+        self.assertIn("shard 1: a replication log was too short to hold all changes made during this backup run, and it forwards mail to accounts that have moved. "
                       "Node 1 or the node that ctl talks to runs an older version", said)
-        self.assertIn(f"the backup is kept, but {UNSURE}. Add an increment", said)
+        self.assertIn(f"the backup is kept, but {UNSURE}. To repair the backup, add an increment", said)
         self.assertIn(UNSURE, self.ctl("backup", "verify", self.dir)[1])
         self.assertIn(UNSURE, self.restore())
         self.server.ctl("backup", self.dir, "--incremental")

@@ -317,7 +317,7 @@ class DamagedParcel(RelaysCase):
         self.restart_storage(("status",))
         second = self.relay(self.state())
         eventually(lambda: "delivered" in self.events(subjects[0]), "the sound delivery to be committed")
-        eventually(lambda: "results that a crashed relay left cannot be written" in second.log()[second.log_start:], "the other one to be refused")
+        eventually(lambda: "writing those results to a shard has now failed" in second.log()[second.log_start:], "the other one to be refused")
         self.assertNotIn("relay.unreported", second.log()[second.log_start:])  # its row may yet be repaired
         self.assertEqual(len(self.remote.messages_to("sound@far.test")), 1)
 

@@ -131,7 +131,7 @@ class Rotate(case.ServerCase):
         self.more_mail(MIB // 4)
         self.rotate()
         damage(os.path.join(self.folder, newest), ".log")
-        self.assertIn("Give --until", self.restore(status=1))
+        self.assertIn("Use --until to restore", self.restore(status=1))
         self.assertIn(f"{newest}: restoring", self.restore("--until", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(until))))
 
     def test_a_full_volume_costs_old_chains_and_never_the_last_good_one(self):

@@ -387,7 +387,7 @@ class Elsewhere(Case):
         self.operator.patch(f"/domains/{self.domain}/login", {"url": "http://127.0.0.1:9"})
         bob = f"bob@{self.domain}"
         self.provider.put(f"/users/{bob}", {})
-        self.assertIn("secure the account there", self.server.ctl("user", "secure", bob).stderr)
+        self.assertIn("secure the account on that server", self.server.ctl("user", "secure", bob).stderr)
         self.assertEqual([self.provider.get(f"/users/{bob}")[name] for name in ("disabled", "password_scheme")], [True, "none"])
         self.server.ctl("user", "passwd", self.ann, "--none")
         found = self.admin.post(f"{self.at}/secure", {})

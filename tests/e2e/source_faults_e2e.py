@@ -216,7 +216,7 @@ class Faults(ScriptedCase):
                 self.server.ctl("source", "remove", "brief")
                 f.write(f"{self.address('ida')}:{{PLAIN}}pw::::::\n")
         self.assertNotEqual(run.result().returncode, 0)
-        self.assertIn("removed meanwhile", run.result().stderr)
+        self.assertIn("removed from the cluster's settings during the import", run.result().stderr)
 
 
 class BusyPop3(ScriptedCase):

@@ -293,11 +293,11 @@ class Mishaps(SitesCase):
         second.kill9()
         self.assertIn("carol", third.says("cluster", "late-mail", second.data, status=1))
         self.assertEqual((third.subjects("alice"), third.subjects("dave")), (["saved", "second"], []))
-        for number, words in ((1, "delivered to another account"), (77, "no mail of that account"), (2 ** 25 + 3, "--force")):
+        for number, words in ((1, "to another account, because"), (77, "no mail to transfer for the account"), (2 ** 25 + 3, "--force")):
             self.assertIn(words, third.says("cluster", "late-mail", second.data, "--account", str(number), "--to", address("dave"), status=1))
-        self.assertIn("have no late mail", third.says("cluster", "late-mail", unused.data, status=1))
+        self.assertIn("contain no late mail", third.says("cluster", "late-mail", unused.data, status=1))
         self.assertEqual(third.subjects("dave"), [])
-        self.assertIn("was not promoted to replace", self.first.says("cluster", "late-mail", second.data, status=1))
+        self.assertIn("was not promoted from a standby site of", self.first.says("cluster", "late-mail", second.data, status=1))
 
     def test_full_backups_in_a_row_load_nothing_again(self):
         self.rotate()
@@ -388,7 +388,7 @@ class Mishaps(SitesCase):
         self.rotate()
         self.assertIn("backup claim", self.promote(second, "--force", status=1))
         self.first.says("backup", "claim", self.url)
-        self.assertIn("is loaded again", self.promote(second, "--force"))
+        self.assertIn("is now being loaded again", self.promote(second, "--force"))
         self.assertEqual(second.subjects("alice"), ["instead", "instead", "saved"])
 
     def test_another_cluster_is_followed_only_afresh(self):

@@ -146,7 +146,7 @@ class Owners(Tenants):
         self.order("capped", quota_bytes=MIB)
         self.domain("loose.test")
         self.user(self.provider, "u@loose.test")
-        self.assertIn("users without a quota: 1.", self.server.ctl("domain", "set", "loose.test", "--tenant", "capped").stderr)
+        self.assertIn(": 1 users of this domain have no quota", self.server.ctl("domain", "set", "loose.test", "--tenant", "capped").stderr)
         self.assertIn("counts.unlimited_users\t1", self.ctl("tenant", "show", "capped"))
 
     def test_a_domain_that_moves_or_goes_loses_its_ties_to_the_old_owner(self):

@@ -281,7 +281,7 @@ TEST_F(MovedMail, ABackupThatNeverCatchesUpFails)
         }
     };
     EXPECT_EQ(ERR_STALE, try_take(true));
-    EXPECT_NE(std::string::npos, why.text().find("mail between accounts")) << why.text();
+    EXPECT_NE(std::string::npos, why.text().find("mail deliveries between shards")) << why.text();
 }
 
 TEST_F(MovedMail, AnArrivalInALogNamesItsFence)

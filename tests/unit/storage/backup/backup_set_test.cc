@@ -161,7 +161,8 @@ TEST_F(Set, ATimeThatItDoesNotReachIsSaid)
     EXPECT_EQ("ERR_INVAL shard 1: the earliest time that the backup reaches back to is 1970-01-01 00:00:02 UTC",
               plan(1999));
     EXPECT_EQ("ERR_INVAL shard 1: the backup only reaches up to 1970-01-01 00:00:10 UTC", plan(10001));
-    EXPECT_EQ("ERR_INVAL shard 1: the time falls in a gap of the backup, from 1970-01-01 00:00:04 UTC to 1970-01-01 "
+    EXPECT_EQ("ERR_INVAL shard 1: cannot restore to the requested time, because it falls in a gap of the backup, from "
+              "1970-01-01 00:00:04 UTC to 1970-01-01 "
               "00:00:09 UTC; choose a time before or after the gap",
               plan(8999))
         << "the log before the second base was gone";
