@@ -229,7 +229,7 @@ class OtherPeople(Case):
         self.forward(closed, self.ann)
         self.assertEqual(self.warned(forward=[self.bob]), ["", "closed", "invoices", "pair"])
         self.assertEqual(re.findall(r"mailbox (\w+)@", self.server.ctl("user", "remove", self.ann).stderr), ["invoices"])
-        self.assertIn("has no other reader", self.server.ctl("team", "remove", f"sales@{self.domain}", self.bob).stderr)
+        self.assertIn("nobody is left to read", self.server.ctl("team", "remove", f"sales@{self.domain}", self.bob).stderr)
 
     def test_a_forward_or_catch_all_whose_other_targets_are_closed_is_announced(self):
         closed, cy, dan = self.colleagues("closed", "cy", "dan")
@@ -284,7 +284,7 @@ class OtherPeople(Case):
 
         def warnings(rows, **options):
             request = {"file": f"address,active\n{team},1\n{rows}", "update": True, "dry_run": True, **options}
-            return str(self.admin.post("/user-imports", request).get("warnings")).count(f"{team} has no other reader")
+            return str(self.admin.post("/user-imports", request).get("warnings")).count(f"nobody is left to read the team mailbox {team}")
         self.assertEqual(warnings(f"{self.ann},0\n{self.bob},1\n"), 0)
         for staff in True, False:
             self.assertEqual(warnings(f"{self.ann},0\n{self.bob},0\n", staff=staff), 1)

@@ -39,7 +39,7 @@ export const long = {
 
   async theLossOfATeamsLastReaderIsAnnouncedFirst(tab, world) {
     const [ann, team] = ['ann@reader.example', 'help@reader.example'];
-    const warning = `The mailbox ${team} has no other reader; add a member to it.`;
+    const warning = `Nobody is left to read the team mailbox ${team}; add a member to it.`;
     await world.customer('reader', ['ann']);
     await world.post(`/teams/${team}/members`, { members: [ann] });
     await tab.go(await world.link('domain', 'reader.example'));

@@ -83,7 +83,7 @@ static enum err role_require(struct verb *v, const char *param, enum verb_role r
     if (verb_has_role(v, role)) {
         return OK;
     }
-    return verb_fail(v, ERR_PERM, param, "this operation requires the role %s", verb_role_name(role));
+    return verb_fail(v, ERR_PERM, param, "this operation requires the %s role", verb_role_name(role));
 }
 
 enum param_kind { KIND_VALUE, KIND_TEXT, KIND_NAME };

@@ -174,7 +174,7 @@ static enum err share_explain(struct verb *v, const struct account_ref *owner, c
     if (e == ERR_LIMIT) {
         return verb_fail_on(
             v, e, NULL, owner->name, "%sthe user's folders would have more than %u grantees or %u rights%s",
-            anyone ? "too many users share with `anyone` (see `pillarbox ctl share anyone`), or " : "",
+            anyone ? "too many users share folders with `anyone` (see `pillarbox ctl share anyone`), or  " : "",
             RIGHTS_GRANTEES_MAX, RIGHTS_ROWS_MAX, anyone ? "" : ", or too many users share folders with the grantee");
     }
     return verb_report(v, e, owner->name);

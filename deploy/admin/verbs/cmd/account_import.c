@@ -368,8 +368,7 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
         import_summary_give(v, job, summary_make(job), false);
     }
     if (import_has_too_many_problems(&job->set)) {
-        return verb_fail(v, ERR_INVAL, "file",
-                         "nothing was written, because the file has too many errors; problems: more than %d",
+        return verb_fail(v, ERR_INVAL, "file", "nothing was written, because the file has more than %d errors",
                          STAFF_PROBLEMS_MAX);
     }
     return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: %zu%s", job->set.n_bad,

@@ -97,7 +97,7 @@ static enum err certificate_list_run(struct verb *v)
     if (verb_is_scoped(v)) {
         return verb_fail(
             v, ERR_PERM, NULL,
-            "listing the certificates of all domains requires the role provider; name one of your domains instead");
+            "listing the certificates of all domains requires the provider role; name one of your domains instead");
     }
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_ACME_HOST, name_rows, &l));
     return verb_setting_list(v, PB__SETTING_KIND__SETTING_ACME_DOMAIN, name_rows, &l);

@@ -98,7 +98,7 @@ static enum err relayed_plan(struct verb *v, struct domain_change *c)
         return OK;
     }
     if (!verb_has_role(v, ROLE_OPERATOR)) {
-        return verb_fail(v, ERR_PERM, "relayed", "this needs the role operator");
+        return verb_fail(v, ERR_PERM, "relayed", "this operation requires the operator role");
     }
     if (c->now.relayed == VERB_RELAYED_LISTED) {
         return verb_fail(v, ERR_INVAL, "relayed",
@@ -161,8 +161,9 @@ static enum err pending_plan(struct verb *v, struct domain_change *c)
     }
     c->proves = verb_given(v, "pending") && t->pending;
     if (c->proves && verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, "pending",
-                         "this needs the role provider; a tenant must prove ownership of the domain with a DNS record");
+        return verb_fail(
+            v, ERR_PERM, "pending",
+            "this operation requires the provider role; a tenant must prove ownership of the domain with a DNS record");
     }
     return OK;
 }
@@ -174,7 +175,7 @@ static enum err routing_plan(struct verb *v, struct domain_change *c)
         return OK;
     }
     if (verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, "follow_mx", "this needs the role provider");
+        return verb_fail(v, ERR_PERM, "follow_mx", "this operation requires the provider role");
     }
     return verb_require(v, FEATURE_MOVED_DOMAINS);
 }
@@ -182,7 +183,7 @@ static enum err routing_plan(struct verb *v, struct domain_change *c)
 static enum err change_plan(struct verb *v, struct domain_change *c)
 {
     if (verb_cleared(v, "tenant") && verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, "tenant", "this needs the role provider");
+        return verb_fail(v, ERR_PERM, "tenant", "this operation requires the provider role");
     }
     TRY(relayed_plan(v, c));
     TRY(pending_plan(v, c));

@@ -193,8 +193,9 @@ static enum err owner_refusal(struct verb *v, const struct verb_transfer *t, enu
     }
     if (e == ERR_EXISTS) {
         verb_code(v, "domain_taken");
-        return verb_fail_on(v, e, "domain", t->domain,
-                            "the domain is hosted here for somebody else, so it cannot be added for this owner");
+        return verb_fail_on(
+            v, e, "domain", t->domain,
+            "cannot add the domain, because it is already hosted here for another tenant or for the provider");
     }
     if (e != ERR_QUOTA && e != ERR_NOPARENT) {
         return verb_report(v, e, t->domain);
@@ -311,7 +312,7 @@ static enum err unlimited_warn(struct verb *v, const struct verb_transfer *t)
     if (d->counted && d->counts->unlimited_users > 0 && to->limits->quota_bytes != 0) {
         verb_warn_on(v, t->domain,
                      "%" PRIu64 " users of this domain have no quota, so the tenant's quota limit does not apply to "
-                                "them; to give them a quota, see `domain default-quota --existing`",
+                     "them; to give them a quota, see `domain default-quota --existing`",
                      d->counts->unlimited_users);
     }
     return OK;

@@ -91,9 +91,9 @@ enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenan
     }
     if (tenant == NULL || d->state != PB__DOMAIN_STATE__DOMAIN_PENDING) {
         verb_code(v, "domain_taken");
-        return verb_fail_on(
-            v, ERR_EXISTS, "domain", domain,
-            "the domain is hosted here for somebody else, and adding it as a pending domain cannot change its owner");
+        return verb_fail_on(v, ERR_EXISTS, "domain", domain,
+                            "the domain is already hosted here for another owner, and adding it as a pending domain "
+                            "cannot change its owner");
     }
     TRY(rival_claim_open(v, d->name, tenant, &r));
     verb_code(v, "domain_taken");

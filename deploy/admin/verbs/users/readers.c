@@ -183,7 +183,7 @@ void verb_unread_warn(struct verb *v, const char *address)
 
 void verb_unread_team_warn(struct verb *v, const char *team)
 {
-    verb_warn(v, "the mailbox %s has no other reader; add a member to it", verb_safe(&v->arena, team));
+    verb_warn(v, "nobody is left to read the team mailbox %s; add a member to it", verb_safe(&v->arena, team));
 }
 
 /* Adds the id to the array. Returns false if it is there already. */
