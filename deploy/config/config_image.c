@@ -55,7 +55,7 @@ static bool file_overrides_image(const struct config_loader *l, const struct con
 static void ignored_listener_warn(struct config_loader *l, const struct config_key *k, const char *image_address)
 {
     char variable[VARIABLE_BYTES_MAX];
-    char text[300];
+    char text[400];
     config_env_name(k->key, variable, sizeof(variable));
     if (getenv(variable) == NULL) {
         snprintf(text, sizeof(text),

@@ -22,7 +22,7 @@ enum err source_dialogue_advance(struct source_dialogue *d, struct dial *dial, u
     size_t n = 0;
     uint64_t left_ms = u64_minus(until_ms, clock_mono_ms(clock_system()));
     if (left_ms == 0) {
-        return EXPLAIN(d->why, ERR_TIMEOUT, "the server takes too long");
+        return EXPLAIN(d->why, ERR_TIMEOUT, "the login at the old server has timed out");
     }
     enum err e = dialogue_send(d, dial, left_ms);
     if (e != OK) {
