@@ -72,7 +72,7 @@ static enum err role_take(struct verb *v, Pb__Token *io)
         scope = who->scope;
     }
     if (role <= ROLE_PROVIDER && scope != NULL) {
-        return verb_refuse(v, "scope", "the role %s cannot have a scope, because it applies to the whole cluster",
+        return verb_refuse(v, "scope", "the %s role cannot have a scope, because it applies to the whole cluster",
                            verb_role_name(role));
     }
     if (role <= ROLE_PROVIDER) {
@@ -80,7 +80,7 @@ static enum err role_take(struct verb *v, Pb__Token *io)
     }
     if (scope == NULL) {
         return verb_refuse(v, "scope",
-                           "the role %s needs a scope: the tenant, domain or user that the role is limited to",
+                           "the %s role needs a scope: the tenant, domain or user that the role is limited to",
                            verb_role_name(role));
     }
     return scope_take(v, role, scope, io);
