@@ -172,8 +172,8 @@ fi
 log=
 if [ -t 2 ]; then
   log=$data/quickstart.log
-  [ ! -f "$log" ] || mv -f "$log" "$log.1"
-  exec 4> >(trap '' INT TERM && tee "$log" | { grep --line-buffered -vE '"level":"(debug|info|warn)"' >&2 || true; })
+  [ -z "$(find "$log" -size +16M 2>/dev/null)" ] || mv -f "$log" "$log.1"
+  exec 4> >(trap '' HUP INT TERM && tee -a "$log" | { grep --line-buffered -vE '"level":"(debug|info|warn)"' >&2 || true; })
   log_filter=$!
 else
   exec 4>&2
@@ -212,7 +212,8 @@ ctl() { "$bin" ctl --data "$data" "$@"; }
 
 # Each domain is set up once. A folder with passwords and no list of domains has example.test.
 if [ ! -f "$data/quickstart-passwords" ]; then
-  : >"$data/quickstart-domains"
+  # Users who exist already come from a restored backup, and keep their passwords.
+  if [ -n "$(ctl user list "$domain" --limit 1 2>/dev/null)" ]; then echo "$domain"; fi | tee "$data/quickstart-restored" >"$data/quickstart-domains"
   (umask 077 && for u in alice bob; do echo "$u $(od -An -N9 -tx1 /dev/urandom | tr -d ' \n')"; done >"$data/quickstart-passwords.new")
   mv "$data/quickstart-passwords.new" "$data/quickstart-passwords"
 fi
@@ -244,6 +245,10 @@ done
 
 alice=$(awk '$1=="alice"{print $2}' "$data/quickstart-passwords")
 bob=$(awk '$1=="bob"{print $2}' "$data/quickstart-passwords")
+if grep -qsxF "$domain" "$data/quickstart-restored"; then
+  say "the users of $domain existed already, so their passwords are unchanged and are not shown"
+  alice=PASSWORD bob=PASSWORD
+fi
 cert=$(printf %q "$data/tls.crt")
 operate="$(printf %q "$bin") ctl --data $(printf %q "$data")"
 cat <<EOT

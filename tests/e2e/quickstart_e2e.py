@@ -233,6 +233,17 @@ class Console(Case):
         self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.1", 3088))
 
 
+class Restored(Case):
+    def test_users_of_a_restored_folder_keep_their_passwords(self):
+        self.strace = []
+        with self.quickstart() as text:
+            password = re.search(r"alice@\S+ +password (\S+)", text)[1]
+        self.paste(f"rm '{self.folder}/my mail'/quickstart-*")  # A backup does not contain these files.
+        with self.quickstart("--insecure-auth") as text, imaplib.IMAP4("127.0.0.1", 2143) as c:
+            self.assertIn("their passwords are unchanged", text)
+            self.assertEqual(c.login("alice@example.test", password)[0], "OK")
+
+
 class Restricted(Case):
     def test_only_a_new_folder_is_confined(self):
         self.strace = []
