@@ -243,17 +243,27 @@ static enum err variables_expand(const char *text, struct buf *out)
     return buf_append_u8(out, 0);
 }
 
-/* A key that was written without its section, such as `smarthost`, is compared with the last parts of the keys. */
+static const char *key_last_part(const char *key)
+{
+    const char *dot = strrchr(key, '.');
+    return dot != NULL ? dot + 1 : key;
+}
+
+/* If no key is close, the section may be missing or wrong. A key is then suggested if no other has its last part. */
 static struct spelling key_closest(const char *typed)
 {
     struct spelling closest = {.typed = slice_str(typed)};
+    const char *namesake = NULL;
+    size_t namesakes = 0;
     for (size_t i = 0; i < config_keys_n; i++) {
-        const char *key = config_keys[i].key;
-        const char *dot = strrchr(key, '.');
-        spelling_offer(&closest, slice_str(key));
-        if (dot != NULL && strchr(typed, '.') == NULL) {
-            spelling_offer_as(&closest, slice_str(dot + 1), slice_str(key));
+        spelling_offer(&closest, slice_str(config_keys[i].key));
+        if (strcmp(key_last_part(config_keys[i].key), key_last_part(typed)) == 0) {
+            namesake = config_keys[i].key;
+            namesakes++;
         }
+    }
+    if (closest.name[0] == '\0' && namesakes == 1) {
+        spelling_offer_as(&closest, closest.typed, slice_str(namesake));
     }
     return closest;
 }

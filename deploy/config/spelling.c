@@ -6,7 +6,10 @@
 #include "proto/base/minmax.h"
 
 #define EDITS_MAX 3
-#define BYTES_PER_EDIT 4 /* One more edit is allowed for each four characters. */
+#define BYTES_PER_EDIT 4 /* A word of up to 7 characters may have one edit, and each 4 more allow another. */
+#define COST_OF_PREFIX 1 /* An abbreviation is a better guess than a typo. */
+#define COST_OF_EDIT 2
+#define COST_TOO_HIGH SIZE_MAX
 
 static uint8_t folded_at(struct slice word, size_t i)
 {
@@ -36,14 +39,47 @@ static size_t edits_between(struct slice a, struct slice b)
     return rows[a.n % 3][b.n];
 }
 
-/* The dashes of an option do not count, or else all short options would be close to each other. */
-static size_t edits_allowed(struct slice word)
+static bool is_separator(struct slice word, size_t i)
 {
-    size_t dashes = 0;
-    while (dashes < word.n && word.p[dashes] == '-') {
-        dashes++;
+    return strchr(" .-", folded_at(word, i)) != NULL;
+}
+
+/* Returns the number of bytes at the start of both words that are equal. */
+static size_t common_prefix(struct slice a, struct slice b)
+{
+    size_t n = 0;
+    while (n < a.n && n < b.n && folded_at(a, n) == folded_at(b, n)) {
+        n++;
     }
-    return size_min((word.n - dashes + 2) / BYTES_PER_EDIT, EDITS_MAX);
+    return n;
+}
+
+/* Returns the length of what was mistyped: `typed` without the leading parts that are correct, such as "user " or "--".
+ */
+static size_t mistyped_bytes(struct slice typed, size_t common)
+{
+    while (common > 0 && !is_separator(typed, common - 1)) {
+        common--;
+    }
+    return typed.n - common;
+}
+
+/* Only the mistyped part decides how many edits are allowed. Otherwise `user create` would be close to `user leave`. */
+static size_t cost_between(struct slice typed, struct slice name)
+{
+    const size_t common = common_prefix(typed, name);
+    const size_t bytes = mistyped_bytes(typed, common);
+    if (common == typed.n && common == name.n) {
+        return 0;
+    }
+    if (common == typed.n && bytes >= 2) {
+        return COST_OF_PREFIX;
+    }
+    const size_t edits = edits_between(typed, name);
+    if (bytes < 3 || edits > size_min(size_max(bytes / BYTES_PER_EDIT, 1), EDITS_MAX)) {
+        return COST_TOO_HIGH;
+    }
+    return edits * COST_OF_EDIT;
 }
 
 void spelling_offer_as(struct spelling *s, struct slice spelled, struct slice name)
@@ -51,9 +87,9 @@ void spelling_offer_as(struct spelling *s, struct slice spelled, struct slice na
     if (s->typed.n > SPELLING_BYTES_MAX || spelled.n > SPELLING_BYTES_MAX || name.n > SPELLING_BYTES_MAX) {
         return;
     }
-    const size_t edits = edits_between(s->typed, spelled);
-    if (edits <= edits_allowed(s->typed) && (s->name[0] == '\0' || edits < s->edits)) {
-        s->edits = edits;
+    const size_t cost = cost_between(s->typed, spelled);
+    if (cost != COST_TOO_HIGH && (s->name[0] == '\0' || cost < s->cost)) {
+        s->cost = cost;
         snprintf(s->name, sizeof(s->name), "%.*s", (int)name.n, (const char *)name.p);
     }
 }

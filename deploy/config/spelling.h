@@ -4,7 +4,8 @@
  *     for each valid name: spelling_offer(&s, slice_str(name));
  *     fprintf(stderr, "unknown name '%s'%s\n", word, spelling_hint(&s));
  *
- * A name is close if inserting, deleting, replacing or swapping a few characters turns the typed word into it. Case is
+ * A name is close if the typed word abbreviates it, or if inserting, deleting, replacing or swapping very few
+ * characters turns the word into it. A wrong suggestion can be a destructive command, so the limits are tight. Case is
  * ignored, and `-` equals `_`. */
 #pragma once
 
@@ -14,7 +15,7 @@
 
 struct spelling {
     struct slice typed;
-    size_t edits;                       /* The distance of the best name so far. */
+    size_t cost;                        /* How far the best name so far is from the typed word. */
     char name[SPELLING_BYTES_MAX + 1];  /* The best name so far, or empty. */
     char hint[SPELLING_BYTES_MAX + 32]; /* The buffer of spelling_hint. */
 };

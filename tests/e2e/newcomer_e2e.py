@@ -52,7 +52,8 @@ class Typos(unittest.TestCase):
                              ("ctl add user", "user add"), ("ctl helth", "health"), ("ctl domian", "domain"), ("ctl --dta x user list", "--data"),
                              ("ctl user add a@example.test --qouta 1GiB", "--quota"), ("ctl user list --jsno", "--json"),
                              ("ctl user list --nod x", "--node"), ("config --set imap.lisen=x", "imap.listen"),
-                             ("config --set smarthost=x", "relay.smarthost")]:
+                             ("config --set smarthost=x", "relay.smarthost"), ("config --set tls.cert=x", "tls.certificate"), ("ctl hlep", "help"),
+                             ("ctl user create a@example.test", "user add"), ("ctl useradd", "user add"), ("ctl queue stat", "queue status")]:
             r = run(*typed.split())
             self.assertIn(f"; did you mean '{meant}'?", r.stderr, typed)
             self.assertNotEqual(r.returncode, 0, typed)
@@ -61,7 +62,8 @@ class Typos(unittest.TestCase):
         self.assertIn("separate --quota from its value", run("ctl", "user", "add", "a@example.test", "--quota=1GiB").stderr)
 
     def test_a_word_that_resembles_nothing_gets_none(self):
-        for typed in ["frobnicate", "ctl frobnicate", "ctl user frobnicate", "ctl user list --frobnicate", "config --set frobnicate=1", "ctl " + "x" * 5000]:
+        harmless = ["ctl user recover", "ctl user move", "ctl node resume", "ctl queue dump", "ctl queue count", "ctl cluster info", "ctl restart"]
+        for typed in ["frobnicate", "ctl frobnicate", "ctl user list --frobnicate", "config --set certificate=1", "ctl " + "x" * 5000, *harmless]:
             r = run(*typed.split())
             self.assertNotIn("did you mean", r.stderr, typed)
             self.assertNotEqual(r.returncode, 0, typed)

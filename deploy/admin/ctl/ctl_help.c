@@ -155,10 +155,24 @@ static void params_print(const struct verb_def *cmd)
         any = true;
         printf("    %-24s  %s", room, p->help);
         if (p->otherwise != NULL && p->otherwise[0] != '\0') {
-            printf(" Default: %s.", p->otherwise);
+            printf(" Default: `%s`.", p->otherwise);
         }
         putchar('\n');
     }
+}
+
+/* Returns ctl's word for a verb that other programs use, or else the verb itself. */
+static const char *verb_usual(const char *typed)
+{
+    static const char *const synonyms[][2] = {{"create", "add"},  {"new", "add"},        {"delete", "remove"},
+                                              {"del", "remove"},  {"rm", "remove"},      {"ls", "list"},
+                                              {"flush", "retry"}, {"password", "passwd"}};
+    for (size_t i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]); i++) {
+        if (strcmp(typed, synonyms[i][0]) == 0) {
+            return synonyms[i][1];
+        }
+    }
+    return typed;
 }
 
 /* Returns the command that is closest to the first two words, also in the other order, or else to the first word. */
@@ -166,10 +180,11 @@ static struct spelling command_closest(int argc, char **argv)
 {
     char pair[SPELLING_BYTES_MAX + 2] = "";
     if (argc > 1) {
-        snprintf(pair, sizeof(pair), "%s %s", argv[0], argv[1]);
+        snprintf(pair, sizeof(pair), "%s %s", argv[0], verb_usual(argv[1]));
     }
     struct spelling by_pair = {.typed = slice_str(pair)};
     struct spelling by_word = {.typed = slice_str(argv[0])};
+    spelling_offer(&by_word, slice_str("help"));
     for (const struct verb_def *p = ctl_command_next(NULL); p != NULL; p = ctl_command_next(p)) {
         char swapped[SPELLING_BYTES_MAX + 2];
         struct slice rest = slice_str(p->name);
@@ -178,6 +193,7 @@ static struct spelling command_closest(int argc, char **argv)
         if (rest.n > 0) {
             snprintf(swapped, sizeof(swapped), "%.*s %.*s", (int)rest.n, (const char *)rest.p, (int)noun.n,
                      (const char *)noun.p);
+            spelling_offer(&by_word, slice_str(p->name));
             spelling_offer(&by_pair, slice_str(p->name));
             spelling_offer_as(&by_pair, slice_str(swapped), slice_str(p->name));
         }

@@ -20,7 +20,8 @@ static const struct verb_param user_set_params[] = {
     {"password_hash", PARAM_SECRET, PARAM_OPTION,
      "Hash of the user's password: crypt(3), Argon2, or one of Dovecot's {SCHEME} formats.", .label = "Password hash"},
     {"quota", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT,
-     "Maximum total size of the user's mail. 0 means unlimited. The default is the domain's default quota.",
+     "Maximum total size of the user's mail. 0 means unlimited. If omitted, an existing user keeps the current quota, "
+     "and a new user (or a PUT request) gets the domain's default quota.",
      .label = "BYTES", .member = "quota_bytes"},
     {"quota_messages", PARAM_NUMBER, PARAM_OPTION,
      "Maximum number of messages that the user may store. 0 means unlimited.", .label = "N"},

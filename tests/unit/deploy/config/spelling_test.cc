@@ -41,12 +41,26 @@ TEST(Spelling, TheClosestNameWinsAndThenTheFirst)
 
 TEST(Spelling, LongerWordsMayHaveMoreEditsUpToThree)
 {
-    EXPECT_EQ("", suggested("x", {"y"}));
-    EXPECT_EQ("", suggested("abcde", {"abcxy"}));
-    EXPECT_EQ("", suggested("--abcd", {"--abxy"}));
-    EXPECT_EQ("abcdxy", suggested("abcdef", {"abcdxy"}));
+    EXPECT_EQ("", suggested("ax", {"ay"}));
+    EXPECT_EQ("", suggested("abcdefg", {"abcdexy"}));
+    EXPECT_EQ("abcdefxy", suggested("abcdefgh", {"abcdefxy"}));
     EXPECT_EQ("abcdefghijklmnxyz", suggested("abcdefghijklmnopq", {"abcdefghijklmnxyz"}));
     EXPECT_EQ("", suggested("abcdefghijklmnopq", {"abcdefghijklmwxyz"}));
+}
+
+TEST(Spelling, CorrectLeadingPartsAllowNoFurtherEdits)
+{
+    EXPECT_EQ("", suggested("user recover", {"user remove"}));
+    EXPECT_EQ("", suggested("auth.secure", {"auth.insecure"}));
+    EXPECT_EQ("", suggested("PILLARBOX_TLS_CERT", {"PILLARBOX_TLS_KEY"}));
+    EXPECT_EQ("", suggested("--abcdef", {"--abcdxy"}));
+}
+
+TEST(Spelling, AnAbbreviationBeatsATypo)
+{
+    EXPECT_EQ("queue status", suggested("queue stat", {"queue start", "queue status"}));
+    EXPECT_EQ("user add", suggested("user ad", {"user add"}));
+    EXPECT_EQ("", suggested("user r", {"user remove"}));
 }
 
 TEST(Spelling, ACorrectEmptyOrOverlongWordGetsNoSuggestion)
