@@ -334,7 +334,7 @@ static enum err shard_state_search(struct pack_repair *r, struct backup_account_
     if (e != OK) {
         verb_warn(r->verb,
                   "%s: shard %" PRIu32 " will now be read once for each account, which is slower, because reading it "
-                                       "for all accounts in one pass failed: %s",
+                  "for all accounts in one pass failed: %s",
                   cfg.dir, found.shard.v, err_text(e));
         buf_reset(why);
     }

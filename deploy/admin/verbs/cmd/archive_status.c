@@ -24,7 +24,7 @@ static const struct verb_cell archive_status_fields[] = {
      "Reason why the cluster could not confirm that it has claimed the archive's buckets for writing.",
      .optional = true},
     {"recalled", CELL_BOOL,
-     "Whether `archive recall --all` is in effect, so that all attachments are to be stored on the storage nodes "
+     "Whether the whole archive has been recalled, so that all attachments are to be stored on the storage nodes "
      "instead of in the archive."},
     {"messages", CELL_NUMBER, "Number of messages that have archived attachments."},
     {"bytes", CELL_BYTES, "Total size of the archive objects (packs) that are still in use, counted for one bucket.",

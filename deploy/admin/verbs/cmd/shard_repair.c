@@ -35,7 +35,7 @@ static enum err replica_replace(struct verb *v, const struct verb_node *node, co
     if (node->down) {
         verb_warn(v,
                   "node %" PRIu64 " is down, so it cannot be repaired now; if the node has a replica of the shard, "
-                                  "that replica will be compared with the other replicas when the node is back",
+                  "that replica will be compared with the other replicas when the node is back",
                   node->id);
         return ERR_NOTFOUND;
     }

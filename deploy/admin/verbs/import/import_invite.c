@@ -22,7 +22,7 @@ const struct verb_cell verb_import_invitation_cells[] = {
      "Address to which the invitation link is mailed. If there is none, an API client must request the user's "
      "invitation link separately."},
     {"url", CELL_TEXT,
-     "The invitation link, if it is not mailed. Only `pillarbox ctl` prints the link; the API omits it, because the "
+     "The invitation link, if it is not mailed. It is shown only on the command line. The API omits it, because the "
      "API stores the results of imports."},
     {NULL},
 };

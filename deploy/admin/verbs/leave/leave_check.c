@@ -174,7 +174,7 @@ static void stored_mail_warn(struct verb *v, const struct verb_leave *l)
     if (l->deleted_messages > 0) {
         verb_warn(v,
                   "%" PRIu64 " messages will be deleted with the mailbox. If you copied the folders to another user "
-                             "earlier, any messages that arrived after that were not copied and will be lost",
+                  "earlier, any messages that arrived after that were not copied and will be lost",
                   l->deleted_messages);
     }
 }
