@@ -146,7 +146,7 @@ class Health:
         began_last = time.monotonic()
         with timing.within(3, "the second refusal"):
             status, out = self.state("user", "quota", USERS[0], "1GiB")
-        assert status == 1 and "nodes 2, 3 do not answer" in out, out
+        assert status == 1 and "do not answer: 2, 3" in out, out
         print(f"no majority: said after {began_last - begun:.1f} s, then at once", flush=True)
         self.c.run("stop")
         data = self.c.data(1)

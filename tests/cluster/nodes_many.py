@@ -88,7 +88,7 @@ def few():
         for n in s.nodes:
             n.process.kill()
         assert kept.ctl("check").returncode == 0
-        for node, lacks in (kept, "no directory"), (a, "no data for shard 1"):
+        for node, lacks in (kept, "no directory"), (a, "no data of shard 1"):
             refusal = node.ctl("cluster", "recover", "--lost", ",".join(n.id() for n in s.nodes if n is not node), check=False)
             assert refusal.returncode == 1 and lacks in refusal.stderr, refusal
         with open(lost.data + "/node.tables", "r+b") as f:

@@ -343,7 +343,7 @@ class Users(TenantCase):
             self.assertEqual((problem["code"], words in problem["detail"]), ("quota_limit", True), problem)
         c.put("/users/gone@small.test", {"quota_bytes": 4})
         c.delete("/users/gone@small.test")
-        for quota, words in (7, "this needs 11 B more"), (0, "two@small.test: each user needs a quota"):
+        for quota, words in (7, "this change needs 11 B more"), (0, "two@small.test: each user needs a quota"):
             file = f"address,password,quota\none@small.test,*,4\ntwo@small.test,*,{quota}\n"
             self.assertIn(words, c.post("/user-imports", {"file": file, "quota_unit": "B", "dry_run": True}, 409)["detail"])
         c.post("/user-imports", {"file": "address,password,quota\none@small.test,*,4\ntwo@small.test,*,4\n", "quota_unit": "B"})

@@ -78,7 +78,7 @@ class OneServer(case.ServerCase):
         self.assertEqual(verdict["processes"][1]["address"], f"127.0.0.1:{server.ports['smtp']}")
 
         server.ctl("queue", "stop")
-        stopped = health.finds(server, "PillarboxQueueStopped", "outgoing mail of all users waits")
+        stopped = health.finds(server, "PillarboxQueueStopped", "outgoing mail of all users is waiting")
         self.assertEqual(server.ctl("health", "--ignore-warnings", check=False).returncode, 1)
         r = server.ctl("health", check=False)
         self.assertEqual((r.returncode, r.stderr), (1, ""))

@@ -77,7 +77,7 @@ class Layouts(LeftBehindCase):
         self.assertIn("is only read with --layout fs", r.stderr)
         self.move(old, address, "fs")
         self.assert_stopped(address, "/Mail/Sent holds messages that are not imported: 1", "/Mail/Work/shop.test holds")
-        self.assertRegex(self.add_files(old, "fs", "/Mail", "--layout", "fs").stderr, "specify --separator\n.*shop.test has a dot")
+        self.assertRegex(self.add_files(old, "fs", "/Mail", "--layout", "fs").stderr, "use --separator .*\n.*shop.test has a dot")
         self.assertEqual(self.add_files(old, "fs", "/Mail", "--layout", "fs", "--separator", "/").stderr, "")
         self.assert_moves_whole(old, address)
 

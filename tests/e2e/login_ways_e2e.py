@@ -353,8 +353,8 @@ class Import(Ways):
         outsider = self.new_user("outsider")
         self.domain("panel.test")
         self.run_import(rows)
-        self.assertIn("lacks 3 of the 40 users that exist in its domains", self.fails(1, "account", "import", "-", "--disable-missing",
-                                                                     stdin="\n".join(["address,password", *rows[3:], "new@panel.test,*"])))
+        self.assertIn("lacks 3 of the 40 users that exist in its domains",
+                      self.fails(1, "account", "import", "-", "--disable-missing", stdin="\n".join(["address,password", *rows[3:], "new@panel.test,*"])))
         self.assertEqual(self.run_import(rows[2:], "--disable-missing", "--dry-run")["users_disabled"], 2)
         self.assertEqual((disabled(), "new@" in self.ctl("user", "list", "panel.test")), ([], False))
         self.assertEqual(self.run_import([*rows[2:], "u01@panel.test,{NOSUCH}x"], "--disable-missing", "--skip-bad")["users_disabled"], 1)

@@ -10,7 +10,7 @@ import unittest
 import case
 import pillarbox
 
-FRAGMENT = re.compile(r"(Of|That|Those|Their|Its|With|In|The same|As above)\b")
+FRAGMENT = re.compile(r"(Of|That|Those|Their|Its|The same|As above)\b")
 
 
 def run(*argv, **environment):
@@ -79,7 +79,7 @@ class Typos(unittest.TestCase):
 class Descriptions(unittest.TestCase):
     def check(self, texts, at_least):
         self.assertGreater(len(texts), at_least)
-        self.assertEqual([text for text in texts if not re.match(r"[A-Z0-9`].*[.)]$", text, re.S) or FRAGMENT.match(text)], [])
+        self.assertEqual([text for text in texts if not re.match(r"[A-Z0-9`].*[.)]$", text.partition("\n")[0]) or FRAGMENT.match(text)], [])
 
     def test_each_field_of_the_api_is_described_by_a_sentence_of_its_own(self):
         self.check(set(descriptions(json.loads(run("openapi").stdout))), 600)

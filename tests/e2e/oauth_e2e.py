@@ -335,9 +335,9 @@ class Products(Tokens):
         ann = {"sub": "f81d4fae", "email": f"ann@{name}.test"}
         common = self.claims(name, client_id="webmail", aud=["webmail"], token_type="Bearer")
         for token, more, outcome in ((f"ory_at_key.{'h' * 43}", {"token_use": "access_token", "ext": ann}, "ok"),
-                                     (f"key.{'h' * 43}", {"token_use": "refresh_token", "token_type": "", "ext": ann}, "the token is a refresh token, not an access token"),
+                                     (f"key.{'h' * 43}", {"token_use": "refresh_token", "token_type": "", "ext": ann}, "is a refresh token, not an access token"),
                                      (self.jwt(common | {"at_hash": "x"}), {"token_use": "access_token", "ext": ann}, "ok"),
-                                     ("ChlkZXg", {"token_use": "refresh_token", "ext": ann}, "the token is a refresh token, not an access token"),
+                                     ("ChlkZXg", {"token_use": "refresh_token", "ext": ann}, "is a refresh token, not an access token"),
                                      ("zitadel-access", {"scope": "openid email offline_access"} | ann, "ok")):
             self.assertEqual(self.outcome(name, token, common | more, (200, ann)), outcome, token)
         self.assertIn("not active", self.outcome(name, "zitadel-refresh"))
@@ -347,7 +347,7 @@ class Products(Tokens):
         answer = {"client_id": "webmail", "email": f"ann@{name}.test"}
         offline = {"scope": "openid offline_access"}
         for n, (more, userinfo, outcome) in enumerate((({"aud": None}, None, "ok"), ({"aud": [], "token_use": "access_token"} | offline, None, "ok"),
-                                                       ({"token_type": "Bearer", "token_use": "refresh_token"}, None, "the token is a refresh token, not an access token"),
+                                                       ({"token_type": "Bearer", "token_use": "refresh_token"}, None, "is a refresh token, not an access token"),
                                                        (offline, (200, {}), "ok"), (offline, None, "the token may be a refresh token"))):
             self.assertIn(outcome, self.outcome(name, f"opaque-{n}", answer | more, userinfo), more)
 

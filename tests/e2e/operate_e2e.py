@@ -181,7 +181,7 @@ class Operating(case.ServerCase):
         c.login(user, "typed-pw")
         status, seen, _ = self.at_terminal(["user", "passwd", user], [(b"Password:", b"one\n"), (b"Password again:", b"two\n")])
         self.assertEqual(os.waitstatus_to_exitcode(status), 1)
-        self.assertIn(b"differ", seen)
+        self.assertIn(b"do not match", seen)
 
     def test_an_interrupted_prompt_leaves_a_terminal_that_echoes(self):
         user = self.new_user("hasty")

@@ -202,7 +202,7 @@ class Mail(Pending):
         first = [self.order(domain, "early") for domain in domains][0]
         for domain, tenant in zip(domains, (None, "at-limit", "many-claims")):
             self.order(domain, tenant, 409)
-        self.assertIn("somebody else", self.server.ctl("domain", "add", domains[3], "--pending", check=False).stderr)
+        self.assertIn("for another owner", self.server.ctl("domain", "add", domains[3], "--pending", check=False).stderr)
         billing = self.api.client(self.provider.post("/tokens", {"name": "applies", "role": "provider", "domain_moves": False})["token"])
         billing.post("/apply", {"tenant": "by-apply", "domains": [{"domain": domains[4]}]}, 409)
         self.dns.publish("\n".join(f"{domain} MX 10 {HOST}" for domain in domains))

@@ -312,7 +312,7 @@ class Routes(RoutingCase):
                             ("add x --helo a\r\nQUIT", "control"), ("add x --direct --smarthost s.test", "cannot be used together"),
                             ("add x --connections 0", "from 1"), ("add x --from a.test --connections 1", "ctl limit"),
                             (f"add x --smarthost s.test --tls off {login}", "without TLS"), (f"add x --direct {login}", "need --smarthost"),
-                            ("add x --dkim ed25519", "--dkim must be"), ("add x --smarthost s.test --tls yes", "one of"), ("remove x", "no such route")):
+                            ("add x --dkim ed25519", "--dkim must be"), ("add x --smarthost s.test --tls yes", "TLS mode must be"), ("remove x", "no such route")):
             with self.subTest(line):
                 result = self.server.ctl("route", *line.split(" "), check=False)
                 self.assertTrue(result.returncode in (1, 2) and words in result.stderr, result)

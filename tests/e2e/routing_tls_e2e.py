@@ -162,7 +162,7 @@ class MtaSts(TlsCase):
     def test_a_policy_that_cannot_be_had_is_none(self):
         good = by_length(policy("other.test"))
         cases = ((good.replace("200 OK", "301 Moved\r\nLocation: /there"), "301"), (good.replace("plain", "html"), "text/plain"),
-                 (good[:-3], ""), (by_length(policy("other.test") + "\n" * 70000), "too large"), (by_length("hello"), "no valid"),
+                 (good[:-3], ""), (by_length(policy("other.test") + "\n" * 70000), "too large"), (by_length("hello"), "not a valid"),
                  (good, "certificate"))
         for i, (response, words) in enumerate(cases):
             domain = f"bad{i}.test"

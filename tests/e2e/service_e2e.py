@@ -233,7 +233,7 @@ class Finding(ServiceCase):
         self.assertRegex(self.as_nobody("ctl", "status", env=env).stderr, "ctl.sock.*sudo")
         os.chmod(self.file, 0o600)
         self.assertRegex(self.as_nobody("ctl", "status", env=env).stderr, "pillarbox.yaml.*sudo")
-        self.assertRegex(self.as_nobody("reload", env=env).stderr, "another user's.*sudo")
+        self.assertRegex(self.as_nobody("reload", env=env).stderr, "another Unix user.*sudo")
         self.assertNotIn("config.reload", self.server.logs())
         self.assertIn("user add", self.as_nobody("ctl", "help", env=env).stdout)
         self.server.stop()

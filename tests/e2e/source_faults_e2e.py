@@ -113,7 +113,7 @@ FAULTS = [
     ("imap LSUB", "TAG NO [UNAVAILABLE] \x1b[2J later {5}\r\n", r"refused LSUB: .UNAVAILABLE. \?"),
     ("imap EXAMINE", "* OK [UIDVALIDITY 7] .\r\n" + OK, "lacks EXISTS"),
     ("imap EXAMINE", "* 4294967295 EXISTS\r\n* OK [UIDVALIDITY 7] .\r\n" + OK, "more than 10000000"),
-    ("imap FETCH", FIRST + OK, "counts 3 messages"),
+    ("imap FETCH", FIRST + OK, "reports 3 messages"),
     ("imap FETCH", FIRST + "* 2 FETCH (UID 1 FLAGS ())\r\n* 3 FETCH (UID 3 FLAGS ())\r\n" + OK, "rising UIDs"),
     ("imap FETCH", FIRST + "* BYE going down\r\n" + OK, "ended the session: going down"),
     ("imap FETCH", "c999 OK done\r\n", "not in progress"),

@@ -163,7 +163,7 @@ class Staff(recovery_e2e.Case):
         imported(ann, f";{self.ann};;;bob@{d}")
         self.admin.post(f"{self.at}/leave", {"forward": [f"bob@{d}"]})
         for rows in [ann], [ann, f";{self.ann};;;{self.home}"], []:
-            self.assertEqual("has left" in str(imported(*rows)["notes"]), bool(rows))
+            self.assertEqual("marked as having left" in str(imported(*rows)["notes"]), bool(rows))
             user = self.admin.get(self.at)
             self.assertEqual((user["disabled"], user["forward"], self.aliases()["info"]), (True, [f"bob@{d}"], ["bob"]))
         self.admin.patch(self.at, {"disabled": False})

@@ -32,7 +32,7 @@ await runTests({
     for (const address of ['*:110', '*:21100']) {
       const { keys, warnings } = effective({ 'pop3.listen': address }, IMAGE);
       assert.equal(keys['pop3.listen'], '*:2110');
-      assert.match(warnings, /Set PILLARBOX_POP3_LISTEN/);
+      assert.match(warnings, /set the environment variable PILLARBOX_POP3_LISTEN/);
     }
     assert.equal(effective({ 'pop3.listen': '' }, { ...IMAGE, PILLARBOX_POP3_LISTEN: '*:110' }).keys['pop3.listen'], '*:110');
   },
@@ -41,7 +41,7 @@ await runTests({
     for (const address of ['', '127.0.0.1:2080']) {
       const { keys, warnings } = effective({ 'admin.listen': address }, IMAGE);
       assert.equal(keys['admin.listen'], '*:2080');
-      assert.match(warnings, /Set PILLARBOX_ADMIN_LISTEN/);
+      assert.match(warnings, /set the environment variable PILLARBOX_ADMIN_LISTEN/);
       assert.equal(effective(null, { ...IMAGE, PILLARBOX_ADMIN_LISTEN: address }).keys['admin.listen'], address);
     }
   },

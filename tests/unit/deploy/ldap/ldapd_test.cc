@@ -93,7 +93,7 @@ TEST(LdapdRequest, AmbiguousAndLongOnesAreRefused)
 TEST(LdapdConfig, EachFaultIsNamed)
 {
     const std::pair<std::string, std::string> cases[] = {
-        {"", "must consist of lines"},
+        {"", "the configuration must consist of lines"},
         {"url: [", "line 2: invalid YAML"},
         {"url: ldap://a\n", "the key base is required"},
         {"url: https://a\nbase: dc=test\n", "url must be"},

@@ -44,7 +44,7 @@ TEST(SieveCompile, SaysWhatIsWrongAndWhere)
         {"if anyof true {}", "2:4: tests in parentheses must follow \"anyof\""},
         {"if true {} else {} else {}", "2:20: \"else\" must follow \"if\" or \"elsif\""},
         {"if true {} else if true {}", "2:12: a block must follow \"else\"; a further test needs \"elsif\""},
-        {"fileinto;", "2:1: \"fileinto\" lacks its mailbox"},
+        {"fileinto;", "2:1: \"fileinto\" is missing its mailbox"},
         {"fileinto [\"a\"];", "2:10: the mailbox of \"fileinto\" must be a string"},
         {"fileinto \"a\" \"b\";", "2:14: \"fileinto\" has too many arguments"},
         {"fileinto \"a\" :copy;", "2:14: the tag :copy must come before the other arguments of \"fileinto\""},

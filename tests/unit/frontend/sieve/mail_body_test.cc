@@ -205,7 +205,7 @@ TEST(SieveMime, LoopsWalkDepthFirstAndInnerOnesOnlyInside)
     EXPECT_EQ(seen(std::string(R"(foreverypart :name "o" { foreverypart {)") + walk +
                    R"(if header :mime "x-part" "plain" { break :name "o"; }}})" + walk),
               " choice plain top");
-    expect_refused(times(5, "foreverypart {") + times(5, "}"), "at most 4 loops");
+    expect_refused(times(5, "foreverypart {") + times(5, "}"), "nested more than 4 deep");
 }
 
 TEST(SieveMime, ExtractedTextIsCutByCharacters)

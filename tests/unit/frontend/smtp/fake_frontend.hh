@@ -448,7 +448,7 @@ inline err fake_mailboxes(const Pb__ReadMailboxes &req, std::string *meta)
 }
 
 /* The attachment is plain memory that the raw reply owns, so that a leak or a use after backend_reply_fini shows. */
-err backend_call(backend *, const backend_request *req, arena *memory, backend_reply *out)
+err backend_call(backend *, const backend_request *req, arena *, backend_reply *out)
 {
     memset(out, 0, sizeof(*out));
     std::string meta;
@@ -492,11 +492,10 @@ err backend_call(backend *, const backend_request *req, arena *memory, backend_r
         UNREACHABLE();
     }
     if (e == OK || !meta.empty()) {
-        ProtobufCAllocator in_arena = {[](void *a, size_t n) { return arena_alloc(static_cast<arena *>(a), n); },
-                                       [](void *, void *) {}, memory};
-        const ProtobufCMessage *reply =
-            protobuf_c_message_unpack(d, &in_arena, meta.size(), reinterpret_cast<const uint8_t *>(meta.data()));
+        ProtobufCMessage *reply =
+            protobuf_c_message_unpack(d, nullptr, meta.size(), reinterpret_cast<const uint8_t *>(meta.data()));
         ASSERT(reply != nullptr);
+        fake().replies.emplace_back(reply, [](ProtobufCMessage *m) { protobuf_c_message_free_unpacked(m, nullptr); });
         method_reply_store(req->call.out_reply, reply);
     }
     if (!attach.empty()) {

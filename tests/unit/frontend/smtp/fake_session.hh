@@ -8,6 +8,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -86,6 +87,7 @@ struct fake_backend {
     int uploads_aborted = 0;
     /* A packed reply, or the error; attach is the reply's attachment. */
     std::function<err(const backend_request &, std::string *meta, std::string *attach)> call;
+    std::vector<std::shared_ptr<ProtobufCMessage>> replies; /* They outlive the calls, as in the caller's arena. */
     std::vector<uint64_t> slept_ms;
     std::vector<loop_timer *> timers; /* armed; at_ms is the delay */
     std::string password = "secret";

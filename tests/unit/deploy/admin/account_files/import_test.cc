@@ -201,7 +201,7 @@ TEST(ImportTable, ABadRowSaysWhyAndHarmsNoOther)
     const std::pair<std::string, std::string> rows[] = {
         {"cy@a.test,{PLAIN}secret,1 GB,x", "more cells than columns"},
         {"cy@a.test,\"{PLAIN}secret", "a quote is not closed"},
-        {",{PLAIN}secret", "there is no address"},
+        {",{PLAIN}secret", "has no address"},
         {"cy,{PLAIN}secret", "'cy' is not a valid address: it has no domain"},
         {"{PLAIN}secret,cy@a.test", "not shown"},
         {"c y@a.test,*", "a space"},

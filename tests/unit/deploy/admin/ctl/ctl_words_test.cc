@@ -75,7 +75,7 @@ TEST(CtlWords, WordsGoToTheirParameters)
     EXPECT_EQ((Pairs{{"mailbox", "--odd"}}), parse(expunge, {"--mailbox", "--odd"}).args);
     EXPECT_EQ("the option's value is missing", parse(expunge, {"--mailbox", "--dry-run"}).problem);
     EXPECT_EQ("unknown option", parse(expunge, {"--dry_run"}).problem);
-    EXPECT_EQ("either --json or --table", parse(expunge, {"--table", "--json"}).problem);
+    EXPECT_EQ("use either --json or --table, not both", parse(expunge, {"--table", "--json"}).problem);
     EXPECT_FALSE(parse(expunge, {"a@x", "b@x"}).good);
 }
 

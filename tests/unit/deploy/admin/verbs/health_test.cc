@@ -326,7 +326,7 @@ TEST_F(Health, LeaderChangesThatHaveStoppedAreANote)
     selves[0].n_figures = 1;
     EXPECT_EQ(Ids{"leader_changes"}, evaluated());
     EXPECT_EQ(HEALTH_WARNING, worst);
-    EXPECT_NE(std::string::npos, text.find("last 1 second ago")) << text;
+    EXPECT_NE(std::string::npos, text.find("most recently 1 second ago")) << text;
     ago_s[0] = 600;
     EXPECT_EQ(Ids{"leader_changes"}, evaluated());
     EXPECT_EQ(HEALTH_NOTE, worst);
