@@ -54,21 +54,29 @@ static size_t common_prefix(struct slice a, struct slice b)
     return n;
 }
 
-/* Returns the length of what was mistyped: `typed` without the leading parts that are correct, such as "user " or "--".
- */
-static size_t mistyped_bytes(struct slice typed, size_t common)
+/* Returns the length of the part of `typed` that differs from `name`. Correct parts at either end do not count, such as
+ * "--", or " add" in "usr add". */
+static size_t mistyped_bytes(struct slice typed, struct slice name)
 {
-    while (common > 0 && !is_separator(typed, common - 1)) {
-        common--;
+    size_t begin = common_prefix(typed, name);
+    size_t end = typed.n;
+    for (size_t j = name.n; end > begin && j > begin && folded_at(typed, end - 1) == folded_at(name, j - 1); j--) {
+        end--;
     }
-    return typed.n - common;
+    while (begin > 0 && !is_separator(typed, begin - 1)) {
+        begin--;
+    }
+    while (end < typed.n && !is_separator(typed, end)) {
+        end++;
+    }
+    return end - begin;
 }
 
 /* Only the mistyped part decides how many edits are allowed. Otherwise `user create` would be close to `user leave`. */
 static size_t cost_between(struct slice typed, struct slice name)
 {
     const size_t common = common_prefix(typed, name);
-    const size_t bytes = mistyped_bytes(typed, common);
+    const size_t bytes = mistyped_bytes(typed, name);
     if (common == typed.n && common == name.n) {
         return 0;
     }

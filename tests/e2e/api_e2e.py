@@ -107,7 +107,8 @@ class Billing(Customers):
                                    ("PUT", "/aliases/all@m.test", {"targets": [{}] * 400000})):
             self.assertEqual(self.problem(own, method, path, body)[:2], (413, "too_large"))
         line = json.dumps({"address": "second@m.test", "aliases": [{}] * 400000})
-        self.assertEqual(own.post("/user-imports", {"file": line, "dry_run": True})["problems"], [{"line": 1, "message": "the line has too many values to be parsed as JSON"}])
+        self.assertEqual(own.post("/user-imports", {"file": line, "dry_run": True})["problems"],
+                         [{"line": 1, "message": "the line has too many values to be parsed as JSON"}])
 
     def test_a_tenant_neither_sees_nor_changes_another(self):
         own, other = self.order("b"), self.order("c")

@@ -48,9 +48,10 @@ TEST(Spelling, LongerWordsMayHaveMoreEditsUpToThree)
     EXPECT_EQ("", suggested("abcdefghijklmnopq", {"abcdefghijklmwxyz"}));
 }
 
-TEST(Spelling, CorrectLeadingPartsAllowNoFurtherEdits)
+TEST(Spelling, CorrectPartsAllowNoFurtherEdits)
 {
-    EXPECT_EQ("", suggested("user recover", {"user remove"}));
+    EXPECT_EQ("", suggested("user recover", {"user remove", "cluster recover"}));
+    EXPECT_EQ("user add", suggested("usr add", {"user add"}));
     EXPECT_EQ("", suggested("auth.secure", {"auth.insecure"}));
     EXPECT_EQ("", suggested("PILLARBOX_TLS_CERT", {"PILLARBOX_TLS_KEY"}));
     EXPECT_EQ("", suggested("--abcdef", {"--abcdxy"}));
