@@ -335,9 +335,11 @@ class Products(Tokens):
         ann = {"sub": "f81d4fae", "email": f"ann@{name}.test"}
         common = self.claims(name, client_id="webmail", aud=["webmail"], token_type="Bearer")
         for token, more, outcome in ((f"ory_at_key.{'h' * 43}", {"token_use": "access_token", "ext": ann}, "ok"),
-                                     (f"key.{'h' * 43}", {"token_use": "refresh_token", "token_type": "", "ext": ann}, "is a refresh token, not an access token"),
+                                     (f"key.{'h' * 43}", {"token_use": "refresh_token", "token_type": "", "ext": ann},
+                                      "the token is a refresh token, not an access token"),
                                      (self.jwt(common | {"at_hash": "x"}), {"token_use": "access_token", "ext": ann}, "ok"),
-                                     ("ChlkZXg", {"token_use": "refresh_token", "ext": ann}, "is a refresh token, not an access token"),
+                                     ("ChlkZXg", {"token_use": "refresh_token", "ext": ann},
+                                      "the token is a refresh token, not an access token"),
                                      ("zitadel-access", {"scope": "openid email offline_access"} | ann, "ok")):
             self.assertEqual(self.outcome(name, token, common | more, (200, ann)), outcome, token)
         self.assertIn("not active", self.outcome(name, "zitadel-refresh"))
