@@ -246,7 +246,10 @@ static enum err variables_expand(const char *text, struct buf *out)
 static const char *key_last_part(const char *key)
 {
     const char *dot = strrchr(key, '.');
-    return dot != NULL ? dot + 1 : key;
+    if (dot == NULL) {
+        return key;
+    }
+    return dot + 1;
 }
 
 /* If no key is close, the section may be missing or wrong. A key is then suggested if no other has its last part. */
