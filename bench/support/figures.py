@@ -120,7 +120,8 @@ def day(run: Run) -> str:
             *([title, *cells(key)] for key, title in (
                 ("store_mib", "size of all stores, MiB"), ("limit_mib", "memory limit, MiB"), ("anonymous_mib", "anonymous memory, MiB"),
                 ("read_mb_per_s", "read from the device, MB per second"), ("written_mb_per_s", "written to the device, MB per second")))]
-    ratios = run.ratios("day", DOVECOT, "load")
+    all_searched = all(False not in run.values("day", server, "searched") for server in (OURS, CLUSTER, DOVECOT))
+    ratios = run.ratios("day", DOVECOT, "load") if all_searched else ""
     return markdown(("", *OUR_TITLES, "Dovecot with Postfix"), rows) + (ratios and f"\n\nThe ratios of the loads are {ratios.replace(', ', ' and ')}.")
 
 

@@ -105,6 +105,14 @@ class Generator(unittest.TestCase):
                     "written to the device, MB per second | 10 |"):
             self.assertIn(row, page)
 
+    def test_a_day_whose_search_ended_early_has_no_ratio(self):
+        def page(searched):
+            return self.generate(*(stored_run.reduced({"row": "day", "server": server, "steps": [], "load": load, "searched": searched})
+                                   for server, load in (("pillarbox", 400), ("cluster", 200), ("dovecot", 100))))
+
+        self.assertIn("The ratios of the loads are 4.0 and 2.0.", page(searched=True))
+        self.assertNotIn("The ratios of the loads", page(searched=False))
+
     def test_wrong_and_differing_answers_are_shown(self):
         lines = [{"row": "text_1char", "server": "dovecot_xapian", "p50_ms": 2, "wrong": ["q: 0 hits, not 7"]},
                  *({"row": "qresync_first", "server": server, "server_cpu_us_per_op": 1500, "answers": {"qresync_first": server}}

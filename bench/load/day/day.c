@@ -20,7 +20,8 @@ enum {
     NOTICE_WAIT_US = 3 * SECOND_US,
     BACKLOG_MIN = 50,
     RECOVERY_SECONDS = 3,
-    RECOVERIES_MAX = 14, /* Postfix and Dovecot pause a service for up to a minute when its processes die */
+    /* Postfix and Dovecot pause a service for up to a minute when its processes die. */
+    RECOVERY_WAIT_US = 120 * SECOND_US,
     DRAWS_MAX = 100,
 };
 
@@ -216,15 +217,18 @@ static void print_step(const struct day *d, uint64_t rate, const struct outcome 
     printf("}}");
 }
 
-/* An overload leaves queued mail and killed processes behind, which must not count against the next step. */
-static void recover(struct day *d, uint64_t missed_rate)
+/* An overload leaves queued mail and killed processes behind, which must not count against the next step.
+ * Returns false if the server has not recovered in time. */
+static bool recover(struct day *d, uint64_t missed_rate)
 {
-    for (int i = 0; i < RECOVERIES_MAX; i++) {
+    uint64_t end_us = clock_perf_us() + RECOVERY_WAIT_US;
+    while (clock_perf_us() < end_us) {
         if (step(d, missed_rate / 4 + 1, RECOVERY_SECONDS).held) {
-            return;
+            return true;
         }
     }
-    (void)fprintf(stderr, "load: the server has not recovered, so its result may be too low\n");
+    (void)fprintf(stderr, "load: the server has not recovered from an overload, so the search ends here\n");
+    return false;
 }
 
 static void day_init(struct day *d, const struct options *o)
@@ -265,8 +269,8 @@ void day_run(const struct options *o)
         printf("%s", i == 0 ? "" : ", ");
         print_step(&day, rate, &out);
         more = climb_next(&climb, out.held);
-        if (!out.held && more && i + 1 < o->steps) {
-            recover(&day, rate);
+        if (!out.held && more && i + 1 < o->steps && !recover(&day, rate)) {
+            break;
         }
     }
     printf("], \"load\": %" PRIu64 ", \"searched\": %s}\n", climb.held, more ? "false" : "true");
