@@ -90,11 +90,15 @@ class Flips:
                 self.findings[" by ".join(filter(None, (event["event"], event.get("by"))))] += 1
         return text
 
+    def wait_for_checkpoint(self):
+        """A new store's file has no pages to damage before its first checkpoint."""
+        eventually(lambda: len(Pages(os.path.join(self.c.data(NODE), "volume.mdb")).kinds) >= 10 * TOGETHER, "the new store's first checkpoint")
+
     def replace(self):
         shutil.rmtree(self.c.data(NODE))
         self.c.run("start-node", str(NODE))
         self.c.wait_settled()
-        eventually(lambda: len(Pages(os.path.join(self.c.data(NODE), "volume.mdb")).kinds) >= 10 * TOGETHER, "the new store's first checkpoint")
+        self.wait_for_checkpoint()
         self.in_structure = 0
 
     def stopped(self):
@@ -126,6 +130,7 @@ class Flips:
 
     def rounds(self, flips):
         self.rig.round("no flips", lambda _cluster: time.sleep(3))
+        self.wait_for_checkpoint()
         for _ in range(flips // ROUND_FLIPS):
             self.rig.round(f"{ROUND_FLIPS} flips", self.fault)
         self.heal()
