@@ -246,7 +246,7 @@ class Separate(Case):
         before = self.sh("cat " + CONFIG)
         for line, words in (("storage.listen: tcp://127.0.0.1:2100", "needs a server without"), ("relay.enabled: false", "starts a relay"), ("", "needs a certificate")):
             self.assertIn(words, self.sh(f"echo '{line}' >>{CONFIG}; ! {self.SWITCH} sed -i '$d' {CONFIG}"))
-        self.assertIn("does not start", self.sh("echo broken | tee /etc/pillarbox/mx.{pem,key}; ! " + self.SWITCH))
+        self.assertIn("a systemd unit failed to start", self.sh("echo broken | tee /etc/pillarbox/mx.{pem,key}; ! " + self.SWITCH))
         self.assertEqual((self.sh("cat " + CONFIG), self.owner(25)), (before, "pillarbox"))
         self.assertIn(f"MX 10 {HOST}.", self.sh("pillarbox ctl domain dns example.org"))
         self.deliver("still")

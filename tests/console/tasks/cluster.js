@@ -157,7 +157,7 @@ export const long = {
 
     await world.kill_part('west');
     await world.kill_part('east');
-    await sameFindings(tab, world, (f) => /the directory among them/.test(f.summary));
+    await sameFindings(tab, world, (f) => /including the directory shard/.test(f.summary));
     await verdict(tab, VERDICTS.critical);
     await tab.sees('A majority of the nodes is not available. This page shows');
     assert.equal(await tab.page.locator('.node', { hasText: 'Down' }).count(), 2);
