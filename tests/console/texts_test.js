@@ -51,10 +51,18 @@ test('each key is used', () => {
   assert.deepEqual(Object.keys(en).filter((key) => !used.has(key) && !used.has(key.replace(PLURAL, '')) && !beginnings.some((b) => key.startsWith(b))), []);
 });
 
+// The API drops pointers to ctl, and writes `quota_unit` for --quota-unit.
+const sent = inC.map((words) => words.replace(/ \((see `|`pillarbox )[^)]*\)/, '').replace(/%[.*\d]*z?[sud]/g, '%')
+  .replace(/--([a-z-]+)/g, (_, option) => `\`${option.replaceAll('-', '_')}\``));
+
+test('the server still says the words by which the import screen recognizes a message', () => {
+  const patterns = found(read('deploy/console/screens/import.js'), /^ {2}\[\/(.*)\/, \(/gm);
+  const phrases = patterns.map((pattern) => pattern.split(/\.\*|\(\\S\+\) /).at(-1));
+  assert.ok(phrases.length > 0);
+  assert.deepEqual(phrases.filter((phrase) => !sent.some((words) => words.includes(phrase))), []);
+});
+
 test('the server still says each text that is translated for it', () => {
-  // The API drops pointers to ctl, and writes `quota_unit` for --quota-unit.
-  const sent = inC.map((words) => words.replace(/ \((see `|`pillarbox )[^)]*\)/, '').replace(/%[.*\d]*z?[sud]/g, '%')
-    .replace(/--([a-z-]+)/g, (_, option) => `\`${option.replaceAll('-', '_')}\``));
   const said = new Set(sent.flatMap((words) => [words, words.replace(/[;.] [^;.]*`pillarbox .*/, '')]));
   const formats = [...said].filter((words) => /%/.test(words) && !/%%/.test(words))
     .map((words) => new RegExp(`^${words.replace(/[.*+?^${}()[\]|\\]/g, '\\$&').replaceAll('%', '(.+?)')}$`));

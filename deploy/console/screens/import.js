@@ -24,12 +24,13 @@ const IGNORED_COLUMN = /^the column '(.*)' is ignored$/s;
 /** The server's messages that name an option which this form lacks, or names otherwise. @type {[RegExp, (value: string) => string][]} */
 const REWORDED = [
   [/`columns`/, () => t('import.no_header')],
-  [/^(\S+) has no password, and is no user yet/, (address) => t('import.no_password', { address })],
+  [/^(\S+) has no password, and is not a user yet/, (address) => t('import.no_password', { address })],
   [/'(.*)'.*`quota_unit`/, (value) => t('import.no_unit', { value })],
-  [/'(.*)'.*`domain` gives/, (value) => t('import.no_domain', { value })],
+  [/'(.*)'.*`domain` to specify/, (value) => t('import.no_domain', { value })],
   [/'(.*)'.*`create_domains`/, (domain) => t('import.unknown_domain', { domain })],
   [/`scheme`/, () => t('import.no_scheme')],
   [/^(\S+) has another id here/, (address) => t('import.other_id', { address })],
+  [/^(\S+) has a different id in the cluster/, (address) => t('import.other_id', { address })],
   [/^(\S+) .*only `update`/, (address) => t('import.differs', { address })],
   [/^(\S+) .*without `source`/, (address) => t('import.local', { address })],
 ];

@@ -156,7 +156,7 @@ export const long = {
     await tab.top.locator('.notice', { hasText: 'ann.home@elsewhere.example' }).waitFor();
     await tab.check('leave-again');
     await tab.submit('Show summary', { 'Reply to senders': '', 'Then remove the mailbox': true });
-    await tab.top.locator('.notice', { hasText: /: 2[;.]/ }).waitFor();
+    await tab.top.locator('.notice', { hasText: /\b2 messages will be deleted|werden: 2\./ }).waitFor();
     await tab.check('leave-deletes');
     await tab.press('Cancel');
     await tab.ask('Person leaves', 'Show summary', { 'Reply to senders': '', 'Copy all folders to': 'bob', 'Then remove the mailbox': true });
