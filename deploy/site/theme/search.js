@@ -41,6 +41,11 @@ function termOf(index, word) {
   return { stems, weight: Math.log(1 + index.length / (1 + index.filter((row) => has(row, stems)).length)) };
 }
 
+/** Returns the titles of the key, command or metric that has this name. "add user" also names `ctl user add`. */
+function titlesOf(name) {
+  return [name, `ctl ${name}`, `ctl ${name.split(/\s+/).reverse().join(' ')}`, `pillarbox_${name}`];
+}
+
 /** Of a line from the log only the event counts, of a setting its key, and of a metric's line its name. */
 function queryOf(index, typed) {
   const wanted = (typed.match(/"event":"([^"]+)"/)?.[1] ?? typed.match(/^\s*(\w+[._][\w.]+)(: |:$|[={])/)?.[1] ?? typed)
@@ -51,7 +56,7 @@ function queryOf(index, typed) {
   return {
     terms,
     weight: terms.reduce((sum, term) => sum + term.weight, 0),
-    name: wanted.toLowerCase(),
+    titles: titlesOf(wanted.toLowerCase()),
     isRoute: LIKE_A_ROUTE.test(wanted),
     pairs: all.slice(1).map((word, i) => stemsOf(`${all[i]} ${word}`)),
   };
@@ -73,7 +78,7 @@ function rankOf({ url }, { isRoute }) {
 function scoreOf(row, query) {
   const { part, page, title, text } = row;
   const mean = (valueOf) => query.terms.reduce((sum, term) => sum + term.weight * valueOf(term.stems), 0) / query.weight;
-  const isNamed = part.kind !== 'section' && [query.name, `ctl ${query.name}`, `pillarbox_${query.name}`].includes(part.title.toLowerCase());
+  const isNamed = part.kind !== 'section' && query.titles.includes(part.title.toLowerCase());
   const inTitle = mean((stems) => title.includes(stems));
   const titleFilled = query.terms.filter(({ stems }) => title.includes(stems)).map(({ stems }) => stems.trimEnd()).join('').length / title.length;
   const inOrder = query.pairs.filter((pair) => has(row, pair)).length / (query.pairs.length || 1);
