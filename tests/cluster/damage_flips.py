@@ -128,6 +128,20 @@ class Flips:
             self.flip()
             self.heal()
 
+    def kill_and_check(self):
+        """A scrub cannot see a flip in a page that the node has already copied. If the last checkpoint still uses that page,
+        a crash brings the flip back, and the next scrub must heal it."""
+        self.c.run("kill", str(NODE))
+        check = self.ctl("check")
+        if self.in_structure > 0 or "findings in the checksums of rows" not in check.stdout:
+            return check
+        print("  the crash has brought a flip back", flush=True)
+        self.c.run("start-node", str(NODE))
+        self.c.wait_settled()
+        self.heal()
+        self.c.run("kill", str(NODE))
+        return self.ctl("check")
+
     def rounds(self, flips):
         self.rig.round("no flips", lambda _cluster: time.sleep(3))
         self.wait_for_checkpoint()
@@ -135,9 +149,8 @@ class Flips:
             self.rig.round(f"{ROUND_FLIPS} flips", self.fault)
         self.heal()
         self.new_log()
-        self.c.run("kill", str(NODE))
         waiting = 0
-        if (check := self.ctl("check")).returncode != 0:  # such a flip would stop the node once its page is written
+        if (check := self.kill_and_check()).returncode != 0:  # such a flip would stop the node once its page is written
             assert self.in_structure > 0, check
             waiting = self.in_structure
             self.replace()
