@@ -89,11 +89,10 @@ class FirstCluster(machine.PageCase):
         machine.add_lines(CONFIG, "acme.listen: 192.0.2.26:80\nadmin.listen: 127.0.0.1:2082\n")  # the machines share their ports
         return self.with_pebble(block)
 
-    def start_frontend(self, name, heading, edit):
+    def log_in_at_frontend(self, name):
         """The page has the whole configuration of a frontend, so the package's file is emptied first."""
         self.log_in(name)
         os.truncate(CONFIG, 0)
-        self.follow(heading, edit=edit)
 
     def test_five_empty_machines_become_a_healthy_cluster_with_a_customer(self):
         for name in (*NODES, FRONTEND, MX):
@@ -102,9 +101,11 @@ class FirstCluster(machine.PageCase):
         for number, name in enumerate(NODES, 1):
             self.log_in(name)
             self.follow("2. Start the storage nodes", edit=lambda block: self.as_node(number, block))
-        self.start_frontend(MX, "On the MX frontend", self.as_mx)
+        self.log_in_at_frontend(MX)
+        self.follow("On the MX frontend", edit=self.as_mx)
         eventually(lambda: sh("curl -fs 127.0.0.1:2082/readyz", check=False), "the MX frontend")
-        self.start_frontend(FRONTEND, "On the frontend", self.as_frontend)
+        self.log_in_at_frontend(FRONTEND)
+        self.follow("On the frontend", edit=self.as_frontend)
         self.log_in(NODES[1])
 
         def ready():
