@@ -297,6 +297,7 @@ class DamagedParcel(RelaysCase):
         cls.server.abandon()  # its check would find the damage
 
     def test_the_other_deliveries_of_a_dead_relay_are_committed(self) -> None:
+        eventually(lambda: "checksums=yes" in self.server.ctl("scrub", "status").stdout, "checksums")
         first = self.relay(self.state())
         self.remote.rules = [Rule("dot", STALL)]
         names = {}
