@@ -235,7 +235,7 @@ class Logins(ExchangeCase):
     def test_the_users_own_password_comes_from_a_file(self):
         self.begin()
         self.assertIn("--passwords", self.run_verb("account switch", status=1)["problems"])
-        for text, why in (f"{self.user} secret\n", "line 1 is not"), ("a@b:secret\n\nA@b:secret", "lines 1 and 3"), ("", "no password"):
+        for text, why in (f"{self.user} secret\n", "line 1 must have the form"), ("a@b:secret\n\nA@b:secret", "lines 1 and 3"), ("", "no password"):
             r = self.server.ctl("mail", "import", self.user, "--passwords", "-", stdin=text, check=False)
             self.assertEqual((r.returncode, why in r.stderr, "secret" in r.stderr), (1, True, False), r.stderr)
         wrong = self.run_verb("account switch", "--passwords", self.file("passwords", f"{self.user}:wrong\n"), status=1)
@@ -266,7 +266,7 @@ class Logins(ExchangeCase):
 
     def test_an_applications_token_opens_the_import_and_the_sessions(self):
         by_token = "--token-url", self.old.token_url, "--token-scope", SCOPE
-        self.assertIn("HTTPS", self.add_source(*self.master("--token-url", "http://issuer.example.test/"), check=False).stderr)
+        self.assertIn("https://", self.add_source(*self.master("--token-url", "http://issuer.example.test/"), check=False).stderr)
         self.begin(*self.master(*by_token, secret="own: pw"))
         self.assertRegex(self.run_verb("mail import", status=1)["problems"], "no token for the source.*401.*invalid_client")
         self.assertNotIn("IMAP:", self.add_source(*self.master(*by_token), "--try", self.user).stderr)

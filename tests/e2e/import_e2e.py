@@ -752,7 +752,7 @@ class FollowingAtLength(Panel):
         self.run_import(head + "\n".join(lines), *FOLLOW)
         before = self.exported(d)
         for text in (f"{lines[1]}\n{lines[0][:-1]}", f"{lines[1]}\n{lines[0][:-7]}", f"{lines[0]}\n{lines[1][:-2]}"):
-            self.assertIn("cut", self.run_import(head + text, *FOLLOW, "--force", status=1)[1][0].replace(d, ""))
+            self.assertIn("truncated", self.run_import(head + text, *FOLLOW, "--force", status=1)[1][0])
             self.assertEqual(self.exported(d), before)
 
     def test_only_what_an_import_has_written_last_is_pruned(self):

@@ -382,7 +382,7 @@ class Limits(Shares):
                 with contextlib.suppress(OSError, Closed):
                     self.assertNotEqual(session.ask("SETACL INBOX anyone lr")[0], "OK")
             self.assertEqual(outside.ask(f'EXAMINE "Other Users/{name}@joined.test/INBOX"')[0], "NO", verb)
-            self.assertRegex(said, rf"removed \[\(new folders\): lr, INBOX: lr, .*share add {name}@joined.test anyone")
+            self.assertRegex(said, rf"were removed, .* \[\(new folders\): lr, INBOX: lr, .*share add {name}@joined.test anyone")
         self.assertEqual(self.rights("guest@joined.test"), [("merged@joined.test", "Sent", "guest@joined.test", "lr")])
         self.wire_imap(self.renamed(mover, "mover@joined.test")).must("CREATE Later")
         self.ctl("share", "add", "mover@joined.test", "anyone", "Junk")
@@ -405,7 +405,7 @@ class Limits(Shares):
         self.assertTrue(killed(2, *verb))
         self.assertEqual(outside.ask('EXAMINE "Other Users/half@example.test/Sent"')[0], "NO")
         self.assertIn("rename is not finished", self.refusal("share", "add", "half@example.test", "anyone", "Junk"))
-        self.assertIn("removed [Sent: lr]", self.server.ctl(*verb).stderr)
+        self.assertRegex(self.server.ctl(*verb).stderr, r"were removed, .* \[Sent: lr\]")
         self.assertEqual(outside.ask('EXAMINE "Other Users/half@example.test/Sent"')[0], "NO")
 
     def test_an_upload_that_never_ends_does_not_keep_an_owner_from_moving(self):
