@@ -59,6 +59,7 @@ enum plant {
     PLANT_REBUILD_FORGETS,     /* a rebuilt replica drops the entries that its copy lacks */
     PLANT_SCRUB_UNSUMMED,      /* a scrub does not compare the state's rows with their digest */
     PLANT_ROLLBACK_VOTES,      /* a node that runs on an older copy of its disk votes */
+    PLANT_FOLLOWER_UNAPPLIED,  /* A follower gives a backup a log entry that may not be committed. */
     PLANT_BUCKET_UNREAD,       /* an upload that is to be verified is not read back */
     PLANT_BUCKET_TRUSTED,      /* an increment continues the newest manifest without a look for lost uploads */
     PLANT_BUCKET_RESUMED,      /* an interrupted full backup is resumed without a look for lost uploads */

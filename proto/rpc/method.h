@@ -193,6 +193,7 @@
     X(HISTORY, history, 199, ReadHistory, ReadHistoryResult)                                                           \
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
+    X(BACKUP_FOLLOWER_LOG, backup_follower_log, 217, ReadBackupFollowerLog, ReadBackupFollowerLogResult)               \
     X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult)                                             \
     X(FAILOVER, failover, 203, ReadFailover, ReadFailoverResult)                                                       \
     X(PROCESS_REPORT, process_report, 204, ReadProcessReport, ReadProcessReportResult)                                 \

@@ -16,7 +16,8 @@ typedef enum err (*backup_step)(const struct backup_connection *l, struct shard_
 struct backup_connection {
     void *ctx;
     /* Asks the shard's leader, and asks again for some minutes after a temporary error or ERR_LOCKED. The reply is
-     * valid until the next call. attach (may be NULL) is emptied, and gets the reply's attachment. */
+     * valid until the next call. attach (may be NULL) is emptied, and gets the reply's attachment.
+     * METHOD_BACKUP_FOLLOWER_LOG is passed on to the node that it names, and is not repeated. */
     enum err (*call)(const struct backup_connection *l, struct shard_id shard, struct method_call call,
                      struct buf *attach);
     /* Runs the step for the shards from `first` to `last`, maybe in several threads. It gives the first error and its

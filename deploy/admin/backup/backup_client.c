@@ -41,6 +41,9 @@ static void connection_pause(const struct backup_connection *connection)
 
 static uint64_t timeout_ms(enum method method, enum err e)
 {
+    if (method == METHOD_BACKUP_FOLLOWER_LOG) { /* The caller tries another follower. */
+        return 0;
+    }
     if (e == ERR_UNAVAILABLE || e == ERR_NOT_LEADER || e == ERR_CLOSED || e == ERR_TIMEOUT || e == ERR_OVERLOAD ||
         e == ERR_LOCKED || e == ERR_SHUTDOWN || e == ERR_NOMEM) {
         return TIMEOUT_MS;

@@ -169,5 +169,6 @@ const char *log_pin_explain(const struct log_pin *h, struct arena *arena)
             return text;
         }
     }
-    return "A new replica may have become the shard's leader, or a disk was short of space";
+    return "A new replica may have become the shard's leader while the other replicas were down, or a disk was short "
+           "of space";
 }

@@ -1,15 +1,14 @@
 #include "storage/backup/take/backup_history.h"
 
 #include "proto/base/scope.h"
-#include "proto/schema/read.pb-c.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_parallel.h"
 
 #define TERMS_MAX 16 /* that are tried for the entry before */
 
 /* Leaves the entry's bytes in `out`, which *out_entry views. */
-static enum err leader_entry_read(const struct backup_pull *p, uint64_t index, uint64_t term_before, struct buf *out,
-                                  struct repl_entry *out_entry)
+static enum err live_entry_read(const struct backup_pull *p, backup_log_reader reader, uint64_t index,
+                                uint64_t term_before, struct buf *out, struct repl_entry *out_entry)
 {
     Pb__ReadBackupLog pull = PB__READ_BACKUP_LOG__INIT;
     SCOPED_BUF(attach, BACKUP_REPLY_BYTES_MAX);
@@ -19,9 +18,9 @@ static enum err leader_entry_read(const struct backup_pull *p, uint64_t index, u
     pull.term_before = term_before;
     buf_reset(out);
     do {
-        const Pb__ReadBackupLogResult *reply = NULL;
+        Pb__ReadBackupLogResult reply;
         pull.offset = (uint32_t)out->len;
-        TRY(p->connection->call(p->connection, p->shard, rpc_backup_log(&pull, &reply), &attach));
+        TRY(reader(p, &pull, &reply, &attach));
         TRY(buf_append_slice(out, buf_slice(&attach)));
         rest = buf_slice(out);
         e = saved_entry_get(&rest, out_entry);
@@ -74,7 +73,7 @@ static bool earlier_tip_get(const struct backup_pull *p, struct backup_entry *ou
 
 /* An entry of another history was made after the file, which spares reading that. But a log that was saved only up to
  * some entry has later ones than its time, too. */
-enum err backup_history_check(const struct backup_pull *p)
+enum err backup_history_check(const struct backup_pull *p, backup_log_reader reader)
 {
     struct backup_entry tip;
     struct repl_entry entry;
@@ -86,7 +85,7 @@ enum err backup_history_check(const struct backup_pull *p)
     }
     enum err e = ERR_STALE;
     for (uint64_t back = 0; e == ERR_STALE && back < TERMS_MAX && back < tip.term; back++) {
-        e = leader_entry_read(p, tip.index, tip.term - back, &bytes, &entry);
+        e = live_entry_read(p, reader, tip.index, tip.term - back, &bytes, &entry);
     }
     if (backup_pull_is_gap(e)) {
         return OK;

@@ -201,6 +201,7 @@ struct log_pull {
     uint64_t index;   /* of the last whole entry */
     uint64_t term;
     uint64_t read_ms; /* the leader's clock at its last answer */
+    bool has_asked_followers;
     /* Either the entries are saved, or `wants` says for each step up to which entry the log is needed; 0: to none. */
     struct backup_output out;
     uint64_t (*wants)(const struct log_pull *l, const struct backup_move_step *step, uint64_t index);
@@ -272,13 +273,31 @@ static enum err entries_take(struct log_pull *l, struct buf *carry)
     return OK;
 }
 
-static enum err log_call(const struct backup_pull *p, const Pb__ReadBackupLog *pull,
-                         const Pb__ReadBackupLogResult **out_reply, struct buf *attach)
+/* A leader that lacks the next entry usually lacks the last saved one too, so it could not confirm the history. */
+static enum err followers_call(struct log_pull *l, const Pb__ReadBackupLog *pull, Pb__ReadBackupLogResult *out,
+                               struct buf *attach)
 {
-    enum err e = p->connection->call(p->connection, p->shard, rpc_backup_log(pull, out_reply), attach);
+    if (!l->has_asked_followers) {
+        l->has_asked_followers = true;
+        TRY(backup_history_check(l->pull, backup_follower_log_read));
+    }
+    return backup_follower_log_read(l->pull, pull, out, attach);
+}
+
+static enum err log_call(struct log_pull *l, const Pb__ReadBackupLog *pull, Pb__ReadBackupLogResult *out,
+                         struct buf *attach)
+{
+    const struct backup_pull *p = l->pull;
+    enum err e = backup_leader_log_read(p, pull, out, attach);
+    if (e == ERR_NOTFOUND || e == ERR_CORRUPT) {
+        const enum err of_followers = followers_call(l, pull, out, attach);
+        if (of_followers != ERR_NOTFOUND) {
+            return of_followers;
+        }
+    }
     for (int i = 0; e == ERR_CORRUPT && i < REPAIR_PAUSES; i++) {
         p->connection->pause(p->connection);
-        e = p->connection->call(p->connection, p->shard, rpc_backup_log(pull, out_reply), attach);
+        e = backup_leader_log_read(p, pull, out, attach);
     }
     return e;
 }
@@ -289,25 +308,25 @@ static enum err log_read(struct log_pull *l)
     Pb__ReadBackupLog pull = PB__READ_BACKUP_LOG__INIT;
     SCOPED_BUF(attach, BACKUP_REPLY_BYTES_MAX);
     SCOPED_BUF(carry, 2 * BACKUP_REPLY_BYTES_MAX);
-    TRY(backup_history_check(p));
+    TRY(backup_history_check(p, backup_leader_log_read));
     l->index = l->tip.index;
     l->term = l->tip.term;
     pull.index = l->index + 1;
     while (l->index < l->upto) {
-        const Pb__ReadBackupLogResult *got;
+        Pb__ReadBackupLogResult got;
         pull.term_before = l->term;
-        TRY(log_call(p, &pull, &got, &attach));
+        TRY(log_call(l, &pull, &got, &attach));
         if (l->upto == UINT64_MAX) { /* a busy shard always has more */
-            l->upto = got->last;
-            l->wall_ms = got->wall_ms;
+            l->upto = got.last;
+            l->wall_ms = got.wall_ms;
         }
         if (l->until != 0 && l->until < l->upto) {
             l->upto = l->until;
             l->wall_ms = l->tip.wall_ms; /* the file does not have all of any later time */
         }
-        l->read_ms = got->wall_ms;
-        pull.index = got->next_index;
-        pull.offset = got->next_offset;
+        l->read_ms = got.wall_ms;
+        pull.index = got.next_index;
+        pull.offset = got.next_offset;
         TRY(buf_append_slice(&carry, buf_slice(&attach)));
         TRY(entries_take(l, &carry));
         if (attach.len == 0 && l->index < l->upto) {

@@ -1,4 +1,4 @@
-/* One file of a backup that is being taken: a shard's state or its log, asked of its leader. For backup_take.c. Threads
+/* One file of a backup that is being taken: a shard's state or its log, asked of its nodes. For backup_take.c. Threads
  * may pull different shards at the same time. */
 #pragma once
 
@@ -38,8 +38,8 @@ bool backup_pull_tip(const struct backup_pull *p, struct backup_entry *out);
  * times. */
 MUST_CHECK enum err backup_pull_full(const struct backup_pull *p);
 /* Saves what the shard's log has after its last file. With an error nothing is added. ERR_NOTFOUND: there is no file,
- * or the log does not reach back to it. ERR_STALE: the log is of another history. ERR_CORRUPT: an entry is damaged, and
- * was not repaired within seconds. These three leave `why` alone. */
+ * or no replica's log reaches back to it. ERR_STALE: the log is of another history. ERR_CORRUPT: an entry is damaged,
+ * and was not repaired within seconds. These three leave `why` alone. */
 MUST_CHECK enum err backup_pull_log(const struct backup_pull *p);
 static inline bool backup_pull_is_gap(enum err e)
 {

@@ -27,6 +27,9 @@ static uint64_t node_named(const struct rpc_request *r)
     if (r->head.method == METHOD_BACKUP_HOLD) {
         return ((const Pb__ReadBackupHold *)(const void *)m)->node;
     }
+    if (r->head.method == METHOD_BACKUP_FOLLOWER_LOG) {
+        return ((const Pb__ReadBackupFollowerLog *)(const void *)m)->node;
+    }
     if (r->head.method == METHOD_HISTORY) {
         return ((const Pb__ReadHistory *)(const void *)m)->node;
     }
@@ -49,7 +52,8 @@ bool node_calls_pass_on(const struct cluster *c, struct rpc_request *r)
 {
     if (r->head.method != METHOD_INDEX_STATUS && r->head.method != METHOD_INDEX_BUILD &&
         r->head.method != METHOD_BACKUP_HOLD && r->head.method != METHOD_SCRUB && r->head.method != METHOD_HISTORY &&
-        r->head.method != METHOD_HEALTH && r->head.method != METHOD_QUEUE_RELAYS && r->head.method != METHOD_REPLICA) {
+        r->head.method != METHOD_HEALTH && r->head.method != METHOD_QUEUE_RELAYS && r->head.method != METHOD_REPLICA &&
+        r->head.method != METHOD_BACKUP_FOLLOWER_LOG) {
         return false;
     }
     struct node_id to = {node_named(r)};

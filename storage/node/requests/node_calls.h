@@ -1,6 +1,6 @@
 /* This module forwards requests that are addressed to a specific node rather than to a shard, because `ctl` may be
  * able to reach only one node. These requests concern a node's full-text index, damage, replicas, health, history or
- * relays, or a backup's pin on its logs.
+ * relays, or the logs that a backup pins and reads.
  *
  * Guarantees: A well-formed request that names another node is never executed on this node.
  *

@@ -111,6 +111,15 @@ void simulate(uint64_t seed, const RestoreFaults &faults)
     faults.fails_over ? restoring::failover_run(seed, &happened) : restoring::run(seed, &happened, faults.in_bucket);
 }
 
+struct FollowerFaults {
+};
+
+void simulate(uint64_t seed, const FollowerFaults &)
+{
+    restoring::Happened happened;
+    restoring::followers_run(seed, &happened);
+}
+
 struct LongTimeFaults {
 };
 
@@ -539,6 +548,11 @@ TEST(PlantedInRestores, AHalfRestoredClusterThatServesIsFound)
 TEST(PlantedInRestores, AMoveThatIsNotSettledIsFound)
 {
     must_be_the_cause(PLANT_RESTORE_UNSETTLED, RestoreFaults{});
+}
+
+TEST(PlantedInRestores, AFollowerThatReturnsUncommittedEntriesIsFound)
+{
+    must_be_the_cause(PLANT_FOLLOWER_UNAPPLIED, FollowerFaults{});
 }
 
 TEST(PlantedInFailovers, ANewChainThatIsJoinedWithoutItsLogsIsFound)

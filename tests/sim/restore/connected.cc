@@ -4,6 +4,7 @@
 
 extern "C" {
 #include "proto/schema/restore.pb-c.h"
+#include "replication/log/saved.h"
 }
 
 #include "../storage/wire.h"
@@ -160,6 +161,57 @@ post::Answer Connected::ask(uint32_t shard, enum method m, const ProtobufCMessag
     return {};
 }
 
+/* A follower answers at once, from what it has applied. */
+post::Answer Connected::follower_ask(uint32_t shard, const Pb__ReadBackupFollowerLog *request)
+{
+    cluster::Node *n = nodes[request->node - 1].get();
+    const post::CallRef c = own_call(nodes[0].get(), shard, METHOD_BACKUP_FOLLOWER_LOG, 0, mail::pack(&request->base));
+    post::Answer a;
+    a.status = ERR_UNAVAILABLE;
+    if (look(n, shard, [](const struct store *) {})) {
+        a.status = read(n, *c, &a);
+    }
+    if (a.status == OK) {
+        mail::Msg<Pb__ReadBackupFollowerLogResult> reply(&pb__read_backup_follower_log_result__descriptor, a.meta);
+        const uint64_t last_sent = reply->next_index - (reply->next_offset == 0);
+        EXPECT_LE(last_sent, volume_applied(n->volume, {shard})) << "node " << n->id << " returns an unapplied entry";
+        happened["log reads from followers"] += !a.attach.empty();
+    }
+    return a;
+}
+
+/* The leader acts like one that has just received its replica as a copy, unless that would cause a gap. */
+bool Connected::leader_lacks(uint32_t shard, const Pb__ReadBackupLog *request)
+{
+    const cluster::Node *leader = leader_of(shard);
+    size_t having = 0;
+    if (!leaders_lack_logs || request->end_only || leader == nullptr) {
+        return false;
+    }
+    for (const auto &n : nodes) {
+        look(n.get(), shard, [&](const struct store *s) {
+            struct saved_span span = {};
+            having += saved_span_get(s->t, s->prefix, &span) == OK && span.first <= request->index &&
+                      request->index <= span.last;
+        });
+    }
+    return having == nodes.size();
+}
+
+post::Answer Connected::route(uint32_t shard, const method_call &call)
+{
+    if (call.method == METHOD_BACKUP_FOLLOWER_LOG) {
+        return follower_ask(shard, reinterpret_cast<const Pb__ReadBackupFollowerLog *>(call.request));
+    }
+    if (call.method == METHOD_BACKUP_LOG &&
+        leader_lacks(shard, reinterpret_cast<const Pb__ReadBackupLog *>(call.request))) {
+        post::Answer a;
+        a.status = ERR_NOTFOUND;
+        return a;
+    }
+    return ask(shard, call.method, call.request);
+}
+
 struct backup_taken Connected::back_up(Saved *saved, bool incremental, uint64_t ctl_ms)
 {
     Ctl ctl(this);
@@ -203,7 +255,7 @@ enum err Connected::connection_call(const struct backup_connection *l, struct sh
     ctl->calls_left--;
     ctl->world->calling();
     const enum method m = call.method;
-    const post::Answer a = ctl->world->ask(shard.v, m, call.request);
+    const post::Answer a = ctl->world->route(shard.v, call);
     TRY(a.status);
     ctl->reply.reset(protobuf_c_message_unpack(method_info(m)->reply, nullptr, a.meta.size(),
                                                reinterpret_cast<const uint8_t *>(a.meta.data())),

@@ -20,6 +20,8 @@ class Connected : public virtual post::Post
     {
     }
 
+    bool leaders_lack_logs = false; /* Backups must read most log entries from followers. */
+
   protected:
     /* One process of ctl. Once it has made its last call, every call is ERR_CLOSED. */
     struct Ctl {
@@ -49,6 +51,9 @@ class Connected : public virtual post::Post
   private:
     static enum err connection_call(const struct backup_connection *l, struct shard_id shard, method_call call,
                                     struct buf *attach);
+    post::Answer route(uint32_t shard, const method_call &call);
+    post::Answer follower_ask(uint32_t shard, const Pb__ReadBackupFollowerLog *request);
+    bool leader_lacks(uint32_t shard, const Pb__ReadBackupLog *request);
     void serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &reply);
     post::Answer group_of(cluster::Node *n, uint32_t shard);
 };

@@ -45,6 +45,16 @@ TEST(RestoreSim, DoesSoFromABucketThatFailsStallsFlipsBitsAndForgets)
     EXPECT_GT(seeds_run(in_bucket, SEEDS / 2, "restores to a time")["uploads forgotten"], 0u);
 }
 
+TEST(RestoreSim, ReadsFromFollowersWhatLeadersLack)
+{
+    restoring::Happened happened;
+    for (uint64_t seed = 1; seed <= short_or_thorough<uint64_t>(1, SEEDS) && !testing::Test::HasFailure(); seed++) {
+        SCOPED_TRACE("seed " + std::to_string(seed));
+        restoring::followers_run(seed, &happened);
+    }
+    EXPECT_GT(happened["log reads from followers"], 0u);
+}
+
 TEST(RestoreSim, AStandbySiteFollowsIsPromotedAndTakesTheLateMailOnce)
 {
     seeds_run(restoring::failover_run, SEEDS / 2, "late messages");

@@ -26,7 +26,10 @@ using Happened = std::map<std::string, uint64_t>;
 /* One seed, from the first mail to the last comparison. */
 void run(uint64_t seed, Happened *happened, bool in_bucket = false);
 
-/* The same for a standby site (failover.cc). */
+/* Takes backups while the leaders lack most log entries, and restores them into a data directory. */
+void followers_run(uint64_t seed, Happened *happened);
+
+/* One seed for a standby site (failover.cc). */
 void failover_run(uint64_t seed, Happened *happened);
 
 post::PostOptions source_options(uint64_t seed);

@@ -225,4 +225,26 @@ void run(uint64_t seed, Happened *happened, bool in_bucket)
     running_check(seed, saved, until_ms, times[2] < until_ms - 1000 ? times[2] : 0, happened);
 }
 
+void followers_run(uint64_t seed, Happened *happened)
+{
+    post::PostOptions o = source_options(seed);
+    struct rng r;
+    Saved saved;
+    o.log_entries_max = 100000;
+    o.crash_per_min = 0; /* A crash of both followers would cause a real gap. */
+    rng_seeded_init(&r, seed);
+    log_set_level(LOG_LEVEL_ERROR);
+    {
+        Source source(seed, o);
+        source.leaders_lack_logs = true;
+        source.save(&saved);
+        EXPECT_EQ(source.happened["bases in increments"], 0u);
+        (*happened)["log reads from followers"] += source.happened["log reads from followers"];
+    }
+    for (uint64_t until_ms : {BACKUP_NOW, some_time(saved, &r)}) {
+        ASSERT_FALSE(testing::Test::HasFailure());
+        offline_check(saved, until_ms, o.shards * o.accounts);
+    }
+}
+
 } // namespace restoring

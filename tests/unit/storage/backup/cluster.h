@@ -335,6 +335,10 @@ class SavedCluster : public Cluster
             if (method == METHOD_HANDOFFS_ENDED) {
                 return me->ended_answer(from, request, reply);
             }
+            if (method == METHOD_SHARD) { /* These shards have no followers. */
+                method_reply_store(reply, &me->group_.base);
+                return OK;
+            }
             buf_reset(attach);
             if (method == METHOD_BACKUP_ROWS || !me->is_saved(shard, request)) {
                 me->before(shard.v);
@@ -466,6 +470,7 @@ class SavedCluster : public Cluster
     size_t mails_ = 0;
     Pb__ReadBackupRowsResult rows_ = PB__READ_BACKUP_ROWS_RESULT__INIT;
     Pb__ReadHandoffsEndedResult ended_ = PB__READ_HANDOFFS_ENDED_RESULT__INIT;
+    Pb__ReadShardResult group_ = PB__READ_SHARD_RESULT__INIT;
     Pb__ReadBackupLogResult entries_ = PB__READ_BACKUP_LOG_RESULT__INIT;
 };
 

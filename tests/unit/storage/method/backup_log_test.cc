@@ -99,6 +99,19 @@ TEST_F(BackupLog, says_how_far_it_goes_when_there_is_nothing_new)
     EXPECT_EQ(77u, m->wall_ms);
 }
 
+TEST_F(BackupLog, returns_only_the_end_of_the_log_on_request)
+{
+    Pb__ReadBackupLog q = PB__READ_BACKUP_LOG__INIT;
+    q.end_only = true;
+    put_log(&s, FIRST, {{REPL_ENTRY_COMMAND, 3, "one", ""}, {REPL_ENTRY_COMMAND, 5, "not committed", ""}}, 1);
+    Result r = s.read(METHOD_BACKUP_LOG, &q.base);
+    ASSERT_EQ(OK, r.status);
+    auto m = UNPACK(Pb__ReadBackupLogResult, pb__read_backup_log_result, r);
+    EXPECT_EQ("", r.attach);
+    EXPECT_EQ(FIRST, m->last);
+    EXPECT_EQ(77u, m->wall_ms);
+}
+
 TEST_F(BackupLog, refuses_what_it_has_not_and_another_history)
 {
     put_log(&s, FIRST, {{REPL_ENTRY_COMMAND, 3, "one", ""}, {REPL_ENTRY_COMMAND, 5, "two", ""}});

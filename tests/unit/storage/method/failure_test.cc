@@ -352,6 +352,10 @@ class MethodFailure : public ::testing::Test
         log.index = kLogFirst;
         log.term_before = 3;
         add(METHOD_BACKUP_LOG, ask(&s, METHOD_BACKUP_LOG, log));
+        Pb__ReadBackupFollowerLog of_follower = PB__READ_BACKUP_FOLLOWER_LOG__INIT;
+        of_follower.index = log.index;
+        of_follower.term_before = log.term_before;
+        add(METHOD_BACKUP_FOLLOWER_LOG, ask(&s, METHOD_BACKUP_FOLLOWER_LOG, of_follower));
     }
 
     uint64_t first_body()

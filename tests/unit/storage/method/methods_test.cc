@@ -606,7 +606,7 @@ TEST(Map, status_the_index_and_holds_are_about_the_node_all_others_about_a_shard
         bool of_index = n == METHOD_INDEX_STATUS || n == METHOD_INDEX_BUILD;
         EXPECT_EQ(n == METHOD_MAP || n == METHOD_STATUS || n == METHOD_SESSION_CHANGES || n == METHOD_BACKUP_HOLD ||
                       n == METHOD_HEALTH || n == METHOD_PROCESS_REPORT || n == METHOD_SCRUB || n == METHOD_HISTORY ||
-                      n == METHOD_REPLICA || of_index,
+                      n == METHOD_REPLICA || n == METHOD_BACKUP_FOLLOWER_LOG || of_index,
                   storage_method_local(n))
             << n;
     }
