@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "frontend/s3/s3_delete.h"
 #include "frontend/s3/s3_list.h"
 #include "frontend/s3/s3_retry.h"
 #include "frontend/s3/s3_sign.h"
@@ -180,16 +181,42 @@ static enum err s3_bucket_get_range(struct bucket *b, struct bucket_range range,
     return e;
 }
 
+/* If versioning is suspended, the marker has the version "null" and replaces the object, which does free its space. */
+static enum err check_deletion(void *out_has_marker, const struct http_response *response, struct buf *why)
+{
+    *(bool *)out_has_marker = slice_ieq_str(http_response_field(response, "x-amz-delete-marker"), "true") &&
+                              !slice_eq_str(http_response_field(response, "x-amz-version-id"), "null");
+    return check_confirmation(NULL, response, why);
+}
+
+/* Sets *out_has_marker if the store has only hidden the object behind a delete marker. */
+static enum err object_delete(struct bucket *b, const char *key, bool *out_has_marker, struct buf *why)
+{
+    bool has_marker = false;
+    SCOPED_BUF(answer, CONFIRMATION_BYTES_MAX);
+    const struct s3_request r = {.method = "DELETE",
+                                 .key = key,
+                                 .answer = &answer,
+                                 .reports_notfound = true,
+                                 .check = check_deletion,
+                                 .ctx = &has_marker};
+    const enum err e = s3_retry(s3_client_of(b), &r, why);
+    if (e != OK && e != ERR_NOTFOUND) {
+        return e;
+    }
+    *out_has_marker = has_marker;
+    return OK;
+}
+
 static enum err s3_bucket_remove(struct bucket *b, const char *key, struct buf *why)
 {
-    SCOPED_BUF(answer, CONFIRMATION_BYTES_MAX);
-    const struct s3_request r = {
-        .method = "DELETE", .key = key, .answer = &answer, .reports_notfound = true, .check = check_confirmation};
-    const enum err e = s3_retry(s3_client_of(b), &r, why);
-    if (e == ERR_NOTFOUND) {
-        return OK;
-    }
-    return e;
+    bool has_marker;
+    return object_delete(b, key, &has_marker, why);
+}
+
+static enum err s3_bucket_remove_many(struct bucket *b, const char *const *keys, size_t n, struct buf *why)
+{
+    return s3_delete_many(s3_client_of(b), keys, n, why);
 }
 
 static enum err s3_bucket_list(struct bucket *b, const struct bucket_listing *listing, struct buf *why)
@@ -219,7 +246,9 @@ enum err s3_open(const struct s3_config *cfg, struct bucket **out, struct buf *w
                                 .close = s3_bucket_close,
                                 .get_range = s3_bucket_get_range,
                                 .cancel = s3_bucket_cancel,
-                                .can_stop_range = true};
+                                .can_stop_range = true,
+                                .remove_many = s3_bucket_remove_many,
+                                .keeps_versions = object_delete};
     const enum err e = s3_client_init(&b->client, cfg, why);
     if (e != OK) {
         s3_bucket_close(&b->bucket);

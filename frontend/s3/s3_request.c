@@ -41,7 +41,7 @@ static enum err request_write_fields(const struct s3_session *s, const struct s3
     const char *storage_class = "";
     if (r->content_md5.n > 0) {
         payload_hash = "UNSIGNED-PAYLOAD";
-        type = "application/octet-stream";
+        type = r->query.n > 0 ? "application/xml" : "application/octet-stream";
     }
     if (r->content_md5.n > 0 && !r->omits_class) {
         storage_class = s->credentials.storage_class;

@@ -8,7 +8,7 @@
 struct s3_request {
     const char *method;
     const char *key;    /* below the URL's prefix; for a listing, what is listed */
-    struct slice query; /* of a listing: encoded, and sorted by name */
+    struct slice query; /* of a request to the bucket itself: encoded, and sorted by name */
     struct slice range; /* the value of Range, or empty */
     struct slice content;
     struct slice content_md5; /* empty: there is no content, not even an empty one */

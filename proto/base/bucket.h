@@ -16,6 +16,7 @@
 #include "proto/base/buf.h"
 
 #define BUCKET_KEY_BYTES 1024
+#define BUCKET_REMOVALS_MAX 1000
 
 struct bucket_item {
     const char *key; /* whole, with the prefix that was listed. That of a folder ends with a slash */
@@ -62,6 +63,14 @@ struct bucket {
     /* Running and later calls soon end with ERR_UNAVAILABLE. It does not block. */
     void (*cancel)(struct bucket *b);
     bool can_stop_range; /* Whether get_range obeys bucket_range.stopped. */
+
+    /* Only S3 has these two. They are NULL elsewhere. */
+
+    /* Deletes 1 to BUCKET_REMOVALS_MAX objects in one request. After any error, some of them may remain. ERR_NONEMPTY,
+     * with a reason: the store supports the request, but has not deleted all the objects. */
+    enum err (*remove_many)(struct bucket *b, const char *const *keys, size_t n, struct buf *why);
+    /* Finds out whether a deletion only hides an object, and so frees no space. It deletes `unused_key` to see that. */
+    enum err (*keeps_versions)(struct bucket *b, const char *unused_key, bool *out, struct buf *why);
 };
 
 /* Downloads the first byte of an object to find out whether it is readable. Returns the errors of get_range. */

@@ -8,7 +8,6 @@
 #include "storage/backup/backup_parallel.h"
 
 #define DOWNLOADS_MAX 3 /* of an object that seems damaged: that may have happened on its way here */
-#define REMOVALS_MAX 256
 
 static const char *bucket_key_of(const struct backup_objects *o, const char *name, char out[BUCKET_KEY_BYTES])
 {
@@ -126,6 +125,7 @@ enum err backup_objects_list(const struct backup_objects *o, const struct bucket
 struct removals {
     const struct backup_objects *objects;
     struct buf keys; /* of BUCKET_KEY_BYTES each */
+    bool in_batches; /* The store has not yet refused a request that deletes many objects. */
     struct buf *why;
 };
 
@@ -134,15 +134,36 @@ static void removals_fini(struct removals *r)
     buf_fini(&r->keys);
 }
 
+static const char *removal_key(const struct removals *r, size_t i)
+{
+    return (const char *)r->keys.base + i * BUCKET_KEY_BYTES;
+}
+
 static enum err removal_run(void *user, size_t i, struct buf *why)
 {
     const struct removals *r = user;
-    return r->objects->bucket->remove(r->objects->bucket, (const char *)r->keys.base + i * BUCKET_KEY_BYTES, why);
+    return r->objects->bucket->remove(r->objects->bucket, removal_key(r, i), why);
+}
+
+/* Returns whether one request has deleted all n objects. Otherwise the single deletions will report the reason. */
+static bool batch_remove(struct removals *r, size_t n)
+{
+    const char *keys[BUCKET_REMOVALS_MAX];
+    SCOPED_BUF(ignored, BACKUP_WHY_BYTES_MAX);
+    for (size_t i = 0; i < n; i++) {
+        keys[i] = removal_key(r, i);
+    }
+    const enum err e = r->objects->bucket->remove_many(r->objects->bucket, keys, n, &ignored);
+    r->in_batches = e == OK || e == ERR_NONEMPTY;
+    return e == OK;
 }
 
 static enum err removals_run(struct removals *r)
 {
-    TRY(backup_parallel(r->objects->threads, r->keys.len / BUCKET_KEY_BYTES, removal_run, r, r->why));
+    const size_t n = r->keys.len / BUCKET_KEY_BYTES;
+    if (n == 0 || !r->in_batches || !batch_remove(r, n)) {
+        TRY(backup_parallel(r->objects->threads, n, removal_run, r, r->why));
+    }
     buf_reset(&r->keys);
     return OK;
 }
@@ -159,9 +180,10 @@ static enum err removal_add(void *ctx, const struct bucket_item *item)
 
 enum err backup_objects_remove(const struct backup_objects *o, const char *folder, struct buf *why)
 {
-    SCOPED(removals_fini) struct removals r = {.objects = o, .why = why};
+    SCOPED(removals_fini)
+    struct removals r = {.objects = o, .in_batches = o->bucket->remove_many != NULL, .why = why};
     const struct bucket_listing listing = {.prefix = folder, .visit = removal_add, .ctx = &r};
-    buf_init(&r.keys, (size_t)REMOVALS_MAX * BUCKET_KEY_BYTES);
+    buf_init(&r.keys, (size_t)BUCKET_REMOVALS_MAX * BUCKET_KEY_BYTES);
     TRY(backup_objects_list(o, &listing, why));
     return removals_run(&r);
 }

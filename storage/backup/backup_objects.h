@@ -46,7 +46,7 @@ MUST_CHECK enum err backup_objects_get(const struct backup_objects *o, const cha
 /* As the bucket's, with names in the place of keys. */
 MUST_CHECK enum err backup_objects_list(const struct backup_objects *o, const struct bucket_listing *listing,
                                         struct buf *why);
-/* Deletes all that lies below the folder. */
+/* Deletes all objects below the folder, many in each request if the store supports that. */
 MUST_CHECK enum err backup_objects_remove(const struct backup_objects *o, const char *folder, struct buf *why);
 
 /* --- backup_parts.c: files --- */

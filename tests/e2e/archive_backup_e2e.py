@@ -98,7 +98,7 @@ class ArchiveCase(unittest.TestCase):
         self.assertEqual(archive_rig.status(site)["messages"], messages)
 
     def writes(self):
-        return [r for r in self.bucket.log if r.method in ("PUT", "DELETE")]
+        return [r for r in self.bucket.log if r.method in ("PUT", "POST", "DELETE")]
 
     def assert_mail(self, site, user, expected, box="INBOX"):
         found = inbox(site, user, box)

@@ -80,6 +80,10 @@ err note_item(void *out, const bucket_item *item)
 err (*const calls[])(bucket *, buf *, buf *) = {
     [](bucket *b, buf *, buf *why) { return b->put(b, "k", slice_str("content"), why); },
     [](bucket *b, buf *, buf *why) { return b->remove(b, "k", why); },
+    [](bucket *b, buf *, buf *why) {
+        const char *const keys[] = {"k", "l"};
+        return b->remove_many(b, keys, 2, why);
+    },
     [](bucket *b, buf *out, buf *why) { return b->get(b, "k", out, why); },
     [](bucket *b, buf *out, buf *why) {
         const err e = b->get_range(b, {"k", 2, 4, nullptr}, out, why);

@@ -1,4 +1,4 @@
-"""An S3 server in memory, with one bucket. It checks signatures and MD5, and has only the requests that all engines share."""
+"""An S3 server in memory, with one bucket. It checks signatures and MD5, and has only the requests that the tested engines share."""
 
 import base64
 import hashlib
@@ -16,6 +16,7 @@ import threading
 import time
 from typing import Callable, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote
+from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
 import certificates
@@ -27,7 +28,7 @@ FAULTS = ["", "", "throttle", "", "", "error", "", "", "no answer", "", "", "hal
 
 
 class Request(NamedTuple):
-    method: str  # "LIST" for a page of a listing, whose key is the prefix
+    method: str  # "LIST" for a page of a listing, whose key is the prefix; "POST" for a deletion of many objects, which has no key
     key: str
     status: int
     bytes: int  # of the request's body for PUT, else of the answer's
@@ -64,9 +65,11 @@ class Mock(socketserver.ThreadingTCPServer):
 
     mode    "ok"; "down": connections close without an answer; "flaky": every third request meets one of FAULTS
     locked  deleting, and replacing with other bytes, get 403
+    versioned  a deletion is answered with a delete marker
     before  is called with method and key before a request is served, outside the lock
     delay_s every request waits this long
-    refuse  is called with the connection's handler, method and key, and may return the status and code of a refusal
+    refuse  is called with the connection's handler, method and key, and may return the status and code of a refusal. It is
+            also called with "DELETE" for each key of a POST
     trickle if not 0, answers are sent at this many bytes per second
     classes storage classes by key; downloading such an object gets InvalidObjectState, unless its key is in `thawed`
     log     the requests that were served
@@ -79,7 +82,8 @@ class Mock(socketserver.ThreadingTCPServer):
         self.classes: dict[str, str] = {}
         self.thawed: set[str] = set()
         self.log: list[Request] = []
-        self.mode, self.locked = "ok", False
+        self.mode, self.locked, self.versioned = "ok", False, False
+        self.page_items = PAGE_ITEMS
         self.delay_s = 0.0
         self.trickle = 0
         self.refuse: Callable[[Handler, str, str], tuple[int, str] | None] | None = None
@@ -159,7 +163,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             mock.log.append(Request(method, key, status, length if method == "PUT" else len(answer)))
         self.respond(status, answer, method == "LIST", fault)
 
-    do_GET = do_PUT = do_DELETE = serve
+    do_GET = do_PUT = do_POST = do_DELETE = serve
 
     def admit(self, fault: str) -> None:
         fields = {name.lower(): value for name, value in self.headers.items()}
@@ -185,7 +189,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         objects = self.server.objects
         if method == "LIST":
             return 200, self.page(key).encode()
-        if not key or self.query:
+        if method in ("PUT", "POST") and self.headers.get("content-md5") != base64.b64encode(hashlib.md5(body).digest()).decode():
+            raise Refusal(400, "BadDigest")
+        if method == "POST" and not key and self.path.endswith("?delete="):
+            return 200, self.delete_many(body).encode()
+        if not key or self.query or method == "POST":
             raise Refusal(501, "NotImplemented")
         if method == "GET":
             if key not in objects:
@@ -198,10 +206,20 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if method == "DELETE":
             objects.pop(key, None)
             return 204, b""
-        if self.headers.get("content-md5") != base64.b64encode(hashlib.md5(body).digest()).decode():
-            raise Refusal(400, "BadDigest")
         objects[key] = body
         return 200, b""
+
+    def delete_many(self, body: bytes) -> str:
+        keys = [key.text or "" for key in ElementTree.fromstring(body).iterfind("Object/Key")]
+        if not 1 <= len(keys) <= 1000:
+            raise Refusal(400, "MalformedXML")
+        errors = ""
+        for key in keys:
+            if self.server.locked or ((refuse := self.server.refuse) and refuse(self, "DELETE", key)):
+                errors += f"<Error><Key>{escape(key)}</Key><Code>AccessDenied</Code></Error>"
+            else:
+                self.server.objects.pop(key, None)
+        return f'<?xml version="1.0"?>\n<DeleteResult>{errors}</DeleteResult>'
 
     def content(self, whole: bytes) -> tuple[int, bytes]:
         wanted = re.fullmatch(r"bytes=(\d+)-(\d+)", self.headers.get("range", ""))
@@ -227,15 +245,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
             items["+/=" + hashlib.md5(key.encode()).hexdigest()] = item
         left = sorted(token for token in items if token > self.query.get("continuation-token", ""))
         end = "<IsTruncated>false</IsTruncated>"
-        if len(left) > PAGE_ITEMS:
-            end = f"<IsTruncated>true</IsTruncated><NextContinuationToken>{left[PAGE_ITEMS - 1]}</NextContinuationToken>"
-        return f'<?xml version="1.0"?>\n<ListBucketResult>{"".join(items[token] for token in left[:PAGE_ITEMS])}{end}</ListBucketResult>'
+        n = self.server.page_items
+        if len(left) > n:
+            end = f"<IsTruncated>true</IsTruncated><NextContinuationToken>{left[n - 1]}</NextContinuationToken>"
+        return f'<?xml version="1.0"?>\n<ListBucketResult>{"".join(items[token] for token in left[:n])}{end}</ListBucketResult>'
 
     def respond(self, status: int, answer: bytes, chunked: bool, fault: str) -> None:
         self.close_connection |= fault in ("no answer", "half an answer")
         if fault == "no answer":
             return
         self.send_response(status)
+        if self.server.versioned and self.command == "DELETE" and status == 204:
+            self.send_header("x-amz-delete-marker", "true")
         if self.content_range:
             self.send_header("Content-Range", self.content_range)
         if chunked:

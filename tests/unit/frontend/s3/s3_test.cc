@@ -385,8 +385,46 @@ TEST_F(S3, no_key_leads_out_of_the_prefix)
     server.says({answer(204)});
     for (const char *key : {"", "/a", "a/../../b"}) {
         EXPECT_EQ(b->remove(b, key, &why), ERR_IO);
+        EXPECT_EQ(b->remove_many(b, &key, 1, &why), ERR_NONEMPTY);
     }
     EXPECT_EQ(server.connections(), 0u);
+}
+
+TEST_F(S3, many_objects_are_deleted_in_one_request_whose_answer_may_list_errors)
+{
+    const char *const keys[] = {"a", "b&c"};
+    write("second", "storage_class = STANDARD_IA");
+    ASSERT_EQ(open(0), OK);
+    const std::pair<std::string, err> cases[] = {
+        {answer(200, "<?xml version='1.0'?>\n<DeleteResult xmlns='x'/>"), OK},
+        {answer(200, "<DeleteResult> <Deleted><Key>p q/a</Key></Deleted> </DeleteResult>"), OK},
+        {answer(200, "<DeleteResult><Deleted/><Error><Key>p q/a</Key></Error></DeleteResult>"), ERR_NONEMPTY},
+        {answer(200, "<DeleteResult><Deleted></DeleteResult>"), ERR_NONEMPTY},
+        {answer(200, "<Error><Code>InternalError</Code></Error>"), ERR_IO},
+        {answer(200), ERR_IO},
+        {refusal(501, "NotImplemented"), ERR_IO}};
+    for (const auto &[said, wanted] : cases) {
+        server.says({said});
+        EXPECT_EQ(b->remove_many(b, keys, 2, &why), wanted) << said;
+    }
+    EXPECT_PRED2(has, server.requests().back(), "POST /mail?delete= ");
+    EXPECT_PRED2(has, server.requests().back(), "<Key>p q/b&amp;c</Key>");
+    EXPECT_FALSE(has(server.requests().back(), "STANDARD_IA"));
+}
+
+TEST_F(S3, only_a_delete_marker_with_a_version_means_that_versions_are_kept)
+{
+    const std::pair<std::string, bool> cases[] = {
+        {answer(204), false},
+        {answer(204, "", "x-amz-delete-marker: true\r\nx-amz-version-id: 7\r\n"), true},
+        {answer(204, "", "x-amz-delete-marker: true\r\nx-amz-version-id: null\r\n"), false},
+        {refusal(404, "NoSuchKey"), false}};
+    for (const auto &[said, wanted] : cases) {
+        bool keeps = !wanted;
+        server.says({said});
+        EXPECT_EQ(b->keeps_versions(b, "k", &keeps, &why), OK);
+        EXPECT_EQ(keeps, wanted) << said;
+    }
 }
 
 TEST_F(S3, a_listing_follows_tokens_and_shows_each_item_once)
