@@ -7,6 +7,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
+#include "proto/base/scope.h"
+#include "storage/backup/backup_parallel.h"
 
 void backup_set_init(struct backup_set *s)
 {
@@ -231,6 +233,18 @@ enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint
     }
     *out = p;
     return OK;
+}
+
+bool backup_set_covers(const struct backup_set *s, uint64_t until_ms)
+{
+    SCOPED_BUF(ignored, BACKUP_WHY_BYTES_MAX);
+    for (struct shard_id shard = {0}; shard.v <= s->shards; shard.v++) {
+        SCOPED(backup_plan_fini) struct backup_plan plan = {.full = NULL};
+        if (backup_set_plan(s, shard, until_ms, &plan, &ignored) != OK) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* --- what full backups lack --- */

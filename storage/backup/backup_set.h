@@ -173,6 +173,9 @@ void backup_plan_fini(struct backup_plan *p);
 MUST_CHECK enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint64_t until_ms,
                                     struct backup_plan *out, struct buf *why);
 
+/* Returns whether every shard can be restored to this time. */
+bool backup_set_covers(const struct backup_set *s, uint64_t until_ms);
+
 /* --- the directory --- */
 
 /* ERR_NOTFOUND: no manifest. ERR_IO, and as backup_set_parse. */

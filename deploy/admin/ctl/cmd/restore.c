@@ -93,10 +93,35 @@ static enum err chain_load(const struct restore_asked *a, uint64_t chain, struct
         return EXPLAIN(why, e,
                        ". If a test copy of the cluster has written this backup chain, name another chain in --from");
     }
-    TRY(e);
-    verb_say(a->place->verb, "%s: restoring this chain", a->from);
-    verb_flush(a->place->verb);
-    return OK;
+    return e;
+}
+
+/* A chain cannot be restored to a time at which its full backup was still running, but the previous chain may have
+ * received increments then. If the loaded chain, which is chains->began_s[loaded], does not cover the time and the
+ * previous finished one does, this replaces *io with that one. Returns the chain that *io then contains. */
+static uint64_t covering_chain_choose(const struct restore_asked *a, const struct backup_chains *chains, size_t loaded,
+                                      struct backup_set *io)
+{
+    enum err e = ERR_STALE;
+    if (a->until_ms == BACKUP_NOW || backup_set_covers(io, a->until_ms)) {
+        return chains->began_s[loaded];
+    }
+    for (size_t i = loaded + 1; i < chains->n && e == ERR_STALE; i++) {
+        SCOPED(backup_set_fini) struct backup_set other = {0};
+        SCOPED_BUF(why, 8192);
+        e = place_load(a->place, chains->began_s[i], a->until_ms, &other, &why);
+        if (e == OK && backup_set_covers(&other, a->until_ms)) {
+            const struct backup_set newer = *io;
+            *io = other;
+            other = newer;
+            return chains->began_s[i];
+        }
+        if (e != OK && e != ERR_STALE) {
+            verb_warn(a->place->verb, "could not read the previous backup chain: %.*s", (int)why.len,
+                      (const char *)buf_slice(&why).p);
+        }
+    }
+    return chains->began_s[loaded];
 }
 
 /* Removes the chains of all other branches than the current one from the list. Unreadable chains stay in it, so that
@@ -124,8 +149,8 @@ static enum err other_branches_drop(const struct restore_asked *a, struct backup
     return OK;
 }
 
-/* Loads the current branch's newest finished chain that began by the requested time, and sets a->from to its path.
- */
+/* Loads the current branch's newest finished chain that covers the requested time, and sets a->from to its path. If no
+ * chain covers it, this loads the newest one that began by then, which may still cover a single account. */
 static enum err set_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out,
                          struct buf *why)
 {
@@ -142,11 +167,16 @@ static enum err set_load(struct restore_asked *a, char path[BACKUP_PATH_BYTES_MA
         }
         a->from = place_path(a->place, backups.began_s[i], path);
         const enum err e = chain_load(a, backups.began_s[i], out, why);
-        if (e != ERR_STALE) {
-            return e;
+        if (e == ERR_STALE) {
+            verb_warn(a->place->verb, "%.*s", (int)why->len, (const char *)buf_slice(why).p);
+            buf_reset(why);
+            continue;
         }
-        verb_warn(a->place->verb, "%.*s", (int)why->len, (const char *)buf_slice(why).p);
-        buf_reset(why);
+        TRY(e);
+        a->from = place_path(a->place, covering_chain_choose(a, &backups, i, out), path);
+        verb_say(a->place->verb, "%s: restoring this chain", a->from);
+        verb_flush(a->place->verb);
+        return OK;
     }
     return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its backup chains is %s", a->place->where,
                    a->until_ms == BACKUP_NOW ? "finished" : "old enough for the time in --until");
