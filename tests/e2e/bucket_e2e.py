@@ -2,6 +2,7 @@
 """Backups in a bucket: of a mock, and in the long run of four real engines."""
 # Covers: frontend/s3 storage/backup/** deploy/admin/backup/** deploy/admin/ctl/cmd
 
+import collections
 import json
 import os
 import pathlib
@@ -113,6 +114,93 @@ class Bucket(MockCase):
         self.assertIn("resuming its full backup", self.ctl("backup", "rotate", self.url))
         self.assertEqual((len(self.uploads(rf"/{shard:05}/")), len(self.chains())), (1, 1))
         self.assert_same_mail(self.restored(self.url))
+
+
+class Rotation(MockCase):
+    def rotate(self, *options, **how):
+        return self.ctl("backup", "rotate", self.url, *options, **how)
+
+    def pad_first_chain(self, objects):
+        self.rotate()
+        self.s3.page_items = 1000
+        self.s3.objects.update({f"backups/{self.chains()[0]}/data/padding/{i}": b"x" for i in range(objects)})
+
+    def last_success(self):
+        return float(re.search(r"(?m)^pillarbox_backup_last_success_timestamp_seconds (\S+)", self.server.get("/metrics")[1])[1])
+
+    def deletions(self):
+        return collections.Counter(r.method for r in self.s3.log if r.method in ("POST", "DELETE"))
+
+    def test_a_chain_is_deleted_in_batches(self):
+        self.pad_first_chain(2500)
+        self.rotate("--full-every", "0", "--keep", "1")
+        self.assertEqual((len(self.chains()), self.deletions()), (1, {"POST": 4, "DELETE": 1}))
+
+    def test_a_store_without_batches_gets_single_deletions(self):
+        self.pad_first_chain(1100)
+        self.s3.refuse = lambda _, method, key: (501, "NotImplemented") if method == "POST" else None
+        self.rotate("--full-every", "0", "--keep", "1")
+        self.assertEqual((len(self.chains()), self.deletions()["POST"]), (1, 2))
+
+    def test_an_object_that_a_batch_has_left_is_deleted_singly(self):
+        self.pad_first_chain(5)
+        self.s3.refuse = lambda handler, method, key: (500, "InternalError") if handler.command == "POST" and key.endswith("padding/3") else None
+        self.rotate("--full-every", "0", "--keep", "1")
+        self.assertEqual(len(self.chains()), 1)
+
+    def test_mail_is_saved_while_an_old_chain_is_deleted(self):
+        deleting, released = threading.Event(), threading.Event()
+        self.addCleanup(released.set)
+
+        def stall(method, _):
+            if method == "POST":
+                deleting.set()
+                released.wait(240)
+
+        self.rotate()
+        self.s3.before = stall
+        run = subprocess.Popen(self.argv("backup", "rotate", self.url, "--full-every", "0", "--keep", "1", timeout="5min"),
+                               preexec_fn=pillarbox.die_with_parent)
+        self.addCleanup(run.kill)
+        self.assertTrue(deleting.wait(120))
+        self.more_mail()
+        delivered = time.time()
+        eventually(lambda: self.last_success() > delivered, "an increment and its time", deadline_s=120)
+        self.assert_same_mail(self.restored(self.url))
+        recorded = self.last_success()
+        released.set()
+        self.assertEqual((run.wait(120), len(self.chains())), (0, 1))
+        self.assertGreaterEqual(self.last_success(), recorded)
+
+    def test_a_full_bucket_loses_old_chains_only_if_that_frees_space(self):
+        for _ in range(3):
+            self.rotate("--full-every", "0", "--keep", "3")
+        self.more_mail()
+        objects = set(self.s3.objects)
+        self.s3.versioned = True
+        self.s3.refuse = lambda _, method, key: (403, "QuotaExceeded") if method == "PUT" and len(self.chains()) == 3 else None
+        self.assertIn("keeps the versions of deleted objects", self.rotate("--keep", "3", status=1))
+        self.assertEqual(set(self.s3.objects), objects)
+        self.s3.versioned = False
+        self.assertIn("removed, to make room", self.rotate("--keep", "3"))
+
+    def test_a_time_during_a_full_backup_is_restored_from_the_previous_chain(self):
+        moments = []
+
+        def meanwhile(method, key):
+            if method == "PUT" and "/manifests/" in key and first not in key:
+                self.s3.before = None
+                self.more_mail()
+                moments.append((self.moment(), inbox(self.server, "alice")))
+                self.more_mail()
+
+        self.rotate()
+        first, = self.chains()
+        eventually(lambda: time.strftime("%Y%m%dT%H%M%SZ", time.gmtime()) > first, "the next second")
+        self.s3.before = meanwhile
+        self.rotate("--full-every", "0")
+        (until, then), = moments
+        self.assertTrue(inbox(self.restored(self.url, "--until", until), "alice") == then)
 
 
 class Slow(MockCase):

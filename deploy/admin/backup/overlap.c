@@ -1,7 +1,9 @@
 #include "deploy/admin/backup/overlap.h"
 
+#include "deploy/admin/backup/rotation_record.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "proto/base/clock.h"
+#include "proto/base/explain.h"
 #include "proto/base/job.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
@@ -18,7 +20,25 @@ struct overlap {
     struct job job;
     uint64_t chain;
     uint64_t bytes_per_s;
+    const char *beside; /* The run's other work, for messages. */
+    bool records_time;
+    uint64_t oldest_s;
+    uint64_t reach_ms;
 };
+
+/* The alert on the backup's age goes by this time, so it counts only for a backup without doubts. */
+static enum err time_record(struct overlap *o, const struct backup_set *set, struct buf *why)
+{
+    if (!o->records_time || set->unsure || backup_set_lacks(set)) {
+        return OK;
+    }
+    o->reach_ms = backup_set_reach_ms(set);
+    const enum err e = rotation_record_end(&o->place, o->oldest_s, o->reach_ms / 1000);
+    if (e != OK) {
+        return EXPLAIN(why, e, "the increment is saved, but its time could not be recorded in the cluster");
+    }
+    return OK;
+}
 
 static enum err increment_take(struct overlap *o, struct buf *why)
 {
@@ -33,13 +53,14 @@ static enum err increment_take(struct overlap *o, struct buf *why)
                          .incremental = true,
                          .verify = true};
     arena_reset(&o->verb.arena);
-    return backup_make(&run, why);
+    TRY(backup_make(&run, why));
+    return time_record(o, &set, why);
 }
 
 static void failure_tell(struct overlap *o, enum err e, struct buf *why)
 {
     if (e != OK) {
-        verb_warn(&o->verb, "an incremental backup that ran during the full backup has failed (%s): %.*s", err_text(e),
+        verb_warn(&o->verb, "an incremental backup that ran during %s has failed (%s): %.*s", o->beside, err_text(e),
                   (int)why->len, (const char *)buf_slice(why).p);
     }
     buf_reset(why);
@@ -70,19 +91,47 @@ static enum err last_increment_take(void *ctx, struct buf *why)
     return OK;
 }
 
-enum err overlap_open(struct backup *full, uint64_t chain, struct overlap **out)
+/* `settings` has all members but the verb, the place and the job. */
+static enum err overlap_start(const struct place *p, const struct overlap *settings, struct overlap **out)
 {
-    struct overlap *o = mem_zalloc(sizeof(*o));
+    struct overlap *o = mem_alloc(sizeof(*o));
     TRY_ALLOC(o);
-    *o = (struct overlap){.verb = *full->verb, .place = *full->place, .chain = chain, .bytes_per_s = full->bytes_per_s};
+    *o = *settings;
     *out = o;
-    o->place.shows_progress = false;
+    o->verb = *p->verb;
     o->verb.audit = NULL;
-    arena_init(&o->verb.arena, full->verb->arena.limit_bytes);
-    full->before_commit = last_increment_take;
-    full->ctx = o;
+    arena_init(&o->verb.arena, p->verb->arena.limit_bytes);
+    o->place = *p;
+    o->place.verb = &o->verb;
+    o->place.shows_progress = false;
     TRY(verb_audit_new(&o->verb, &o->verb.audit));
     return job_start(&o->job, "pb-overlap", increments_run, o);
+}
+
+enum err overlap_open(struct backup *full, uint64_t chain, struct overlap **out)
+{
+    const struct overlap settings = {.chain = chain, .bytes_per_s = full->bytes_per_s, .beside = "the full backup"};
+    TRY(overlap_start(full->place, &settings, out));
+    full->before_commit = last_increment_take;
+    full->ctx = *out;
+    return OK;
+}
+
+enum err overlap_open_recording(const struct place *p, uint64_t chain, uint64_t bytes_per_s, uint64_t oldest_s,
+                                struct overlap **out)
+{
+    const struct overlap settings = {.chain = chain,
+                                     .bytes_per_s = bytes_per_s,
+                                     .beside = "the deletion of old chains",
+                                     .records_time = true,
+                                     .oldest_s = oldest_s};
+    return overlap_start(p, &settings, out);
+}
+
+uint64_t overlap_stop(struct overlap *o)
+{
+    job_stop(&o->job);
+    return o->reach_ms;
 }
 
 void overlap_end(struct overlap *o, uint64_t new_chain)

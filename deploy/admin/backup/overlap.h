@@ -1,13 +1,23 @@
-/* Increments of the current chain while the next chain's full backup is taken, which may last for days: one each
- * minute, and one at its end. So the backup stays current, and its logs lead a standby site into the next chain. */
+/* Takes an increment each minute, on a thread of its own, while a run does work that may last for days: the full
+ * backup of the next chain, or the deletion of old chains. So the backup stays current, and a standby site can follow
+ * its logs into the next chain. A failed increment only causes a warning. */
 #pragma once
 
 #include "deploy/admin/backup/backup.h"
 
 struct overlap;
 
-/* full: has not begun. It gets its `before_commit`. */
+/* Adds increments to `chain` during a full backup that has not begun. It sets that backup's `before_commit`, which
+ * takes a last one. overlap_close is needed also after an error. */
 MUST_CHECK enum err overlap_open(struct backup *full, uint64_t chain, struct overlap **out);
-/* After the full backup: an increment lets the new chain reach further than the old one. A failure is only told. */
+/* After the full backup: an increment lets the new chain reach further than the old one. */
 void overlap_end(struct overlap *o, uint64_t new_chain);
+
+/* Adds increments to `chain`, and records the time of each in the directory, with oldest_s as the place's oldest chain
+ * (rotation_record.h). overlap_close is needed also after an error. */
+MUST_CHECK enum err overlap_open_recording(const struct place *p, uint64_t chain, uint64_t bytes_per_s,
+                                           uint64_t oldest_s, struct overlap **out);
+/* Waits for a running increment, and takes no more. Returns the time up to which the last good one reaches, or 0. */
+uint64_t overlap_stop(struct overlap *o);
+
 void overlap_close(struct overlap **o);

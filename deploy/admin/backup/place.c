@@ -18,6 +18,7 @@
 #define BUCKET_THREADS 8
 #define PROBE_MS 15000
 #define MIB_SHIFT 20
+#define UNUSED_NAME "versioning-test"
 
 /* --- life --- */
 
@@ -275,6 +276,16 @@ enum err place_remove(const struct place *p, uint64_t chain, struct buf *why)
         return encrypted_remove(&o, why);
     }
     return backup_chain_remove(p->where, chain, why);
+}
+
+bool place_keeps_versions(const struct place *p, uint64_t chain)
+{
+    const struct backup_objects o = place_objects(p, chain);
+    char key[BUCKET_KEY_BYTES];
+    bool keeps = false;
+    SCOPED_BUF(ignored, BACKUP_PATH_BYTES_MAX);
+    (void)snprintf(key, sizeof(key), "%s" UNUSED_NAME, o.prefix);
+    return p->kind == PLACE_BUCKET && p->bucket->keeps_versions(p->bucket, key, &keeps, &ignored) == OK && keeps;
 }
 
 /* --- progress --- */

@@ -63,6 +63,9 @@ MUST_CHECK enum err place_load(const struct place *p, uint64_t chain, uint64_t u
 /* Warns of a plain backup where an encrypted one is expected. */
 void place_warn_plain(const struct place *p, const char *dir, const struct backup_set *set);
 MUST_CHECK enum err place_remove(const struct place *p, uint64_t chain, struct buf *why);
+/* Returns whether the place is a versioned bucket, in which removing this chain would free no space. Returns false if
+ * the bucket refuses the test, which is the deletion of an unused key. */
+bool place_keeps_versions(const struct place *p, uint64_t chain);
 
 /* Shows how many MiB are written to the set's files or read from them, until the place is closed. */
 void place_progress_begin(struct place *p, struct backup_set *set, const char *what);

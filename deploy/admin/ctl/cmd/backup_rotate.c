@@ -63,6 +63,7 @@ struct rotation {
     uint64_t verified_s;     /* the newest chain that this run has verified whole; 0: none */
     uint64_t good_s;         /* the newest of those that is not unsure, and lacks nothing; 0: none */
     struct backup_set taken; /* the chain of this run */
+    uint64_t later_reach_ms; /* The time of the last increment that was taken during pruning, or 0. */
     struct cold_backup cold;
     struct buf why;
 };
@@ -291,6 +292,19 @@ static enum err old_chains_remove(struct rotation *r)
     return OK;
 }
 
+/* Deleting a chain in a bucket may take hours, and no other run starts meanwhile. */
+static enum err prune_beside_increments(struct rotation *r)
+{
+    SCOPED(overlap_close) struct overlap *overlap = NULL;
+    if (r->place->kind != PLACE_BUCKET || (r->own.n <= r->keep && r->remains.n == 0)) {
+        return old_chains_remove(r);
+    }
+    TRY(overlap_open_recording(r->place, r->own.began_s[0], r->bytes_per_s, r->oldest_s, &overlap));
+    const enum err e = old_chains_remove(r);
+    r->later_reach_ms = overlap_stop(overlap);
+    return e;
+}
+
 /* ERR_FULL: only the last good chain is left, and newer ones. */
 static enum err room_make(struct rotation *r)
 {
@@ -309,6 +323,13 @@ static enum err room_make(struct rotation *r)
         return EXPLAIN(&r->why, ERR_FULL,
                        "the backup location %s is full. No more space can be freed, because the last good backup chain "
                        "is never removed; add space to the location",
+                       r->folder);
+    }
+    if (place_keeps_versions(r->place, r->own.began_s[r->own.n - 1])) {
+        return EXPLAIN(&r->why, ERR_FULL,
+                       "the bucket %s is full. No backup chain was removed, because the bucket keeps the versions of "
+                       "deleted objects, so a removal would free no space. Raise the bucket's quota, or let a "
+                       "lifecycle rule expire its noncurrent versions",
                        r->folder);
     }
     return oldest_remove(r, "to make room");
@@ -484,7 +505,8 @@ static enum err time_record(struct rotation *r)
     if (r->has_removed && place_chains(r->place, &left, &quiet) == OK && left.n > 0) {
         r->oldest_s = oldest_of(r, &left);
     }
-    const enum err e = rotation_record_end(r->place, r->oldest_s, backup_set_reach_ms(&r->taken) / 1000);
+    const uint64_t reach_ms = u64_max(backup_set_reach_ms(&r->taken), r->later_reach_ms);
+    const enum err e = rotation_record_end(r->place, r->oldest_s, reach_ms / 1000);
     if (e == ERR_UNSUPPORTED || e == ERR_INVAL) { /* an older leader does not know the kind */
         verb_warn(r->verb, "the backup is good, but the cluster could not record when it was taken, because a node "
                            "runs an older version of Pillarbox");
@@ -525,7 +547,7 @@ static enum err rotate_locked(struct rotation *r)
     TRY(rotation_take(r));
     TRY(place_owner_run_end(&r->owner, r->own.began_s[0], &r->taken, &r->why));
     TRY(backup_verdict(r->verb, &r->taken));
-    const enum err e = old_chains_remove(r);
+    const enum err e = prune_beside_increments(r);
     if (e == ERR_PERM || (e != OK && r->place->kind == PLACE_BUCKET)) { /* Stores refuse deletions in many ways. */
         rotation_warn(r, "the old chain stays");
     } else if (e != OK) {
