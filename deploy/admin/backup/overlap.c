@@ -26,7 +26,7 @@ struct overlap {
     uint64_t reach_ms;
 };
 
-/* The alert on the backup's age goes by this time, so it counts only for a backup without doubts. */
+/* The alert on the backup's age uses this time, so it is not recorded if the backup is unsure or lacks data. */
 static enum err time_record(struct overlap *o, const struct backup_set *set, struct buf *why)
 {
     if (!o->records_time || set->unsure || backup_set_lacks(set)) {

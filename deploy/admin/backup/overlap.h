@@ -17,7 +17,8 @@ void overlap_end(struct overlap *o, uint64_t new_chain);
  * (rotation_record.h). overlap_close is needed also after an error. */
 MUST_CHECK enum err overlap_open_recording(const struct place *p, uint64_t chain, uint64_t bytes_per_s,
                                            uint64_t oldest_s, struct overlap **out);
-/* Waits for a running increment, and takes no more. Returns the time up to which the last good one reaches, or 0. */
+/* Stops taking increments, and waits for the running one to end. Returns the time that the last complete increment
+ * covers, or 0 if there was none. */
 uint64_t overlap_stop(struct overlap *o);
 
 void overlap_close(struct overlap **o);

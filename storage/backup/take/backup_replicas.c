@@ -18,7 +18,7 @@ enum err backup_leader_log_read(const struct backup_pull *p, const Pb__ReadBacku
     return OK;
 }
 
-/* Finds the followers that answer the leader. */
+/* Asks the leader for the shard's followers, and omits those that it reports as down. */
 static enum err followers_find(const struct backup_pull *p, struct followers *out)
 {
     Pb__ReadShard request = PB__READ_SHARD__INIT;
@@ -47,7 +47,7 @@ static enum err leader_end_read(const struct backup_pull *p, uint64_t index, Pb_
     return e;
 }
 
-/* Sets next_index and next_offset of *io_answer. */
+/* Reads the entries from the first follower that has them, and sets next_index and next_offset of *io_answer. */
 static enum err followers_ask(const struct backup_pull *p, struct followers *f, const Pb__ReadBackupLog *wanted,
                               Pb__ReadBackupLogResult *io_answer, struct buf *attach)
 {

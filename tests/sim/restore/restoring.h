@@ -29,7 +29,7 @@ void run(uint64_t seed, Happened *happened, bool in_bucket = false);
 /* Takes backups while the leaders lack most log entries, and restores them into a data directory. */
 void followers_run(uint64_t seed, Happened *happened);
 
-/* One seed for a standby site (failover.cc). */
+/* Simulates one seed in which a standby site follows the backups and is promoted (failover.cc). */
 void failover_run(uint64_t seed, Happened *happened);
 
 post::PostOptions source_options(uint64_t seed);
