@@ -7,8 +7,9 @@ pb_table(pb_storage storage/apply/op storage_op storage_op)
 pb_table(pb_storage storage/method/read storage_method storage_method)
 # Verification of a replica, offline and online.
 pb_library(pb_storage_check DIRS storage/check LINK pb_storage)
-# Backups: their files and restore. A node does not carry it.
-pb_library(pb_backup DIRS storage/backup storage/backup/take storage/backup/restore storage/backup/encrypted storage/backup/failover
+# Backups: their files and restore.
+pb_library(pb_backup DIRS storage/backup storage/backup/take storage/backup/increment storage/backup/restore storage/backup/encrypted
+    storage/backup/failover
   LINK pb_storage pb_encryption PkgConfig::ZSTD)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/node/CMakeLists.txt)
   add_subdirectory(node)

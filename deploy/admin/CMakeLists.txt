@@ -25,7 +25,8 @@ pb_library(pb_api SOURCES ${api_sources} ${examples_c} LINK pb_console pb_verbs 
 pb_library(pb_webhooks DIRS deploy/admin/webhooks LINK pb_verbs pb_http)
 
 pb_library(pb_survey DIRS deploy/admin/survey LINK pb_connections pb_node)
-pb_library(pb_backup_driver DIRS deploy/admin/backup deploy/admin/backup/restore deploy/admin/backup/verify LINK pb_survey pb_verbs pb_backup pb_s3)
+pb_library(pb_backup_driver DIRS deploy/admin/backup deploy/admin/backup/restore deploy/admin/backup/transfer deploy/admin/backup/verify
+  LINK pb_survey pb_verbs pb_backup pb_s3)
 
 pb_library(pb_ctl DIRS deploy/admin/ctl LINK pb_backup_driver pb_migration pb_verbs pb_storage_check)
 pb_table(pb_ctl deploy/admin/ctl/cmd verb_def ctl)

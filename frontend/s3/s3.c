@@ -7,12 +7,15 @@
 #include "frontend/s3/s3_list.h"
 #include "frontend/s3/s3_retry.h"
 #include "frontend/s3/s3_sign.h"
+#include "proto/base/b64.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
+#define RANGE_FIELD_BYTES 64
+#define MD5_BYTES 16
 #define CONFIRMATION_BYTES_MAX (64 * 1024)
 /* These classes bill a smaller object as if it had BILLED_BYTES_MIN. */
 #define CLASSES_WITH_MINIMUM "STANDARD_IA ONEZONE_IA GLACIER_IR "
@@ -161,14 +164,39 @@ static enum err s3_bucket_put(struct bucket *b, const char *key, struct slice by
     return OK;
 }
 
+static struct slice range_field(struct bucket_range range, char out[RANGE_FIELD_BYTES])
+{
+    (void)snprintf(out, RANGE_FIELD_BYTES, "bytes=%" PRIu64 "-%" PRIu64, range.offset, range.offset + range.bytes - 1);
+    return slice_str(out);
+}
+
+static enum err s3_bucket_sign(struct bucket *b, const struct bucket_signing *request, struct buf *out)
+{
+    char field[RANGE_FIELD_BYTES];
+    const struct slice md5 = request->content_md5;
+    SCOPED(s3_session_unref) struct s3_session *s = s3_client_session(s3_client_of(b));
+    const struct s3_request r = {.method = md5.n > 0 ? "PUT" : "GET",
+                                 .key = request->range.key,
+                                 .range = request->range.bytes > 0 ? range_field(request->range, field) : slice_str(""),
+                                 .content_md5 = md5,
+                                 .omits_class = request->omits_class};
+    SCOPED_BUF(hash, MD5_BYTES + 2);
+    if (!s3_url_path_valid(slice_str(r.key)) ||
+        (md5.n > 0 && (b64_decode(&hash, md5) != OK || hash.len != MD5_BYTES))) {
+        return ERR_INVAL;
+    }
+    return s3_request_sign(s3_client_of(b), s, &r, out);
+}
+
 static enum err s3_bucket_get_range(struct bucket *b, struct bucket_range range, struct buf *out, struct buf *why)
 {
-    char field[64];
+    char field[RANGE_FIELD_BYTES];
     const size_t limit_bytes = out->limit_bytes;
-    (void)snprintf(field, sizeof(field), "bytes=%" PRIu64 "-%" PRIu64, range.offset, range.offset + range.bytes - 1);
     const struct s3_request r = {.method = "GET",
                                  .key = range.key,
-                                 .range = slice_str(field),
+                                 .range = range_field(range, field),
+                                 .range_offset = range.offset,
+                                 .range_bytes = range.bytes,
                                  .answer = out,
                                  .reports_notfound = true,
                                  .reports_limit = limit_bytes < range.bytes,
@@ -248,7 +276,8 @@ enum err s3_open(const struct s3_config *cfg, struct bucket **out, struct buf *w
                                 .cancel = s3_bucket_cancel,
                                 .can_stop_range = true,
                                 .remove_many = s3_bucket_remove_many,
-                                .keeps_versions = object_delete};
+                                .keeps_versions = object_delete,
+                                .sign = s3_bucket_sign};
     const enum err e = s3_client_init(&b->client, cfg, why);
     if (e != OK) {
         s3_bucket_close(&b->bucket);
@@ -256,4 +285,34 @@ enum err s3_open(const struct s3_config *cfg, struct bucket **out, struct buf *w
     }
     *out = &b->bucket;
     return OK;
+}
+
+enum err s3_address_get(struct bucket *b, struct arena *arena, struct s3_address *out)
+{
+    return s3_client_address(s3_client_of(b), arena, out);
+}
+
+enum err s3_open_signed(const struct s3_address *address, struct s3_signer signer, struct bucket **out, struct buf *why)
+{
+    struct s3_bucket *b = mem_alloc(sizeof(*b));
+    TRY_ALLOC(b);
+    b->bucket = (struct bucket){.put = s3_bucket_put,
+                                .get = s3_bucket_get,
+                                .close = s3_bucket_close,
+                                .get_range = s3_bucket_get_range,
+                                .cancel = s3_bucket_cancel};
+    const enum err e = s3_client_init_signed(&b->client, address, why);
+    if (e != OK) {
+        s3_bucket_close(&b->bucket);
+        return e;
+    }
+    b->client.signer = signer;
+    *out = &b->bucket;
+    return OK;
+}
+
+bool s3_is_unreached(struct bucket *b)
+{
+    const struct s3_client *c = s3_client_of(b);
+    return __atomic_load_n(&c->has_sent, __ATOMIC_RELAXED) && !__atomic_load_n(&c->has_answer, __ATOMIC_RELAXED);
 }

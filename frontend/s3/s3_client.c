@@ -67,6 +67,23 @@ static enum err session_set_proxy(struct s3_session *s, const struct http_proxy 
     return OK;
 }
 
+/* authorities: in PEM. If it is empty, they are read from ca_bundle, or are the system's. */
+static enum err session_install(struct s3_client *c, struct s3_session *s, struct slice authorities, struct buf *why)
+{
+    const char *bundle = s->credentials.ca_bundle;
+    TRY(session_set_host(s, &c->url, why));
+    TRY(session_set_proxy(s, &c->proxy));
+    if (c->url.tls && authorities.n > 0) {
+        TRY(tls_client_new_trusting(authorities, &s->tls, why));
+    } else if (c->url.tls) {
+        TRY(tls_client_new(bundle[0] != '\0' ? bundle : TLS_SYSTEM_AUTHORITIES, &s->tls, why));
+    }
+    TRY(http_pool_new(&s->pool));
+    s3_session_unref(&c->session);
+    c->session = s3_session_ref(s);
+    return OK;
+}
+
 /* After an error the client still has its old session. */
 static enum err session_replace(struct s3_client *c, struct slice text, struct buf *why)
 {
@@ -75,16 +92,7 @@ static enum err session_replace(struct s3_client *c, struct slice text, struct b
     s->refs = 1;
     s->file_hash = c->file_hash;
     TRY(s3_credentials_parse(text, &s->credentials, why));
-    TRY(session_set_host(s, &c->url, why));
-    TRY(session_set_proxy(s, &c->proxy));
-    if (c->url.tls) {
-        const char *bundle = s->credentials.ca_bundle;
-        TRY(tls_client_new(bundle[0] != '\0' ? bundle : TLS_SYSTEM_AUTHORITIES, &s->tls, why));
-    }
-    TRY(http_pool_new(&s->pool));
-    s3_session_unref(&c->session);
-    c->session = s3_session_ref(s);
-    return OK;
+    return session_install(c, s, slice_str(""), why);
 }
 
 /* Contents are compared, since a file can change twice within the resolution of its timestamps. */
@@ -108,14 +116,60 @@ static enum err session_refresh(struct s3_client *c, struct buf *why)
     return session_replace(c, buf_slice(&text), why);
 }
 
-enum err s3_client_init(struct s3_client *c, const struct s3_config *cfg, struct buf *why)
+static enum err client_begin(struct s3_client *c, const struct s3_config *cfg, struct buf *why)
 {
     *c = (struct s3_client){.retry_ms = cfg->retry_ms};
     pthread_mutex_init(&c->mutex, NULL);
     pthread_mutex_init(&c->stoppables_mutex, NULL);
     list_init(&c->stoppables);
     TRY(s3_url_parse_proxy(slice_str(cfg->proxy_url), &c->proxy, why));
-    TRY(s3_url_parse(slice_str(cfg->url), &c->url, why));
+    return s3_url_parse(slice_str(cfg->url), &c->url, why);
+}
+
+enum err s3_client_init_signed(struct s3_client *c, const struct s3_address *address, struct buf *why)
+{
+    const struct s3_config cfg = {.url = address->url, .retry_ms = address->retry_ms, .proxy_url = address->proxy_url};
+    TRY(client_begin(c, &cfg, why));
+    SCOPED(s3_session_unref) struct s3_session *s = mem_zalloc(sizeof(*s));
+    TRY_ALLOC(s);
+    s->refs = 1;
+    (void)snprintf(s->credentials.addressing_style, sizeof(s->credentials.addressing_style), "%s",
+                   address->virtual_host ? "virtual" : "path");
+    (void)snprintf(s->credentials.storage_class, sizeof(s->credentials.storage_class), "%s", address->storage_class);
+    return session_install(c, s, address->authorities, why);
+}
+
+enum err s3_client_address(struct s3_client *c, struct arena *arena, struct s3_address *out)
+{
+    SCOPED(s3_session_unref) struct s3_session *s = s3_client_session(c);
+    SCOPED_BUF(authorities, FILE_BYTES_MAX);
+    SCOPED_BUF(ignored, S3_REASON_BYTES_MAX);
+    if (s->proxy.authorization[0] != '\0') {
+        return ERR_UNSUPPORTED;
+    }
+    if (c->url.tls && s->credentials.ca_bundle[0] != '\0') {
+        TRY(file_read(s->credentials.ca_bundle, &authorities, &ignored));
+    }
+    const char *pem = arena_slice_str(arena, buf_slice(&authorities));
+    const char *storage_class = arena_slice_str(arena, slice_str(s->credentials.storage_class));
+    TRY_ALLOC(pem);
+    TRY_ALLOC(storage_class);
+    *out = (struct s3_address){.url = c->url_text,
+                               .proxy_url = s->proxy.port != 0 ? c->proxy_text : "",
+                               .virtual_host = s->virtual_host,
+                               .authorities = slice_str(pem),
+                               .storage_class = storage_class,
+                               .retry_ms = c->retry_ms};
+    return OK;
+}
+
+enum err s3_client_init(struct s3_client *c, const struct s3_config *cfg, struct buf *why)
+{
+    TRY(client_begin(c, cfg, why));
+    c->url_text = mem_strdup(cfg->url);
+    c->proxy_text = mem_strdup(cfg->proxy_url != NULL ? cfg->proxy_url : "");
+    TRY_ALLOC(c->url_text);
+    TRY_ALLOC(c->proxy_text);
     if (slice_str(cfg->credentials_file).n == 0) {
         return EXPLAIN(why, ERR_INVAL, "an S3 bucket needs a credentials file");
     }
@@ -133,8 +187,15 @@ void s3_client_fini(struct s3_client *c)
 {
     s3_session_unref(&c->session);
     mem_free(c->credentials_file);
+    mem_free(c->url_text);
+    mem_free(c->proxy_text);
     pthread_mutex_destroy(&c->mutex);
     pthread_mutex_destroy(&c->stoppables_mutex);
+}
+
+uint64_t s3_client_retry_ms(const struct s3_client *c)
+{
+    return c->signer.sign == NULL || __atomic_load_n(&c->has_answer, __ATOMIC_RELAXED) ? c->retry_ms : 0;
 }
 
 void s3_client_cancel(struct s3_client *c)
@@ -169,7 +230,8 @@ struct s3_session *s3_client_session(struct s3_client *c)
     SCOPED_BUF(ignored, S3_REASON_BYTES_MAX);
     struct stat st;
     pthread_mutex_lock(&c->mutex);
-    if (stat(c->credentials_file, &st) != 0 || S_ISREG(st.st_mode)) { /* a pipe can be read only once */
+    /* A pipe can be read only once. */
+    if (c->credentials_file != NULL && (stat(c->credentials_file, &st) != 0 || S_ISREG(st.st_mode))) {
         (void)session_refresh(c, &ignored);
     }
     struct s3_session *s = s3_session_ref(c->session);

@@ -32,11 +32,14 @@ struct s3_stoppable {
 
 struct s3_client {
     struct s3_url url;
-    char *credentials_file;
+    char *credentials_file; /* NULL if `signer` is set. */
+    struct s3_signer signer;
+    char *url_text, *proxy_text; /* As configured, for s3_client_address. */
     uint64_t retry_ms;
-    struct http_proxy proxy; /* As configured, without credentials. */
-    bool cancelled;          /* atomic */
-    bool requires_class;     /* Atomic. The bucket's policy refuses uploads without the storage class. */
+    struct http_proxy proxy;   /* As configured, without credentials. */
+    bool cancelled;            /* atomic */
+    bool has_sent, has_answer; /* Atomic. */
+    bool requires_class;       /* Atomic. The bucket's policy refuses uploads without the storage class. */
 
     pthread_mutex_t stoppables_mutex;
     struct list stoppables;
@@ -49,7 +52,14 @@ struct s3_client {
 
 /* Fails as s3_open does. s3_client_fini is needed either way. */
 MUST_CHECK enum err s3_client_init(struct s3_client *c, const struct s3_config *cfg, struct buf *why);
+/* The same for s3_open_signed. */
+MUST_CHECK enum err s3_client_init_signed(struct s3_client *c, const struct s3_address *address, struct buf *why);
+/* Fails as s3_address_get does. */
+MUST_CHECK enum err s3_client_address(struct s3_client *c, struct arena *arena, struct s3_address *out);
 void s3_client_fini(struct s3_client *c);
+
+/* Returns how long a request is retried now. */
+uint64_t s3_client_retry_ms(const struct s3_client *c);
 
 /* Sets `cancelled`, and the flags of all calls that are registered now or later. */
 void s3_client_cancel(struct s3_client *c);

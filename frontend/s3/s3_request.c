@@ -68,6 +68,18 @@ static enum err request_write_fields(const struct s3_session *s, const struct s3
     return http_field_add(out, "Authorization", buf_slice(&authorization));
 }
 
+enum err s3_request_sign(const struct s3_client *c, const struct s3_session *s, const struct s3_request *r,
+                         struct buf *out)
+{
+    SCOPED_BUF(target, S3_HEAD_BYTES_MAX);
+    if (c->signer.sign != NULL) {
+        const struct bucket_range range = {r->key, r->range_offset, r->content.n + r->range_bytes, NULL};
+        return c->signer.sign(c->signer.ctx, &(struct bucket_signing){range, r->content_md5, r->omits_class}, out);
+    }
+    TRY(request_write_target(&c->url, s, r, &target));
+    return request_write_fields(s, r, buf_slice(&target), out);
+}
+
 /* The connection copies what it is given, so it gets pieces that fit the processor's cache. */
 static enum err request_content_piece(void *user, uint64_t offset, struct slice *out)
 {
@@ -82,7 +94,7 @@ static enum err request_exchange(struct s3_client *c, const struct s3_session *s
     SCOPED_BUF(target, S3_HEAD_BYTES_MAX);
     SCOPED_BUF(fields, S3_HEAD_BYTES_MAX);
     TRY(request_write_target(&c->url, s, r, &target));
-    TRY(request_write_fields(s, r, buf_slice(&target), &fields));
+    TRY(s3_request_sign(c, s, r, &fields));
     struct slice content = r->content;
     const struct http_source source = {.bytes = content.n, .read = request_content_piece, .user = &content};
     const struct http_client_request request = {
@@ -94,11 +106,16 @@ static enum err request_exchange(struct s3_client *c, const struct s3_session *s
         .tls = s->tls,
         .fields = buf_slice(&fields),
         .source = r->content_md5.n > 0 ? &source : NULL,
-        .timeout_ms = u64_min(u64_max(c->retry_ms, STALL_MS_MIN), STALL_MS_MAX),
+        .timeout_ms = u64_min(u64_max(s3_client_retry_ms(c), STALL_MS_MIN), STALL_MS_MAX),
         .stopped = s3_request_stop_flag(c, r),
         .proxy = s->proxy.port != 0 ? &s->proxy : NULL,
     };
-    return http_pool_fetch(s->pool, &request, response, why);
+    __atomic_store_n(&c->has_sent, true, __ATOMIC_RELAXED);
+    const enum err e = http_pool_fetch(s->pool, &request, response, why);
+    if (response->status != 0) {
+        __atomic_store_n(&c->has_answer, true, __ATOMIC_RELAXED);
+    }
+    return e;
 }
 
 /* `why` has the HTTP client's reason. */

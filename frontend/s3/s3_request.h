@@ -18,9 +18,11 @@ struct s3_request {
     /* Checks an answer with a status below 300, or with 416 to a range. ERR_UNAVAILABLE asks for another attempt. */
     enum err (*check)(void *ctx, const struct http_response *response, struct buf *why);
     void *ctx;
-    bool *stopped;      /* Atomic, and may be NULL. Cancels only this request. */
-    bool omits_class;   /* The upload is sent without the configured storage class. */
-    bool *out_repeated; /* May be NULL. It is set if an attempt may have taken effect without being confirmed. */
+    bool *stopped;         /* Atomic, and may be NULL. Cancels only this request. */
+    bool omits_class;      /* The upload is sent without the configured storage class. */
+    bool *out_repeated;    /* May be NULL. It is set if an attempt may have taken effect without being confirmed. */
+    uint64_t range_offset; /* `range_offset` and `range_bytes` are `range` as numbers, which a signer needs. */
+    size_t range_bytes;
 };
 
 /* Returns the atomic flag that cancels the request. */
@@ -28,6 +30,10 @@ static inline bool *s3_request_stop_flag(struct s3_client *c, const struct s3_re
 {
     return r->stopped != NULL ? r->stopped : &c->cancelled;
 }
+
+/* Appends the signed header fields of a request. It does not block. */
+MUST_CHECK enum err s3_request_sign(const struct s3_client *c, const struct s3_session *s, const struct s3_request *r,
+                                    struct buf *out);
 
 /* Fails as s3_refusal.h says, or with ERR_LIMIT if `answer` is too small. Sets *out_pause_ms if the server asks for a
  * pause. */

@@ -53,7 +53,7 @@ static bool retries_continue(struct retries *t, struct s3_client *c, const struc
         t->first_failure_ms = clock_mono_ms(clock_system());
     }
     if (e == ERR_UNAVAILABLE) {
-        return retries_pause(t, c->retry_ms);
+        return retries_pause(t, s3_client_retry_ms(c));
     }
     if (e != ERR_PERM && e != ERR_EXPIRED && e != ERR_IO) {
         return false;
@@ -62,7 +62,8 @@ static bool retries_continue(struct retries *t, struct s3_client *c, const struc
     if (current != used && t->renewals++ < RENEWALS_MAX) {
         return true;
     }
-    return (e == ERR_EXPIRED || s3_client_file_unsettled(c)) && retries_pause(t, u64_min(c->retry_ms, TOKEN_WAIT_MS));
+    return (e == ERR_EXPIRED || s3_client_file_unsettled(c)) &&
+           retries_pause(t, u64_min(s3_client_retry_ms(c), TOKEN_WAIT_MS));
 }
 
 static enum err attempts_run(struct retries *t, struct s3_client *c, const struct s3_request *r, struct buf *reason)

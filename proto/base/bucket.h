@@ -44,6 +44,13 @@ struct bucket_range {
     bool *stopped;
 };
 
+/* A request that another process wants to send without having the credentials. */
+struct bucket_signing {
+    struct bucket_range range; /* 0 bytes: the whole object. */
+    struct slice content_md5;  /* In base64, for an upload. Empty for a download. */
+    bool omits_class;          /* The upload is sent without the configured storage class. */
+};
+
 struct bucket {
     /* The object appears whole or not at all. After an error it may still appear. */
     enum err (*put)(struct bucket *b, const char *key, struct slice bytes, struct buf *why);
@@ -55,7 +62,7 @@ struct bucket {
     enum err (*list)(struct bucket *b, const struct bucket_listing *listing, struct buf *why);
     void (*close)(struct bucket *b);
 
-    /* Only the archive needs these two, so a folder and a stream lack them. */
+    /* A stream lacks these two, and a folder lacks `cancel`. */
 
     /* As `get`. It gives fewer bytes, or none, if the object ends before the range does.
      * ERR_COLD, with a reason: the object's storage class cannot be read at once. `get` returns ERR_IO for that. */
@@ -64,13 +71,15 @@ struct bucket {
     void (*cancel)(struct bucket *b);
     bool can_stop_range; /* Whether get_range obeys bucket_range.stopped. */
 
-    /* Only S3 has these two. They are NULL elsewhere. */
+    /* Only S3 has these three. They are NULL elsewhere. */
 
     /* Deletes 1 to BUCKET_REMOVALS_MAX objects in one request. After any error, some of them may remain. ERR_NONEMPTY,
      * with a reason: the store supports the request, but has not deleted all the objects. */
     enum err (*remove_many)(struct bucket *b, const char *const *keys, size_t n, struct buf *why);
-    /* Finds out whether a deletion only hides an object, and so frees no space. It deletes `unused_key` to see that. */
-    enum err (*keeps_versions)(struct bucket *b, const char *unused_key, bool *out, struct buf *why);
+    /* Deletes the key, and finds out whether that only hides an object, and so frees no space. */
+    enum err (*keeps_versions)(struct bucket *b, const char *key, bool *out, struct buf *why);
+    /* Appends the header fields that authorize exactly this request for a few minutes. It does not block. ERR_INVAL. */
+    enum err (*sign)(struct bucket *b, const struct bucket_signing *request, struct buf *out);
 };
 
 /* Downloads the first byte of an object to find out whether it is readable. Returns the errors of get_range. */

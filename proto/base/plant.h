@@ -60,6 +60,13 @@ enum plant {
     PLANT_SCRUB_UNSUMMED,      /* a scrub does not compare the state's rows with their digest */
     PLANT_ROLLBACK_VOTES,      /* a node that runs on an older copy of its disk votes */
     PLANT_FOLLOWER_UNAPPLIED,  /* A follower gives a backup a log entry that may not be committed. */
+    PLANT_LAG_MOVE_SAVED,      /* The end of a move is saved while its destination lags. */
+    PLANT_LAG_HELD_ONCE,       /* A shard that is held back holds no other shard back. */
+    PLANT_BASE_EARLY,          /* The base after a gap is used before all logs were saved behind it. */
+    PLANT_BASE_REPLAYED,       /* A restore applies entries that its base already contains. */
+    PLANT_PRUNE_PREDECESSOR,   /* Pruning deletes the predecessor of an incomplete chain. */
+    PLANT_TRANSFER_UNFINISHED, /* A manifest lists the files of a transfer that has not finished. */
+    PLANT_RELOAD_EARLY,        /* A standby site empties a shard before it has downloaded the new files. */
     PLANT_BUCKET_UNREAD,       /* an upload that is to be verified is not read back */
     PLANT_BUCKET_TRUSTED,      /* an increment continues the newest manifest without a look for lost uploads */
     PLANT_BUCKET_RESUMED,      /* an interrupted full backup is resumed without a look for lost uploads */

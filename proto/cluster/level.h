@@ -122,14 +122,15 @@
 #define LEVEL_STREAM_CANCEL 11 /* A backup stream can cancel a file. */
 #define LEVEL_STALE_ARRIVAL 11 /* A shard cancels the incomplete copy of an account that no source continues. */
 
-#define LEVEL_OWNERSHIP 11      /* Buckets record which running cluster owns them, and backups record their history. */
-#define LEVEL_ARCHIVE_DAMAGE 11 /* Lost packs count as damage, and a restore repairs their messages. */
-#define LEVEL_SERVICES 11       /* The directory records the protocols that the cluster has served. */
-#define LEVEL_DELIVERED_TO 11   /* Each delivered copy has its own X-Original-To and Delivered-To fields. */
-#define LEVEL_EXACT_RULES 11    /* Rules can match whole addresses, in all their spellings. */
-#define LEVEL_LARGE_LISTS 11    /* An alias can have 10,000 targets, and relays expand it in steps. */
-#define LEVEL_LEAVER_FORWARD 11 /* A forward can be restricted to mail that is addressed to its owner. */
-#define LEVEL_INVITATIONS 11    /* The directory records the state of each invitation. */
-#define LEVEL_MOVED_DOMAINS 11  /* A proven domain can follow its MX records again. */
-#define LEVEL_WEBHOOK_PAUSE 11  /* A webhook pauses while its receiver is overloaded. */
-#define LEVEL_TENANT_HOLD 11    /* A tenant's mail can be held, and held mail shows its subject and client address. */
+#define LEVEL_OWNERSHIP 11       /* Buckets record which running cluster owns them, and backups record their history. */
+#define LEVEL_ARCHIVE_DAMAGE 11  /* Lost packs count as damage, and a restore repairs their messages. */
+#define LEVEL_ROLLING_BACKUPS 11 /* Backup chains continue each other, and nodes upload their own shards. */
+#define LEVEL_SERVICES 11        /* The directory records the protocols that the cluster has served. */
+#define LEVEL_DELIVERED_TO 11    /* Each delivered copy has its own X-Original-To and Delivered-To fields. */
+#define LEVEL_EXACT_RULES 11     /* Rules can match whole addresses, in all their spellings. */
+#define LEVEL_LARGE_LISTS 11     /* An alias can have 10,000 targets, and relays expand it in steps. */
+#define LEVEL_LEAVER_FORWARD 11  /* A forward can be restricted to mail that is addressed to its owner. */
+#define LEVEL_INVITATIONS 11     /* The directory records the state of each invitation. */
+#define LEVEL_MOVED_DOMAINS 11   /* A proven domain can follow its MX records again. */
+#define LEVEL_WEBHOOK_PAUSE 11   /* A webhook pauses while its receiver is overloaded. */
+#define LEVEL_TENANT_HOLD 11     /* A tenant's mail can be held, and held mail shows its subject and client address. */

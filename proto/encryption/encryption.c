@@ -38,14 +38,60 @@ static void encryption_fini(struct encryption *x)
     }
 }
 
-static enum err key_derive(struct encryption *x, const struct keyring_key *from, const char *name)
+/* --- keys --- */
+
+static enum err key_derive(const struct keyring_key *from, const char *name, struct encryption_key *io)
 {
-    uint8_t key[KEYRING_SECRET_BYTES];
-    if (HKDF(key, sizeof(key), EVP_sha256(), from->secret, sizeof(from->secret), x->head + SALT_AT, SALT_BYTES,
-             (const uint8_t *)name, strlen(name))) {
-        x->aead = EVP_AEAD_CTX_new(EVP_aead_aes_256_gcm(), key, sizeof(key), ENCRYPTION_TAG_BYTES);
+    if (!HKDF(io->secret, sizeof(io->secret), EVP_sha256(), from->secret, sizeof(from->secret), io->head + SALT_AT,
+              SALT_BYTES, (const uint8_t *)name, strlen(name))) {
+        return ERR_NOMEM;
     }
-    explicit_bzero(key, sizeof(key));
+    return OK;
+}
+
+enum err encryption_key_new(const struct keyring *keys, const char *name, struct encryption_key *out)
+{
+    memcpy(out->head, MAGIC, KEY_ID_AT);
+    put_be64(out->head + KEY_ID_AT, keys->keys[0].id);
+    rng_fill(rng_system(), out->head + SALT_AT, SALT_BYTES);
+    return key_derive(&keys->keys[0], name, out);
+}
+
+uint64_t encryption_key_id(const struct encryption_key *key)
+{
+    return get_be64(key->head + KEY_ID_AT);
+}
+
+enum err encryption_key_find(const struct keyring *keys, const char *name, struct encryption_key *io)
+{
+    if (memcmp(io->head, MAGIC, KEY_ID_AT) != 0) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    const struct keyring_key *key = keyring_find(keys, encryption_key_id(io));
+    if (key == NULL) {
+        return ERR_AUTH;
+    }
+    return key_derive(key, name, io);
+}
+
+enum err encryption_key_head_set(struct slice object, struct encryption_key *io)
+{
+    if (object.n < encryption_bytes(0)) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    memcpy(io->head, object.p, sizeof(io->head));
+    return OK;
+}
+
+void encryption_key_wipe(struct encryption_key *key)
+{
+    explicit_bzero(key, sizeof(*key));
+}
+
+static enum err aead_open(struct encryption *x, const struct encryption_key *key)
+{
+    memcpy(x->head, key->head, sizeof(x->head));
+    x->aead = EVP_AEAD_CTX_new(EVP_aead_aes_256_gcm(), key->secret, sizeof(key->secret), ENCRYPTION_TAG_BYTES);
     TRY_ALLOC(x->aead);
     return OK;
 }
@@ -58,15 +104,12 @@ static void nonce_next(struct encryption *x, bool is_last, uint8_t out[NONCE_BYT
 
 /* --- encrypting --- */
 
-enum err encryption_new(const struct keyring *keys, const char *name, struct buf *object, struct encryption **out)
+enum err encryption_new(const struct encryption_key *key, struct buf *object, struct encryption **out)
 {
     SCOPED(encryption_free) struct encryption *x = mem_zalloc(sizeof(*x));
     TRY_ALLOC(x);
     x->object = object;
-    memcpy(x->head, MAGIC, KEY_ID_AT);
-    put_be64(x->head + KEY_ID_AT, keys->keys[0].id);
-    rng_fill(rng_system(), x->head + SALT_AT, SALT_BYTES);
-    TRY(key_derive(x, &keys->keys[0], name));
+    TRY(aead_open(x, key));
     buf_reset(object);
     TRY(buf_append(object, x->head, sizeof(x->head)));
     *out = x;
@@ -143,18 +186,12 @@ static enum err blocks_decrypt(struct encryption *x, struct buf *io)
     return OK;
 }
 
-enum err encryption_decrypt(const struct keyring *keys, const char *name, struct buf *io, uint64_t *out_key_id)
+enum err encryption_decrypt(const struct encryption_key *key, struct buf *io)
 {
     SCOPED(encryption_fini) struct encryption x = {.aead = NULL};
-    if (io->len < encryption_bytes(0) || !slice_eq_str(slice_sub(buf_slice(io), 0, KEY_ID_AT), MAGIC)) {
+    if (io->len < encryption_bytes(0) || memcmp(io->base + io->off, key->head, sizeof(key->head)) != 0) {
         return ERR_HERE(ERR_CORRUPT);
     }
-    memcpy(x.head, io->base + io->off, sizeof(x.head));
-    *out_key_id = get_be64(x.head + KEY_ID_AT);
-    const struct keyring_key *key = keyring_find(keys, *out_key_id);
-    if (key == NULL) {
-        return ERR_AUTH;
-    }
-    TRY(key_derive(&x, key, name));
+    TRY(aead_open(&x, key));
     return blocks_decrypt(&x, io);
 }

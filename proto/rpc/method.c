@@ -5,6 +5,8 @@
 #include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/archive.pb-c.h"
 #include "proto/schema/audit.pb-c.h"
+#include "proto/schema/backup_read.pb-c.h"
+#include "proto/schema/backup_transfer.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/damage.pb-c.h"
 #include "proto/schema/folder_changes.pb-c.h"

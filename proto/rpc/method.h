@@ -95,7 +95,7 @@
     X(ARRIVE_EMAIL, arrive_email, 99, OpArriveEmail, NONE)                                                             \
     X(ARRIVE_KEEP, arrive_keep, 100, OpArriveKeep, RESULT(arrive_keep, OpArriveKeepResult))                            \
     X(ARRIVE_ROWS, arrive_rows, 101, OpArriveRows, NONE)                                                               \
-    X(ARRIVE_END, arrive_end, 102, OpArriveEnd, NONE)                                                                  \
+    X(ARRIVE_END, arrive_end, 102, OpArriveEnd, RESULT(arrive_end, OpArriveEndResult))                                 \
     X(SHARD_ADD, shard_add, 104, OpShardAdd, RESULT(shard_add, OpShardAddResult))                                      \
     X(SHARD_FOUND, shard_found, 105, OpShardFound, NONE)                                                               \
     X(SPLIT_START, split_start, 106, OpSplitStart, RESULT(split_start, OpSplitStartResult))                            \
@@ -194,6 +194,8 @@
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
     X(BACKUP_FOLLOWER_LOG, backup_follower_log, 217, ReadBackupFollowerLog, ReadBackupFollowerLogResult)               \
+    X(BACKUP_EFFECTS, backup_effects, 218, ReadBackupEffects, ReadBackupEffectsResult)                                 \
+    X(BACKUP_TRANSFER, backup_transfer, 219, ReadBackupTransfer, ReadBackupTransferResult)                             \
     X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult)                                             \
     X(FAILOVER, failover, 203, ReadFailover, ReadFailoverResult)                                                       \
     X(PROCESS_REPORT, process_report, 204, ReadProcessReport, ReadProcessReportResult)                                 \

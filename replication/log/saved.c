@@ -84,6 +84,12 @@ enum err saved_term_get(struct kv_txn *t, const uint8_t prefix[5], uint64_t inde
     return log_term_of(t, replica, &m, index, out_term);
 }
 
+enum err saved_entry_peek(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, struct log_entry *out,
+                          struct buf *scratch)
+{
+    return log_entry_get(t, get_be32(prefix), index, out, scratch);
+}
+
 enum err saved_entry_read(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, struct buf *out)
 {
     struct repl_entry entry;

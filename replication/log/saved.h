@@ -39,6 +39,10 @@ MUST_CHECK enum err saved_span_get(struct kv_txn *t, const uint8_t prefix[5], st
 /* Sets *out_term to the term of entry `index`. Returns ERR_NOTFOUND if the entry is not applied yet, or if its term
  * is no longer known because the log was trimmed. */
 MUST_CHECK enum err saved_term_get(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint64_t *out_term);
+/* Reads entry `index` without its mail body. out->data points into `scratch`. The caller chooses `index` as for
+ * saved_entry_read, and the errors are the same. */
+MUST_CHECK enum err saved_entry_peek(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, struct log_entry *out,
+                                     struct buf *scratch);
 /* Appends the encoding of entry `index`, with its mail body, to `out`. The caller must choose `index` within the
  * range from saved_span_get. Returns ERR_NOTFOUND if the log does not have the entry. */
 MUST_CHECK enum err saved_entry_read(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, struct buf *out);

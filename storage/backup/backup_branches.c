@@ -2,6 +2,7 @@
 
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
+#include "proto/base/plant.h"
 #include "storage/backup/backup_chains.h"
 
 #define LISTED_MAX 8
@@ -12,7 +13,8 @@ struct chain_summary chain_summary_of(uint64_t began_s, const struct backup_set 
                                   .cluster = set->cluster,
                                   .branch = set->branch,
                                   .files = set->n,
-                                  .reach_ms = backup_set_reach_ms(set)};
+                                  .reach_ms = backup_set_reach_ms(set),
+                                  .is_incomplete = !backup_set_is_complete(set)};
 }
 
 bool chains_share_branch(const struct chain_summary *a, const struct chain_summary *b)
@@ -20,6 +22,15 @@ bool chains_share_branch(const struct chain_summary *a, const struct chain_summa
     return u128_eq(&a->cluster, &b->cluster) &&
            (a->branch.id == b->branch.id || (a->branch.id == 0 && b->branch.adopts) ||
             (b->branch.id == 0 && a->branch.adopts));
+}
+
+size_t chains_to_keep(const bool *is_incomplete, size_t n, size_t keep)
+{
+    size_t kept = 0;
+    for (size_t complete = 0; kept < n && complete < keep; kept++) {
+        complete += !is_incomplete[kept] || planted(PLANT_PRUNE_PREDECESSOR);
+    }
+    return kept;
 }
 
 static void branch_extend(struct branch_summary *b, const struct chain_summary *chain)

@@ -15,6 +15,7 @@ struct chain_summary {
     uint64_t files;
     uint64_t reach_ms;
     bool unfinished;
+    bool is_incomplete; /* It takes increments, but a restore still needs its predecessor. */
 };
 
 struct branch_summary {
@@ -32,6 +33,10 @@ struct backup_branches {
 /* Summarises a set whose full backup is finished. */
 struct chain_summary chain_summary_of(uint64_t began_s, const struct backup_set *set);
 bool chains_share_branch(const struct chain_summary *a, const struct chain_summary *b);
+
+/* Returns how many of these chains, the newest first, must stay so that `keep` complete ones do. An incomplete chain
+ * thereby protects its predecessors. */
+size_t chains_to_keep(const bool *is_incomplete, size_t n, size_t keep);
 
 /* Adds a chain, unless it is unfinished. ERR_LIMIT, with a reason: there are too many branches. */
 MUST_CHECK enum err backup_branches_add(struct backup_branches *all, const struct chain_summary *chain,

@@ -12,7 +12,6 @@
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
 
-#define NAME_FORMAT "%Y%m%dT%H%M%SZ"
 #define NAME_BYTES 32
 #define UNFINISHED ".unfinished"
 
@@ -32,7 +31,7 @@ static void dir_close(DIR **d)
 
 static void name_make(uint64_t began_s, char out[NAME_BYTES])
 {
-    calendar_format((int64_t)began_s, NAME_FORMAT, out, NAME_BYTES);
+    calendar_format((int64_t)began_s, BACKUP_CHAIN_NAME_FORMAT, out, NAME_BYTES);
 }
 
 /* calendar_parse takes more spellings than the one that is written, so the name is made again and compared. */
@@ -41,17 +40,12 @@ bool backup_chain_name_parse(const char *name, const char *suffix, uint64_t *out
     char again[NAME_BYTES];
     int64_t s;
     const struct slice timestamp = slice_sub(slice_str(name), 0, strlen("20300101T080000Z"));
-    if (!calendar_parse(timestamp, NAME_FORMAT, &s) || s < 0 || strcmp(name + timestamp.n, suffix) != 0) {
+    if (!calendar_parse(timestamp, BACKUP_CHAIN_NAME_FORMAT, &s) || s < 0 || strcmp(name + timestamp.n, suffix) != 0) {
         return false;
     }
     *out_s = (uint64_t)s;
     name_make(*out_s, again);
     return slice_eq_str(timestamp, again);
-}
-
-void backup_chain_prefix(uint64_t began_s, struct backup_objects *io)
-{
-    calendar_format((int64_t)began_s, NAME_FORMAT "/", io->prefix, sizeof(io->prefix));
 }
 
 static const char *path_make(const char *folder, uint64_t began_s, const char *suffix, char out[BACKUP_PATH_BYTES_MAX])

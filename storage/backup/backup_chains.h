@@ -1,5 +1,5 @@
 /* A folder of chains, as `ctl backup rotate` keeps it. A chain is a backup's directory (backup_set.h): a full backup
- * and its increments. It needs no other chain, and is named after the time at which it began:
+ * and its increments. It needs no other chain once it is complete, and is named after the time at which it began:
  *
  *     20261130T091502Z
  *     20261207T091502Z.unfinished     being written or removed
@@ -28,8 +28,6 @@ MUST_CHECK enum err backup_chains_clean(const char *folder, struct buf *why);
 
 /* When the chain began that has this name, which ends in suffix. False: no chain has it. */
 bool backup_chain_name_parse(const char *name, const char *suffix, uint64_t *out_s);
-/* The name and a slash. */
-void backup_chain_prefix(uint64_t began_s, struct backup_objects *io);
 /* Both return out. */
 const char *backup_chain_path(const char *folder, uint64_t began_s, char out[BACKUP_PATH_BYTES_MAX]);
 const char *backup_chain_path_unfinished(const char *folder, uint64_t began_s, char out[BACKUP_PATH_BYTES_MAX]);

@@ -34,7 +34,7 @@ static int version_of(const struct backup_set *s)
         lacks = lacks || s->files[i].left_out > 0;
     }
     return BACKUP_MANIFEST_VERSION + s->unsure * BACKUP_MANIFEST_PLUS_UNSURE + lacks * BACKUP_MANIFEST_PLUS_LACKS +
-           (s->branch.id != 0) * BACKUP_MANIFEST_PLUS_BRANCH;
+           (s->branch.id != 0) * BACKUP_MANIFEST_PLUS_BRANCH + (s->lagging.n > 0) * BACKUP_MANIFEST_PLUS_LAGGING;
 }
 
 enum err backup_set_print(const struct backup_set *s, struct buf *out)
@@ -50,6 +50,9 @@ enum err backup_set_print(const struct backup_set *s, struct buf *out)
     for (struct slice rest = buf_slice(&s->lacks); rest.n > 0;) {
         const struct slice line = piece_cut(&rest, '\n');
         TRY(buf_printf(out, "lacks %.*s\n", (int)line.n, (const char *)line.p));
+    }
+    for (size_t i = 0; i < s->lagging.n; i++) {
+        TRY(buf_printf(out, "lagging %llu\n", (unsigned long long)s->lagging.at[i]));
     }
     struct slice text = buf_slice(out);
     return buf_printf(out, "end %zu %u\n", s->n, crc32c(0, text.p, text.n));
@@ -142,6 +145,16 @@ static enum err parse_file(struct parsing *p, struct slice line, struct backup_s
     return backup_set_add(s, &f);
 }
 
+static enum err parse_lagging(struct parsing *p, struct slice line, struct backup_set *s)
+{
+    uint64_t shard;
+    if (!number(&line, s->shards, &shard) || line.n != 0 ||
+        (s->lagging.n > 0 && shard <= s->lagging.at[s->lagging.n - 1])) {
+        return damaged(p, "malformed `lagging` line");
+    }
+    return backup_numbers_add(&s->lagging, shard);
+}
+
 static enum err parse_branch(struct parsing *p, struct backup_branch *b)
 {
     struct slice line = {NULL, 0};
@@ -165,8 +178,7 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
         !number(&line, UINT32_MAX, &version)) {
         return damaged(p, "this is not a backup manifest");
     }
-    if (version < BACKUP_MANIFEST_VERSION || version > BACKUP_MANIFEST_VERSION + BACKUP_MANIFEST_PLUS_UNSURE +
-                                                           BACKUP_MANIFEST_PLUS_LACKS + BACKUP_MANIFEST_PLUS_BRANCH) {
+    if (version < BACKUP_MANIFEST_VERSION || version >= BACKUP_MANIFEST_VERSION + 2 * BACKUP_MANIFEST_PLUS_LAGGING) {
         (void)damaged(p, "written by another version of Pillarbox");
         return ERR_UNSUPPORTED;
     }
@@ -216,6 +228,10 @@ static enum err parse_lines(struct parsing *p, struct backup_set *s)
         if (slice_eq_str(kind, "lacks")) {
             const struct slice file = piece_cut(&line, ' ');
             TRY(backup_set_lack_add(s, file, line));
+            continue;
+        }
+        if (slice_eq_str(kind, "lagging")) {
+            TRY(parse_lagging(p, line, s));
             continue;
         }
         if (!slice_eq_str(kind, "file")) {

@@ -41,3 +41,12 @@ bool backup_numbers_has(const struct backup_numbers *s, uint64_t number)
 {
     return s->n > 0 && bsearch(&number, s->at, s->n, sizeof(*s->at), number_compare) != NULL;
 }
+
+enum err backup_numbers_copy(struct backup_numbers *s, const struct backup_numbers *from)
+{
+    s->n = 0;
+    for (size_t i = 0; i < from->n; i++) {
+        TRY(backup_numbers_add(s, from->at[i]));
+    }
+    return OK;
+}

@@ -17,5 +17,7 @@ struct backup_numbers {
 void backup_numbers_fini(struct backup_numbers *s);
 /* ERR_NOMEM. */
 MUST_CHECK enum err backup_numbers_add(struct backup_numbers *s, uint64_t number);
+/* Replaces the content of `s`. ERR_NOMEM. */
+MUST_CHECK enum err backup_numbers_copy(struct backup_numbers *s, const struct backup_numbers *from);
 void backup_numbers_sort(struct backup_numbers *s);
 bool backup_numbers_has(const struct backup_numbers *s, uint64_t number);

@@ -2,11 +2,13 @@
 
 #include <stdio.h>
 
+#include "proto/base/calendar.h"
 #include "proto/base/explain.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_parallel.h"
 
+#define HALF_ID_MASK 0xffffffffffffULL
 #define DOWNLOADS_MAX 3 /* of an object that seems damaged: that may have happened on its way here */
 
 static const char *bucket_key_of(const struct backup_objects *o, const char *name, char out[BUCKET_KEY_BYTES])
@@ -32,7 +34,47 @@ enum err backup_objects_key_lacks(const struct backup_objects *o, uint64_t key_i
     return backup_objects_explain(o, "", ERR_AUTH, what, why);
 }
 
+void backup_objects_run_draw(struct backup_objects *o, uint64_t wall_ms, struct rng *rng)
+{
+    snprintf(o->run, sizeof(o->run), "%012llx%012llx", wall_ms & HALF_ID_MASK, rng_u64(rng) & HALF_ID_MASK);
+}
+
+/* `named` is not copied, because other threads may be changing it. */
+void backup_chain_prefix(uint64_t began_s, struct backup_objects *io)
+{
+    calendar_format((int64_t)began_s, BACKUP_CHAIN_NAME_FORMAT "/", io->prefix, sizeof(io->prefix));
+}
+
+struct backup_objects backup_objects_of_chain(const struct backup_objects *o, uint64_t began_s)
+{
+    struct backup_objects other = {.bucket = o->bucket,
+                                   .keys = o->keys,
+                                   .key_source = o->key_source,
+                                   .url = o->url,
+                                   .object_bytes = o->object_bytes,
+                                   .threads = o->threads,
+                                   .reads_back = o->reads_back,
+                                   .skips_data_read_back = o->skips_data_read_back};
+    memcpy(other.prefix, o->prefix, sizeof(other.prefix));
+    if (began_s != 0) {
+        backup_chain_prefix(began_s, &other);
+    }
+    return other;
+}
+
 /* --- one object --- */
+
+enum err backup_objects_encrypt(const struct backup_objects *o, const char *name, struct buf *object,
+                                struct encryption **out)
+{
+    SCOPED(encryption_key_wipe) struct encryption_key key = {.head = {0}};
+    if (o->key_source != NULL) {
+        TRY(o->key_source->key_new(o->key_source->ctx, name, &key));
+    } else {
+        TRY(encryption_key_new(o->keys, name, &key));
+    }
+    return encryption_new(&key, object, out);
+}
 
 enum err backup_objects_store(const struct backup_objects *o, const char *name, struct slice object, struct buf *why)
 {
@@ -61,36 +103,61 @@ enum err backup_objects_put(const struct backup_objects *o, const char *name, st
 {
     SCOPED_BUF(object, encryption_bytes(content.n));
     SCOPED(encryption_free) struct encryption *x = NULL;
-    TRY(encryption_new(o->keys, name, &object, &x));
+    TRY(backup_objects_encrypt(o, name, &object, &x));
     TRY(encryption_add(x, content));
     TRY(encryption_end(x));
     return backup_objects_store(o, name, buf_slice(&object), why);
 }
 
-static enum err object_download(const struct backup_objects *o, const char *name, struct buf *out, uint64_t *out_key_id,
-                                struct buf *why)
+static enum err object_decrypt(const struct backup_objects *o, const char *name, struct buf *io, uint64_t *out_key_id)
+{
+    SCOPED(encryption_key_wipe) struct encryption_key key = {.head = {0}};
+    TRY(encryption_key_head_set(buf_slice(io), &key));
+    *out_key_id = encryption_key_id(&key);
+    if (o->key_source != NULL) {
+        TRY(o->key_source->key_find(o->key_source->ctx, name, &key));
+    } else {
+        TRY(encryption_key_find(o->keys, name, &key));
+    }
+    return encryption_decrypt(&key, io);
+}
+
+static enum err object_download(const struct backup_objects *o, const char *name, struct bucket_range range,
+                                struct buf *out, uint64_t *out_key_id, struct buf *why)
 {
     char key[BUCKET_KEY_BYTES];
-    TRY(o->bucket->get(o->bucket, bucket_key_of(o, name, key), out, why));
-    return encryption_decrypt(o->keys, name, out, out_key_id);
+    range.key = bucket_key_of(o, range.key, key);
+    const enum err e =
+        range.bytes == 0 ? o->bucket->get(o->bucket, key, out, why) : o->bucket->get_range(o->bucket, range, out, why);
+    if (e == ERR_COLD) { /* That is what `get` returns for a cold object. */
+        return ERR_HERE(ERR_IO);
+    }
+    TRY(e);
+    return object_decrypt(o, name, out, out_key_id);
 }
 
 enum err backup_objects_get(const struct backup_objects *o, const char *name, struct buf *out, struct buf *why)
 {
+    return backup_objects_get_range(o, name, (struct bucket_range){.key = name}, out, why);
+}
+
+enum err backup_objects_get_range(const struct backup_objects *o, const char *name, struct bucket_range range,
+                                  struct buf *out, struct buf *why)
+{
     uint64_t key_id = 0;
-    enum err e = object_download(o, name, out, &key_id, why);
+    enum err e = object_download(o, name, range, out, &key_id, why);
     for (int i = 1; i < DOWNLOADS_MAX && (e == ERR_CORRUPT || e == ERR_AUTH); i++) {
-        e = object_download(o, name, out, &key_id, why);
+        e = object_download(o, name, range, out, &key_id, why);
     }
     if (e == ERR_NOTFOUND) {
-        return backup_objects_explain(o, name, e, "is missing", why);
+        return backup_objects_explain(o, range.key, e, "is missing", why);
     }
     /* A manifest is not opened without all keys of its files. So in a file it is the key's id that is damaged. */
     if (e == ERR_AUTH && slice_istarts_with(slice_str(name), BACKUP_MANIFESTS)) {
         return backup_objects_key_lacks(o, key_id, why);
     }
     if (e == ERR_CORRUPT || e == ERR_AUTH || e == ERR_LIMIT) {
-        return backup_objects_explain(o, name, ERR_HERE(ERR_CORRUPT),
+        return backup_objects_explain(o, range.key, ERR_HERE(ERR_CORRUPT),
                                       "is damaged: it was modified, truncated or swapped with another object", why);
     }
     return e;

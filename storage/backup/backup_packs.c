@@ -3,7 +3,7 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
 #include "replication/offline/load.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/mailbox/archive_location.h"
 #include "storage/mailbox/moving.h"
 

@@ -45,7 +45,7 @@ static enum err file_begin(struct receiving *x, const struct backup_head *h, str
     f->kind = h->kind;
     f->shard = h->shard;
     f->first = h->first;
-    backup_set_name(x->set, h->kind, h->shard, f->name);
+    backup_set_name(x->set, backup_set_number(x->set), f);
     TRY(backup_io_create(x->dir, f->name, &x->fd, x->why));
     return backup_fd_write(&x->fd, buf_slice(&x->head));
 }

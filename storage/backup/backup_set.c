@@ -15,21 +15,43 @@ void backup_set_init(struct backup_set *s)
     memset(s, 0, sizeof(*s));
 }
 
+enum err backup_set_pending_add(struct backup_set *s, const struct backup_entry *base)
+{
+    s->pending.limit_bytes = BACKUP_MANIFEST_BYTES_MAX;
+    return buf_append(&s->pending, base, sizeof(*base));
+}
+
+enum err backup_set_state_copy(struct backup_set *s, const struct backup_set *other)
+{
+    s->cluster = other->cluster;
+    s->branch = other->branch;
+    s->shards = other->shards;
+    s->unsure = other->unsure;
+    s->predecessor_is_damaged = other->predecessor_is_damaged;
+    TRY(backup_numbers_copy(&s->lagging, &other->lagging));
+    TRY(backup_numbers_copy(&s->unbased, &other->unbased));
+    buf_reset(&s->pending);
+    for (size_t i = 0; i < backup_set_pending_count(other); i++) {
+        TRY(backup_set_pending_add(s, backup_set_pending_at(other, i)));
+    }
+    buf_reset(&s->lacks);
+    s->lacks.limit_bytes = BACKUP_MANIFEST_BYTES_MAX;
+    return buf_append_slice(&s->lacks, buf_slice(&other->lacks));
+}
+
 enum err backup_set_init_like(struct backup_set *s, const struct backup_set *other)
 {
-    *s = (struct backup_set){.cluster = other->cluster,
-                             .branch = other->branch,
-                             .shards = other->shards,
-                             .unsure = other->unsure,
-                             .objects = other->objects};
-    buf_init(&s->lacks, BACKUP_MANIFEST_BYTES_MAX);
-    return buf_append_slice(&s->lacks, buf_slice(&other->lacks));
+    *s = (struct backup_set){.objects = other->objects};
+    return backup_set_state_copy(s, other);
 }
 
 void backup_set_fini(struct backup_set *s)
 {
     buf_fini(&s->lacks);
     mem_free(s->files);
+    buf_fini(&s->pending);
+    backup_numbers_fini(&s->lagging);
+    backup_numbers_fini(&s->unbased);
     mem_free(s->tips);
     mem_free(s->before);
     backup_set_init(s);
@@ -39,7 +61,9 @@ static enum err set_grow(struct backup_set *s)
 {
     size_t capacity = s->capacity == 0 ? 64 : 2 * s->capacity;
     if (s->tips == NULL) {
-        s->tips = mem_calloc(SHARDS_MAX + 1, sizeof(*s->tips));
+        s->tips = mem_calloc(2 * (SHARDS_MAX + 1), sizeof(*s->tips));
+        TRY_ALLOC(s->tips);
+        s->bases = s->tips + SHARDS_MAX + 1;
     }
     struct backup_entry *files = mem_realloc(s->files, capacity * sizeof(*files));
     if (files != NULL) {
@@ -49,7 +73,7 @@ static enum err set_grow(struct backup_set *s)
     if (before != NULL) {
         s->before = before;
     }
-    if (s->tips == NULL || files == NULL || before == NULL) {
+    if (files == NULL || before == NULL) {
         return ERR_NOMEM;
     }
     s->capacity = capacity;
@@ -64,9 +88,10 @@ enum err backup_set_add(struct backup_set *s, const struct backup_entry *f)
     if (s->n == s->capacity) {
         TRY(set_grow(s));
     }
-    s->before[s->n] = s->tips[f->shard.v];
+    uint32_t *last = f->beside_log ? &s->bases[f->shard.v] : &s->tips[f->shard.v];
+    s->before[s->n] = *last;
     s->files[s->n++] = *f;
-    s->tips[f->shard.v] = (uint32_t)s->n;
+    *last = (uint32_t)s->n;
     return OK;
 }
 
@@ -93,6 +118,32 @@ const struct backup_entry *backup_set_before(const struct backup_set *s, const s
     return file_at(s, s->before[f - s->files]);
 }
 
+const struct backup_entry *backup_set_last_base(const struct backup_set *s, struct shard_id shard)
+{
+    if (s->n == 0 || shard.v > SHARDS_MAX) {
+        return NULL;
+    }
+    return file_at(s, s->bases[shard.v]);
+}
+
+uint64_t backup_entry_id(const struct backup_entry *full)
+{
+    return hash_stable(full->name, strlen(full->name)) | 1;
+}
+
+void backup_set_series_fill(struct backup_set *s)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        struct backup_entry *f = &s->files[i];
+        const struct backup_entry *before = backup_set_before(s, f);
+        if (f->series == 0 && f->kind == BACKUP_FULL) {
+            f->series = backup_entry_id(f);
+        } else if (f->series == 0 && before != NULL) {
+            f->series = before->series;
+        }
+    }
+}
+
 uint64_t backup_set_reach_ms(const struct backup_set *s)
 {
     uint64_t reach_ms = UINT64_MAX;
@@ -116,10 +167,19 @@ bool backup_name_is_valid(struct slice name)
     return name.n > 0 && name.n <= BACKUP_NAME_BYTES_MAX;
 }
 
-void backup_set_name(const struct backup_set *s, enum backup_kind kind, struct shard_id shard,
-                     char out[BACKUP_NAME_BYTES_MAX + 1])
+uint32_t backup_set_number(struct backup_set *s)
 {
-    snprintf(out, BACKUP_NAME_BYTES_MAX + 1, "%05u-%08zu.%s", shard.v, s->n + 1, backup_kind_name(kind));
+    return backup_set_is_encrypted(s) ? backup_parts_number(&s->objects) : (uint32_t)s->n + 1;
+}
+
+void backup_set_name(const struct backup_set *s, uint32_t number, struct backup_entry *io_file)
+{
+    if (backup_set_is_encrypted(s)) {
+        backup_parts_name(&s->objects, number, io_file);
+    } else {
+        snprintf(io_file->name, sizeof(io_file->name), "%05u-%08u.%s", io_file->shard.v, number,
+                 backup_kind_name(io_file->kind));
+    }
 }
 
 bool backup_set_name_is_later(const struct backup_set *s, const char *name)
@@ -165,7 +225,8 @@ static enum err explain_unreached(const struct backup_set *s, const struct backu
     const struct backup_entry *later = NULL;
     char begin[BACKUP_TIME_BYTES];
     char end[BACKUP_TIME_BYTES];
-    for (const struct backup_entry *f = backup_set_tip(s, reached->shard); f != reached; f = backup_set_before(s, f)) {
+    for (const struct backup_entry *f = backup_set_tip(s, reached->shard); f != NULL && f != reached;
+         f = backup_set_before(s, f)) {
         later = f;
     }
     if (later == NULL) {
@@ -181,28 +242,56 @@ static enum err explain_unreached(const struct backup_set *s, const struct backu
 
 void backup_plan_fini(struct backup_plan *p)
 {
-    mem_free(p->logs);
+    if (p->logs != NULL) {
+        mem_free(p->logs - p->n_earlier);
+    }
     p->logs = NULL;
 }
 
-/* Finds the latest full backup that is not after until_ms, else the earliest, and counts its logs. *out_last: the last
- * of them. */
+/* Returns the latest full backup of a series that is not after until_ms, else the earliest, else NULL. `head` is the
+ * one that began the series, or NULL if that is in a chain which was not loaded. */
+static const struct backup_entry *series_full_choose(const struct backup_set *s, const struct backup_entry *head,
+                                                     const struct backup_entry *last, uint64_t until_ms)
+{
+    const struct backup_entry *chosen = head;
+    for (const struct backup_entry *b = backup_set_last_base(s, last->shard); b != NULL; b = backup_set_before(s, b)) {
+        if (b->series == last->series && b->wall_ms <= until_ms) {
+            return b;
+        }
+        if (b->series == last->series && head == NULL) {
+            chosen = b;
+        }
+    }
+    return chosen;
+}
+
+/* Finds the latest full backup that is not after until_ms, else the earliest, and counts the logs of its series.
+ * *out_last: the last of them. */
 static void find_full(const struct backup_set *s, const struct backup_entry *tip, uint64_t until_ms,
                       struct backup_plan *p, const struct backup_entry **out_last)
 {
-    size_t logs = 0;
-    for (const struct backup_entry *f = tip; f != NULL; f = backup_set_before(s, f)) {
-        if (f->kind != BACKUP_FULL) {
+    while (tip != NULL && (p->full == NULL || p->full->wall_ms > until_ms)) {
+        const struct backup_entry *head = tip;
+        size_t logs = 0;
+        for (; head != NULL && head->kind != BACKUP_FULL; head = backup_set_before(s, head)) {
             logs++;
-            continue;
         }
-        *p = (struct backup_plan){.full = f, .n_all = logs};
-        *out_last = tip;
-        if (f->wall_ms <= until_ms) {
-            return;
+        const struct backup_entry *full = series_full_choose(s, head, tip, until_ms);
+        if (full != NULL) {
+            *p = (struct backup_plan){.full = full, .n_all = logs};
+            *out_last = tip;
         }
-        logs = 0;
-        tip = backup_set_before(s, f);
+        tip = head != NULL ? backup_set_before(s, head) : NULL;
+    }
+}
+
+static void replaced_logs_skip(struct backup_plan *p)
+{
+    while (p->full->beside_log && p->n_all > 1 && p->logs[0]->index <= p->full->index &&
+           p->logs[0]->wall_ms <= p->full->wall_ms) {
+        p->logs++;
+        p->n_all--;
+        p->n_earlier++;
     }
 }
 
@@ -223,6 +312,7 @@ enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint
     for (size_t i = p.n_all; i > 0; i--, f = backup_set_before(s, f)) {
         p.logs[i - 1] = f;
     }
+    replaced_logs_skip(&p);
     const struct backup_entry *tip = p.full;
     while (p.n_logs < p.n_all && (tip == p.full || tip->wall_ms < until_ms)) {
         tip = p.logs[p.n_logs++];

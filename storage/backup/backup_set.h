@@ -19,21 +19,25 @@
  *
  * The version is 1 higher if the last run may lack or double a handoff, and 2 higher if a full backup lacks rows. So a
  * program that could not warn of that refuses the backup. The version is 4 higher if a line "branch" follows the line
- * "shards". That line has the members of struct backup_branch in their order, as decimal numbers.
+ * "shards". That line has the members of struct backup_branch in their order, as decimal numbers. The version is 8
+ * higher if lines "lagging SHARD" follow the file lines.
  *
  * Only one process may use a directory at a time (backup_dir_lock).
  *
  * An encrypted backup has the same set of files, but keeps them and its manifests as objects (encrypted/README.md). */
 #pragma once
 
+#include "storage/backup/backup_numbers.h"
 #include "storage/backup/backup_objects.h"
 
 #define BACKUP_MANIFEST_VERSION 1
 #define BACKUP_MANIFEST_PLUS_UNSURE 1
 #define BACKUP_MANIFEST_PLUS_LACKS 2
 #define BACKUP_MANIFEST_PLUS_BRANCH 4
+#define BACKUP_MANIFEST_PLUS_LAGGING 8
 #define BACKUP_MANIFEST_BYTES_MAX ((size_t)256 << 20)
-#define BACKUP_FILES_MAX 2000000 /* that a run adds to; their lines fit into a manifest */
+#define BACKUP_FILES_MAX 2000000        /* that a run adds to; their lines fit into a manifest */
+#define BACKUP_MERGED_FILES_MAX 8000000 /* The limit of an encrypted backup, which has many manifests. */
 #define BACKUP_NAME_BYTES_MAX 47
 #define BACKUP_PATH_BYTES_MAX 4096
 #define BACKUP_CLOCKS_MS 600000 /* the most by which the clocks of two leaders differ that take the same requests */
@@ -50,9 +54,16 @@ struct backup_entry {
     uint64_t bytes;
     uint32_t crc;
     uint64_t left_out; /* damaged rows that a full backup lacks */
-    /* Only an encrypted backup keeps these. */
+    /* Only an encrypted backup keeps these. BackupFile in proto/schema/backup.proto describes them. */
     uint64_t raw_bytes;
     bool may_merge;
+    bool beside_log;
+    uint32_t bundle;
+    uint32_t offset;
+    uint64_t chain_s;
+    uint64_t series;
+    uint64_t last_ms;
+    struct u128 digest;
 };
 
 /* An encrypted backup only lists a log without entries, and gives it no name. */
@@ -71,6 +82,9 @@ static inline const char *backup_kind_name(enum backup_kind kind)
 {
     return kind == BACKUP_FULL ? "base" : "log";
 }
+
+/* Identifies a full backup, and the series of logs that it begins. It is never 0. */
+uint64_t backup_entry_id(const struct backup_entry *full);
 
 /* Whether a file may have this name. */
 bool backup_name_is_valid(struct slice name);
@@ -101,11 +115,19 @@ struct backup_set {
     uint32_t shards;  /* account shards at the last run; 0 is the directory */
     bool unsure;      /* a restore to BACKUP_NOW may lack or double mail that was on its way between shards */
     struct buf lacks; /* the lines that begin with that word, without it */
+    /* The shards that the last run could not save up to its time, sorted. The set is then unsure too. */
+    struct backup_numbers lagging;
+    /* The shards whose latest full backup is in an earlier chain, sorted. A restore then needs that chain too. */
+    struct backup_numbers unbased;
+    bool
+        predecessor_is_damaged; /* The chain was started for that reason. It matters only while any shard is unbased. */
+    struct buf pending;         /* Full backups of those shards that are not listed yet, as struct backup_entry. */
     struct backup_entry *files;
     size_t n;
     size_t capacity;
     /* Places in `files`, counted from 1; 0: none. */
     uint32_t *tips;   /* by shard: its last file */
+    uint32_t *bases;  /* by shard: its last full backup beside the log. Those are linked only to each other */
     uint32_t *before; /* by file: the one before it of the same shard */
 
     struct backup_objects objects; /* where the files are; without a bucket they lie in a directory */
@@ -115,6 +137,22 @@ struct backup_set {
 static inline bool backup_set_is_encrypted(const struct backup_set *s)
 {
     return s->objects.bucket != NULL;
+}
+
+/* Whether the chain can be restored without its predecessor. */
+static inline bool backup_set_is_complete(const struct backup_set *s)
+{
+    return s->unbased.n == 0;
+}
+
+static inline size_t backup_set_pending_count(const struct backup_set *s)
+{
+    return s->pending.len / sizeof(struct backup_entry);
+}
+
+static inline const struct backup_entry *backup_set_pending_at(const struct backup_set *s, size_t i)
+{
+    return (const struct backup_entry *)(const void *)s->pending.base + i;
 }
 
 static inline void backup_set_progress(const struct backup_set *s, uint64_t bytes)
@@ -130,6 +168,10 @@ MUST_CHECK enum err backup_set_init_like(struct backup_set *s, const struct back
 void backup_set_fini(struct backup_set *s);
 /* ERR_NOMEM; ERR_INVAL: no cluster has such a shard. */
 MUST_CHECK enum err backup_set_add(struct backup_set *s, const struct backup_entry *f);
+/* ERR_NOMEM. */
+MUST_CHECK enum err backup_set_pending_add(struct backup_set *s, const struct backup_entry *base);
+/* Copies all that the other set has, but for its files, its objects and its progress. ERR_NOMEM. */
+MUST_CHECK enum err backup_set_state_copy(struct backup_set *s, const struct backup_set *other);
 
 /* Text and back. ERR_CORRUPT, ERR_UNSUPPORTED (another version), ERR_NOMEM; `name` stands before the reason. */
 MUST_CHECK enum err backup_set_print(const struct backup_set *s, struct buf *out);
@@ -139,12 +181,17 @@ MUST_CHECK enum err backup_set_parse(const char *name, struct slice text, struct
 const struct backup_entry *backup_set_tip(const struct backup_set *s, struct shard_id shard);
 /* The file of the same shard before one of the set; NULL: it is the first. */
 const struct backup_entry *backup_set_before(const struct backup_set *s, const struct backup_entry *f);
+/* The shard's last full backup beside the log, from which backup_set_before leads to the earlier ones, or NULL. */
+const struct backup_entry *backup_set_last_base(const struct backup_set *s, struct shard_id shard);
+/* Sets `series` in the files that lack it. The set must have the beginning of each such series. */
+void backup_set_series_fill(struct backup_set *s);
 /* The time up to which all shards that have files are saved. */
 uint64_t backup_set_reach_ms(const struct backup_set *s);
-/* A name that the set does not have. */
-void backup_set_name(const struct backup_set *s, enum backup_kind kind, struct shard_id shard,
-                     char out[BACKUP_NAME_BYTES_MAX + 1]);
-/* Whether backup_set_name would give this name to a file that is added later. */
+/* Returns a number for the names of new files. Several shards may share it. The set must not change meanwhile. */
+uint32_t backup_set_number(struct backup_set *s);
+/* Names a file that has its kind and its shard. */
+void backup_set_name(const struct backup_set *s, uint32_t number, struct backup_entry *io_file);
+/* Whether a plain backup would give this name to a file that is added later. */
 bool backup_set_name_is_later(const struct backup_set *s, const char *name);
 /* The account shards that the cluster had when the first file was taken. */
 uint32_t backup_set_first_shards(const struct backup_set *s);
@@ -164,8 +211,9 @@ bool backup_set_lack_next(struct slice *io_lacks, const struct backup_entry *fil
 struct backup_plan {
     const struct backup_entry *full;
     size_t n_logs;
-    size_t n_all; /* with those that continue them beyond the time */
-    const struct backup_entry **logs;
+    size_t n_all;                     /* with those that continue them beyond the time */
+    const struct backup_entry **logs; /* After a full backup beside the log, the first may begin before it. */
+    size_t n_earlier;                 /* The logs that such a full backup replaces precede logs[0] in the array. */
 };
 void backup_plan_fini(struct backup_plan *p);
 /* ERR_NOTFOUND: the backup has nothing of the shard. ERR_INVAL: until_ms is before or after the time that the backup

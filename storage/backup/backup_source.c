@@ -39,8 +39,8 @@ static enum err source_reader_open(const char *dir, struct backup_source *s, str
         return backup_reader_open(s->path, backup_fd_read, &s->fd, &s->reader, why);
     }
     buf_init(&s->parts_why, BACKUP_WHY_BYTES_MAX);
-    backup_parts_init(&s->parts, &s->set->objects, s->entry, &s->parts_why);
-    snprintf(s->path, sizeof(s->path), "%s/%s%s", s->set->objects.url, s->set->objects.prefix, s->parts.stem);
+    backup_parts_init_reading(&s->parts, &s->set->objects, s->entry, &s->parts_why);
+    snprintf(s->path, sizeof(s->path), "%s/%s%s", s->set->objects.url, s->parts.objects.prefix, s->parts.stem);
     return reason_replace(s, backup_reader_open(s->path, backup_parts_read, &s->parts, &s->reader, why), said, why);
 }
 

@@ -3,7 +3,7 @@
 #include "proto/base/explain.h"
 #include "replication/offline/restore.h"
 #include "storage/apply/context/entry.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_packs.h"
 #include "storage/backup/backup_rows.h"

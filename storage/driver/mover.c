@@ -349,6 +349,21 @@ static bool stage_answered(struct mover *m, struct slice result)
     return true;
 }
 
+static bool end_answered(struct mover *m, const struct mover_request *r, struct slice result)
+{
+    Pb__OpArriveEndResult *position = pb__op_arrive_end_result__unpack(NULL, result.n, result.p);
+    if (position == NULL) {
+        return false;
+    }
+    m->arrival_shard = position->shard;
+    m->arrival_index = position->index;
+    pb__op_arrive_end_result__free_unpacked(position, NULL);
+    m->ready = m->ready || r->how == PB__OP_ARRIVE_END__HOW__READY;
+    m->activated = m->activated || r->how == PB__OP_ARRIVE_END__HOW__ACTIVATE;
+    m->cancelled = m->cancelled || r->how == PB__OP_ARRIVE_END__HOW__CANCEL;
+    return true;
+}
+
 static bool request_answered(struct mover *m, const struct mover_request *r, struct slice result)
 {
     switch ((unsigned)r->method) {
@@ -363,10 +378,7 @@ static bool request_answered(struct mover *m, const struct mover_request *r, str
         m->staged += repl_piece_span((uint32_t)r->body.len, r->staged_raw_bytes);
         return true;
     case METHOD_ARRIVE_END:
-        m->ready = m->ready || r->how == PB__OP_ARRIVE_END__HOW__READY;
-        m->activated = m->activated || r->how == PB__OP_ARRIVE_END__HOW__ACTIVATE;
-        m->cancelled = m->cancelled || r->how == PB__OP_ARRIVE_END__HOW__CANCEL;
-        return true;
+        return end_answered(m, r, result);
     case METHOD_DIR_ACCOUNT_MOVE:
         m->named = true;
         return true;

@@ -35,6 +35,8 @@ struct mover {
     bool activated;
     bool named;
     bool cancelled;
+    uint32_t arrival_shard; /* These two are the destination's reply to the last OpArriveEnd, or 0. */
+    uint64_t arrival_index;
     uint64_t locked_ms; /* since when the fence waits for uploads; 0: it does not */
     uint64_t staged_index;
     uint64_t staged_email;  /* whose body the reservation is for */

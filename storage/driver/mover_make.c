@@ -289,9 +289,15 @@ enum err mover_make_name(const struct mover *m, const struct store *s, const str
 enum err mover_make_step(const struct mover *m, uint32_t state, bool force, struct mover_request *out)
 {
     Pb__OpMoveStep op = PB__OP_MOVE_STEP__INIT;
+    Pb__EntryPosition arrival = PB__ENTRY_POSITION__INIT;
     op.account = m->account.v;
     op.id = id_of(m);
     op.state = state;
     op.force = force;
+    if (state == MOVE_OVER && m->arrival_index != 0) {
+        arrival.shard = m->arrival_shard;
+        arrival.index = m->arrival_index;
+        op.arrival = &arrival;
+    }
     return request_fill(m, m->from, METHOD_MOVE_STEP, &op.base, out);
 }

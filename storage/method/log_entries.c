@@ -28,19 +28,28 @@ static enum err entries_fill(struct read_context *rc, uint64_t last, uint64_t *i
     return OK;
 }
 
-enum err log_entries_attach(struct read_context *rc, const struct saved_span *span, uint64_t term_before,
-                            struct log_position *io_position, struct buf *attach)
+enum err log_entries_check(struct read_context *rc, const struct saved_span *span, uint64_t index, uint64_t term_before)
 {
     uint64_t term;
-    if (io_position->index < 2 || io_position->offset > SAVED_ENTRY_BYTES_MAX) {
+    if (index < 2) {
         return ERR_INVAL;
     }
-    if (io_position->index < span->first || io_position->index > span->last + 1) {
+    if (index < span->first || index > span->last + 1) {
         return ERR_NOTFOUND;
     }
-    TRY(saved_term_get(rc->txn, rc->prefix, io_position->index - 1, &term));
+    TRY(saved_term_get(rc->txn, rc->prefix, index - 1, &term));
     if (term != term_before) {
         return ERR_STALE;
     }
+    return OK;
+}
+
+enum err log_entries_attach(struct read_context *rc, const struct saved_span *span, uint64_t term_before,
+                            struct log_position *io_position, struct buf *attach)
+{
+    if (io_position->offset > SAVED_ENTRY_BYTES_MAX) {
+        return ERR_INVAL;
+    }
+    TRY(log_entries_check(rc, span, io_position->index, term_before));
     return store_required(entries_fill(rc, span->last, &io_position->index, &io_position->offset, attach));
 }

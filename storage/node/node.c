@@ -365,6 +365,7 @@ static enum err requests_make(struct node *n)
                                               .cross_copy_started = cross_copy_started},
                                        .relays = {.ctx = n, .take = relay_called},
                                        .balancer = {.ctx = n, .take = balancer_called},
+                                       .transfers = {n->cfg->transfers.ctx, n->cfg->transfers.take},
                                        .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
                                        .operators = n->cfg->operators,
                                        .frontend_here = n->cfg->frontend_here,

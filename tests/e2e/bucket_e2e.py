@@ -85,7 +85,7 @@ class Bucket(MockCase):
         self.ctl("backup", "rotate", self.url)
         self.more_mail()
         self.ctl("backup", "rotate", self.url)
-        del self.s3.objects[self.uploads(r"logs/0000[1-4]")[-1]]
+        del self.s3.objects[self.uploads(r"logs/bundle")[-1]]
         self.assertIn("is missing", self.refusal(self.url))
         self.s3.mode = "down"
         self.assertIn(self.url, self.ctl("backup", "rotate", self.url, timeout="1s", status=1))
@@ -228,7 +228,7 @@ class Slow(MockCase):
         eventually(lambda: self.ctl("backup", "rotate", self.url, timeout="1s", status=1) and health.named(health.verdict(self.server), "backup_old"),
                    "the finding")
 
-    def test_merged_logs_are_restored_and_a_damaged_one_begins_a_new_chain(self):
+    def test_merged_logs_are_restored_and_replace_a_damaged_one(self):
         def runs(n):
             for _ in range(n):
                 self.more_mail()
@@ -238,12 +238,14 @@ class Slow(MockCase):
         runs(17)
         self.s3.log.clear()
         self.assert_same_mail(self.restored(self.url))
-        self.assertLess(len([r for r in self.s3.log if r.method == "GET" and ".log." in r.key]), 12)
+        self.assertLess(len([r for r in self.s3.log if r.method == "GET" and "/logs/" in r.key]), 12)
         runs(1)
         key = self.uploads(r"logs/")[-1]
         self.s3.objects[key] = self.s3.objects[key][::-1]
-        self.assertRegex(self.ctl("backup", "verify", self.url, status=1), rf"{key}: is damaged.*\n.* 1 damaged")
-        self.assertRegex(runs(15), r"(?s)full backup, verified.*this chain is damaged")
+        self.assertRegex(self.ctl("backup", "verify", self.url, status=1), rf"{key}: is damaged")
+        self.assertIn("increment, verified", runs(15))
+        self.assertIn(" 0 damaged", self.ctl("backup", "verify", self.url))
+        self.assert_same_mail(self.restored(self.url))
 
 
 class Engines(BucketCase):

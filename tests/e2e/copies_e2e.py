@@ -190,7 +190,8 @@ class LastRelease(CopiesCase):
         self.assertEqual(self.live.ctl("archive", "run").stderr, "")
         copy.program = self.live.program = self.old
         copy.start().says("archive", "run", status=1)
-        self.assertIn("increment", self.rotate(self.live))  # The older ctl finds the key in the new server's running.yaml.
+        # The older ctl finds the key in the new server's running.yaml. It cannot read the newer manifests, so it starts a chain.
+        self.assertIn("full backup, verified", self.rotate(self.live))
         self.live.program = pillarbox.binary()
         self.assertNotIn("another", self.rotate(self.live))
 

@@ -19,6 +19,7 @@ import case
 import health
 import mail
 import mbsync
+import older
 import pillarbox
 import s3_mock
 from backup_case import inbox
@@ -82,6 +83,8 @@ class Site(pillarbox.Server):
 
 
 class SitesCase(unittest.TestCase):
+    program = None  # the current one
+
     def setUp(self):
         self.scratch = pathlib.Path(tempfile.mkdtemp(prefix="pb-"))
         self.addCleanup(shutil.rmtree, self.scratch)
@@ -102,7 +105,8 @@ class SitesCase(unittest.TestCase):
 
     def site(self, shards=1, settings=None):
         site = Site({"backup.key_file": self.key, "backup.credentials_file": self.credentials, "storage.shards": shards,
-                     "storage.sole_log": "64 MiB", **case.NO_WARNINGS, **self.remote.settings(), **(settings or {})}, split=False).start()
+                     "storage.sole_log": "64 MiB", **case.NO_WARNINGS, **self.remote.settings(), **(settings or {})},
+                    program=self.program, split=False).start()
         self.addCleanup(site.stop)
         return site
 
@@ -391,6 +395,23 @@ class Mishaps(SitesCase):
         self.assertIn("is now being loaded again", self.promote(second, "--force"))
         self.assertEqual(second.subjects("alice"), ["instead", "instead", "saved"])
 
+    def test_a_site_can_be_promoted_while_it_downloads_a_shard_again(self):
+        self.rotate()
+        second, is_downloading, go_on = self.standby_site(), threading.Event(), threading.Event()
+        self.addCleanup(go_on.set)
+        self.s3.objects.clear()
+        self.first.deliver("lost", "alice")
+        self.rotate()
+        self.s3.before = lambda method, key: method == "GET" and ".base" in key and (is_downloading.set(), go_on.wait(60))
+        follower = self.background(second, "restore", "--from", self.url, "--follow", "--once")
+        self.assertTrue(is_downloading.wait(60))
+        follower.kill()
+        self.url = self.s3.url("another")
+        self.promote(second, "--force", "--as-is")
+        self.assertEqual(second.subjects("alice"), ["saved"])
+        go_on.set()
+        self.assert_sound(second)
+
     def test_another_cluster_is_followed_only_afresh(self):
         self.rotate()
         self.assertIn("must begin as a new cluster", self.follow(self.first, status=1))
@@ -405,6 +426,46 @@ class Mishaps(SitesCase):
         self.follow(second, "--afresh")
         self.promote(second, "--force")
         self.assertEqual((second.subjects("carol"), "alice" in second.says("user", "list")), ([], False))
+        self.assert_sound(second)
+
+
+class LastRelease(SitesCase):
+    def setUp(self):
+        self.program, why = older.build()
+        if not self.program:
+            self.skipTest(why)
+        super().setUp()
+
+    def upgrade(self, site):
+        site.kill9()
+        site.program = pillarbox.binary()
+        site.restart()
+        eventually(lambda: f"level    {older.CURRENT_LEVEL} " in site.says("cluster", "status"), "the level to rise")
+
+    def test_two_sites_are_upgraded_in_the_order_of_the_page(self):
+        def step(subject, *options):
+            self.first.deliver(subject, "alice")
+            said = self.rotate(*options)
+            self.assertNotIn("loaded again", self.follow(second))
+            return said
+
+        self.rotate()
+        second = self.standby_site()
+        step("1-old")
+        until = f"@{time.time():.3f}"
+        step("2-old")
+        self.upgrade(second)
+        step("3-old-chain", "--full-every", "0")
+        self.upgrade(self.first)
+        self.assertIn("increment, verified", step("4-new"))
+        self.assertIn("full backup, verified", step("5-new-chain", "--full-every", "0", "--keep", "3"))
+        self.program = None
+        earlier = self.site()
+        earlier.says("restore", "--from", self.url, "--until", until)
+        self.assertEqual(earlier.subjects("alice"), ["1-old", "saved"])
+        self.assertIn(": removed", step("6-new"))
+        self.promote(second, "--force")
+        self.assertEqual(second.subjects("alice"), ["1-old", "2-old", "3-old-chain", "4-new", "5-new-chain", "6-new", "saved"])
         self.assert_sound(second)
 
 

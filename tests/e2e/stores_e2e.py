@@ -82,6 +82,7 @@ class Backups(StoreCase):
         unlocked = {key for key in self.s3.objects if self.chains()[0] in key}
         self.s3.refuse = lambda _, method, key: R2_LOCK if method == "DELETE" and key not in unlocked else None
         self.more_mail()
+        self.rotate()
         self.assertIn("the old chain stays", self.rotate("--full-every", "0", "--keep", "1"))
         self.assertLessEqual(unlocked, set(self.s3.objects))
 

@@ -11,7 +11,7 @@ extern "C" {
 #include "proto/base/mem.h"
 #include "replication/offline/restore.h"
 #include "storage/backup/backup_chains.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/backup/backup_file.h"
 #include "storage/backup/backup_packs.h"
 #include "storage/backup/backup_set.h"

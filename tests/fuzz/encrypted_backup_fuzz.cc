@@ -43,7 +43,7 @@ void manifest_check(struct slice input)
         return;
     }
     for (size_t i = 0; i < m.set.n; i++) {
-        must(name_check(nullptr, backup_parts_stem(&m.set.files[i], stem), {}, nullptr) == OK);
+        must(name_check(nullptr, backup_parts_stored_stem(&m.set.files[i], stem), {}, nullptr) == OK);
     }
     must(manifest_encode(&m.head, &m.set, &bytes) == OK && manifest_decode(buf_slice(&bytes), &again) == OK);
     must(again.set.n == m.set.n && backup_set_reach_ms(&again.set) == backup_set_reach_ms(&m.set));
@@ -60,7 +60,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     uint64_t number;
     SCOPED_BUF(why, 8192);
     SCOPED_BUF(object, n);
-    must(buf_append_slice(&object, input) == OK && encryption_decrypt(&keys, "name", &object, &number) != OK);
+    struct encryption_key key;
+    must(buf_append_slice(&object, input) == OK);
+    must(encryption_key_head_set(input, &key) != OK || encryption_key_find(&keys, "name", &key) != OK ||
+         encryption_decrypt(&key, &object) != OK);
     must(keyring_parse("file", input, &keys, &why) == OK || why.len > 0);
     manifest_check(input);
     names.put = name_check;

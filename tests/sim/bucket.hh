@@ -36,6 +36,10 @@ class Bucket : public bucket
         rng_seeded_init(&dice, seed);
         put = [](bucket *b, const char *key, slice bytes, buf *why) { return of(b)->store(key, bytes, why); };
         get = [](bucket *b, const char *key, buf *out, buf *why) { return of(b)->fetch(key, out, why); };
+        get_range = [](bucket *b, bucket_range range, buf *out, buf *why) {
+            return of(b)->fetch(range.key, out, why, range.offset, range.bytes);
+        };
+        sign = [](bucket *, const bucket_signing *, buf *) { return OK; };
         list = [](bucket *b, const bucket_listing *l, buf *why) { return of(b)->walk(*l, why); };
         remove = [](bucket *b, const char *key, buf *why) {
             TRY(of(b)->request(why));
@@ -107,14 +111,14 @@ class Bucket : public bucket
         }
         return e;
     }
-    enum err fetch(const std::string &key, buf *out, buf *why)
+    enum err fetch(const std::string &key, buf *out, buf *why, size_t offset = 0, size_t bytes = std::string::npos)
     {
         TRY(request(why));
         if (objects.count(key) == 0) {
             return ERR_NOTFOUND;
         }
-        std::string copy = objects[key];
-        flipped_ = !flipped_ && happens(faults.flips_on_the_way);
+        std::string copy = objects[key].substr(std::min(offset, objects[key].size()), bytes);
+        flipped_ = !flipped_ && copy.size() > 16 && happens(faults.flips_on_the_way);
         if (flipped_) {
             flip(&copy);
         }
@@ -225,6 +229,11 @@ class BackupBucket : public Bucket
         io->cluster = cluster;
         buf_reset(why);
         return encrypted_load(&at, until_ms, io, why);
+    }
+
+    struct rng *names()
+    {
+        return &dice;
     }
 
     struct keyring keys = {};

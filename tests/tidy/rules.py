@@ -83,6 +83,8 @@ EDGES = {
     "storage/backup/": APPLY + ["storage/apply/", "storage/backup/backup_"],
     "storage/backup/encrypted/": APPLY + ["storage/backup/backup_", "storage/backup/encrypted/"],
     "storage/backup/take/": APPLY + ["storage/apply/", "storage/backup/backup_", "storage/backup/take/"],
+    "storage/backup/increment/": APPLY + ["storage/apply/", "storage/backup/backup_", "storage/backup/encrypted/", "storage/backup/take/",
+                                          "storage/backup/increment/"],
     "storage/backup/restore/": APPLY + ["storage/apply/", "storage/kv/kv_mem.h", "storage/backup/backup_", "storage/backup/restore/"],
     "storage/backup/failover/": APPLY + ["storage/apply/", "storage/kv/kv_mem.h", "storage/backup/backup_", "storage/backup/encrypted/",
                                          "storage/backup/restore/", "storage/backup/failover/", "storage/archive/"],

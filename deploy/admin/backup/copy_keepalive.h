@@ -3,6 +3,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
+#include "proto/schema/backup_read.pb-c.h"
 
 struct copy_keepalive;
 

@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/schema/backup_read.pb-c.h"
 #include "storage/directory/nodes.h"
 
 #define PIN_MS 60000

@@ -1,10 +1,9 @@
 #include "deploy/admin/backup/overlap.h"
 
 #include "deploy/admin/backup/rotation_record.h"
-#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/backup/side_thread.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
-#include "proto/base/job.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -12,12 +11,9 @@
 #include "storage/backup/backup_parallel.h"
 
 #define FIRST_MS 5000 /* a small cluster needs only the last increment */
-#define EVERY_MS 60000
 
 struct overlap {
-    struct verb verb; /* these two are copies for the thread */
-    struct place place;
-    struct job job;
+    struct side_thread side;
     uint64_t chain;
     uint64_t bytes_per_s;
     const char *beside; /* The run's other work, for messages. */
@@ -26,33 +22,32 @@ struct overlap {
     uint64_t reach_ms;
 };
 
-/* The alert on the backup's age uses this time, so it is not recorded if the backup is unsure or lacks data. */
 static enum err time_record(struct overlap *o, const struct backup_set *set, struct buf *why)
 {
-    if (!o->records_time || set->unsure || backup_set_lacks(set)) {
+    if (!o->records_time || !backup_time_counts(set)) {
         return OK;
     }
     o->reach_ms = backup_set_reach_ms(set);
-    const enum err e = rotation_record_end(&o->place, o->oldest_s, o->reach_ms / 1000);
+    const enum err e = rotation_record_end(&o->side.place, o->oldest_s, o->reach_ms / 1000);
     if (e != OK) {
         return EXPLAIN(why, e, "the increment is saved, but its time could not be recorded in the cluster");
     }
     return OK;
 }
 
-static enum err increment_take(struct overlap *o, struct buf *why)
+static enum err overlap_increment_take(struct overlap *o, struct buf *why)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     SCOPED(backup_set_fini) struct backup_set set = {0};
-    struct backup run = {.verb = &o->verb,
-                         .place = &o->place,
+    struct backup run = {.verb = &o->side.verb,
+                         .place = &o->side.place,
                          .chain = o->chain,
-                         .dir = place_path(&o->place, o->chain, path),
+                         .dir = place_path(&o->side.place, o->chain, path),
                          .set = &set,
                          .bytes_per_s = o->bytes_per_s,
                          .incremental = true,
                          .verify = true};
-    arena_reset(&o->verb.arena);
+    arena_reset(&o->side.verb.arena);
     TRY(backup_make(&run, why));
     return time_record(o, &set, why);
 }
@@ -60,8 +55,8 @@ static enum err increment_take(struct overlap *o, struct buf *why)
 static void failure_tell(struct overlap *o, enum err e, struct buf *why)
 {
     if (e != OK) {
-        verb_warn(&o->verb, "an incremental backup that ran during %s has failed (%s): %.*s", o->beside, err_text(e),
-                  (int)why->len, (const char *)buf_slice(why).p);
+        verb_warn(&o->side.verb, "an incremental backup that ran during %s has failed (%s): %.*s", o->beside,
+                  err_text(e), (int)why->len, (const char *)buf_slice(why).p);
     }
     buf_reset(why);
 }
@@ -70,9 +65,9 @@ static void increments_run(void *arg)
 {
     struct overlap *o = arg;
     SCOPED_BUF(why, BACKUP_WHY_BYTES_MAX);
-    for (uint64_t pause_ms = FIRST_MS; job_sleep(&o->job, pause_ms) == OK;) {
-        const uint64_t next_ms = clock_mono_ms(clock_system()) + EVERY_MS;
-        failure_tell(o, increment_take(o, &why), &why);
+    for (uint64_t pause_ms = FIRST_MS; job_sleep(&o->side.job, pause_ms) == OK;) {
+        const uint64_t next_ms = clock_mono_ms(clock_system()) + BACKUP_INCREMENT_EVERY_MS;
+        failure_tell(o, overlap_increment_take(o, &why), &why);
         pause_ms = u64_minus(next_ms, clock_mono_ms(clock_system()));
     }
 }
@@ -82,8 +77,8 @@ static void increments_run(void *arg)
 static enum err last_increment_take(void *ctx, struct buf *why)
 {
     struct overlap *o = ctx;
-    job_stop(&o->job);
-    const enum err e = increment_take(o, why);
+    job_stop(&o->side.job);
+    const enum err e = overlap_increment_take(o, why);
     if (backup_error_is_outage(e)) {
         return e;
     }
@@ -91,21 +86,14 @@ static enum err last_increment_take(void *ctx, struct buf *why)
     return OK;
 }
 
-/* `settings` has all members but the verb, the place and the job. */
+/* `settings` has all members but `side`. */
 static enum err overlap_start(const struct place *p, const struct overlap *settings, struct overlap **out)
 {
     struct overlap *o = mem_alloc(sizeof(*o));
     TRY_ALLOC(o);
     *o = *settings;
     *out = o;
-    o->verb = *p->verb;
-    o->verb.audit = NULL;
-    arena_init(&o->verb.arena, p->verb->arena.limit_bytes);
-    o->place = *p;
-    o->place.verb = &o->verb;
-    o->place.shows_progress = false;
-    TRY(verb_audit_new(&o->verb, &o->verb.audit));
-    return job_start(&o->job, "pb-overlap", increments_run, o);
+    return side_thread_start(&o->side, p, "pb-overlap", increments_run, o);
 }
 
 enum err overlap_open(struct backup *full, uint64_t chain, struct overlap **out)
@@ -130,7 +118,7 @@ enum err overlap_open_recording(const struct place *p, uint64_t chain, uint64_t 
 
 uint64_t overlap_stop(struct overlap *o)
 {
-    job_stop(&o->job);
+    job_stop(&o->side.job);
     return o->reach_ms;
 }
 
@@ -138,7 +126,7 @@ void overlap_end(struct overlap *o, uint64_t new_chain)
 {
     SCOPED_BUF(why, BACKUP_WHY_BYTES_MAX);
     o->chain = new_chain;
-    failure_tell(o, increment_take(o, &why), &why);
+    failure_tell(o, overlap_increment_take(o, &why), &why);
 }
 
 void overlap_close(struct overlap **o)
@@ -146,9 +134,6 @@ void overlap_close(struct overlap **o)
     if (*o == NULL) {
         return;
     }
-    job_stop(&(*o)->job);
-    verb_audit_free((*o)->verb.audit);
-    arena_fini(&(*o)->verb.arena);
-    keyring_fini(&(*o)->place.keys);
+    side_thread_close(&(*o)->side);
     mem_free(*o);
 }

@@ -1,6 +1,6 @@
-/* Takes an increment each minute, on a thread of its own, while a run does work that may last for days: the full
- * backup of the next chain, or the deletion of old chains. So the backup stays current, and a standby site can follow
- * its logs into the next chain. A failed increment only causes a warning. */
+/* Takes increments on a thread of its own, while `backup rotate` deletes old chains. Below LEVEL_ROLLING_BACKUPS it
+ * also does so during the full backup of the next chain, so that a standby site can follow the logs into that chain. A
+ * failed increment only causes a warning. */
 #pragma once
 
 #include "deploy/admin/backup/backup.h"

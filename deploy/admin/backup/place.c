@@ -278,6 +278,8 @@ enum err place_remove(const struct place *p, uint64_t chain, struct buf *why)
     return backup_chain_remove(p->where, chain, why);
 }
 
+/* MinIO creates no delete marker for a key that has never existed. So if the unused key shows none, the test goes on
+ * with the object that place_remove would delete first. */
 bool place_keeps_versions(const struct place *p, uint64_t chain)
 {
     const struct backup_objects o = place_objects(p, chain);
@@ -285,7 +287,11 @@ bool place_keeps_versions(const struct place *p, uint64_t chain)
     bool keeps = false;
     SCOPED_BUF(ignored, BACKUP_PATH_BYTES_MAX);
     (void)snprintf(key, sizeof(key), "%s" UNUSED_NAME, o.prefix);
-    return p->kind == PLACE_BUCKET && p->bucket->keeps_versions(p->bucket, key, &keeps, &ignored) == OK && keeps;
+    if (p->kind != PLACE_BUCKET || p->bucket->keeps_versions(p->bucket, key, &keeps, &ignored) != OK || keeps) {
+        return keeps;
+    }
+    return manifest_spare_key(&o, key, &ignored) == OK && key[0] != '\0' &&
+           p->bucket->keeps_versions(p->bucket, key, &keeps, &ignored) == OK && keeps;
 }
 
 /* --- progress --- */

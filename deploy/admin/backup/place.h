@@ -64,7 +64,8 @@ MUST_CHECK enum err place_load(const struct place *p, uint64_t chain, uint64_t u
 void place_warn_plain(const struct place *p, const char *dir, const struct backup_set *set);
 MUST_CHECK enum err place_remove(const struct place *p, uint64_t chain, struct buf *why);
 /* Returns whether the place is a versioned bucket, in which removing this chain would free no space. Returns false if
- * the bucket refuses the test, which is the deletion of an unused key. */
+ * the bucket refuses the test, which deletes an unused key, and may delete the spare copy of the chain's newest
+ * manifest. */
 bool place_keeps_versions(const struct place *p, uint64_t chain);
 
 /* Shows how many MiB are written to the set's files or read from them, until the place is closed. */

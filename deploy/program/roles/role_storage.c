@@ -4,6 +4,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+#include "deploy/admin/backup/transfer/transfer_service.h"
 #include "deploy/config/connections/archive_keys.h"
 #include "deploy/config/files_limit.h"
 #include "deploy/config/node_keys.h"
@@ -127,6 +128,8 @@ static enum err storage_node_start(const struct config *c, struct node_config cf
     (void)files_limit_raise(); /* a node of a large cluster has some connections with each of hundreds */
     TRY(storage_archive_open(c, s, why));
     cfg.archive = s->archive;
+    TRY(transfer_service_open(c->data_dir, &s->transfers));
+    cfg.transfers = (struct node_transfers){s->transfers, transfer_service_take};
     TRY(node_start_when_space(&cfg, &n, why));
     server_config_note(c);
     metric_set(&metric_backup_age_max, (int64_t)(c->storage_backup_age_max_ms / 1000));
@@ -222,10 +225,13 @@ static void storage_node_stop(struct storage *s)
     s->zone_watch = NULL;
     scale_watch_stop(s->scale_watch);
     s->scale_watch = NULL;
+    transfer_service_stop(s->transfers);
     if (s->node != NULL) {
         node_stop(s->node);
         s->node = NULL;
     }
+    transfer_service_close(s->transfers);
+    s->transfers = NULL;
     if (s->archive != NULL) {
         archive_buckets_close(&s->archive->buckets);
         archive_buckets_close(&s->archive->clients_buckets);

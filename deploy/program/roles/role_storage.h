@@ -13,6 +13,7 @@ struct storage {
     struct cluster_certificates certificates;
     const struct rpc_tls *rpc_tls, *peer_tls; /* those of the certificates; NULL: plain */
     struct node_archive *archive;             /* NULL: it is off */
+    struct transfer_service *transfers;
     struct scale_watch *scale_watch;
     struct proof_watch *proof_watch;
     struct zone_watch *zone_watch;

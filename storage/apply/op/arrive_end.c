@@ -74,12 +74,24 @@ static void take_row(struct account_row *own, const struct account_row *from)
     *own = row;
 }
 
+/* The end of the move names this position, so that no backup saves that end without the arrival. */
+static enum err position_reply(const struct op_context *ox, struct buf *result)
+{
+    Pb__OpArriveEndResult position = PB__OP_ARRIVE_END_RESULT__INIT;
+    if (ox->head.level < LEVEL_ROLLING_BACKUPS) {
+        return OK;
+    }
+    position.shard = ox->head.shard.v;
+    position.index = ox->pos.index;
+    return pb_pack(&position.base, result);
+}
+
 static enum err arrive_end_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpArriveEnd *req = request;
     struct arrive_end_plan *p = plan;
     struct purge_queued q = {.entry_ms = ox->head.entry_ms};
-    (void)result;
+    TRY(position_reply(ox, result));
     if (p->over) {
         return OK;
     }

@@ -10,6 +10,8 @@
 #include "storage/mailbox/fence_timeouts.h"
 #include "storage/mailbox/moving.h"
 
+#define FIELD_ARRIVAL 5
+
 struct move_step_plan {
     bool there;                 /* the move is in that state already */
     struct op_account *account; /* NULL: the account is gone, and the move can only be aborted */
@@ -161,10 +163,16 @@ static enum err move_step_commit(struct op_context *ox, const void *request, voi
     return move_put(&ox->store, ox->head.account, &p->row);
 }
 
+static uint8_t move_step_level(struct slice request)
+{
+    return op_highest_field(request) >= FIELD_ARRIVAL ? LEVEL_ROLLING_BACKUPS : LEVEL_MOVES;
+}
+
 STORAGE_OP(move_step) = {
     .method = METHOD_MOVE_STEP,
     .gate = OP_GATE_OPEN,
     .level = LEVEL_MOVES,
+    .level_of = move_step_level,
     .plan_bytes = sizeof(struct move_step_plan),
     .prepare = move_step_prepare,
     .commit = move_step_commit,

@@ -2,9 +2,11 @@
 
 #include <fnmatch.h>
 
+#include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
+#include "storage/backup/backup_io.h"
 #include "storage/backup/backup_parallel.h"
 #include "storage/backup/encrypted/presence.h"
 
@@ -115,26 +117,142 @@ static enum err manifest_choose(const struct backup_objects *o, uint64_t until_m
     return manifest_get(o, &name, io, why);
 }
 
+static enum err continuity_check(const struct backup_set *set, bool has_predecessor, struct buf *why)
+{
+    for (const struct backup_entry *f = set->files; f < set->files + set->n; f++) {
+        const struct backup_entry *before = backup_set_before(set, f);
+        if (!backup_entry_continues(f, before) && (before != NULL || !has_predecessor)) {
+            return backup_objects_explain(&set->objects, "", ERR_HERE(ERR_CORRUPT),
+                                          "a log file does not continue where the previous file ends", why);
+        }
+    }
+    return OK;
+}
+
+/* The oldest chain whose files a set has. */
+struct oldest_loaded {
+    struct manifest_link predecessor;
+    bool is_complete;
+};
+
+static struct oldest_loaded oldest_loaded_of(const struct manifest *m)
+{
+    return (struct oldest_loaded){m->head.predecessor, backup_set_is_complete(&m->set)};
+}
+
+/* Puts the files of the next older chain in front of the set's. After an error, both arguments are unchanged. */
+static enum err predecessor_prepend(struct oldest_loaded *oldest, struct backup_set *io, struct buf *why)
+{
+    const uint64_t began_s = oldest->predecessor.began_s;
+    const struct backup_objects o = backup_objects_of_chain(&io->objects, began_s);
+    SCOPED(manifest_fini) struct manifest m = {.head.n_keys = 0};
+    SCOPED(backup_set_fini) struct backup_set all = {0};
+    TRY(manifest_get(&o, &oldest->predecessor.manifest, &m, why));
+    const struct oldest_loaded next = oldest_loaded_of(&m);
+    if (next.predecessor.began_s >= began_s || m.set.objects.object_bytes != io->objects.object_bytes) {
+        return backup_objects_explain(&o, "", ERR_HERE(ERR_CORRUPT), "does not match the chain that follows it", why);
+    }
+    TRY(backup_set_init_like(&all, io));
+    TRY(manifest_gather(&m, 0, &all, why));
+    for (size_t i = 0; i < all.n; i++) {
+        all.files[i].chain_s = began_s;
+    }
+    for (size_t i = 0; i < io->n; i++) {
+        TRY(backup_set_add(&all, &io->files[i]));
+    }
+    TRY(continuity_check(&all, next.predecessor.began_s != 0, why));
+    backup_set_series_fill(&all);
+    backup_set_fini(io);
+    *io = all;
+    backup_set_init(&all);
+    *oldest = next;
+    return OK;
+}
+
+static enum err needed_predecessors_prepend(struct oldest_loaded *oldest, struct backup_set *io, struct buf *why)
+{
+    while (!oldest->is_complete && oldest->predecessor.began_s != 0) {
+        if (io->objects.prefix[0] == '\0') {
+            return backup_objects_explain(&io->objects, "", ERR_INVAL,
+                                          "this chain does not have all its full backups yet, so it needs the previous "
+                                          "chain. Name the location that contains both chains",
+                                          why);
+        }
+        const enum err e = predecessor_prepend(oldest, io, why);
+        if (e == ERR_CORRUPT) {
+            return EXPLAIN(why, e, ". The next chain needs this one until it has all its own full backups");
+        }
+        TRY(e);
+    }
+    return OK;
+}
+
+/* Pruning may have deleted the predecessor of a complete chain. */
+static enum err optional_predecessor_prepend(struct oldest_loaded *oldest, struct backup_set *io, struct buf *why)
+{
+    const size_t said = why->len;
+    if (oldest->predecessor.began_s == 0 || io->objects.prefix[0] == '\0') {
+        return OK;
+    }
+    enum err e = predecessor_prepend(oldest, io, why);
+    if (e == OK) {
+        e = needed_predecessors_prepend(oldest, io, why);
+    }
+    if (backup_error_is_outage(e)) {
+        return e;
+    }
+    buf_truncate(why, said);
+    return OK;
+}
+
+static enum err needed_gather(struct manifest *m, struct oldest_loaded *out, struct backup_set *io, struct buf *why)
+{
+    *out = oldest_loaded_of(m);
+    TRY(backup_set_init_like(io, &m->set));
+    TRY(manifest_gather(m, 0, io, why));
+    TRY(continuity_check(io, out->predecessor.began_s != 0, why));
+    backup_set_series_fill(io);
+    return needed_predecessors_prepend(out, io, why);
+}
+
 enum err encrypted_load(const struct backup_objects *o, uint64_t until_ms, struct backup_set *io, struct buf *why)
 {
     SCOPED(manifest_fini) struct manifest m = {.head.n_keys = 0};
+    struct oldest_loaded oldest;
     TRY(manifest_choose(o, until_ms, &m, why));
     if (m.head.unfinished) {
         return backup_objects_explain(o, "", ERR_STALE, "this chain's full backup is not finished", why);
     }
-    return encrypted_gather(&m, io, why);
+    TRY(needed_gather(&m, &oldest, io, why));
+    if (until_ms == BACKUP_NOW || backup_set_covers(io, until_ms)) {
+        return OK;
+    }
+    return optional_predecessor_prepend(&oldest, io, why);
 }
 
-enum err encrypted_gather(struct manifest *m, struct backup_set *io, struct buf *why)
+enum err encrypted_gather(struct manifest *m, bool looks_back, struct backup_set *io, struct buf *why)
 {
-    TRY(backup_set_init_like(io, &m->set));
-    TRY(manifest_gather(m, 0, io, why));
-    for (size_t i = 0; i < io->n; i++) {
-        if (!backup_entry_continues(&io->files[i], backup_set_before(io, &io->files[i]))) {
-            return backup_objects_explain(&io->objects, "", ERR_HERE(ERR_CORRUPT),
-                                          "a log file does not continue where the previous file ends", why);
-        }
+    struct oldest_loaded oldest;
+    TRY(needed_gather(m, &oldest, io, why));
+    if (!looks_back) {
+        return OK;
     }
+    return optional_predecessor_prepend(&oldest, io, why);
+}
+
+enum err encrypted_regather(struct manifest *m, struct backup_set *io, struct buf *why)
+{
+    SCOPED(backup_set_fini) struct backup_set all = {0};
+    TRY(backup_set_init_like(&all, &m->set));
+    for (size_t i = 0; i < io->n && io->files[i].chain_s != 0; i++) {
+        TRY(backup_set_add(&all, &io->files[i]));
+    }
+    TRY(manifest_gather(m, 0, &all, why));
+    TRY(continuity_check(&all, true, why));
+    backup_set_series_fill(&all);
+    backup_set_fini(io);
+    *io = all;
+    backup_set_init(&all);
     return OK;
 }
 

@@ -16,12 +16,15 @@ MUST_CHECK enum err encrypted_newest(const struct backup_objects *o, struct mani
  * one are not looked at. `why` also gets the reason why `name` itself was passed over. */
 MUST_CHECK enum err encrypted_newest_intact(const struct backup_objects *o, const struct manifest_name *name,
                                             struct manifest *io, struct buf *why);
-/* Fills an empty set with all files, for a restore to that time. It needs backup_set_fini also after an error.
- * ERR_STALE: the full backup is unfinished. */
+/* Fills an empty set with all files, for a restore to that time. These include the files of the chain's predecessor
+ * if that is needed. The set needs backup_set_fini also after an error. ERR_STALE: the full backup is unfinished. */
 MUST_CHECK enum err encrypted_load(const struct backup_objects *o, uint64_t until_ms, struct backup_set *io,
                                    struct buf *why);
-/* The same from a finished manifest, which is used up. */
-MUST_CHECK enum err encrypted_gather(struct manifest *m, struct backup_set *io, struct buf *why);
+/* The same for BACKUP_NOW, from a finished manifest, which is used up. If `looks_back` is set, the predecessor of a
+ * complete chain is added too, provided that it is still readable. */
+MUST_CHECK enum err encrypted_gather(struct manifest *m, bool looks_back, struct backup_set *io, struct buf *why);
+/* Replaces a set that was gathered from another manifest with the same predecessor, which is not read again. */
+MUST_CHECK enum err encrypted_regather(struct manifest *m, struct backup_set *io, struct buf *why);
 /* Reads all copies of the manifests that a restore needs. */
 MUST_CHECK enum err encrypted_verify_manifests(const struct backup_objects *o, struct buf *why);
 /* ERR_NONEMPTY: there is an object. */

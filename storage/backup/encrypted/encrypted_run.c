@@ -10,7 +10,6 @@
 #include "storage/backup/encrypted/merge.h"
 #include "storage/backup/encrypted/presence.h"
 
-#define HALF_ID_MASK 0xffffffffffffULL
 #define NUMBER_MAX 9999999999ULL
 #define CHECKPOINTS_AN_OBJECT 8 /* less than this part of an object is copied again sooner than it is recorded */
 
@@ -56,18 +55,21 @@ static enum err manifest_add(struct encrypted_run *r, struct manifest_head *head
                                       "the backup has reached the highest possible manifest number", why);
     }
     snprintf(head->name.text, sizeof(head->name.text), "%010llu-%s", number % NUMBER_MAX + 1, set->objects.run);
+    head->is_rolling = r->is_rolling;
     keys_list(r, head);
     TRY(rival_check(r, why));
     r->has_manifest = true;
     TRY(manifest_put(head, set, why));
     r->newest = head->name;
-    r->n_listed = r->set->n;
+    r->written = *head;
     return OK;
 }
 
 static enum err unfinished_add(struct encrypted_run *r, struct buf *why)
 {
-    return manifest_add(r, &(struct manifest_head){.unfinished = true}, r->set, why);
+    TRY(manifest_add(r, &(struct manifest_head){.unfinished = true}, r->set, why));
+    r->n_listed = r->set->n;
+    return OK;
 }
 
 enum err encrypted_run_checkpoint(struct encrypted_run *r, struct buf *why)
@@ -109,51 +111,161 @@ static enum err full_resume(struct encrypted_run *r, const struct backup_set *sa
     return OK;
 }
 
-static enum err backup_continue(struct encrypted_run *r, struct buf *why)
+/* Returns the oldest file that the chain itself stores, or NULL. */
+static const struct backup_entry *oldest_stored(const struct backup_set *set, size_t n)
+{
+    for (const struct backup_entry *f = set->files; f < set->files + n; f++) {
+        if (f->chain_s == 0 && backup_entry_is_stored(f)) {
+            return f;
+        }
+    }
+    return NULL;
+}
+
+/* A lifecycle rule that expires objects takes the oldest file first. */
+static enum err oldest_check(const struct backup_set *set, struct buf *why)
+{
+    const struct backup_entry *oldest = oldest_stored(set, set->n);
+    if (oldest == NULL) {
+        return OK;
+    }
+    const size_t at = (size_t)(oldest - set->files);
+    return presence_check(&(struct presence){.set = set, .first = at, .spared = set->n - at - 1}, why);
+}
+
+static bool names_all_series(const struct backup_set *set)
+{
+    for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
+        const struct backup_entry *tip = backup_set_tip(set, shard);
+        if (tip != NULL && tip->series == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Moves the manifest's files into an empty set. Files from before LEVEL_ROLLING_BACKUPS do not name their series,
+ * which only all files of their chain show. */
+static enum err files_adopt(const struct encrypted_run *r, struct manifest *m, struct backup_set *io, struct buf *why)
+{
+    if (r->is_rolling && (!m->head.is_rolling || !names_all_series(&m->set))) {
+        return encrypted_gather(m, false, io, why);
+    }
+    *io = m->set;
+    backup_set_init(&m->set);
+    return OK;
+}
+
+/* With OK, `loss` names an upload that has been lost. */
+static enum err intact_read(const struct backup_objects *o, const struct manifest_name *newest, struct manifest *io,
+                            struct buf *loss, struct buf *why)
+{
+    const enum err e = encrypted_newest_intact(o, newest, io, loss);
+    if (e != OK) {
+        TRY(buf_append_slice(why, buf_slice(loss)));
+    }
+    return e;
+}
+
+static enum err backup_continue(struct encrypted_run *r, struct manifest *m, struct buf *why)
 {
     const struct backup_objects *o = &r->set->objects;
-    SCOPED(manifest_fini) struct manifest m = {.head.n_keys = 0};
-    SCOPED_BUF(loss, BACKUP_WHY_BYTES_MAX);
-    const enum err e = encrypted_newest_intact(o, &r->newest, &m, &loss);
-    if (e != OK) {
-        TRY(buf_append_slice(why, buf_slice(&loss)));
-        return e;
-    }
-    if (!r->incremental && !m.head.unfinished) {
+    if (!r->incremental && !m->head.unfinished) {
         return backup_objects_explain(o, "", ERR_NONEMPTY, "is not empty", why);
     }
-    if (!u128_eq(&m.set.cluster, &r->set->cluster)) {
+    if (!u128_eq(&m->set.cluster, &r->set->cluster)) {
         return backup_objects_explain(o, "", ERR_INVAL, "holds a backup of another cluster", why);
     }
-    if (m.head.unfinished) {
-        TRY(full_resume(r, &m.set, why));
+    r->is_rolling = r->is_rolling || m->head.is_rolling;
+    r->last = m->head;
+    r->n_last_files = m->set.n - m->head.n_carried;
+    if (m->head.unfinished) {
+        TRY(full_resume(r, &m->set, why));
     } else {
-        /* A lifecycle rule that expires objects takes the oldest file first. */
-        TRY(presence_check(&(struct presence){.set = &m.set, .spared = u64_minus(m.set.n, 1)}, why));
-        *r->set = m.set;
-        backup_set_init(&m.set);
+        TRY(oldest_check(&m->set, why));
+        TRY(files_adopt(r, m, r->set, why));
     }
-    r->last = m.head;
     r->n_listed = r->set->n;
-    return buf_append_slice(why, buf_slice(&loss));
+    return OK;
+}
+
+/* The next run needs each shard's last file, and its last full backup if that lacks something. */
+static bool is_carried(const struct backup_set *set, const struct backup_entry *f)
+{
+    return f == backup_set_tip(set, f->shard) ||
+           (f->left_out > 0 && f == backup_set_lacking(set, f->shard, BACKUP_NOW));
+}
+
+static enum err predecessor_files_carry(struct encrypted_run *r, const struct backup_set *old)
+{
+    r->set->objects.object_bytes = old->objects.object_bytes;
+    TRY(backup_set_state_copy(r->set, old));
+    r->set->predecessor_is_damaged = r->predecessor_is_damaged;
+    buf_reset(&r->set->pending);
+    r->set->unbased.n = 0;
+    for (uint32_t shard = 0; shard <= old->shards; shard++) {
+        TRY(backup_numbers_add(&r->set->unbased, shard));
+    }
+    for (size_t i = 0; i < old->n; i++) {
+        struct backup_entry f = old->files[i];
+        if (f.chain_s == 0) {
+            f.chain_s = r->predecessor_s;
+        }
+        if (is_carried(old, &old->files[i])) {
+            TRY(backup_set_add(r->set, &f));
+        }
+    }
+    r->n_listed = r->set->n;
+    return OK;
+}
+
+/* The unfinished manifest makes restores pass over the chain until its first increment is there. */
+static enum err chain_start(struct encrypted_run *r, struct buf *loss, struct buf *why)
+{
+    const struct backup_objects o = backup_objects_of_chain(&r->set->objects, r->predecessor_s);
+    SCOPED(manifest_fini) struct manifest m = {.head.n_keys = 0};
+    SCOPED(backup_set_fini) struct backup_set old = {0};
+    struct manifest_name newest;
+    TRY(manifest_find(&o, NULL, &newest, why));
+    TRY(intact_read(&o, &newest, &m, loss, why));
+    if (m.head.unfinished || !u128_eq(&m.set.cluster, &r->set->cluster)) {
+        return backup_objects_explain(&o, "", ERR_HERE(ERR_CORRUPT), "cannot be continued by a new chain", why);
+    }
+    r->last = (struct manifest_head){.predecessor = {r->predecessor_s, m.head.name}};
+    TRY(files_adopt(r, &m, &old, why));
+    if (r->newest.text[0] == '\0') {
+        r->set->branch = old.branch;
+        TRY(unfinished_add(r, why));
+        r->has_manifest = false; /* That one lists none of this run's files. */
+    }
+    r->starts_chain = true;
+    return predecessor_files_carry(r, &old);
 }
 
 enum err encrypted_run_begin(struct encrypted_run *r, uint64_t wall_ms, struct rng *rng, struct buf *why)
 {
     struct backup_objects *o = &r->set->objects;
-    snprintf(o->run, sizeof(o->run), "%012llx%012llx", wall_ms & HALF_ID_MASK, rng_u64(rng) & HALF_ID_MASK);
+    SCOPED(manifest_fini) struct manifest m = {.head.unfinished = true};
+    SCOPED_BUF(loss, BACKUP_WHY_BYTES_MAX);
+    backup_objects_run_draw(o, wall_ms, rng);
     if (r->is_stream) {
         return OK;
     }
     TRY(manifest_find(o, NULL, &r->newest, why));
     if (r->newest.text[0] != '\0') {
-        return backup_continue(r, why);
+        TRY(intact_read(o, &r->newest, &m, &loss, why));
     }
-    if (r->incremental) {
+    if (r->predecessor_s != 0 && m.head.unfinished) {
+        TRY(chain_start(r, &loss, why));
+    } else if (r->newest.text[0] != '\0') {
+        TRY(backup_continue(r, &m, why));
+    } else if (r->incremental) {
         return backup_objects_explain(o, "", ERR_NOTFOUND, "holds no backup (no manifest)", why);
+    } else {
+        TRY(encrypted_check_empty(o, why));
+        TRY(unfinished_add(r, why));
     }
-    TRY(encrypted_check_empty(o, why));
-    return unfinished_add(r, why);
+    return buf_append_slice(why, buf_slice(&loss));
 }
 
 /* --- ending --- */
@@ -162,7 +274,7 @@ enum err encrypted_run_begin(struct encrypted_run *r, uint64_t wall_ms, struct r
 static enum err loss_classify(void *ctx, const struct backup_entry *file)
 {
     const struct encrypted_run *r = ctx;
-    if (r->incremental && strncmp(file->name, r->set->objects.run, BACKUP_RUN_DIGITS) != 0) {
+    if (r->incremental && !r->is_rolling && strncmp(file->name, r->set->objects.run, BACKUP_RUN_DIGITS) != 0) {
         return ERR_HERE(ERR_CORRUPT);
     }
     return ERR_HERE(ERR_IO);
@@ -171,24 +283,29 @@ static enum err loss_classify(void *ctx, const struct backup_entry *file)
 static enum err finished_add(struct encrypted_run *r, struct manifest_head *head, const struct backup_set *set,
                              struct buf *why)
 {
-    const struct presence p = {.set = set, .first = head->n_carried, .lost = loss_classify, .ctx = r};
-    if (!r->is_stream) {
+    const struct presence p = {
+        .set = set, .first = head->n_carried, .skips_beside_log = true, .lost = loss_classify, .ctx = r};
+    if (head->files_before + set->n > (r->is_rolling ? BACKUP_MERGED_FILES_MAX : BACKUP_FILES_MAX)) {
+        return backup_objects_explain(&set->objects, "", ERR_LIMIT, "the backup has too many files: begin a new backup",
+                                      why);
+    }
+    if (!r->is_stream && !planted(PLANT_TRANSFER_UNFINISHED)) {
         TRY(presence_check(&p, why));
     }
     return manifest_add(r, head, set, why);
 }
 
-/* The next run needs the oldest file, each shard's last one, and its last full backup if that lacks something. */
+/* The oldest file is carried too, for oldest_check. */
 static enum err carried_add(const struct encrypted_run *r, struct backup_set *to)
 {
+    const struct backup_entry *oldest = oldest_stored(r->set, r->n_listed);
     for (size_t i = 0; i < r->n_listed; i++) {
-        const struct backup_entry *f = &r->set->files[i];
-        struct backup_entry carried = *f;
-        if (f->left_out > 0 && f != backup_set_lacking(r->set, f->shard, BACKUP_NOW)) {
-            carried.left_out = 0; /* a later full backup has replaced it */
-        }
-        if (i == 0 || f == backup_set_tip(r->set, f->shard) || carried.left_out > 0) {
-            TRY(backup_set_add(to, &carried));
+        struct backup_entry f = r->set->files[i];
+        if (is_carried(r->set, &r->set->files[i])) {
+            TRY(backup_set_add(to, &f));
+        } else if (&r->set->files[i] == oldest) {
+            f.left_out = 0; /* a later full backup has replaced it */
+            TRY(backup_set_add(to, &f));
         }
     }
     return OK;
@@ -199,56 +316,110 @@ static enum err taken_add(const struct encrypted_run *r, struct backup_set *to)
 {
     bool has_full = false;
     for (size_t i = r->n_listed; i < r->set->n; i++) {
-        has_full = has_full || r->set->files[i].kind == BACKUP_FULL;
+        has_full = has_full || (r->set->files[i].kind == BACKUP_FULL && !r->set->files[i].beside_log);
     }
     for (size_t i = r->n_listed; i < r->set->n; i++) {
         struct backup_entry f = r->set->files[i];
-        f.may_merge = !has_full;
+        f.may_merge = !has_full && f.kind == BACKUP_LOG;
         TRY(backup_set_add(to, &f));
     }
     return OK;
 }
 
-static void parent_set(struct manifest_head *head, const struct manifest_head *parent, size_t parent_files)
+/* A shard with a new full backup no longer needs the predecessor, nor a pending full backup. */
+static enum err based_shards_remove(const struct encrypted_run *r)
 {
-    head->parent = parent->name;
-    head->files_before = parent->files_before + parent_files - parent->n_carried;
+    struct backup_set *set = r->set;
+    SCOPED(backup_numbers_fini) struct backup_numbers based = {.at = NULL};
+    size_t kept = 0;
+    for (size_t i = r->n_listed; i < set->n; i++) {
+        if (set->files[i].kind == BACKUP_FULL) {
+            TRY(backup_numbers_add(&based, set->files[i].shard.v));
+        }
+    }
+    backup_numbers_sort(&based);
+    for (size_t i = 0; i < set->unbased.n; i++) {
+        if (!backup_numbers_has(&based, set->unbased.at[i])) {
+            set->unbased.at[kept++] = set->unbased.at[i];
+        }
+    }
+    set->unbased.n = kept;
+    kept = 0;
+    for (size_t i = 0; i < backup_set_pending_count(set); i++) {
+        const struct backup_entry *base = backup_set_pending_at(set, i);
+        if (backup_numbers_has(&set->unbased, base->shard.v)) {
+            memmove(set->pending.base + kept++ * sizeof(*base), base, sizeof(*base));
+        }
+    }
+    buf_truncate(&set->pending, kept * sizeof(struct backup_entry));
+    return OK;
 }
 
-/* The manifest takes the place of the earlier ones of its span. */
-static enum err span_add(const struct encrypted_run *r, struct manifest *next, struct buf *why)
+static enum err next_init(const struct encrypted_run *r, struct manifest *next)
+{
+    TRY(backup_set_init_like(&next->set, r->set));
+    TRY(carried_add(r, &next->set));
+    next->head.n_carried = next->set.n;
+    next->head.predecessor = r->last.predecessor;
+    if (!r->starts_chain) {
+        next->head.increments = r->last.increments + 1;
+        next->head.span = 1;
+        next->head.parent = r->last.name;
+        next->head.files_before = r->last.files_before + r->n_last_files;
+        memcpy(next->head.merged, r->last.merged, sizeof(next->head.merged));
+    }
+    return OK;
+}
+
+/* The manifest takes the place of the earlier ones from this increment on. Their files are added to an empty set. */
+static enum err span_gather(const struct encrypted_run *r, uint64_t first_increment, struct manifest_head *io,
+                            struct backup_set *span, struct buf *why)
 {
     SCOPED(manifest_fini) struct manifest earlier = {.head.n_keys = 0};
-    SCOPED(backup_set_fini) struct backup_set span = {0};
-    TRY(backup_set_init_like(&span, r->set));
+    TRY(backup_set_init_like(span, r->set));
     TRY(manifest_get(&r->set->objects, &r->last.name, &earlier, why));
-    TRY(manifest_gather(&earlier, next->head.increments + 1 - manifest_span(next->head.increments), &span, why));
-    parent_set(&next->head, &earlier.head, earlier.set.n);
-    TRY(taken_add(r, &span));
-    return merge_logs(&span, &next->set, why);
+    TRY(manifest_gather(&earlier, first_increment, span, why));
+    io->span = io->increments - earlier.head.increments;
+    io->parent = earlier.head.name;
+    io->files_before = earlier.head.files_before + earlier.set.n - earlier.head.n_carried;
+    return OK;
 }
 
 enum err encrypted_run_commit(struct encrypted_run *r, struct buf *why)
 {
     SCOPED(manifest_fini) struct manifest next = {.head.n_keys = 0};
+    SCOPED(backup_set_fini) struct backup_set span = {0};
+    if (r->is_rolling) {
+        backup_set_series_fill(r->set);
+    }
     if (!r->incremental) {
         return finished_add(r, &next.head, r->set, why);
     }
-    TRY(backup_set_init_like(&next.set, r->set));
-    TRY(carried_add(r, &next.set));
-    next.head.n_carried = next.set.n;
-    next.head.increments = r->last.increments + 1;
-    if (manifest_span(next.head.increments) > 1) {
-        TRY(span_add(r, &next, why));
-    } else {
-        parent_set(&next.head, &r->last, r->n_listed);
+    TRY(based_shards_remove(r));
+    TRY(next_init(r, &next));
+    const uint64_t increments = next.head.increments;
+    if (r->is_rolling || manifest_span(increments) == 1) {
         TRY(taken_add(r, &next.set));
-    }
-    if (next.head.files_before + next.set.n > BACKUP_FILES_MAX) {
-        return backup_objects_explain(&r->set->objects, "", ERR_LIMIT,
-                                      "the backup has too many files: begin a new backup", why);
+    } else {
+        TRY(span_gather(r, increments + 1 - manifest_span(increments), &next.head, &span, why));
+        TRY(taken_add(r, &span));
+        TRY(merge_logs(&span, &next.set, why));
     }
     return finished_add(r, &next.head, &next.set, why);
+}
+
+enum err encrypted_run_commit_merge(struct encrypted_run *r, size_t level, const struct backup_set *merged,
+                                    struct buf *why)
+{
+    SCOPED(manifest_fini) struct manifest next = {.head.n_keys = 0};
+    SCOPED(backup_set_fini) struct backup_set span = {0};
+    TRY(next_init(r, &next));
+    TRY(span_gather(r, r->last.merged[level] + 1, &next.head, &span, why));
+    TRY(merge_apply(&span, merged, &next.set));
+    for (size_t lower = 0; lower <= level; lower++) {
+        next.head.merged[lower] = next.head.increments;
+    }
+    return manifest_add(r, &next.head, &next.set, why);
 }
 
 void encrypted_run_abort(const struct encrypted_run *r)

@@ -9,6 +9,7 @@
 
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
 
@@ -58,35 +59,41 @@ static enum err folder_put(struct bucket *b, const char *key, struct slice bytes
     return backup_io_replace(dir, key + strlen(dir) - strlen(root_of(b)), bytes, why);
 }
 
-static enum err fd_read_whole(int fd, struct buf *out)
+static enum err fd_read_range(int fd, struct bucket_range range, struct buf *out)
 {
     struct stat st;
     uint8_t *to;
-    if (fstat(fd, &st) != 0) {
+    if (fstat(fd, &st) != 0 || (range.offset > 0 && lseek(fd, (off_t)range.offset, SEEK_SET) < 0)) {
         return ERR_HERE(ERR_IO);
     }
+    const size_t bytes = u64_min(range.bytes, u64_minus((uint64_t)st.st_size, range.offset));
     buf_reset(out);
-    TRY(buf_reserve(out, (size_t)st.st_size, &to));
-    for (size_t n = 1; n > 0 && out->len < (size_t)st.st_size; buf_commit(out, n)) {
-        TRY(backup_fd_read(&fd, to + out->len, (size_t)st.st_size - out->len, &n));
+    TRY(buf_reserve(out, bytes, &to));
+    for (size_t n = 1; n > 0 && out->len < bytes; buf_commit(out, n)) {
+        TRY(backup_fd_read(&fd, to + out->len, bytes - out->len, &n));
     }
     return OK;
 }
 
-static enum err folder_get(struct bucket *b, const char *key, struct buf *out, struct buf *why)
+static enum err folder_get_range(struct bucket *b, struct bucket_range range, struct buf *out, struct buf *why)
 {
     char path[BACKUP_PATH_BYTES_MAX];
-    TRY(object_path(b, key, path, why));
+    TRY(object_path(b, range.key, path, why));
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         return errno == ENOENT ? ERR_NOTFOUND : backup_io_explain(path, why);
     }
-    enum err e = fd_read_whole(fd, out);
+    enum err e = fd_read_range(fd, range, out);
     if (e == ERR_IO) {
         e = backup_io_explain(path, why);
     }
     (void)close(fd); /* only read from */
     return e;
+}
+
+static enum err folder_get(struct bucket *b, const char *key, struct buf *out, struct buf *why)
+{
+    return folder_get_range(b, (struct bucket_range){.key = key, .bytes = SIZE_MAX}, out, why);
 }
 
 /* Folders go with their last object. */
@@ -207,7 +214,8 @@ enum err folder_bucket_open(const char *path, struct bucket **out)
                                 .get = folder_get,
                                 .remove = folder_remove,
                                 .list = folder_items_list,
-                                .close = folder_bucket_close};
+                                .close = folder_bucket_close,
+                                .get_range = folder_get_range};
     memcpy(f->root, path, strlen(path) + 1);
     *out = &f->bucket;
     return OK;

@@ -5,6 +5,8 @@
 #include "storage/backup/backup_set.h"
 
 #define MANIFEST_VERSION 1
+#define MANIFEST_VERSION_ROLLING 2 /* From LEVEL_ROLLING_BACKUPS on. */
+#define MANIFEST_MERGE_LEVELS 2
 #define MANIFEST_NUMBER_DIGITS 10
 #define MANIFEST_COPIES 2
 
@@ -13,11 +15,21 @@ struct manifest_name {
     char text[MANIFEST_NUMBER_DIGITS + 1 + BACKUP_RUN_DIGITS + 1];
 };
 
+/* The manifest of another chain in the same place that a chain continues. */
+struct manifest_link {
+    uint64_t began_s; /* Names that chain. 0: there is none. */
+    struct manifest_name manifest;
+};
+
 struct manifest_head {
+    bool is_rolling; /* It has MANIFEST_VERSION_ROLLING. */
     struct manifest_name name;
     struct manifest_name parent;
     bool unfinished;
     uint64_t increments;
+    uint64_t span;                          /* How many increments it lists. */
+    uint64_t merged[MANIFEST_MERGE_LEVELS]; /* The last increment that each level of merging has covered. */
+    struct manifest_link predecessor;
     uint64_t files_before;
     size_t n_carried; /* the first files of the set, which are not its own */
     size_t n_keys;
@@ -33,7 +45,9 @@ struct manifest {
 /* --- manifest_codec.c --- */
 
 void manifest_fini(struct manifest *m);
-/* How many increments the manifest of that increment lists: 1, 16 or 256. */
+/* How many increments a merge of this level covers: 16 or 256. */
+uint64_t manifest_merge_span(size_t level);
+/* How many increments the manifest of that increment lists in MANIFEST_VERSION: 1, 16 or 256. */
 uint64_t manifest_span(uint64_t increments);
 /* False: it is no manifest's name. */
 bool manifest_name_parse(struct slice text, struct manifest_name *out);
@@ -65,6 +79,8 @@ MUST_CHECK enum err manifest_verify(const struct manifest *m, struct buf *why);
  * these are all. Else *io is afterwards the manifest with the files before them. */
 MUST_CHECK enum err manifest_gather(struct manifest *io, uint64_t first_increment, struct backup_set *to,
                                     struct buf *why);
+/* Returns the bucket's key of the second copy of the newest manifest, or an empty string if there is no manifest. */
+MUST_CHECK enum err manifest_spare_key(const struct backup_objects *o, char out[BUCKET_KEY_BYTES], struct buf *why);
 /* Deletes the second copy of the newest manifest, which is the backup's youngest object. The backup stays restorable.
  */
 MUST_CHECK enum err manifest_spare_remove(const struct backup_objects *o, struct buf *why);

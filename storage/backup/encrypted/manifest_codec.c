@@ -3,6 +3,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/schema/backup.pb-c.h"
+#include "storage/backup/backup_codec.h"
 #include "storage/backup/encrypted/manifest.h"
 #include "storage/mailbox/pb.h"
 
@@ -14,6 +15,11 @@ void manifest_fini(struct manifest *m)
 {
     backup_set_fini(&m->set);
     m->head = (struct manifest_head){.increments = 0};
+}
+
+uint64_t manifest_merge_span(size_t level)
+{
+    return level == 0 ? SPAN : SPAN * SPAN;
 }
 
 uint64_t manifest_span(uint64_t increments)
@@ -61,20 +67,47 @@ uint64_t manifest_run_ms(const char *run)
 
 /* --- encoding --- */
 
-static void file_encode(struct backup_entry *f, Pb__BackupFile *out)
+static enum err entries_encode(const struct backup_entry *entries, size_t n, bool is_rolling, struct arena *arena,
+                               Pb__BackupFile ***out)
 {
-    pb__backup_file__init(out);
-    out->name = f->name;
-    out->shard = f->shard.v;
-    out->first = f->first;
-    out->index = f->index;
-    out->term = f->term;
-    out->wall_ms = f->wall_ms;
-    out->bytes = f->bytes;
-    out->crc = f->crc;
-    out->left_out = f->left_out;
-    out->raw_bytes = f->raw_bytes;
-    out->may_merge = f->may_merge;
+    Pb__BackupFile **files;
+    TRY(backup_files_encode(entries, n, arena, &files));
+    for (size_t i = 0; i < n && !is_rolling; i++) {
+        files[i]->series = files[i]->last_ms = 0;
+    }
+    *out = files;
+    return OK;
+}
+
+static enum err shards_encode(const struct backup_numbers *shards, struct arena *arena, uint32_t **out, size_t *out_n)
+{
+    uint32_t *all = arena_calloc(arena, shards->n + 1, sizeof(*all));
+    TRY_ALLOC(all);
+    for (size_t i = 0; i < shards->n; i++) {
+        all[i] = (uint32_t)shards->at[i];
+    }
+    *out = all;
+    *out_n = shards->n;
+    return OK;
+}
+
+static enum err rolling_encode(struct manifest_head *h, const struct backup_set *set, struct arena *arena,
+                               Pb__BackupManifest *m)
+{
+    m->version = MANIFEST_VERSION_ROLLING;
+    m->span = h->span;
+    m->merged = h->merged;
+    m->n_merged = MANIFEST_MERGE_LEVELS;
+    m->predecessor_s = h->predecessor.began_s;
+    m->predecessor = h->predecessor.manifest.text;
+    m->predecessor_is_damaged = set->predecessor_is_damaged;
+    m->n_pending = backup_set_pending_count(set);
+    TRY(shards_encode(&set->lagging, arena, &m->lagging, &m->n_lagging));
+    TRY(shards_encode(&set->unbased, arena, &m->unbased, &m->n_unbased));
+    if (m->n_pending == 0) {
+        return OK;
+    }
+    return backup_files_encode(backup_set_pending_at(set, 0), m->n_pending, arena, &m->pending);
 }
 
 /* Returns `out`, or NULL if the backup has no branch. */
@@ -97,14 +130,7 @@ enum err manifest_encode(const struct manifest_head *head, const struct backup_s
     Pb__BackupManifest m = PB__BACKUP_MANIFEST__INIT;
     Pb__ManifestBranch branch;
     SCOPED_ARENA(arena, ARENA_BYTES_MAX);
-    Pb__BackupFile *files = arena_calloc(&arena, set->n + 1, sizeof(*files));
-    TRY_ALLOC(files);
-    m.carried = arena_calloc(&arena, set->n + 1, sizeof(Pb__BackupFile *));
-    TRY_ALLOC(m.carried);
-    for (size_t i = 0; i < set->n; i++) {
-        file_encode(&set->files[i], &files[i]);
-        m.carried[i] = &files[i];
-    }
+    TRY(entries_encode(set->files, set->n, h.is_rolling, &arena, &m.carried));
     m.n_carried = h.n_carried;
     m.files = m.carried + h.n_carried;
     m.n_files = set->n - h.n_carried;
@@ -121,45 +147,59 @@ enum err manifest_encode(const struct manifest_head *head, const struct backup_s
     m.files_before = h.files_before;
     m.key_ids = h.key_ids;
     m.n_key_ids = h.n_keys;
+    if (h.is_rolling) {
+        TRY(rolling_encode(&h, set, &arena, &m));
+    }
     return pb_pack(&m.base, out);
 }
 
 /* --- decoding --- */
 
-static bool file_is_sound(const Pb__BackupFile *f, uint32_t shards)
-{
-    struct slice name = slice_str(f->name);
-    if (f->shard > shards || (f->first != 0 && (f->first < 2 || f->index < f->first - 1 || f->left_out != 0))) {
-        return false;
-    }
-    if (name.n == 0) {
-        return f->index < f->first && f->bytes == 0;
-    }
-    return backup_name_is_valid(name) && is_run_id(piece_cut(&name, '-')) && name.n > 0 && f->bytes > 0;
-}
-
 static enum err files_decode(Pb__BackupFile *const *files, size_t n, struct backup_set *set)
 {
     for (size_t i = 0; i < n; i++) {
-        const Pb__BackupFile *f = files[i];
-        struct backup_entry entry = {.kind = f->first == 0 ? BACKUP_FULL : BACKUP_LOG,
-                                     .shard = {f->shard},
-                                     .first = f->first,
-                                     .index = f->index,
-                                     .term = f->term,
-                                     .wall_ms = f->wall_ms,
-                                     .bytes = f->bytes,
-                                     .crc = f->crc,
-                                     .left_out = f->left_out,
-                                     .raw_bytes = f->raw_bytes,
-                                     .may_merge = f->may_merge && f->first != 0};
-        if (!file_is_sound(f, set->shards)) {
-            return ERR_HERE(ERR_CORRUPT);
-        }
-        memcpy(entry.name, f->name, strlen(f->name));
+        struct backup_entry entry;
+        TRY(backup_file_decode(files[i], set, &entry));
         TRY(backup_set_add(set, &entry));
     }
     return OK;
+}
+
+static enum err shards_decode(const uint32_t *shards, size_t n, const struct backup_set *set,
+                              struct backup_numbers *out)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (shards[i] > set->shards || (i > 0 && shards[i] <= shards[i - 1])) {
+            return ERR_HERE(ERR_CORRUPT);
+        }
+        TRY(backup_numbers_add(out, shards[i]));
+    }
+    return OK;
+}
+
+static enum err rolling_decode(const Pb__BackupManifest *m, struct manifest *io)
+{
+    struct manifest_head *h = &io->head;
+    if (m->n_merged != MANIFEST_MERGE_LEVELS || m->merged[0] > m->increments || m->merged[1] > m->merged[0] ||
+        m->span > m->increments || (m->span == 0 && m->increments > 0) ||
+        (m->predecessor_s != 0 && !manifest_name_parse(slice_str(m->predecessor), &h->predecessor.manifest))) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    h->is_rolling = true;
+    h->span = m->span;
+    memcpy(h->merged, m->merged, sizeof(h->merged));
+    h->predecessor.began_s = m->predecessor_s;
+    io->set.predecessor_is_damaged = m->predecessor_is_damaged;
+    for (size_t i = 0; i < m->n_pending; i++) {
+        struct backup_entry base;
+        TRY(backup_file_decode(m->pending[i], &io->set, &base));
+        if (base.kind != BACKUP_FULL) {
+            return ERR_HERE(ERR_CORRUPT);
+        }
+        TRY(backup_set_pending_add(&io->set, &base));
+    }
+    TRY(shards_decode(m->lagging, m->n_lagging, &io->set, &io->set.lagging));
+    return shards_decode(m->unbased, m->n_unbased, &io->set, &io->set.unbased);
 }
 
 static enum err manifest_head_decode(const Pb__BackupManifest *m, struct manifest_head *h)
@@ -170,6 +210,10 @@ static enum err manifest_head_decode(const Pb__BackupManifest *m, struct manifes
     }
     h->unfinished = m->unfinished;
     h->increments = m->increments;
+    h->span = manifest_span(h->increments);
+    for (size_t level = 0; level < MANIFEST_MERGE_LEVELS; level++) {
+        h->merged[level] = h->increments - h->increments % manifest_merge_span(level);
+    }
     h->files_before = m->files_before;
     h->n_carried = m->n_carried;
     h->n_keys = m->n_key_ids;
@@ -184,7 +228,7 @@ enum err manifest_decode(struct slice bytes, struct manifest *io)
     SCOPED_ARENA(arena, ARENA_BYTES_MAX);
     TRY(pb_unpack_stored(&pb__backup_manifest__descriptor, bytes, &arena, &message));
     const Pb__BackupManifest *m = (const Pb__BackupManifest *)(const void *)message;
-    if (m->version != MANIFEST_VERSION) {
+    if (m->version != MANIFEST_VERSION && m->version != MANIFEST_VERSION_ROLLING) {
         return ERR_UNSUPPORTED;
     }
     if (m->cluster.len != sizeof(set->cluster.b) || m->shards == 0 || m->shards > SHARDS_MAX || m->object_bytes == 0 ||
@@ -202,6 +246,9 @@ enum err manifest_decode(struct slice bytes, struct manifest *io)
     set->objects.object_bytes = m->object_bytes;
     buf_init(&set->lacks, BACKUP_MANIFEST_BYTES_MAX);
     TRY(buf_append_slice(&set->lacks, pb_slice(m->lacks)));
+    if (m->version == MANIFEST_VERSION_ROLLING) {
+        TRY(rolling_decode(m, io));
+    }
     TRY(files_decode(m->carried, m->n_carried, set));
     return files_decode(m->files, m->n_files, set);
 }

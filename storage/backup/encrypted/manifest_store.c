@@ -83,16 +83,25 @@ enum err manifest_put(const struct manifest_head *head, const struct backup_set 
     return OK;
 }
 
-enum err manifest_spare_remove(const struct backup_objects *o, struct buf *why)
+enum err manifest_spare_key(const struct backup_objects *o, char out[BUCKET_KEY_BYTES], struct buf *why)
 {
     char name[BACKUP_OBJECT_NAME_BYTES];
-    char key[BUCKET_KEY_BYTES];
     struct manifest_name newest;
     TRY(manifest_find(o, NULL, &newest, why));
-    if (newest.text[0] == '\0') {
+    out[0] = '\0';
+    if (newest.text[0] != '\0') {
+        (void)snprintf(out, BUCKET_KEY_BYTES, "%s%s", o->prefix, copy_name_of(&newest, MANIFEST_COPIES - 1, name));
+    }
+    return OK;
+}
+
+enum err manifest_spare_remove(const struct backup_objects *o, struct buf *why)
+{
+    char key[BUCKET_KEY_BYTES];
+    TRY(manifest_spare_key(o, key, why));
+    if (key[0] == '\0') {
         return OK;
     }
-    (void)snprintf(key, sizeof(key), "%s%s", o->prefix, copy_name_of(&newest, MANIFEST_COPIES - 1, name));
     return o->bucket->remove(o->bucket, key, why);
 }
 
@@ -172,7 +181,7 @@ enum err manifest_verify(const struct manifest *m, struct buf *why)
 
 enum err manifest_get_parent(struct manifest *io, struct buf *why)
 {
-    const uint64_t increments = io->head.increments - manifest_span(io->head.increments);
+    const uint64_t increments = io->head.increments - io->head.span;
     const struct u128 cluster = io->set.cluster;
     const uint32_t shards = io->set.shards;
     TRY(manifest_get(&io->set.objects, &io->head.parent, io, why));

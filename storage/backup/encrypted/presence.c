@@ -41,8 +41,11 @@ static enum err object_count(void *ctx, const struct bucket_item *item)
     }
     snprintf(wanted.stem, sizeof(wanted.stem), "%.*s", (int)(dot - item->key), item->key);
     struct expected_file *found = bsearch(&wanted, x->files, x->n, sizeof(wanted), stem_compare);
-    if (found != NULL) {
-        found->bytes += item->bytes;
+    while (found != NULL && found > x->files && stem_compare(found - 1, found) == 0) {
+        found--;
+    }
+    for (; found != NULL && found < x->files + x->n && stem_compare(found, &wanted) == 0; found++) {
+        found->bytes += item->bytes; /* The files of a bundle share one stem. */
     }
     return OK;
 }
@@ -61,6 +64,18 @@ static enum err folder_count(void *user, size_t i, struct buf *why)
     return backup_objects_list(x->objects, &listing, why);
 }
 
+static bool is_checked(const struct presence *p, const struct backup_entry *f)
+{
+    return backup_entry_is_stored(f) && f->chain_s == 0 && !(p->skips_beside_log && f->beside_log) &&
+           u64_max(f->wall_ms, manifest_run_ms(f->name)) >= p->since_ms;
+}
+
+static bool is_present(const struct backup_objects *o, const struct expected_file *f)
+{
+    const uint64_t bytes = backup_parts_bytes(o, f->file);
+    return f->file->bundle != 0 ? f->bytes >= f->file->offset + bytes : f->bytes == bytes;
+}
+
 enum err presence_check(const struct presence *p, struct buf *why)
 {
     SCOPED(expected_fini) struct expected x = {.objects = &p->set->objects};
@@ -68,15 +83,15 @@ enum err presence_check(const struct presence *p, struct buf *why)
     TRY_ALLOC(x.files);
     for (size_t i = p->first; i + p->spared < p->set->n; i++) {
         const struct backup_entry *f = &p->set->files[i];
-        if (backup_entry_is_stored(f) && u64_max(f->wall_ms, manifest_run_ms(f->name)) >= p->since_ms) {
+        if (is_checked(p, f)) {
             x.files[x.n].file = f;
-            (void)backup_parts_stem(f, x.files[x.n++].stem);
+            (void)backup_parts_stored_stem(f, x.files[x.n++].stem);
         }
     }
     qsort(x.files, x.n, sizeof(*x.files), stem_compare);
     TRY(backup_parallel(x.objects->threads, x.n, folder_count, &x, why));
     for (const struct expected_file *f = x.files; f < x.files + x.n; f++) {
-        if (f->bytes == backup_parts_bytes(x.objects, f->file)) {
+        if (is_present(x.objects, f)) {
             continue;
         }
         const enum err e = p->lost == NULL ? ERR_HERE(ERR_CORRUPT) : p->lost(p->ctx, f->file);

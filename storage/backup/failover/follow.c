@@ -1,13 +1,13 @@
 #include "storage/backup/failover/follow.h"
 
 #include "proto/base/explain.h"
-#include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_numbers.h"
+#include "storage/backup/failover/staged.h"
 #include "storage/backup/restore/backup_damaged.h"
 #include "storage/mailbox/pb.h"
 
@@ -19,6 +19,7 @@ struct pass {
     struct failover_row row; /* the cluster, its shards, and the owner */
     uint64_t *bytes;         /* by shard; only until the first pass has ended */
     bool any_is_ahead;       /* atomic */
+    bool has_downloads;      /* atomic */
     bool any_loads;          /* atomic: a shard needs its full backup */
 };
 
@@ -32,40 +33,65 @@ static void pass_fini(struct pass *x)
 
 /* --- the way of one shard --- */
 
-/* A full backup of a shard, and the logs that continue it. */
+/* An unbroken sequence of a shard's logs, with its full backups. A shard that has loaded one of those remembers the
+ * series, which later chains continue. While it is loading, it remembers the full backup itself. */
 struct series {
     const struct backup_set *set;
-    const struct backup_entry *full;
+    const struct backup_entry *oldest; /* The full backup that began it, unless its chain is not loaded. */
+    const struct backup_entry *full;   /* The latest one. */
     const struct backup_entry *last;
 };
 
-static uint64_t full_name(const struct backup_entry *full)
+/* Returns the full backup of the series that has this id, or the latest one for 0, or NULL. */
+static const struct backup_entry *series_full(const struct series *s, uint64_t id)
 {
-    return hash_stable(full->name, strlen(full->name)) | 1;
+    for (const struct backup_entry *b = backup_set_last_base(s->set, s->last->shard); b != NULL;
+         b = backup_set_before(s->set, b)) {
+        if (b->series == s->last->series && (id == 0 || backup_entry_id(b) == id)) {
+            return b;
+        }
+    }
+    return s->oldest->kind == BACKUP_FULL && (id == 0 || s->oldest->series == id) ? s->oldest : NULL;
+}
+
+static bool series_is_named(const struct series *s, uint64_t name)
+{
+    return name != 0 && (s->last->series == name || series_full(s, name) != NULL);
 }
 
 /* name 0: the latest. */
 static bool series_find(const struct backup_set *set, struct shard_id shard, uint64_t name, struct series *out)
 {
-    const struct backup_entry *last = backup_set_tip(set, shard);
-    for (const struct backup_entry *f = last; f != NULL; f = backup_set_before(set, f)) {
-        if (f->kind == BACKUP_FULL && (name == 0 || full_name(f) == name)) {
-            *out = (struct series){.set = set, .full = f, .last = last};
-            return true;
+    for (const struct backup_entry *last = backup_set_tip(set, shard); last != NULL;
+         last = backup_set_before(set, out->oldest)) {
+        *out = (struct series){.set = set, .oldest = last, .last = last};
+        while (out->oldest->kind != BACKUP_FULL && backup_set_before(set, out->oldest) != NULL) {
+            out->oldest = backup_set_before(set, out->oldest);
         }
-        if (f->kind == BACKUP_FULL) {
-            last = backup_set_before(set, f);
+        out->full = series_full(out, 0);
+        if (name == 0 || series_is_named(out, name)) {
+            return out->full != NULL;
         }
     }
     return false;
 }
 
-/* Finds the logs that lead from the shard's state to another full backup. They must have been saved after it: only
- * that shows both to be of one history, since a cluster that was put back to older disks uses its indexes again. */
-static bool overlap_find(const struct pass *x, const struct failover_status *at, const struct backup_entry *full,
+/* Whether the series has all entries that the shard still needs. */
+static bool series_continues(const struct series *s, const struct failover_status *at)
+{
+    const uint64_t before_first = s->oldest->kind == BACKUP_FULL ? s->oldest->index : s->oldest->first - 1;
+    return at->index != 0 && at->index >= before_first && series_is_named(s, at->full);
+}
+
+/* Below LEVEL_ROLLING_BACKUPS, each chain begins a new series. This finds the logs of the other chain that lead from
+ * the shard's state to that series. They must have been saved after its full backup: only that shows both to be of one
+ * history, since a cluster that was put back to older disks uses its indexes again. */
+static bool overlap_find(const struct pass *x, const struct failover_status *at, const struct series *goal,
                          struct series *out)
 {
-    return at->index != 0 && x->cfg->other != NULL && series_find(x->cfg->other, full->shard, at->full, out) &&
+    const struct backup_entry *full = goal->oldest;
+    return full->kind == BACKUP_FULL && x->cfg->other != NULL && at->full != 0 &&
+           series_find(x->cfg->other, full->shard, at->full, out) && series_continues(out, at) &&
            out->last->index >= full->index && out->last->wall_ms >= full->wall_ms && out->full->left_out == 0;
 }
 
@@ -85,7 +111,7 @@ static enum err shard_survey(const struct backup_connection *l, struct shard_id 
     struct series own;
     TRY(failover_status_get(l, shard, &at, why));
     TRY(goal_find(x, shard, &goal, why));
-    if (at.full != full_name(goal.full) && !overlap_find(x, &at, goal.full, &own)) {
+    if (!series_continues(&goal, &at) && !overlap_find(x, &at, &goal, &own)) {
         __atomic_store_n(&x->any_loads, true, __ATOMIC_RELAXED);
     } else if (at.index > goal.last->index) {
         __atomic_store_n(&x->any_is_ahead, true, __ATOMIC_RELAXED);
@@ -128,49 +154,110 @@ static enum err shard_join(struct shard_pass *s)
     return shard_step(s, &step);
 }
 
-static enum err logs_upload(struct backup_upload *u, const struct series *from, uint64_t after, uint64_t last)
+static struct backup_upload upload_of(const struct shard_pass *s)
+{
+    return backup_phases_upload(s->connection, &s->pass->phases, s->shard, s->why);
+}
+
+static enum err logs_upload(const struct shard_pass *s, const struct series *from, uint64_t last)
 {
     const struct backup_input in = {.set = from->set, .dir = from->set->objects.url};
+    struct backup_upload u = upload_of(s);
     SCOPED(backup_numbers_fini) struct backup_numbers places = {.at = NULL};
-    for (const struct backup_entry *f = from->last; f != from->full && f->index > after;
+    SCOPED(backup_set_fini) struct backup_set logs = {0};
+    for (const struct backup_entry *f = from->last; f != NULL && f->kind == BACKUP_LOG && f->index > s->at.index;
          f = backup_set_before(from->set, f)) {
-        if (f->first <= last && after < last) {
+        if (f->first <= last && s->at.index < last && backup_entry_is_stored(f)) {
             TRY(backup_numbers_add(&places, (uint64_t)(f - from->set->files)));
         }
     }
     while (places.n > 0) {
-        TRY(backup_upload_log(u, &in, &from->set->files[places.at[--places.n]], after, last));
+        TRY(backup_set_add(&logs, &from->set->files[places.at[--places.n]]));
+    }
+    return backup_upload_logs(&u, &in, &logs, s->at.index, last);
+}
+
+/* This step also reads the shard's position again. */
+static enum err series_join(struct shard_pass *s, const struct series *goal)
+{
+    struct failover_step step = failover_step_of(PB__OP_RESTORE__STEP__REBASE);
+    step.op.backup = goal->last->series;
+    return shard_step(s, &step);
+}
+
+static enum err full_load(struct shard_pass *s, const struct series *goal, const struct backup_entry *full)
+{
+    struct pass *x = s->pass;
+    TRY(backup_phases_wipe(s->connection, s->shard, &x->phases, s->why));
+    TRY(backup_phases_await(s->connection, s->shard, &x->phases, s->why));
+    struct backup_upload u = upload_of(s);
+    if (x->bytes != NULL || staged_load(&u, backup_entry_id(full)) != OK) {
+        TRY(backup_upload_full(&u, &x->in, full));
+    }
+    return series_join(s, goal);
+}
+
+/* A site that has had its first load must stay able to serve, even if the bucket is lost in the middle of this. */
+static enum err full_download(struct shard_pass *s, const struct series *goal)
+{
+    const struct follow_config *cfg = s->pass->cfg;
+    const struct backup_upload u = upload_of(s);
+    if (s->pass->bytes != NULL || planted(PLANT_RELOAD_EARLY)) {
+        return OK;
+    }
+    __atomic_store_n(&s->pass->has_downloads, true, __ATOMIC_RELAXED);
+    const enum err e = staged_download(&u, goal->set, goal->full);
+    if (e != ERR_FULL && e != ERR_UNSUPPORTED) {
+        return e;
+    }
+    buf_reset(s->why);
+    if (cfg->reloads_unprotected != NULL) {
+        cfg->reloads_unprotected(cfg->load.ctx, s->shard, e);
     }
     return OK;
 }
 
-/* Afterwards the shard belongs to the goal's full backup: it has come up to it by logs, or it is empty. */
-static enum err shard_rebase(struct shard_pass *s, const struct series *goal)
+/* index: where the shard's own log is to continue, or 0 if it lies far enough ahead. */
+static enum err shard_reload(struct shard_pass *s, const struct series *goal, uint64_t index)
 {
     const struct follow_config *cfg = s->pass->cfg;
-    struct backup_upload u = backup_phases_upload(s->connection, &s->pass->phases, s->shard, s->why);
-    struct failover_step step = failover_step_of(PB__OP_RESTORE__STEP__REBASE);
-    struct series own;
-    step.op.backup = full_name(goal->full);
-    if (goal->last->index + RESTORING_INDEX_GAP > s->at.floor) {
-        step.op.index = goal->last->index + FAILOVER_INDEX_GAP;
-    } else if (s->at.full == step.op.backup) {
-        return OK;
-    } else if (planted(PLANT_FOLLOW_ANY_BASE) && s->at.index != 0) {
-        return shard_step(s, &step);
-    } else if (overlap_find(s->pass, &s->at, goal->full, &own)) {
-        const enum err e = logs_upload(&u, &own, s->at.index, goal->full->index);
-        if (e != ERR_CORRUPT) {
-            TRY(e);
-            return shard_step(s, &step);
-        }
-        buf_reset(s->why);
-    }
+    struct failover_step step = failover_step_of(PB__OP_RESTORE__STEP__RELOAD);
     if (s->at.full != 0 && cfg->reloads != NULL) {
         cfg->reloads(cfg->load.ctx, s->shard);
     }
-    step.op.step = PB__OP_RESTORE__STEP__RELOAD;
-    return shard_step(s, &step);
+    TRY(full_download(s, goal));
+    step.op.backup = backup_entry_id(goal->full);
+    step.op.index = index;
+    TRY(shard_step(s, &step));
+    return full_load(s, goal, goal->full);
+}
+
+/* Afterwards the shard belongs to the goal's series: it has come up to it by logs, or has loaded a full backup. */
+static enum err shard_rebase(struct shard_pass *s, const struct series *goal)
+{
+    const struct backup_entry *half_loaded = s->at.index == 0 && s->at.full != 0 ? series_full(goal, s->at.full) : NULL;
+    struct series own;
+    if (goal->last->index + RESTORING_INDEX_GAP > s->at.floor) {
+        return shard_reload(s, goal, goal->last->index + FAILOVER_INDEX_GAP);
+    }
+    if (half_loaded != NULL) {
+        return full_load(s, goal, half_loaded);
+    }
+    if (series_continues(goal, &s->at) || (planted(PLANT_FOLLOW_ANY_BASE) && s->at.index != 0)) {
+        if (s->at.full == goal->last->series) {
+            return OK;
+        }
+        return series_join(s, goal);
+    }
+    if (overlap_find(s->pass, &s->at, goal, &own)) {
+        const enum err e = logs_upload(s, &own, goal->oldest->index);
+        if (e != ERR_CORRUPT) {
+            TRY(e);
+            return series_join(s, goal);
+        }
+        buf_reset(s->why);
+    }
+    return shard_reload(s, goal, 0);
 }
 
 static enum err ahead_explain(struct buf *why)
@@ -180,19 +267,24 @@ static enum err ahead_explain(struct buf *why)
                    "in the backup bucket");
 }
 
+/* A log that a later full backup replaces may be damaged, or be deleted with its chain. */
 static enum err shard_load(struct shard_pass *s, const struct series *goal)
 {
-    struct pass *x = s->pass;
-    struct backup_upload u = backup_phases_upload(s->connection, &x->phases, s->shard, s->why);
+    TRY(shard_rebase(s, goal));
     if (s->at.index > goal->last->index) {
         return ahead_explain(s->why);
     }
-    if (s->at.index == 0) {
-        TRY(backup_phases_await(s->connection, s->shard, &x->phases, s->why));
-        TRY(backup_upload_full(&u, &x->in, goal->full));
-        s->at.index = goal->full->index;
+    const enum err e = logs_upload(s, goal, UINT64_MAX);
+    if (e != ERR_CORRUPT || goal->full->left_out > 0) {
+        return e;
     }
-    return logs_upload(&u, goal, s->at.index, UINT64_MAX);
+    TRY(failover_status_get(s->connection, s->shard, &s->at, s->why));
+    if (goal->full->index <= s->at.index) {
+        return e;
+    }
+    buf_reset(s->why);
+    TRY(shard_reload(s, goal, 0));
+    return logs_upload(s, goal, UINT64_MAX);
 }
 
 static enum err shard_follow(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
@@ -209,8 +301,6 @@ static enum err shard_follow(const struct backup_connection *l, struct shard_id 
         return backup_phases_wipe(l, shard, &x->phases, why);
     }
     TRY(goal_find(x, shard, &goal, why));
-    TRY(shard_rebase(&s, &goal));
-    TRY(backup_phases_wipe(l, shard, &x->phases, why));
     return shard_load(&s, &goal);
 }
 
@@ -315,7 +405,12 @@ enum err follow_pass(const struct backup_connection *l, const struct follow_conf
     }
     x.phases.attempt = now.attempt + 1;
     TRY(pass_begin(l, &x, why));
+    backup_leaders_get(l, x.loaded.shards, x.phases.leaders);
     TRY(l->each(l, 0, x.loaded.shards, shard_follow, &x, why));
     end.failover.reach_ms = backup_set_reach_ms(set);
-    return failover_step_send(l, &x.phases, directory, &end, &now, why);
+    TRY(failover_step_send(l, &x.phases, directory, &end, &now, why));
+    if (x.has_downloads) {
+        staged_drop(l, x.loaded.shards);
+    }
+    return OK;
 }

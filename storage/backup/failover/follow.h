@@ -11,6 +11,9 @@ struct follow_config {
     bool urgent;
     /* No log leads from what a shard has to its last full backup. It gets load.ctx, and may be NULL. Any thread. */
     void (*reloads)(void *ctx, struct shard_id shard);
+    /* The shard is emptied before its full backup is downloaded, because staged_download has failed with this error.
+     * It is called as `reloads` is. */
+    void (*reloads_unprotected)(void *ctx, struct shard_id shard, enum err e);
 };
 
 /* ERR_STALE: another pass or a promotion has begun. ERR_NONEMPTY: the cluster cannot be a standby site. ERR_EXISTS: it

@@ -131,17 +131,22 @@ static bool is_of_branch(const struct backup_set *set, const struct chain_summar
 static enum err chain_extend(struct followed_chain *c, struct manifest *m, struct buf *why)
 {
     const bool follows = m->head.increments > 0 && strcmp(m->head.parent.text, c->loaded.text) == 0;
+    const bool has_predecessors_files =
+        c->predecessor.began_s != 0 && strcmp(c->predecessor.manifest.text, m->head.predecessor.manifest.text) == 0;
     c->loaded = m->head.name;
+    c->predecessor = m->head.predecessor;
+    if (!follows && has_predecessors_files) {
+        return encrypted_regather(m, &c->set, why);
+    }
     if (!follows) {
         backup_set_fini(&c->set);
-        return encrypted_gather(m, &c->set, why);
+        return encrypted_gather(m, true, &c->set, why);
     }
-    c->set.shards = m->set.shards;
-    c->set.branch = m->set.branch;
-    c->set.unsure = m->set.unsure;
+    TRY(backup_set_state_copy(&c->set, &m->set));
     for (size_t i = m->head.n_carried; i < m->set.n; i++) {
         TRY(backup_set_add(&c->set, &m->set.files[i]));
     }
+    backup_set_series_fill(&c->set);
     return OK;
 }
 
@@ -190,7 +195,7 @@ enum err followed_refresh(struct followed *f, struct u128 cluster, struct buf *w
     *f = (struct followed){.root = before.root, .choice = before.choice};
     TRY(backup_chains_list_bucket(f->root.bucket, f->root.url, &all, why));
     TRY(choice_refresh(f, &all, &cluster, why));
-    for (size_t i = 0; i < all.n && f->n < 2; i++) {
+    for (size_t i = 0; i < all.n && f->n < 2 && f->chains[0].predecessor.began_s == 0; i++) {
         struct followed_chain *c = &f->chains[f->n];
         *c = chain_take(&before, all.began_s[i]);
         const enum err e = chain_refresh(&f->root, &f->choice.tip, c, why);

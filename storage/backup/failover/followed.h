@@ -8,8 +8,9 @@
 
 struct followed_chain {
     uint64_t began_s;
-    struct manifest_name newest; /* in the bucket */
-    struct manifest_name loaded; /* the newest intact one */
+    struct manifest_name newest;      /* in the bucket */
+    struct manifest_name loaded;      /* the newest intact one */
+    struct manifest_link predecessor; /* If there is one, the set has its files too, provided that it was readable. */
     struct backup_set set;
 };
 
@@ -22,7 +23,7 @@ struct followed_choice {
     uint64_t refreshes_left;  /* and after this many refreshes. */
 };
 
-/* The two newest finished chains of one branch. */
+/* The newest finished chain of one branch, and the one before it unless that is its predecessor. */
 struct followed {
     struct backup_objects root; /* without a prefix. The caller sets it; the rest is zero at first */
     struct followed_chain chains[2];

@@ -5,6 +5,7 @@
 #include "proto/base/scope.h"
 #include "storage/apply/restoring_settle.h"
 #include "storage/backup/failover/follow.h"
+#include "storage/backup/failover/staged.h"
 #include "storage/directory/counts.h"
 #include "storage/mailbox/pb.h"
 
@@ -30,11 +31,19 @@ static enum err shard_stop(const struct backup_connection *l, struct shard_id sh
     struct failover_status at;
     step.failover.urgent = true;
     TRY(failover_step_send(l, x->phases, shard, &step, &at, why));
-    if (at.full != 0 && at.index == 0) {
-        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
-                       "shard %u of the standby site has loaded only part of its full backup", shard.v);
+    if (at.full == 0 || at.index != 0) {
+        return OK;
     }
-    return OK;
+    TRY(backup_phases_wipe(l, shard, x->phases, why));
+    struct backup_upload u = backup_phases_upload(l, x->phases, shard, why);
+    const enum err e = staged_load(&u, at.full);
+    if (e == ERR_NOTFOUND) {
+        return EXPLAIN(why, ERR_HERE(ERR_CORRUPT),
+                       "shard %u of the standby site has loaded only part of its full backup, and no running node has "
+                       "the rest",
+                       shard.v);
+    }
+    return e;
 }
 
 enum err promote_stop_pass(const struct backup_connection *l, struct buf *why)
@@ -165,5 +174,7 @@ enum err promote_run(const struct backup_connection *l, const struct promote_con
         TRY(directory_fill(&x));
     }
     TRY(l->each(l, 0, out->shards, backup_phases_ahead, &phases, why));
-    return backup_phases_open(l, &phases, why);
+    TRY(backup_phases_open(l, &phases, why));
+    staged_drop(l, out->shards);
+    return OK;
 }

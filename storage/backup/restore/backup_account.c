@@ -8,7 +8,7 @@
 #include "replication/offline/load.h"
 #include "storage/apply/context/staging.h"
 #include "storage/apply/restoring_settle.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_numbers.h"
 #include "storage/backup/restore/backup_cuts.h"

@@ -32,7 +32,7 @@ struct search {
     uint32_t gap_shard;                   /* one whose span ends in a gap; 0: none does */
     struct buf steps;                     /* struct step_seen */
     struct buf unended; /* of those, by move: the first attempts of handoffs whose ends are in no log */
-    /* The shard that is read, and its last complete file so far. */
+    /* The shard that is read, and its last complete file so far, which is NULL before a series without a beginning. */
     uint32_t shard;
     const struct backup_entry *complete;
     bool knows_arriving;            /* its full backup and all entries since have been read */
@@ -74,8 +74,8 @@ static enum err full_effect_add(struct search *x, struct backup_cause cause)
  * begins say only that it was not there when the shards were last counted. */
 static bool is_before_full(const struct search *x)
 {
-    return x->last_full != NULL &&
-           (x->complete <= x->last_full || (x->complete->index == 1 && x->complete < x->counted));
+    return x->last_full != NULL && (x->complete == NULL || x->complete <= x->last_full ||
+                                    (x->complete->index == 1 && x->complete < x->counted));
 }
 
 /* arriving.n: it is not among them. */
@@ -163,7 +163,12 @@ static enum err log_read(struct search *x, const struct backup_entry *log, bool 
 /* A log that was saved only up to some entry has the time of the file before it, but later entries. */
 static bool is_complete(const struct search *x, const struct backup_entry *log)
 {
-    return log->wall_ms > x->complete->wall_ms;
+    return x->complete == NULL || log->wall_ms > x->complete->wall_ms;
+}
+
+static bool has_read_enough(const struct search *x)
+{
+    return x->complete != NULL && is_long_after(x, x->complete->wall_ms);
 }
 
 static enum err gap_record(struct search *x)
@@ -179,27 +184,30 @@ static enum err gap_record(struct search *x)
     return OK;
 }
 
+/* The logs before a full backup beside the log show its effects, so that full backup itself is not read. */
 static enum err logs_read(struct search *x, const struct backup_plan *plan, struct buf *why)
 {
-    const struct backup_entry *last = plan->n_all == 0 ? plan->full : plan->logs[plan->n_all - 1];
+    const struct backup_entry **logs = plan->logs - plan->n_earlier;
+    const size_t n = plan->n_earlier + plan->n_all;
+    const struct backup_entry *last = n == 0 ? plan->full : logs[n - 1];
     bool damaged = false;
     size_t first = 0;
-    x->complete = plan->full;
-    for (size_t i = 0; i < plan->n_all && is_long_before(x, plan->logs[i]->wall_ms); i++) {
-        if (is_complete(x, plan->logs[i])) {
-            x->complete = plan->logs[i];
+    x->complete = n == 0 ? plan->full : backup_set_before(x->in->set, logs[0]);
+    for (size_t i = 0; i < n && is_long_before(x, logs[i]->wall_ms); i++) {
+        if (is_complete(x, logs[i])) {
+            x->complete = logs[i];
             x->knows_arriving = false;
             first = i + 1;
         }
     }
-    x->out->spans[x->shard].most = x->complete->index;
-    for (size_t i = first; i < plan->n_all && !damaged && !is_long_after(x, x->complete->wall_ms); i++) {
-        TRY(log_read(x, plan->logs[i], i < plan->n_logs, &damaged, why));
-        if (!damaged && is_complete(x, plan->logs[i])) {
-            x->complete = plan->logs[i];
+    x->out->spans[x->shard].most = x->complete != NULL ? x->complete->index : logs[0]->first - 1;
+    for (size_t i = first; i < n && !damaged && !has_read_enough(x); i++) {
+        TRY(log_read(x, logs[i], i < plan->n_earlier + plan->n_logs, &damaged, why));
+        if (!damaged && is_complete(x, logs[i])) {
+            x->complete = logs[i];
         }
     }
-    if (damaged || (!is_long_after(x, x->complete->wall_ms) && last != backup_set_tip(x->in->set, last->shard))) {
+    if (damaged || (!has_read_enough(x) && last != backup_set_tip(x->in->set, last->shard))) {
         return gap_record(x);
     }
     return OK;
@@ -267,10 +275,10 @@ static int seen_compare(const void *a, const void *b)
     return (x->index > y->index) - (x->index < y->index);
 }
 
-/* The end of an account's move does not name the destination. */
+/* Below LEVEL_ROLLING_BACKUPS, the end of an account's move does not name the destination. */
 static enum err unseen_arrival_record(struct search *x, const struct step_seen *end)
 {
-    const uint32_t to = end->step.account != 0 ? x->gap_shard : end->step.to;
+    const uint32_t to = end->step.account != 0 && end->step.to == 0 ? x->gap_shard : end->step.to;
     if (to > x->in->set->shards || !x->out->spans[to].ends_in_gap) {
         return OK;
     }
@@ -283,7 +291,9 @@ static enum err end_record(struct search *x, const struct step_seen *end, const 
 {
     const struct backup_move_step *step = &end->step;
     if (step->taken != 0) {
-        if (step->to > x->in->set->shards || step->taken > x->out->spans[step->to].most) {
+        const bool lags = backup_numbers_has(&x->in->set->lagging, step->to);
+        if (step->to > x->in->set->shards ||
+            (step->taken > x->out->spans[step->to].most && (!lags || x->out->spans[step->to].ends_in_gap))) {
             return unseen_arrival_record(x, end);
         }
         return effect_add(x, end->shard, end->index, (struct backup_cause){step->to, step->taken});
@@ -376,7 +386,7 @@ static enum err moves_record(struct search *x)
  */
 static bool is_recent(const struct search *x, const struct backup_entry *full)
 {
-    return full->shard.v != 0 && full->wall_ms != 0 && !is_long_before(x, full->wall_ms);
+    return full->shard.v != 0 && full->wall_ms != 0 && !full->beside_log && !is_long_before(x, full->wall_ms);
 }
 
 static enum err shard_plan(struct search *x, struct buf *why)

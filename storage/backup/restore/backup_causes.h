@@ -2,7 +2,7 @@
  * entry of another shard. For backup_cuts.c. It blocks. */
 #pragma once
 
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/backup/restore/backup_input.h"
 
 /* As the index of a cause: it may lie in a gap or in a damaged file. */

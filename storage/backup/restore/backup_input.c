@@ -1,9 +1,10 @@
 #include "storage/backup/restore/backup_input.h"
 
 #include "proto/base/explain.h"
+#include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "proto/cluster/level.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_rows.h"
 
@@ -15,8 +16,9 @@ struct reading {
     uint64_t until_ms;
     uint64_t cut;
     bool any_level;
-    uint64_t index; /* of the last entry */
-    bool over;      /* an entry has come that is not wanted */
+    uint64_t contained; /* The full backup already contains the entries up to this index. */
+    uint64_t index;     /* of the last entry */
+    bool over;          /* an entry has come that is not wanted */
 };
 
 static enum err damaged(const struct reading *x, enum err e, const char *what)
@@ -40,6 +42,12 @@ static enum err entry_visit(struct reading *x, const struct repl_entry *entry)
 {
     struct entry_head head;
     struct slice op;
+    if (entry->head.index <= x->contained && planted(PLANT_BASE_REPLAYED)) {
+        return x->v->entry(x->v->ctx, entry);
+    }
+    if (entry->head.index <= x->contained) {
+        return OK;
+    }
     x->over = entry->head.index > x->cut || is_later(entry, x->until_ms);
     if (x->over) {
         return OK;
@@ -120,7 +128,7 @@ enum err backup_input_read(const struct backup_input *in, struct shard_id shard,
     if (v->rows != NULL) {
         TRY(file_visit(&x, plan.full));
     }
-    x.index = plan.full->index;
+    x.index = x.contained = plan.full->index;
     for (size_t i = 0, n = logs_needed(in, &plan); i < n && !x.over; i++) {
         TRY(file_visit(&x, plan.logs[i]));
     }

@@ -183,6 +183,7 @@ static enum err cluster_restore(const struct backup_connection *l, struct loadin
     const uint32_t n = x->out->shards;
     TRY(l->each(l, 1, n, shard_close, x, why));
     TRY(l->each(l, 0, n, backup_phases_wipe, &x->phases, why));
+    backup_leaders_get(l, n, x->phases.leaders);
     TRY(l->each(l, 1, n, shard_fill, x, why));
     if (x->phases.shards[0].phase <= RESTORING_LOADING) {
         x->out->totals.lost = 0;

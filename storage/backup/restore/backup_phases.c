@@ -19,6 +19,8 @@ enum err backup_phases_init(struct backup_phases *x, const struct backup_load_co
         .set = cfg->set, .dir = cfg->dir, .node = {1}, .until_ms = cfg->until_ms, .dedupe_ms = cfg->dedupe_ms};
     x->directory = (struct backup_shard){.cfg = &x->store, .out = &x->restored, .why = why};
     TRY_ALLOC(x->shards);
+    x->leaders = mem_calloc(SHARDS_MAX + 1, sizeof(*x->leaders));
+    TRY_ALLOC(x->leaders);
     return kv_mem_new(&x->store.kv);
 }
 
@@ -29,6 +31,7 @@ void backup_phases_fini(struct backup_phases *x)
         kv_close(x->store.kv);
     }
     mem_free(x->shards);
+    mem_free(x->leaders);
 }
 
 struct backup_upload backup_phases_upload(const struct backup_connection *l, const struct backup_phases *x,
@@ -37,6 +40,7 @@ struct backup_upload backup_phases_upload(const struct backup_connection *l, con
     return (struct backup_upload){.cfg = x->cfg,
                                   .connection = l,
                                   .shard = shard,
+                                  .node = x->leaders[shard.v],
                                   .attempt = x->attempt,
                                   .taken = x->shards[shard.v].offset,
                                   .why = why};

@@ -19,6 +19,7 @@ struct backup_phases {
     struct backup_loaded *out;
     uint64_t attempt;
     struct load_position *shards; /* of the cluster; only a shard's own step writes to its element */
+    uint64_t *leaders;            /* By shard, as backup_leaders_get last found them. */
     /* The directory, in memory. The caller fills it. */
     struct backup_restore_config store;
     struct backup_restored restored;

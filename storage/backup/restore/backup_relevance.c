@@ -6,7 +6,7 @@
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/mailbox/pb.h"
 
 #define ARENA_BYTES (256 * REPL_ENTRY_BYTES_MAX)

@@ -4,10 +4,13 @@
 #include "proto/base/scope.h"
 #include "replication/copy/copy_row.h"
 #include "replication/offline/load.h"
+#include "storage/backup/backup_codec.h"
 #include "storage/backup/restore/backup_settle.h"
+#include "storage/backup/restore/backup_staging.h"
 #include "storage/mailbox/pb.h"
 
-#define REPLICA_BYTES 4 /* in front of a key in the store */
+#define DELEGATED_BYTES_MIN (32 * 1024) /* Below this, the requests to the node cost ctl more than the files. */
+#define REPLICA_BYTES 4                 /* in front of a key in the store */
 
 struct paging {
     struct backup_upload *u;
@@ -149,42 +152,222 @@ static enum err input_end(struct paging *p)
     return upload_step(p, PB__OP_RESTORE__STEP__LOADED, 0);
 }
 
-enum err backup_upload_files(struct backup_upload *u, const struct backup_input *in)
+/* The files of one shard, and which of their content is wanted. */
+struct upload_order {
+    struct backup_upload *upload;
+    const struct backup_input *in;
+    const struct backup_set *files; /* Only those with content. */
+    bool follows;
+    uint64_t after, last;
+};
+
+/* A standby site ends a page with each file, because the next pass continues there. */
+static enum err followed_file_upload(const struct upload_order *o, const struct backup_entry *file, uint64_t *io_offset)
 {
-    SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     SCOPED(paging_fini) struct paging p = {.u = NULL};
     const struct backup_visitor v = {
-        .ctx = &p, .rows = rows_upload, .full_end = full_end, .entry = entry_upload, .broken = &u->broken};
-    paging_init(&p, u, 0);
-    if (u->shard.v <= in->set->shards) {
-        TRY(backup_set_plan(in->set, u->shard, in->until_ms, &plan, u->why));
-        p.full_index = plan.full->index;
-        TRY(backup_input_read(in, u->shard, &v, u->why));
+        .ctx = &p, .rows = rows_upload, .full_end = full_end, .entry = entry_upload, .broken = &o->upload->broken};
+    paging_init(&p, o->upload, file->index);
+    p.shadows = o->upload->shard.v == 0;
+    p.after = o->after;
+    p.last = o->last;
+    if (file->kind == BACKUP_LOG) {
+        p.step = PB__OP_RESTORE__STEP__ENTRIES;
+        p.full_index = 0;
+        p.offset = *io_offset;
     }
+    TRY(backup_input_read_file(o->in, file, &v, o->upload->why));
+    TRY(page_upload(&p));
+    *io_offset = p.offset;
+    return OK;
+}
+
+static enum err restored_files_upload(const struct upload_order *o)
+{
+    struct backup_upload *u = o->upload;
+    SCOPED(paging_fini) struct paging p = {.u = NULL};
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    const struct backup_visitor v = {
+        .ctx = &p, .rows = rows_upload, .full_end = full_end, .entry = entry_upload, .broken = &u->broken};
+    uint64_t *cuts = arena_calloc(&arena, u->shard.v + 1, sizeof(*cuts));
+    TRY_ALLOC(cuts);
+    cuts[u->shard.v] = o->last;
+    paging_init(&p, u, o->files->files[0].index);
+    TRY(backup_input_read(&(struct backup_input){o->files, o->in->dir, BACKUP_NOW, cuts}, u->shard, &v, u->why));
     return input_end(&p);
+}
+
+static enum err order_upload(const struct upload_order *o)
+{
+    if (!o->follows) {
+        return restored_files_upload(o);
+    }
+    uint64_t offset = o->upload->taken; /* The shard may turn out to have more, from a node that has failed. */
+    for (size_t i = 0; i < o->files->n; i++) {
+        TRY(followed_file_upload(o, &o->files->files[i], &offset));
+    }
+    return OK;
+}
+
+/* --- on the shard's leader --- */
+
+void backup_upload_describe(const struct backup_upload *u, Pb__TransferLoad *out)
+{
+    pb__transfer_load__init(out);
+    out->attempt = u->attempt;
+    out->taken = u->taken;
+    out->dedupe_ms = u->cfg->dedupe_ms;
+    out->last = UINT64_MAX;
+}
+
+void backup_upload_count(struct backup_upload *u, const struct transfer_done *done)
+{
+    u->taken = done->taken;
+    u->rows += done->rows;
+    u->entries += done->entries;
+    u->bytes += done->bytes;
+    u->broken += done->broken;
+}
+
+static enum err job_files_read(const struct transfer *t, char dir[BACKUP_PATH_BYTES_MAX], struct backup_set *out,
+                               struct buf *why)
+{
+    const Pb__TransferLoad *load = t->job.load;
+    if (load->staged != 0) {
+        return backup_staged_load(t->staging, (struct shard_id){t->job.shard}, load->staged, dir, out, why);
+    }
+    TRY(backup_set_init_like(out, t->like));
+    for (size_t i = 0; i < load->n_files; i++) {
+        struct backup_entry file;
+        if (backup_file_decode(load->files[i], t->like, &file) != OK || file.shard.v != t->job.shard) {
+            return ERR_INVAL;
+        }
+        TRY(backup_set_add(out, &file));
+    }
+    if (out->n == 0) {
+        return ERR_INVAL;
+    }
+    return OK;
+}
+
+enum err backup_load_job_run(const struct backup_connection *l, struct transfer *t, struct buf *why)
+{
+    const Pb__TransferLoad *load = t->job.load;
+    char dir[BACKUP_PATH_BYTES_MAX] = "";
+    SCOPED(backup_set_fini) struct backup_set files = {0};
+    if (load == NULL) {
+        return ERR_INVAL;
+    }
+    const struct backup_load_config cfg = {
+        .dedupe_ms = load->dedupe_ms, .ctx = t->like->progress.ctx, .progress = t->like->progress.add};
+    struct backup_upload u = {.cfg = &cfg,
+                              .connection = l,
+                              .shard = {t->job.shard},
+                              .attempt = load->attempt,
+                              .taken = load->taken,
+                              .why = why};
+    const struct backup_input in = {.set = &files, .dir = dir, .until_ms = BACKUP_NOW};
+    TRY(job_files_read(t, dir, &files, why));
+    TRY(order_upload(&(struct upload_order){&u, &in, &files, load->follows, load->after, load->last}));
+    t->done = (struct transfer_done){
+        .taken = u.taken, .rows = u.rows, .entries = u.entries, .bytes = u.bytes, .broken = u.broken};
+    if (load->staged != 0) {
+        backup_staged_remove(dir);
+    }
+    return OK;
+}
+
+/* --- in ctl --- */
+
+/* After a node has failed, ctl sends the same pages, and the shard ignores those that it has. */
+static enum err order_run_here(const struct backup_connection *l, struct transfer *t, struct buf *why)
+{
+    const struct upload_order *o = t->ctx;
+    (void)l;
+    (void)why;
+    TRY(order_upload(o));
+    t->done.taken = o->upload->taken;
+    return OK;
+}
+
+static enum err order_dispatch(struct upload_order o)
+{
+    struct backup_upload *u = o.upload;
+    const struct backup_set like = {.cluster = o.in->set->cluster,
+                                    .shards = o.in->set->shards,
+                                    .objects = o.in->set->objects,
+                                    .progress = {u->cfg->progress, u->cfg->ctx}};
+    SCOPED(transfer_fini) struct transfer t = {.like = NULL};
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    Pb__TransferLoad load;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < o.files->n; i++) {
+        bytes += o.files->files[i].bytes;
+    }
+    backup_upload_describe(u, &load);
+    load.follows = o.follows;
+    load.after = o.after;
+    load.last = o.last;
+    load.n_files = o.files->n;
+    TRY(backup_files_encode(o.files->files, o.files->n, &arena, &load.files));
+    transfer_init(&t, PB__TRANSFER_JOB__KIND__LOAD, &like, o.in->dir);
+    t.job.shard = u->shard.v;
+    t.job.load = &load;
+    if (bytes >= DELEGATED_BYTES_MIN) {
+        t.node = u->node;
+    }
+    t.ctx = &o;
+    TRY(transfer_dispatch(u->connection, &t, order_run_here, NULL, u->why));
+    backup_upload_count(u, &t.done);
+    return OK;
+}
+
+static enum err planned_files_list(const struct backup_input *in, struct shard_id shard, struct backup_set *out,
+                                   struct buf *why)
+{
+    SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
+    TRY(backup_set_plan(in->set, shard, in->until_ms, &plan, why));
+    struct backup_entry full = *plan.full;
+    full.beside_log = false;
+    *out = (struct backup_set){.cluster = in->set->cluster,
+                               .shards = in->set->shards,
+                               .objects = in->set->objects,
+                               .progress = in->set->progress};
+    TRY(backup_set_add(out, &full));
+    for (size_t i = 0; i < plan.n_all && plan.logs[i]->first <= in->cuts[shard.v]; i++) {
+        if (backup_entry_is_stored(plan.logs[i])) {
+            TRY(backup_set_add(out, plan.logs[i]));
+        }
+    }
+    return OK;
+}
+
+enum err backup_upload_files(struct backup_upload *u, const struct backup_input *in)
+{
+    SCOPED(backup_set_fini) struct backup_set files = {0};
+    SCOPED(paging_fini) struct paging p = {.u = NULL};
+    if (u->shard.v > in->set->shards) {
+        paging_init(&p, u, 0);
+        return input_end(&p);
+    }
+    TRY(planned_files_list(in, u->shard, &files, u->why));
+    return order_dispatch((struct upload_order){.upload = u, .in = in, .files = &files, .last = in->cuts[u->shard.v]});
 }
 
 enum err backup_upload_full(struct backup_upload *u, const struct backup_input *in, const struct backup_entry *full)
 {
-    SCOPED(paging_fini) struct paging p = {.u = NULL};
-    const struct backup_visitor v = {.ctx = &p, .rows = rows_upload, .full_end = full_end, .broken = &u->broken};
-    paging_init(&p, u, full->index);
-    p.shadows = u->shard.v == 0;
-    return backup_input_read_file(in, full, &v, u->why);
+    SCOPED(backup_set_fini) struct backup_set files = {0};
+    TRY(backup_set_add(&files, full));
+    return backup_upload_logs(u, in, &files, 0, UINT64_MAX);
 }
 
-enum err backup_upload_log(struct backup_upload *u, const struct backup_input *in, const struct backup_entry *log,
-                           uint64_t after, uint64_t last)
+enum err backup_upload_logs(struct backup_upload *u, const struct backup_input *in, const struct backup_set *logs,
+                            uint64_t after, uint64_t last)
 {
-    SCOPED(paging_fini) struct paging p = {.u = NULL};
-    const struct backup_visitor v = {.ctx = &p, .entry = entry_upload};
-    paging_init(&p, u, 0);
-    p.step = PB__OP_RESTORE__STEP__ENTRIES;
-    p.offset = u->taken;
-    p.after = after;
-    p.last = last;
-    TRY(backup_input_read_file(in, log, &v, u->why));
-    return page_upload(&p);
+    if (logs->n == 0) {
+        return OK;
+    }
+    return order_dispatch((struct upload_order){u, in, logs, true, after, last});
 }
 
 static enum err store_walk(struct paging *p, const struct store *s)

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "replication/offline/load.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/backup/backup_numbers.h"
 #include "storage/backup/backup_set.h"
 

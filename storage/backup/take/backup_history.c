@@ -73,29 +73,38 @@ static bool earlier_tip_get(const struct backup_pull *p, struct backup_entry *ou
 
 /* An entry of another history was made after the file, which spares reading that. But a log that was saved only up to
  * some entry has later ones than its time, too. */
-enum err backup_history_check(const struct backup_pull *p, backup_log_reader reader)
+enum err backup_history_check_file(const struct backup_pull *p, const struct backup_entry *tip,
+                                   backup_log_reader reader)
 {
-    struct backup_entry tip;
     struct repl_entry entry;
     struct entry_head head;
     struct slice op;
     SCOPED_BUF(bytes, SAVED_ENTRY_BYTES_MAX + BACKUP_REPLY_BYTES_MAX);
-    if (!earlier_tip_get(p, &tip) || tip.index < 2) {
+    if (tip->index < 2) {
         return OK;
     }
     enum err e = ERR_STALE;
-    for (uint64_t back = 0; e == ERR_STALE && back < TERMS_MAX && back < tip.term; back++) {
-        e = live_entry_read(p, reader, tip.index, tip.term - back, &bytes, &entry);
+    for (uint64_t back = 0; e == ERR_STALE && back < TERMS_MAX && back < tip->term; back++) {
+        e = live_entry_read(p, reader, tip->index, tip->term - back, &bytes, &entry);
     }
     if (backup_pull_is_gap(e)) {
         return OK;
     }
     TRY(e);
-    if (!backup_entry_command(&entry, &head, &op) || head.entry_ms <= tip.wall_ms) {
+    if (!backup_entry_command(&entry, &head, &op) || head.entry_ms <= tip->wall_ms || head.entry_ms == tip->last_ms) {
         return OK;
     }
-    if (tip.kind == BACKUP_FULL || tip.index < tip.first) {
+    if (tip->last_ms != 0 || tip->kind == BACKUP_FULL || tip->index < tip->first) {
         return ERR_STALE;
     }
-    return log_compare(p, &tip, buf_slice(&bytes));
+    return log_compare(p, tip, buf_slice(&bytes));
+}
+
+enum err backup_history_check(const struct backup_pull *p, backup_log_reader reader)
+{
+    struct backup_entry tip;
+    if (!earlier_tip_get(p, &tip)) {
+        return OK;
+    }
+    return backup_history_check_file(p, &tip, reader);
 }

@@ -7,3 +7,6 @@
 /* ERR_STALE, without a reason: the last entry that an earlier run has saved is another one now. OK also if `reader`
  * does not find it. Errors of the connection and of the bucket. */
 MUST_CHECK enum err backup_history_check(const struct backup_pull *p, backup_log_reader reader);
+/* The same for the last entry of this file. */
+MUST_CHECK enum err backup_history_check_file(const struct backup_pull *p, const struct backup_entry *tip,
+                                              backup_log_reader reader);

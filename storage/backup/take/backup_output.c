@@ -41,14 +41,13 @@ static void file_remove(struct backup_output *o)
 static enum err output_create(struct backup_output *o)
 {
     struct backup_run *r = o->pull->run;
+    pthread_mutex_lock(&r->lock);
+    backup_set_name(r->cfg->set, r->number != 0 ? r->number : backup_set_number(r->cfg->set), &o->entry);
+    pthread_mutex_unlock(&r->lock);
     if (backup_set_is_encrypted(r->cfg->set)) {
-        backup_parts_name(&r->cfg->set->objects, &o->entry);
-        backup_parts_init(&o->parts, &r->cfg->set->objects, &o->entry, o->pull->why);
+        backup_parts_init_writing(&o->parts, &r->cfg->set->objects, &o->entry, o->pull->why);
         return OK;
     }
-    pthread_mutex_lock(&r->lock);
-    backup_set_name(r->cfg->set, o->entry.kind, o->entry.shard, o->entry.name);
-    pthread_mutex_unlock(&r->lock);
     if (r->cfg->dir == NULL) {
         return OK;
     }

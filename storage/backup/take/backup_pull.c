@@ -4,18 +4,19 @@
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/schema/backup_read.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "replication/offline/load.h"
 #include "storage/apply/context/dedupe.h"
 #include "storage/apply/copy/cross_cause.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/backup/backup_rows.h"
 #include "storage/backup/take/backup_history.h"
 #include "storage/backup/take/backup_output.h"
+#include "storage/backup/take/backup_walk.h"
 #include "storage/mailbox/row.h"
 
 #define ATTEMPTS 5
-#define REPAIR_PAUSES 12     /* that a damaged entry of a log is waited for */
 #define ACCOUNT_KEY_BYTES 10 /* table, account, table */
 #define PURGE_KEY_BYTES 13   /* table, account, mailbox */
 
@@ -128,7 +129,9 @@ static enum err rows_take(void *ctx, struct slice rows)
     for (struct slice rest = rows; rest.n > 0; n++) {
         struct load_row row;
         TRY(load_row_take(&rest, &row));
-        TRY(row_check(b, &row));
+        if (b->out.pull->run->unlogged != NULL) {
+            TRY(row_check(b, &row));
+        }
     }
     return backup_output_add(&b->out, rows, n);
 }
@@ -144,13 +147,11 @@ static enum err batch_take(struct full_pull *b, const Pb__ReadBackupRowsResult *
     return e;
 }
 
-static enum err full_once(const struct backup_pull *p)
+static enum err rows_copy(const struct backup_pull *p, struct full_pull *b)
 {
     Pb__ReadBackupRows pull = PB__READ_BACKUP_ROWS__INIT;
-    SCOPED(full_pull_fini) struct full_pull b = {.out = {.writer = NULL}};
     SCOPED_BUF(rows, BACKUP_REPLY_BYTES_MAX);
-    const uint64_t began = backup_handoffs_moment(p->run->unlogged);
-    TRY(backup_output_open(p, NULL, &b.out));
+    TRY(backup_output_open(p, NULL, &b->out));
     pull.copy = rng_u64(rng_system()) | 1;
     for (;;) {
         const Pb__ReadBackupRowsResult *batch = NULL;
@@ -162,13 +163,26 @@ static enum err full_once(const struct backup_pull *p)
         if (batch->sequence != ++pull.arrived) {
             return backup_pull_explain(p, "the node sent a batch out of sequence", ERR_HERE(ERR_PROTOCOL));
         }
-        TRY(batch_take(&b, batch, buf_slice(&rows)));
+        TRY(batch_take(b, batch, buf_slice(&rows)));
         if (batch->last) {
-            TRY(purges_check(&b));
-            TRY(backup_output_end(&b.out, batch->index, batch->term, batch->wall_ms));
-            return backup_handoffs_full_saved(p->run->unlogged, p->shard, began, batch->index, &b.handoffs);
+            return backup_output_end(&b->out, batch->index, batch->term, batch->wall_ms);
         }
     }
+}
+
+enum err backup_pull_rows(const struct backup_pull *p)
+{
+    SCOPED(full_pull_fini) struct full_pull b = {.out = {.writer = NULL}};
+    return rows_copy(p, &b);
+}
+
+static enum err full_once(const struct backup_pull *p)
+{
+    SCOPED(full_pull_fini) struct full_pull b = {.out = {.writer = NULL}};
+    const uint64_t began = backup_handoffs_moment(p->run->unlogged);
+    TRY(rows_copy(p, &b));
+    TRY(purges_check(&b));
+    return backup_handoffs_full_saved(p->run->unlogged, p->shard, began, b.out.entry.index, &b.handoffs);
 }
 
 enum err backup_pull_full(const struct backup_pull *p)
@@ -195,13 +209,8 @@ enum handoff_want {
 struct log_pull {
     const struct backup_pull *pull;
     struct backup_entry tip;
-    uint64_t upto;    /* UINT64_MAX: what the leader has applied when it is first asked */
-    uint64_t wall_ms; /* of that */
-    uint64_t until;   /* not 0: it ends here if the leader has more */
-    uint64_t index;   /* of the last whole entry */
-    uint64_t term;
-    uint64_t read_ms; /* the leader's clock at its last answer */
-    bool has_asked_followers;
+    uint64_t until; /* not 0: it ends here if the leader has more */
+    struct backup_walk walk;
     /* Either the entries are saved, or `wants` says for each step up to which entry the log is needed; 0: to none. */
     struct backup_output out;
     uint64_t (*wants)(const struct log_pull *l, const struct backup_move_step *step, uint64_t index);
@@ -229,12 +238,14 @@ static enum err step_follow(const struct log_pull *l, const struct backup_move_s
     if (step->kind == BACKUP_MOVE_NONE || step->account != 0) {
         return OK;
     }
-    const bool needs_end = (l->until == 0 && l->found == 0) || u64_minus(l->read_ms, step->entry_ms) > DEDUPE_BUCKET_MS;
+    const bool needs_end =
+        (l->until == 0 && l->found == 0) || u64_minus(l->walk.read_ms, step->entry_ms) > DEDUPE_BUCKET_MS;
     return record_locked(r, &r->handoffs, step->move + (needs_end ? WANT_END : WANT_ORIGIN));
 }
 
-static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry, struct slice bytes)
+static enum err entry_pulled(void *ctx, const struct repl_entry *entry, struct slice bytes)
 {
+    struct log_pull *l = ctx;
     struct backup_move_step step;
     struct backup_cause cause;
     TRY(backup_entry_move_step(entry, &step));
@@ -252,88 +263,25 @@ static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry,
     return backup_output_add(&l->out, bytes, 1);
 }
 
-/* Takes the whole entries off the front of `carry`. */
-static enum err entries_take(struct log_pull *l, struct buf *carry)
-{
-    while (l->index < l->upto) {
-        struct slice rest = buf_slice(carry);
-        struct repl_entry entry;
-        enum err e = saved_entry_get(&rest, &entry);
-        if (e == ERR_NOTFOUND) {
-            return OK;
-        }
-        if (e != OK || entry.head.index != l->index + 1 || entry.head.term < l->term) {
-            return backup_pull_explain(l->pull, "the node sent invalid log entries", ERR_HERE(ERR_PROTOCOL));
-        }
-        TRY(entry_pulled(l, &entry, slice_sub(buf_slice(carry), 0, carry->len - rest.n)));
-        l->index = entry.head.index;
-        l->term = entry.head.term;
-        buf_consume(carry, carry->len - rest.n);
-    }
-    return OK;
-}
-
 /* A leader that lacks the next entry usually lacks the last saved one too, so it could not confirm the history. */
-static enum err followers_call(struct log_pull *l, const Pb__ReadBackupLog *pull, Pb__ReadBackupLogResult *out,
-                               struct buf *attach)
+static enum err followers_history_check(void *ctx)
 {
-    if (!l->has_asked_followers) {
-        l->has_asked_followers = true;
-        TRY(backup_history_check(l->pull, backup_follower_log_read));
-    }
-    return backup_follower_log_read(l->pull, pull, out, attach);
+    const struct log_pull *l = ctx;
+    return backup_history_check(l->pull, backup_follower_log_read);
 }
 
-static enum err log_call(struct log_pull *l, const Pb__ReadBackupLog *pull, Pb__ReadBackupLogResult *out,
-                         struct buf *attach)
+static enum err log_read(struct log_pull *l, uint64_t upto)
 {
-    const struct backup_pull *p = l->pull;
-    enum err e = backup_leader_log_read(p, pull, out, attach);
-    if (e == ERR_NOTFOUND || e == ERR_CORRUPT) {
-        const enum err of_followers = followers_call(l, pull, out, attach);
-        if (of_followers != ERR_NOTFOUND) {
-            return of_followers;
-        }
-    }
-    for (int i = 0; e == ERR_CORRUPT && i < REPAIR_PAUSES; i++) {
-        p->connection->pause(p->connection);
-        e = backup_leader_log_read(p, pull, out, attach);
-    }
-    return e;
-}
-
-static enum err log_read(struct log_pull *l)
-{
-    const struct backup_pull *p = l->pull;
-    Pb__ReadBackupLog pull = PB__READ_BACKUP_LOG__INIT;
-    SCOPED_BUF(attach, BACKUP_REPLY_BYTES_MAX);
-    SCOPED_BUF(carry, 2 * BACKUP_REPLY_BYTES_MAX);
-    TRY(backup_history_check(p, backup_leader_log_read));
-    l->index = l->tip.index;
-    l->term = l->tip.term;
-    pull.index = l->index + 1;
-    while (l->index < l->upto) {
-        Pb__ReadBackupLogResult got;
-        pull.term_before = l->term;
-        TRY(log_call(l, &pull, &got, &attach));
-        if (l->upto == UINT64_MAX) { /* a busy shard always has more */
-            l->upto = got.last;
-            l->wall_ms = got.wall_ms;
-        }
-        if (l->until != 0 && l->until < l->upto) {
-            l->upto = l->until;
-            l->wall_ms = l->tip.wall_ms; /* the file does not have all of any later time */
-        }
-        l->read_ms = got.wall_ms;
-        pull.index = got.next_index;
-        pull.offset = got.next_offset;
-        TRY(buf_append_slice(&carry, buf_slice(&attach)));
-        TRY(entries_take(l, &carry));
-        if (attach.len == 0 && l->index < l->upto) {
-            return backup_pull_explain(p, "the node sent no log entries", ERR_HERE(ERR_PROTOCOL));
-        }
-    }
-    return OK;
+    TRY(backup_history_check(l->pull, backup_leader_log_read));
+    l->walk = (struct backup_walk){.pull = l->pull,
+                                   .index = l->tip.index,
+                                   .term = l->tip.term,
+                                   .upto = upto,
+                                   .until = l->until,
+                                   .ctx = l,
+                                   .visit = entry_pulled,
+                                   .before_followers = followers_history_check};
+    return backup_walk_run(&l->walk);
 }
 
 static enum err log_explain(const struct log_pull *l, enum err e)
@@ -347,24 +295,26 @@ static enum err log_explain(const struct log_pull *l, enum err e)
     return e;
 }
 
-static enum err log_save(struct log_pull *l)
+/* A file that ends before the leader's log does not have all of any later time. */
+static enum err log_save(struct log_pull *l, uint64_t upto)
 {
-    TRY(log_explain(l, log_read(l)));
+    TRY(log_explain(l, log_read(l, upto)));
     if (l->out.writer == NULL) {
         TRY(backup_output_open(l->pull, &l->tip, &l->out));
     }
-    return backup_output_end(&l->out, l->index, l->term, l->wall_ms);
+    return backup_output_end(&l->out, l->walk.index, l->walk.term,
+                             l->walk.is_complete ? l->walk.wall_ms : l->tip.wall_ms);
 }
 
 enum err backup_pull_log(const struct backup_pull *p)
 {
-    SCOPED(log_pull_fini) struct log_pull l = {.pull = p, .upto = UINT64_MAX};
+    SCOPED(log_pull_fini) struct log_pull l = {.pull = p};
     if (!backup_pull_tip(p, &l.tip)) {
         return ERR_NOTFOUND;
     }
     const uint64_t began = backup_handoffs_moment(p->run->unlogged);
-    TRY(log_save(&l));
-    backup_handoffs_log_saved(p->run->unlogged, p->shard, began, l.index);
+    TRY(log_save(&l, UINT64_MAX));
+    backup_handoffs_log_saved(p->run->unlogged, p->shard, began, l.walk.index);
     return OK;
 }
 
@@ -373,14 +323,12 @@ static enum err log_search_and_save(struct log_pull *l)
     if (!backup_pull_tip(l->pull, &l->tip)) {
         return ERR_NOTFOUND;
     }
-    TRY(log_explain(l, log_read(l)));
+    TRY(log_explain(l, log_read(l, UINT64_MAX)));
     if (l->found <= l->tip.index) {
         return OK;
     }
     l->wants = NULL;
-    l->upto = l->found;
-    l->wall_ms = l->tip.wall_ms; /* the file does not have all of any later time */
-    return log_save(l);
+    return log_save(l, l->found);
 }
 
 static uint64_t arrival_wants(const struct log_pull *l, const struct backup_move_step *step, uint64_t index)
@@ -394,7 +342,7 @@ static uint64_t arrival_wants(const struct log_pull *l, const struct backup_move
 enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_numbers *accounts)
 {
     SCOPED(log_pull_fini)
-    struct log_pull l = {.pull = p, .upto = UINT64_MAX, .wants = arrival_wants, .wanted = accounts};
+    struct log_pull l = {.pull = p, .wants = arrival_wants, .wanted = accounts};
     return log_search_and_save(&l);
 }
 
@@ -430,17 +378,17 @@ static uint64_t handoff_wants(const struct log_pull *l, const struct backup_move
 enum err backup_pull_handoffs(const struct backup_pull *p, const struct backup_numbers *handoffs)
 {
     SCOPED(log_pull_fini)
-    struct log_pull l = {.pull = p, .upto = UINT64_MAX, .wants = handoff_wants, .wanted = handoffs};
+    struct log_pull l = {.pull = p, .wants = handoff_wants, .wanted = handoffs};
     return log_search_and_save(&l);
 }
 
 enum err backup_pull_until(const struct backup_pull *p, uint64_t index)
 {
-    SCOPED(log_pull_fini) struct log_pull l = {.pull = p, .upto = UINT64_MAX, .until = index};
+    SCOPED(log_pull_fini) struct log_pull l = {.pull = p, .until = index};
     if (!backup_pull_tip(p, &l.tip) || l.tip.index >= index) {
         return OK;
     }
-    return log_save(&l);
+    return log_save(&l, UINT64_MAX);
 }
 
 /* Every group begins with its first configuration as entry 1 of term 1. */

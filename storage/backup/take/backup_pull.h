@@ -12,11 +12,12 @@
 /* Shared by the threads. */
 struct backup_run {
     const struct backup_take_config *cfg;
-    struct backup_handoffs *unlogged;
-    size_t n_earlier;            /* the first files of the set, which earlier runs have written */
-    uint64_t recent_ms;          /* an account that left a shard before this time is in its new shard's files */
-    struct backup_numbers known; /* `shown` of the rounds before; it changes only between them */
-    pthread_mutex_t lock;        /* for the set, and for what follows */
+    struct backup_handoffs *unlogged; /* NULL if the caller does not follow causes by the content of files. */
+    uint32_t number;                  /* For the names of all files. 0 gives each file a number of its own. */
+    size_t n_earlier;                 /* the first files of the set, which earlier runs have written */
+    uint64_t recent_ms;               /* an account that left a shard before this time is in its new shard's files */
+    struct backup_numbers known;      /* `shown` of the rounds before; it changes only between them */
+    pthread_mutex_t lock;             /* for the set, and for what follows */
     struct backup_taken taken;
     struct backup_numbers left;     /* accounts that have left a shard, as the new files show */
     struct backup_numbers shown;    /* the departures that full backups have shown, each by a number of its own */
@@ -37,6 +38,8 @@ bool backup_pull_tip(const struct backup_pull *p, struct backup_entry *out);
 /* The shard's state. If the copy breaks off (another leader, too many writes meanwhile), it is begun again, a few
  * times. */
 MUST_CHECK enum err backup_pull_full(const struct backup_pull *p);
+/* One attempt at that, for a run without `unlogged`. ERR_STALE, without a reason: the copy has broken off. */
+MUST_CHECK enum err backup_pull_rows(const struct backup_pull *p);
 /* Saves what the shard's log has after its last file. With an error nothing is added. ERR_NOTFOUND: there is no file,
  * or no replica's log reaches back to it. ERR_STALE: the log is of another history. ERR_CORRUPT: an entry is damaged,
  * and was not repaired within seconds. These three leave `why` alone. */

@@ -2,6 +2,7 @@
  * an empty log, while its followers still have the entries that a backup needs. */
 #pragma once
 
+#include "proto/schema/backup_read.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/backup/take/backup_pull.h"
 

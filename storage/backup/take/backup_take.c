@@ -45,17 +45,14 @@ static bool is_asked_for(const struct taking *t, struct shard_id shard)
     return t->run.cfg->wanted == NULL || t->run.cfg->wanted(t->run.cfg->ctx, shard);
 }
 
-/* What became of a log that is saved, but whose full backup is to be renewed. */
-#define GAP_RENEWED ERR_EXISTS
-
 static bool is_gap(enum err e)
 {
-    return backup_pull_is_gap(e) || e == GAP_RENEWED;
+    return backup_pull_is_gap(e) || e == BACKUP_GAP_RENEWED;
 }
 
-static const char *gap_text(enum err e)
+const char *backup_gap_text(enum err e)
 {
-    if (e == GAP_RENEWED) {
+    if (e == BACKUP_GAP_RENEWED) {
         return "the shard's last full backup omitted damaged rows, which are no longer damaged";
     }
     if (e == ERR_CORRUPT) {
@@ -71,7 +68,7 @@ static enum err log_before_renewal(const struct backup_pull *p)
     const bool renews = cfg->renews != NULL && cfg->renews(cfg->ctx, p->shard);
     TRY(backup_pull_log(p));
     if (renews) {
-        return GAP_RENEWED;
+        return BACKUP_GAP_RENEWED;
     }
     return OK;
 }
@@ -85,7 +82,7 @@ static enum err full_after_gap(const struct backup_pull *p, enum err e)
         return e;
     }
     if (cfg->new_full != NULL && backup_pull_tip(p, &tip)) {
-        cfg->new_full(cfg->ctx, p->shard, gap_text(e));
+        cfg->new_full(cfg->ctx, p->shard, backup_gap_text(e));
     }
     return backup_pull_full(p);
 }
@@ -373,7 +370,10 @@ static void doubts_tell(struct taking *t, bool *out_again)
         const struct backup_entry *tip = backup_set_tip(cfg->set, shard);
         latest_ms = u64_max(latest_ms, tip == NULL ? 0 : tip->wall_ms);
     }
-    cfg->set->unsure = cfg->set->unsure && !whole;
+    if (whole) {
+        cfg->set->unsure = false;
+        cfg->set->lagging.n = 0;
+    }
     for (struct shard_id shard = {1}; shard.v <= cfg->set->shards; shard.v++) {
         const char *reason = backup_handoffs_doubt(t->run.unlogged, shard, latest_ms);
         if (reason == NULL) {
@@ -415,7 +415,7 @@ static enum err run_take(const struct backup_connection *l, const struct backup_
 {
     SCOPED(taking_fini) struct taking t = {.run = {.cfg = cfg, .taken = *io}, .connection = l, .why = why};
     pthread_mutex_init(&t.run.lock, NULL);
-    if (cfg->set->n + cfg->set->shards >= BACKUP_FILES_MAX) {
+    if (!backup_set_is_encrypted(cfg->set) && cfg->set->n + cfg->set->shards >= BACKUP_FILES_MAX) {
         return EXPLAIN(why, ERR_LIMIT, "%s: a backup can have at most %d files: begin a new backup", cfg->dir,
                        BACKUP_FILES_MAX);
     }

@@ -35,9 +35,21 @@ struct backup_taken {
     uint64_t raw_bytes, stored_bytes;
 };
 
+static inline void backup_taken_add(struct backup_taken *io, const struct backup_taken *more)
+{
+    io->full_backups += more->full_backups;
+    io->logs += more->logs;
+    io->raw_bytes += more->raw_bytes;
+    io->stored_bytes += more->stored_bytes;
+}
+
 /* With an error the set may have some new files, and must not be saved. ERR_FULL, ERR_IO, ERR_LIMIT (files), ERR_STALE
  * (the cluster changes faster than it is saved), and errors of the connection. */
 MUST_CHECK enum err backup_take(const struct backup_connection *l, const struct backup_take_config *cfg,
                                 struct backup_taken *out, struct buf *why);
+/* What became of a log that is saved, but whose full backup is to be renewed. */
+#define BACKUP_GAP_RENEWED ERR_EXISTS
+/* Says why a shard needs a new full backup, after BACKUP_GAP_RENEWED or an error of backup_pull_is_gap. */
+const char *backup_gap_text(enum err e);
 /* Writes the manifest as a stream's last file. */
 MUST_CHECK enum err backup_take_stream_end(const struct backup_take_config *cfg);

@@ -1,6 +1,7 @@
 /* ReadBackupFollowerLog: committed entries from any replica, for a backup that cannot get them from the leader. */
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
+#include "proto/schema/backup_read.pb-c.h"
 #include "storage/method/log_entries.h"
 
 static enum err backup_follower_log_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,

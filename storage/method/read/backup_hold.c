@@ -1,4 +1,5 @@
 /* ReadBackupHold: this node keeps its logs for a backup. Nothing that is replicated changes, so it is no write. */
+#include "proto/schema/backup_read.pb-c.h"
 #include "storage/method/node_info.h"
 #include "storage/method/read.h"
 

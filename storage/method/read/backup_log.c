@@ -1,4 +1,5 @@
 /* ReadBackupLog: committed entries with their bodies, for incremental backups. */
+#include "proto/schema/backup_read.pb-c.h"
 #include "storage/method/log_entries.h"
 #include "storage/method/node_info.h"
 

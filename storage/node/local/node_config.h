@@ -17,6 +17,7 @@
 #include "storage/apply/context/entry.h"
 
 struct node_archive; /* Defined in storage/node/archive/node_archive.h. */
+struct rpc_request;  /* Defined in proto/rpc/server.h. */
 struct rpc_tls;      /* Defined in proto/rpc/tls/tls.h. */
 
 /* A callback that asks Kubernetes about the pod in which a relay runs. */
@@ -25,6 +26,13 @@ struct node_pods {
     /* Returns whether the pod is known to be dead. It may block for several seconds, or until the atomic flag
      * *stopped is set. Only one thread calls it. If the pointer is NULL, the node does not ask about pods. */
     bool (*is_dead)(const void *ctx, const char *pod_namespace, const char *name, const char *uid, const bool *stopped);
+};
+
+/* A callback that runs the transfers of backups and restores, for which the node itself has no bucket client. */
+struct node_transfers {
+    void *ctx;
+    /* Takes ownership of a ReadBackupTransfer request. It must not block. If it is NULL, the node refuses them. */
+    void (*take)(void *ctx, struct rpc_request *r);
 };
 
 /* The host names and the rate limits of MX frontends, which only receive mail from other servers. The limits come
@@ -111,6 +119,7 @@ struct node_config {
      * mail domain, it may be an empty cluster that was created because the real cluster's data was lost. */
     bool self_started;
     struct node_pods pods;
+    struct node_transfers transfers;
     /* Folders in which to create the sockets for MX frontends and relays (the keys storage.mx_sockets and
      * storage.relay_sockets). Each may be NULL. */
     const char *mx_sockets, *relay_sockets;

@@ -3,6 +3,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "proto/schema/backup_read.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/forward.h"

@@ -2,10 +2,12 @@
 
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
+#include "proto/schema/backup_transfer.pb-c.h"
 #include "proto/schema/damage.pb-c.h"
 #include "proto/schema/health.pb-c.h"
 #include "proto/schema/history.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
+#include "proto/schema/backup_read.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "proto/schema/replica.pb-c.h"
 #include "storage/mailbox/pb.h"
@@ -30,6 +32,9 @@ static uint64_t node_named(const struct rpc_request *r)
     if (r->head.method == METHOD_BACKUP_FOLLOWER_LOG) {
         return ((const Pb__ReadBackupFollowerLog *)(const void *)m)->node;
     }
+    if (r->head.method == METHOD_BACKUP_TRANSFER) {
+        return ((const Pb__ReadBackupTransfer *)(const void *)m)->node;
+    }
     if (r->head.method == METHOD_HISTORY) {
         return ((const Pb__ReadHistory *)(const void *)m)->node;
     }
@@ -53,7 +58,7 @@ bool node_calls_pass_on(const struct cluster *c, struct rpc_request *r)
     if (r->head.method != METHOD_INDEX_STATUS && r->head.method != METHOD_INDEX_BUILD &&
         r->head.method != METHOD_BACKUP_HOLD && r->head.method != METHOD_SCRUB && r->head.method != METHOD_HISTORY &&
         r->head.method != METHOD_HEALTH && r->head.method != METHOD_QUEUE_RELAYS && r->head.method != METHOD_REPLICA &&
-        r->head.method != METHOD_BACKUP_FOLLOWER_LOG) {
+        r->head.method != METHOD_BACKUP_FOLLOWER_LOG && r->head.method != METHOD_BACKUP_TRANSFER) {
         return false;
     }
     struct node_id to = {node_named(r)};

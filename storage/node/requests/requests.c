@@ -6,6 +6,7 @@
 #include "storage/method/directory_replica.h"
 #include "storage/method/method.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/requests/node_calls.h"
 
 METRIC_COUNTER_L(metric_reads, "pillarbox_rpc_requests_total", "Number of RPC requests received, by kind.",
                  "kind=\"read\"");
@@ -20,6 +21,8 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     r->callers = (struct callers){
         .node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here, .mx_hosts = cfg->mx.hosts};
     r->balancer = cfg->balancer;
+    r->transfers = cfg->transfers;
+    r->cluster = cfg->cluster;
     r->counts = mem_sparse(SHARDS_MAX + 1, sizeof(*r->counts));
     TRY_ALLOC(r->counts);
     TRY(audit_new(cfg->cluster, &r->audit));
@@ -60,6 +63,18 @@ static enum err requests_request_admit(struct requests *all, struct rpc_request 
     return audit_take(all->audit, r);
 }
 
+static void transfer_take(const struct requests *all, struct rpc_request *r)
+{
+    if (node_calls_pass_on(all->cluster, r)) {
+        return;
+    }
+    if (all->transfers.take == NULL) {
+        rpc_request_reply(r, ERR_UNSUPPORTED, 0, slice_str(""), slice_str(""));
+        return;
+    }
+    all->transfers.take(all->transfers.ctx, r);
+}
+
 void requests_take(void *requests, struct rpc_request *r)
 {
     struct requests *all = requests;
@@ -74,6 +89,8 @@ void requests_take(void *requests, struct rpc_request *r)
         all->relays.take(all->relays.ctx, r);
     } else if (r->head.method == METHOD_LOAD_REPORT || r->head.method == METHOD_BALANCE) {
         all->balancer.take(all->balancer.ctx, r);
+    } else if (r->head.method == METHOD_BACKUP_TRANSFER) {
+        transfer_take(all, r);
     } else if (!info->write && (storage_method_local(r->head.method) || directory_replica_asked(&r->head))) {
         readers_submit(all->readers, r);
     } else if (propose_is_checked_again(all->proposer, r)) {

@@ -37,6 +37,8 @@ struct requests {
     struct mx_mail *mx_mail;
     struct maintenance_calls relays;
     struct maintenance_calls balancer;
+    struct maintenance_calls transfers;
+    const struct cluster *cluster;
     uint32_t *counts; /* Number of writes and account reads received, indexed by shard. Accessed atomically. */
 };
 
@@ -48,8 +50,9 @@ struct requests_config {
     struct propose_events on;
     /* Receives QUEUE_TAKE requests, which may wait for a long time, and QUEUE_RELAYS requests. */
     struct maintenance_calls relays;
-    struct maintenance_calls balancer; /* Receives LOAD_REPORT and BALANCE requests. */
-    uint32_t readers;                  /* Number of reader threads. */
+    struct maintenance_calls balancer;  /* Receives LOAD_REPORT and BALANCE requests. */
+    struct maintenance_calls transfers; /* Receives BACKUP_TRANSFER requests, unless its `take` is NULL. */
+    uint32_t readers;                   /* Number of reader threads. */
     /* `operators` and `frontend_here` set the struct callers fields of those names, which limit the rights of
      * frontends. */
     bool operators;

@@ -111,13 +111,14 @@ void simulate(uint64_t seed, const RestoreFaults &faults)
     faults.fails_over ? restoring::failover_run(seed, &happened) : restoring::run(seed, &happened, faults.in_bucket);
 }
 
-struct FollowerFaults {
+struct BackupFaults {
+    void (*run)(uint64_t seed, restoring::Happened *happened);
 };
 
-void simulate(uint64_t seed, const FollowerFaults &)
+void simulate(uint64_t seed, const BackupFaults &faults)
 {
     restoring::Happened happened;
-    restoring::followers_run(seed, &happened);
+    faults.run(seed, &happened);
 }
 
 struct LongTimeFaults {
@@ -552,7 +553,42 @@ TEST(PlantedInRestores, AMoveThatIsNotSettledIsFound)
 
 TEST(PlantedInRestores, AFollowerThatReturnsUncommittedEntriesIsFound)
 {
-    must_be_the_cause(PLANT_FOLLOWER_UNAPPLIED, FollowerFaults{});
+    must_be_the_cause(PLANT_FOLLOWER_UNAPPLIED, BackupFaults{restoring::followers_run});
+}
+
+TEST(PlantedInRollingBackups, TheEndOfAMoveThatIsSavedWhileItsDestinationLagsIsFound)
+{
+    must_be_the_cause(PLANT_LAG_MOVE_SAVED, BackupFaults{restoring::rolling_run});
+}
+
+TEST(PlantedInRollingBackups, AHeldShardThatHoldsNoOtherBackIsFound)
+{
+    must_be_the_cause(PLANT_LAG_HELD_ONCE, BackupFaults{restoring::rolling_run});
+}
+
+TEST(PlantedInRollingBackups, ABaseThatIsUsedBeforeAllLogsFollowItIsFound)
+{
+    must_be_the_cause(PLANT_BASE_EARLY, BackupFaults{restoring::rolling_run});
+}
+
+TEST(PlantedInRollingBackups, AnEntryThatIsAppliedOnTopOfItsBaseIsFound)
+{
+    must_be_the_cause(PLANT_BASE_REPLAYED, BackupFaults{restoring::rolling_run});
+}
+
+TEST(PlantedInRollingBackups, APredecessorThatIsDeletedTooEarlyIsFound)
+{
+    must_be_the_cause(PLANT_PRUNE_PREDECESSOR, BackupFaults{restoring::rolling_run});
+}
+
+TEST(PlantedInRollingBackups, AManifestThatListsAnUnfinishedTransferIsFound)
+{
+    must_be_the_cause(PLANT_TRANSFER_UNFINISHED, BackupFaults{restoring::rolling_run});
+}
+
+TEST(PlantedInRollingBackups, AShardThatIsEmptiedBeforeItsDownloadIsFound)
+{
+    must_be_the_cause(PLANT_RELOAD_EARLY, BackupFaults{restoring::bucket_loss_run});
 }
 
 TEST(PlantedInFailovers, ANewChainThatIsJoinedWithoutItsLogsIsFound)

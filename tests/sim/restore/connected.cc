@@ -64,6 +64,20 @@ Connected::Ctl::Ctl(Connected *w, uint64_t calls) : connection(), world(w), call
         return OK;
     };
     connection.pause = [](const struct backup_connection *l) { static_cast<Ctl *>(l->ctx)->world->step_ms(PAUSE_MS); };
+    if (!w->delegates_) {
+        return;
+    }
+    connection.leaders = [](const struct backup_connection *l, uint32_t shards, uint64_t *out) {
+        Connected *me = static_cast<Ctl *>(l->ctx)->world;
+        for (uint32_t shard = 0; shard <= shards && shard < me->options.shards; shard++) {
+            const cluster::Node *n = me->leader_of(shard);
+            out[shard] = n != nullptr ? n->id : 0;
+        }
+    };
+    connection.delegate = [](const struct backup_connection *l, struct transfer *t, struct buf *why) {
+        Ctl *ctl = static_cast<Ctl *>(l->ctx);
+        return ctl->world->delegate(ctl, t, why);
+    };
 }
 
 bool Connected::look(cluster::Node *n, uint32_t shard, const std::function<void(const struct store *)> &at)
@@ -117,6 +131,14 @@ void Connected::serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply 
                                                         time.wall_ms = n->clock.wall_ms;
                                                         a.meta += mail::pack(&time.base);
                                                         reply(a);
+        });
+    }
+    if (c->method == METHOD_BACKUP_EFFECTS) {
+        return serve(n, c, [n, reply](post::Answer a) {
+            Pb__ReadBackupEffectsResult time = PB__READ_BACKUP_EFFECTS_RESULT__INIT;
+            time.wall_ms = n->clock.wall_ms;
+            a.meta += mail::pack(&time.base);
+            reply(a);
         });
     }
     mail::Msg<Pb__ReadBackupRows> request(&pb__read_backup_rows__descriptor, c->op);
@@ -181,33 +203,50 @@ post::Answer Connected::follower_ask(uint32_t shard, const Pb__ReadBackupFollowe
 }
 
 /* The leader acts like one that has just received its replica as a copy, unless that would cause a gap. */
-bool Connected::leader_lacks(uint32_t shard, const Pb__ReadBackupLog *request)
+bool Connected::leader_lacks(uint32_t shard, uint64_t index)
 {
     const cluster::Node *leader = leader_of(shard);
     size_t having = 0;
-    if (!leaders_lack_logs || request->end_only || leader == nullptr) {
+    if (!leaders_lack_logs || leader == nullptr) {
         return false;
     }
     for (const auto &n : nodes) {
         look(n.get(), shard, [&](const struct store *s) {
             struct saved_span span = {};
-            having += saved_span_get(s->t, s->prefix, &span) == OK && span.first <= request->index &&
-                      request->index <= span.last;
+            having += saved_span_get(s->t, s->prefix, &span) == OK && span.first <= index && index <= span.last;
         });
     }
     return having == nodes.size();
 }
 
+/* The first log entry that a request asks for, or 0. */
+static uint64_t log_index_of(const method_call &call)
+{
+    if (call.method == METHOD_BACKUP_LOG) {
+        return reinterpret_cast<const Pb__ReadBackupLog *>(call.request)->index;
+    }
+    if (call.method == METHOD_BACKUP_FOLLOWER_LOG) {
+        return reinterpret_cast<const Pb__ReadBackupFollowerLog *>(call.request)->index;
+    }
+    if (call.method == METHOD_BACKUP_EFFECTS) {
+        return reinterpret_cast<const Pb__ReadBackupEffects *>(call.request)->index;
+    }
+    return 0;
+}
+
 post::Answer Connected::route(uint32_t shard, const method_call &call)
 {
+    const uint64_t index = log_index_of(call);
+    post::Answer refusal;
+    refusal.status = unreachable_.count(shard) != 0 ? ERR_UNAVAILABLE : ERR_NOTFOUND;
+    if (refusal.status == ERR_UNAVAILABLE || (index != 0 && index < trimmed_[shard])) {
+        return refusal;
+    }
     if (call.method == METHOD_BACKUP_FOLLOWER_LOG) {
         return follower_ask(shard, reinterpret_cast<const Pb__ReadBackupFollowerLog *>(call.request));
     }
-    if (call.method == METHOD_BACKUP_LOG &&
-        leader_lacks(shard, reinterpret_cast<const Pb__ReadBackupLog *>(call.request))) {
-        post::Answer a;
-        a.status = ERR_NOTFOUND;
-        return a;
+    if (index != 0 && leader_lacks(shard, index)) {
+        return refusal;
     }
     return ask(shard, call.method, call.request);
 }

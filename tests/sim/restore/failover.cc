@@ -21,6 +21,7 @@ extern "C" {
 
 #include "../storage/wire.h"
 #include "offline.h"
+#include "rolling.h"
 
 namespace restoring
 {
@@ -36,6 +37,7 @@ struct Remains {
     std::vector<Rows> buckets; /* after each run */
     std::vector<Rows> disks;
     bool has_gap = false;
+    bool is_rolling = false;
 };
 
 Rows disk_of(struct kv *kv)
@@ -54,16 +56,36 @@ Rows disk_of(struct kv *kv)
     return rows;
 }
 
-class FirstSite : public Source
+class FirstSite : public RollingSite
 {
   public:
-    FirstSite(uint64_t seed, const post::PostOptions &o) : Post(seed, o), Source(seed, o)
+    FirstSite(uint64_t seed, const post::PostOptions &o) : Post(seed, o), RollingSite(seed, o)
     {
+    }
+
+    /* gap_shard: its log gets a gap before the last run, unless it is 0. */
+    void live_rolling(Remains *out, const RollingFaults &faults, uint32_t gap_shard = 0)
+    {
+        out->saved.set.cluster = FIRST_SITE;
+        chains_take(&out->saved, faults);
+        for (size_t i = 0; i < moments.size(); i += i + 1 < moments.size() ? 1 + below(3) : 1) {
+            out->buckets.push_back(moments[i].objects);
+        }
+        if (gap_shard != 0) {
+            out->buckets = {out->saved.bucket->objects};
+            gap_make(gap_shard);
+            EXPECT_EQ(rotate(false), OK);
+        }
+        out->buckets.push_back(out->saved.bucket->objects);
+        out->has_gap = happened["gaps"] > 0;
+        out->is_rolling = true;
+        site_lose(out);
     }
 
     void live(Remains *out, bool overlaps)
     {
         sim::BackupBucket *bucket = out->saved.bucket.get();
+        delegates_ = false;
         begin();
         saved_ = &out->saved;
         saved_->set.cluster = FIRST_SITE;
@@ -88,6 +110,17 @@ class FirstSite : public Source
         runs_take(out, 1);
         out->has_gap = !overlaps || options.log_entries_max < 1000 || bucket->happened["uploads forgotten"] > 0 ||
                        bucket->happened["new chains"] > 2;
+        site_lose(out);
+    }
+
+  private:
+    void calling() override
+    {
+        slow_until_ != 0 ? Source::calling() : RollingSite::calling();
+    }
+
+    void site_lose(Remains *out)
+    {
         step_ms(options.ms);
         handoff_await();
         for (const auto &n : nodes) {
@@ -99,7 +132,6 @@ class FirstSite : public Source
         end();
     }
 
-  private:
     void runs_take(Remains *out, int n)
     {
         for (int i = 0; i < n; i++) {
@@ -138,6 +170,38 @@ class StandbySite : public Target
         root_ = bucket_->at;
         root_.prefix[0] = '\0';
         is_loading = storage_check_is_loading;
+        delegates_ = first->is_rolling;
+    }
+
+    /* The bucket is lost while the site downloads a shard, or soon after it has emptied the shard. */
+    void promote_during_reload(bool is_in_download)
+    {
+        struct followed chains = {};
+        struct promote_config cfg = {};
+        packed_mail::Buffer why;
+        chains.root = root_;
+        begin();
+        bucket_->objects = first_->buckets.front();
+        EXPECT_EQ(pass(&chains, UINT64_MAX), OK) << why_;
+        bucket_->objects = first_->buckets.back();
+        on_reload_ = [&](Ctl *ctl) {
+            if (is_in_download) {
+                bucket_->down_from = 0;
+            } else {
+                ctl->calls_left = 1 + below(4);
+            }
+        };
+        const enum err e = pass(&chains, UINT64_MAX);
+        happened["reloads interrupted"] += e != OK;
+        followed_fini(&chains);
+        bucket_->down_from = 0;
+        end();
+        Ctl ctl(this);
+        ASSERT_EQ(promote_stop_pass(&ctl.connection, &why.b), OK) << why.str();
+        cfg.ranges = 1;
+        cfg.as_is = true;
+        struct backup_loaded loaded;
+        EXPECT_EQ(promote_run(&ctl.connection, &cfg, &loaded, &why.b), OK) << why.str();
     }
 
     void follow()
@@ -224,7 +288,9 @@ class StandbySite : public Target
             StandbySite *me = static_cast<StandbySite *>(ctx);
             EXPECT_TRUE(me->first_->has_gap || !me->is_loaded_) << "shard " << shard.v << " is loaded again";
             me->happened["shards loaded again"]++;
+            me->on_reload_(me->passing_);
         };
+        passing_ = &ctl;
         const enum err e = follow_pass(&ctl.connection, &cfg, &why.b);
         is_loaded_ = is_loaded_ || e == OK;
         why_ = why.str();
@@ -278,6 +344,8 @@ class StandbySite : public Target
     sim::BackupBucket *bucket_;
     struct backup_objects root_ = {};
     std::function<void()> rival_;
+    std::function<void(Ctl *)> on_reload_ = [](Ctl *) {};
+    Ctl *passing_ = nullptr;
     std::string why_;
     bool is_loaded_ = false;
 };
@@ -379,22 +447,9 @@ void late_mail_check(StandbySite *site, const Rows &disk, uint32_t shards)
     }
 }
 
-} // namespace
-
-void failover_run(uint64_t seed, Happened *happened)
+void remains_follow(uint64_t seed, const post::PostOptions &o, Remains &first, Happened *happened)
 {
-    const post::PostOptions o = source_options(seed);
-    Remains first;
     packed_mail::Buffer why;
-    first.saved.bucket = std::make_unique<sim::BackupBucket>(seed);
-    first.saved.bucket->faults = seed % 3 == 0 ? sim::Bucket::BAD : sim::Bucket::NOISY;
-    log_set_level(LOG_LEVEL_ERROR);
-    {
-        FirstSite site(seed, o);
-        site.live(&first, seed % 5 != 0);
-        (*happened)["moves begun"] += site.happened["moves begun"];
-        (*happened)["chains that logs lead into"] += !first.has_gap;
-    }
     first.saved.bucket->faults = sim::Bucket::NOISY;
     ASSERT_EQ(first.saved.bucket->load(BACKUP_NOW, &first.saved.set, &why.b), OK) << why.str();
     const Offline offline(first.saved, BACKUP_NOW, true);
@@ -415,6 +470,59 @@ void failover_run(uint64_t seed, Happened *happened)
     for (size_t i = 0; i < first.disks.size() && i < 2 && !testing::Test::HasFailure(); i++) {
         late_mail_check(&site, first.disks[i], o.shards - 1);
     }
+    for (const auto &[what, n] : site.happened) {
+        (*happened)[what] += n;
+    }
+}
+
+} // namespace
+
+void failover_run(uint64_t seed, Happened *happened)
+{
+    const post::PostOptions o = source_options(seed);
+    Remains first;
+    first.saved.bucket = std::make_unique<sim::BackupBucket>(seed);
+    first.saved.bucket->faults = seed % 3 == 0 ? sim::Bucket::BAD : sim::Bucket::NOISY;
+    log_set_level(LOG_LEVEL_ERROR);
+    {
+        FirstSite site(seed, o);
+        site.live(&first, seed % 5 != 0);
+        (*happened)["moves begun"] += site.happened["moves begun"];
+        (*happened)["chains that logs lead into"] += !first.has_gap;
+    }
+    remains_follow(seed, o, first, happened);
+}
+
+static post::PostOptions rolling_remains_make(uint64_t seed, const RollingFaults &faults, uint32_t gap_shard,
+                                              Remains *out, Happened *happened)
+{
+    post::PostOptions o = source_options(seed);
+    o.log_entries_max = 100000;
+    o.ms /= 2;
+    out->saved.bucket = std::make_unique<sim::BackupBucket>(seed);
+    log_set_level(LOG_LEVEL_ERROR);
+    FirstSite site(seed, o);
+    site.live_rolling(out, faults, gap_shard);
+    (*happened)["moves begun"] += site.happened["moves begun"];
+    (*happened)["chains that logs lead into"] += !out->has_gap;
+    return o;
+}
+
+void rolling_failover_run(uint64_t seed, Happened *happened)
+{
+    Remains first;
+    const post::PostOptions o = rolling_remains_make(seed, {true, seed % 2 == 0, 2}, 0, &first, happened);
+    ASSERT_FALSE(testing::Test::HasFailure());
+    remains_follow(seed, o, first, happened);
+}
+
+void bucket_loss_run(uint64_t seed, Happened *happened)
+{
+    Remains first;
+    const post::PostOptions o = rolling_remains_make(seed, {false, false, 2}, 1, &first, happened);
+    ASSERT_FALSE(testing::Test::HasFailure());
+    StandbySite site(~seed, target_options(seed, o.shards), &first);
+    site.promote_during_reload(seed % 2 == 0);
     for (const auto &[what, n] : site.happened) {
         (*happened)[what] += n;
     }

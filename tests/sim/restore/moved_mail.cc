@@ -75,7 +75,7 @@ static uint64_t messages_in_both(const struct store *source, const struct store 
     return n;
 }
 
-void partners_check(const std::map<uint32_t, struct store> &shards)
+void partners_check(const std::map<uint32_t, struct store> &shards, bool lags)
 {
     const struct store *in[2] = {};
     uint64_t messages = 0;
@@ -88,6 +88,10 @@ void partners_check(const std::map<uint32_t, struct store> &shards)
             }
         }
         ASSERT_NE(in[i], nullptr);
+    }
+    if (lags) {
+        EXPECT_GE(messages, MESSAGES) << "the restore has lost mail that was moved between accounts";
+        return;
     }
     messages -= messages_in_both(in[0], in[1], FIRST_PARTNER, FIRST_PARTNER + 1);
     messages -= messages_in_both(in[1], in[0], FIRST_PARTNER + 1, FIRST_PARTNER);

@@ -32,6 +32,13 @@ void followers_run(uint64_t seed, Happened *happened);
 /* Simulates one seed in which a standby site follows the backups and is promoted (failover.cc). */
 void failover_run(uint64_t seed, Happened *happened);
 
+/* Simulates one seed of rolling chains, and restores many of their states (rolling.cc). */
+void rolling_run(uint64_t seed, Happened *happened);
+/* As failover_run, with rolling chains. */
+void rolling_failover_run(uint64_t seed, Happened *happened);
+/* The bucket is lost while a standby site reloads a shard, and the site is promoted (failover.cc). */
+void bucket_loss_run(uint64_t seed, Happened *happened);
+
 post::PostOptions source_options(uint64_t seed);
 post::PostOptions target_options(uint64_t seed, uint32_t shards);
 
@@ -51,8 +58,10 @@ struct Saved {
 };
 
 std::string address_of(uint64_t account);
-/* Of the stores that a restore has made, by shard. */
-void partners_check(const std::map<uint32_t, struct store> &shards);
+/* Of the stores that a restore has made, by shard. While a shard lags, mail may be doubled. */
+void partners_check(const std::map<uint32_t, struct store> &shards, bool lags);
+/* Restores the backup into memory, and checks the accounts 1 to `accounts`. */
+void offline_check(const Saved &saved, uint64_t until_ms, uint64_t accounts);
 
 class Source : public Connected
 {

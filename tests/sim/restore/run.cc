@@ -151,20 +151,6 @@ uint64_t some_time(const Saved &saved, struct rng *r)
     return e == OK ? in.until_ms : BACKUP_NOW;
 }
 
-void offline_check(const Saved &saved, uint64_t until_ms, uint64_t accounts)
-{
-    SCOPED_TRACE("until " + std::to_string(until_ms));
-    const Offline offline(saved, until_ms, false);
-    ASSERT_FALSE(testing::Test::HasFailure());
-    shards_check(offline);
-    partners_check(offline.shards);
-    for (uint64_t account = 1; account <= accounts && !testing::Test::HasFailure(); account++) {
-        SCOPED_TRACE("account " + std::to_string(account));
-        account_check(saved, until_ms, offline, account);
-        account_alone_check(saved, until_ms, offline, account);
-    }
-}
-
 void running_check(uint64_t seed, const Saved &saved, uint64_t until_ms, uint64_t other_ms, Happened *happened)
 {
     SCOPED_TRACE("into a running cluster, until " + std::to_string(until_ms));
@@ -189,6 +175,23 @@ void running_check(uint64_t seed, const Saved &saved, uint64_t until_ms, uint64_
 }
 
 } // namespace
+
+void offline_check(const Saved &saved, uint64_t until_ms, uint64_t accounts)
+{
+    SCOPED_TRACE("until " + std::to_string(until_ms));
+    const bool lags = saved.set.lagging.n > 0 && until_ms == BACKUP_NOW;
+    const Offline offline(saved, until_ms, false);
+    ASSERT_FALSE(testing::Test::HasFailure());
+    shards_check(offline);
+    partners_check(offline.shards, lags);
+    for (uint64_t account = 1; account <= accounts && !testing::Test::HasFailure(); account++) {
+        SCOPED_TRACE("account " + std::to_string(account));
+        account_check(saved, until_ms, offline, account);
+        if (!lags) {
+            account_alone_check(saved, until_ms, offline, account);
+        }
+    }
+}
 
 void run(uint64_t seed, Happened *happened, bool in_bucket)
 {

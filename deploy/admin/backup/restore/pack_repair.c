@@ -181,7 +181,8 @@ static enum err chains_search(struct pack_repair *r, chain_searcher search, stru
                                                   .dedupe_ms = r->asked->dedupe_ms,
                                                   .keeps_bodies = true,
                                                   .keeps_packs = true};
-        const enum err e = place_load(r->asked->place, backups.began_s[i], BACKUP_NOW, &set, why);
+        /* A time before the chain's own full backups also loads the chain that it continues. */
+        const enum err e = place_load(r->asked->place, backups.began_s[i], backups.began_s[i] * 1000, &set, why);
         if (e != OK && !backup_error_is_outage(e)) {
             repair_warn(r, e, why);
             continue;
@@ -360,6 +361,11 @@ static enum err shard_states_search(struct pack_repair *r, struct backup_account
             TRY(shard_state_search(r, cfg, why));
         }
         f = before;
+    }
+    const struct backup_entry *base = backup_set_last_base(cfg.set, r->to.shard);
+    if (base != NULL && backup_set_covers(cfg.set, base->wall_ms - 1)) { /* It lies beside the log. */
+        cfg.until_ms = base->wall_ms - 1;
+        TRY(shard_state_search(r, cfg, why));
     }
     return OK;
 }

@@ -6,6 +6,7 @@
 
 #include "deploy/admin/backup/restore/archive_use.h"
 #include "deploy/admin/backup/restore/restore_fit.h"
+#include "deploy/admin/backup/transfer_client.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/cluster/growth.h"
 #include "deploy/admin/verbs/cluster/nodes.h"
@@ -16,6 +17,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
+#define LOADS_MAX 1024 /* A thread that waits for a node's job costs little. */
 #define MIB_SHIFT 20
 #define MEMBERS_MS 900000 /* to wait for --nodes */
 #define MEMBERS_POLL_MS 1000
@@ -186,7 +188,9 @@ enum err running_open(struct running *r, enum feature needs, const char *audited
     TRY(members_await(r, why));
     TRY(verb_require(r->verb, needs));
     TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "%s from=%s", audited, r->asked->from)));
-    return backup_client_open(&r->connection, r->verb, 0);
+    TRY(transfer_client_open(&r->connection, r->verb, 0));
+    r->connection.own.threads_max = LOADS_MAX;
+    return OK;
 }
 
 void running_close(struct running *r)

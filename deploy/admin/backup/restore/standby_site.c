@@ -105,11 +105,21 @@ static void reload_tell(void *ctx, struct shard_id shard)
               shard.v);
 }
 
+static void unprotected_reload_tell(void *ctx, struct shard_id shard, enum err e)
+{
+    const struct running *r = ctx;
+    verb_warn(r->verb,
+              "shard %u is emptied before its full backup is downloaded, because its node %s. If the backup bucket is "
+              "lost before the shard is loaded, the standby site cannot be promoted",
+              shard.v, e == ERR_FULL ? "has too little free disk space" : "runs an older version of Pillarbox");
+}
+
 static enum err pass_run(struct site *s, struct follow_config cfg)
 {
     cfg.load = running_config(&s->running, &followed_target(&s->followed)->set);
     cfg.other = followed_other(&s->followed);
     cfg.reloads = reload_tell;
+    cfg.reloads_unprotected = unprotected_reload_tell;
     const enum err e = follow_pass(s->connection, &cfg, &s->why);
     verb_progress_end(&s->running.progress);
     s->running.progress = verb_progress_begin(s->verb, "MiB restored", 0);
@@ -278,6 +288,10 @@ static enum err followed_branch_check(struct site *s, const struct promote_asked
         return EXPLAIN(&s->why, ERR_NOTFOUND, NO_CHAIN_ADVICE);
     }
     buf_reset(&s->why);
+    if (s->followed.n > 0) {
+        backup_lagging_tell(s->verb, &followed_target(&s->followed)->set);
+        verb_flush(s->verb);
+    }
     if (s->followed.choice.is_in_doubt && !asked->as_is) {
         return EXPLAIN(&s->why, ERR_LOCKED, DOUBT_TEXT ". --as-is promotes the standby site with the mail that it has");
     }

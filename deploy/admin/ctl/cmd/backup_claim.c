@@ -36,8 +36,10 @@ static enum err place_claim(struct verb *v, struct place *place, struct buf *why
     char path[BACKUP_PATH_BYTES_MAX];
     struct place_owner owner = {.place = place};
     SCOPED(backup_set_fini) struct backup_set set = {0};
-    struct backup run = {.verb = v, .place = place, .set = &set, .incremental = true, .verify = true};
-    TRY(backup_chains_admit(place, &owner.own.cluster, why));
+    struct backup run = {
+        .verb = v, .place = place, .set = &set, .incremental = true, .verify = true, .leaves_bases = true};
+    bool is_rolling;
+    TRY(backup_chains_admit(place, &owner.own.cluster, &is_rolling, why));
     TRY(place_lock(place, why));
     TRY(claimed_chain_find(&owner, &run.chain, why));
     TRY(verb_audit_access(v, "cluster", arena_printf(&v->arena, "claim=%s", place->where)));

@@ -49,14 +49,18 @@ struct rotation {
     bool quick;
 
     struct place_owner owner;
-    struct backup_chains own;     /* of this cluster */
+    bool is_rolling;          /* The cluster has reached LEVEL_ROLLING_BACKUPS. */
+    struct backup_chains own; /* of this cluster */
+    bool own_is_incomplete[BACKUP_CHAINS_MAX];
     struct backup_chains remains; /* encrypted ones that were never finished, or whose manifests are gone */
     bool resumes;                 /* this cluster's newest chain is unfinished, and next_s is its name */
     bool has_others;
     bool has_removed;
+    bool has_given_up;        /* The full backups of an incomplete chain did not fit, and have been deleted. */
     bool newest_lacks_key;    /* The newest chain of the place needs a key that the key file lacks. */
     bool newest_is_long;      /* it will soon have too many files */
     uint64_t newest_reach_ms; /* 0: there is no such chain, or it is damaged */
+    bool newest_is_damaged;
     uint64_t now_s;
     uint64_t oldest_s;       /* no chain of any cluster in the folder began earlier, nor will this run's */
     uint64_t next_s;         /* the name for a new chain: later than any in the folder */
@@ -120,6 +124,11 @@ static enum err chain_survey(struct rotation *r, uint64_t began_s, bool is_newes
     return place_owner_add(&r->owner, &chain, &r->why);
 }
 
+static uint64_t files_max(const struct rotation *r, uint64_t began_s)
+{
+    return r->is_rolling && place_is_encrypted(r->place, began_s) ? BACKUP_MERGED_FILES_MAX : BACKUP_FILES_MAX;
+}
+
 /* The chains must come in the order of their age, the newest first. */
 static void chain_sort(struct rotation *r, const struct chain_summary *chain)
 {
@@ -135,9 +144,10 @@ static void chain_sort(struct rotation *r, const struct chain_summary *chain)
         r->remains.began_s[r->remains.n++] = chain->began_s;
     } else {
         if (r->own.n == 0) {
-            r->newest_is_long = chain->files > BACKUP_FILES_MAX / 4 * 3;
+            r->newest_is_long = chain->files > files_max(r, chain->began_s) / 4 * 3;
             r->newest_reach_ms = chain->reach_ms;
         }
+        r->own_is_incomplete[r->own.n] = chain->is_incomplete;
         r->own.began_s[r->own.n++] = chain->began_s;
     }
 }
@@ -226,7 +236,7 @@ static enum err successor_check(struct rotation *r)
 static void verified_record(struct rotation *r, uint64_t began_s, const struct backup_set *set)
 {
     r->verified_s = u64_max(r->verified_s, began_s);
-    if (!set->unsure && !backup_set_lacks(set)) {
+    if (!set->unsure && !backup_set_lacks(set) && backup_set_is_complete(set)) {
         r->good_s = u64_max(r->good_s, began_s);
     }
 }
@@ -275,13 +285,15 @@ static enum err oldest_remove(struct rotation *r, const char *reason)
 }
 
 /* An increment verifies no chain in a bucket, but a removal that has failed must not wait for a week. So it goes on, as
- * long as two chains stay. */
+ * long as two complete chains stay. */
 static enum err old_chains_remove(struct rotation *r)
 {
-    if (r->place->kind == PLACE_BUCKET && r->own.n > 1) {
-        r->good_s = u64_max(r->good_s, r->own.began_s[1]);
+    const size_t kept = chains_to_keep(r->own_is_incomplete, r->own.n, r->keep);
+    const size_t two = chains_to_keep(r->own_is_incomplete, r->own.n, 2);
+    if (r->place->kind == PLACE_BUCKET && two > 1 && !r->own_is_incomplete[two - 1]) {
+        r->good_s = u64_max(r->good_s, r->own.began_s[two - 1]);
     }
-    while (r->own.n > r->keep && oldest_may_go(r)) {
+    while (r->own.n > kept && oldest_may_go(r)) {
         TRY(oldest_remove(r, "as older than those to keep"));
     }
     for (size_t i = 0; i < r->remains.n; i++) {
@@ -337,24 +349,62 @@ static enum err room_make(struct rotation *r)
 
 /* --- taking --- */
 
-static enum err dir_take(struct rotation *r, uint64_t chain, const char *dir, bool incremental)
+/* A chain that needs a damaged predecessor cannot be restored, so its time must not silence the alert. */
+static void increment_time_record(void *ctx, const struct place *p, const struct backup_set *set)
+{
+    const struct rotation *r = ctx;
+    if (backup_time_counts(set) && (backup_set_is_complete(set) || !set->predecessor_is_damaged) &&
+        rotation_record_end(p, r->oldest_s, backup_set_reach_ms(set) / 1000) != OK) {
+        verb_warn(p->verb, "an increment is saved, but its time could not be recorded in the cluster");
+    }
+}
+
+/* `why` is the rotation's own. */
+static enum err bases_room_make(void *ctx, struct buf *why)
+{
+    (void)why;
+    return room_make(ctx);
+}
+
+static struct backup run_of(struct rotation *r, uint64_t chain, const char *dir, bool incremental)
 {
     backup_set_fini(&r->taken);
-    struct backup run = {.verb = r->verb,
-                         .place = r->place,
-                         .chain = chain,
-                         .dir = dir,
-                         .set = &r->taken,
-                         .branch = r->owner.own.branch,
-                         .bytes_per_s = r->bytes_per_s,
-                         .incremental = incremental,
-                         .verify = true};
+    return (struct backup){.verb = r->verb,
+                           .place = r->place,
+                           .chain = chain,
+                           .dir = dir,
+                           .set = &r->taken,
+                           .branch = r->owner.own.branch,
+                           .bytes_per_s = r->bytes_per_s,
+                           .incremental = incremental,
+                           .verify = true,
+                           .committed = increment_time_record,
+                           .make_room = bases_room_make,
+                           .ctx = r};
+}
+
+static enum err run_make(struct rotation *r, struct backup *run)
+{
+    const enum err e = backup_make(run, &r->why);
+    if (run->has_given_up) {
+        r->has_given_up = true;
+        rotation_warn(r, "an increment is taken instead");
+        return EXPLAIN(&r->why, e, "%s does not have enough space for a second full backup; add space", r->folder);
+    }
+    TRY(e);
+    backup_report(run);
+    return OK;
+}
+
+static enum err dir_take(struct rotation *r, uint64_t chain, const char *dir, bool incremental)
+{
+    struct backup run = run_of(r, chain, dir, incremental);
     SCOPED(overlap_close) struct overlap *overlap = NULL;
-    if (!incremental && r->place->kind == PLACE_BUCKET && r->newest_reach_ms + OVERLAP_AGE_MS_MAX > r->now_s * 1000) {
+    if (!incremental && !r->is_rolling && r->place->kind == PLACE_BUCKET &&
+        r->newest_reach_ms + OVERLAP_AGE_MS_MAX > r->now_s * 1000) {
         TRY(overlap_open(&run, r->own.began_s[0], &overlap));
     }
-    TRY(backup_make(&run, &r->why));
-    backup_report(&run);
+    TRY(run_make(r, &run));
     if (overlap != NULL) {
         overlap_end(overlap, chain);
     }
@@ -383,36 +433,71 @@ static enum err plain_full_take(struct rotation *r)
     return backup_chain_finish(r->folder, r->next_s, &r->why);
 }
 
-static enum err full_take(struct rotation *r)
+static void newest_add(struct rotation *r)
+{
+    const size_t n = u64_min(r->own.n, BACKUP_CHAINS_MAX - 1);
+    memmove(&r->own.began_s[1], &r->own.began_s[0], n * sizeof(r->own.began_s[0]));
+    memmove(&r->own_is_incomplete[1], &r->own_is_incomplete[0], n * sizeof(r->own_is_incomplete[0]));
+    r->own.n = n + 1;
+    r->own.began_s[0] = r->next_s;
+}
+
+/* The newest chain has just got its full backup. An earlier run has written a part of one that was resumed. */
+static enum err full_end(struct rotation *r, bool was_resumed)
 {
     char path[BACKUP_PATH_BYTES_MAX];
-    if (r->place->keys.n == 0) {
-        TRY(plain_full_take(r));
-    } else {
-        TRY(dir_take(r, r->next_s, place_path(r->place, r->next_s, path), false));
+    const uint64_t began_s = r->own.began_s[0];
+    r->own_is_incomplete[0] = !backup_set_is_complete(&r->taken);
+    if (r->own_is_incomplete[0]) { /* A shard lags, which the verdict reports. */
+        return OK;
     }
-    if (r->resumes && !r->quick && !chain_verifies(r, r->next_s)) {
-        return EXPLAIN(&r->why, ERR_HERE(ERR_CORRUPT),
+    if (was_resumed && !r->quick && !chain_verifies(r, began_s)) {
+        return EXPLAIN(&r->why, ERR_HERE(ERR_IO),
                        "the full backup that was resumed after an interruption has failed verification; the next run "
                        "of `backup rotate` will begin a new chain with a new full backup");
     }
-    memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
-    r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
-    r->own.began_s[0] = r->next_s;
     if (!r->place->skips_read_back) { /* An unverified chain must not replace its predecessor. */
-        verified_record(r, r->next_s, &r->taken);
+        verified_record(r, began_s, &r->taken);
     }
-    verb_say(r->verb, "%s: full backup, %s", place_path(r->place, r->next_s, path), verdict_of(r));
+    verb_say(r->verb, "%s: full backup, %s", place_path(r->place, began_s, path), verdict_of(r));
     return OK;
 }
 
-static enum err increment_take(struct rotation *r)
+/* Starts a chain that continues the newest one. ERR_NOTFOUND: the manifests of that chain are unreadable. */
+static enum err successor_take(struct rotation *r)
 {
     char path[BACKUP_PATH_BYTES_MAX];
+    struct backup run = run_of(r, r->next_s, place_path(r->place, r->next_s, path), true);
+    run.predecessor = r->own.began_s[0];
+    run.predecessor_is_damaged = r->newest_is_damaged;
+    const enum err e = run_make(r, &run);
+    if (!run.has_committed && e == ERR_CORRUPT) {
+        rotation_warn(r, "the new chain does not continue this chain");
+        return ERR_NOTFOUND;
+    }
+    if (run.has_committed) {
+        newest_add(r);
+        r->own_is_incomplete[0] = true;
+    }
+    TRY(e);
+    return full_end(r, false);
+}
+
+static enum err increment_add(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    const bool was_incomplete = r->own_is_incomplete[0];
+    if (was_incomplete) {
+        verb_say(r->verb, "%s: resuming its full backup", place_path(r->place, r->own.began_s[0], path));
+    }
     enum err e = dir_take(r, r->own.began_s[0], place_path(r->place, r->own.began_s[0], path), true);
     if (e != OK) {
         TRY(newest_clean(r));
         return e;
+    }
+    if (was_incomplete) {
+        r->verified_s = 0;
+        return full_end(r, true);
     }
     if (r->verified_s == r->own.began_s[0]) {
         verified_record(r, r->verified_s, &r->taken);
@@ -421,11 +506,32 @@ static enum err increment_take(struct rotation *r)
     return OK;
 }
 
+static enum err full_take(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    if (r->own.n > 0 && r->own.began_s[0] == r->next_s) { /* The chain has started, and then space has run out. */
+        return increment_add(r);
+    }
+    if (r->is_rolling && r->own.n > 0 && r->place->keys.n > 0 && place_is_encrypted(r->place, r->own.began_s[0])) {
+        const enum err e = successor_take(r);
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
+    }
+    if (r->place->keys.n == 0) {
+        TRY(plain_full_take(r));
+    } else {
+        TRY(dir_take(r, r->next_s, place_path(r->place, r->next_s, path), false));
+    }
+    newest_add(r);
+    return full_end(r, r->resumes);
+}
+
 static enum err take_making_room(struct rotation *r, enum err (*take)(struct rotation *r))
 {
     for (;;) {
         enum err e = take(r);
-        if (e != ERR_FULL) {
+        if (e != ERR_FULL || r->has_given_up) {
             return e;
         }
         TRY(room_make(r));
@@ -462,15 +568,19 @@ static enum err rotation_take(struct rotation *r)
         return take_making_room(r, full_take);
     }
     const uint64_t newest_s = r->own.began_s[0];
-    if (!full_is_due(r) && (r->quick || chain_verifies(r, newest_s))) {
-        const enum err added = take_making_room(r, increment_take);
+    if ((r->own_is_incomplete[0] && !r->resumes) || (!full_is_due(r) && (r->quick || chain_verifies(r, newest_s)))) {
+        const enum err added = take_making_room(r, increment_add);
         if (added != ERR_CORRUPT || !place_is_encrypted(r->place, newest_s)) {
             return added;
         }
         rotation_warn(r, "this chain is damaged");
         r->newest_reach_ms = 0;
     }
+    r->newest_is_damaged = r->newest_reach_ms == 0 || !full_is_due(r);
     enum err e = take_making_room(r, full_take);
+    if (r->own.began_s[0] != newest_s) { /* The new chain has the latest increments, so it stays. */
+        return e;
+    }
     if (e == ERR_FULL && newest_lacks_encryption(r)) {
         TRY(unfinished_chain_remove(r));
         return EXPLAIN(&r->why, e,
@@ -480,7 +590,7 @@ static enum err rotation_take(struct rotation *r)
     if (e == ERR_FULL && r->verified_s == newest_s) {
         rotation_warn(r, "an increment is taken instead");
         TRY(unfinished_chain_remove(r));
-        TRY(increment_take(r));
+        TRY(increment_add(r));
         return EXPLAIN(&r->why, e, "%s does not have enough space for a second full backup; add space", r->folder);
     }
     return e;
@@ -559,7 +669,7 @@ static enum err rotate_locked(struct rotation *r)
 /* The folder is locked only once the cluster answers. */
 static enum err rotate(struct rotation *r)
 {
-    TRY(backup_chains_admit(r->place, &r->owner.own.cluster, &r->why));
+    TRY(backup_chains_admit(r->place, &r->owner.own.cluster, &r->is_rolling, &r->why));
     TRY(place_lock(r->place, &r->why));
     backup_warn_ephemeral(r->place);
     const enum err e = rotate_locked(r);

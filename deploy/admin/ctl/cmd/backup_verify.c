@@ -6,11 +6,34 @@
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/admin/ctl/ctl_archive.h"
 #include "deploy/admin/ctl/ctl_place.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_parallel.h"
 #include "storage/backup/backup_verify.h"
 #include "storage/backup/encrypted/encrypted.h"
+
+#define PARTS_SHIFT 32
+
+/* "I/N" becomes N in the upper half of the number, and I - 1 in the lower half. */
+static enum err part_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    struct slice rest = slice_str(text);
+    uint64_t part;
+    uint64_t parts;
+    if (slice_u64(piece_cut(&rest, '/'), &part) != OK || slice_u64(rest, &parts) != OK || part == 0 || part > parts ||
+        parts > SHARDS_MAX) {
+        return verb_misuse(v, p->name, "expected I/N with I from 1 to N, such as 2/8");
+    }
+    *out = parts << PARTS_SHIFT | (part - 1);
+    return OK;
+}
+
+static bool part_has_shard(struct verb *v, struct shard_id shard)
+{
+    const uint64_t part = verb_number(v, "part");
+    return !verb_given(v, "part") || shard.v % (part >> PARTS_SHIFT) == (uint32_t)part;
+}
 
 static const struct verb_param backup_verify_params[] = {
     {"dir", PARAM_TEXT, PARAM_ARG,
@@ -18,6 +41,9 @@ static const struct verb_param backup_verify_params[] = {
     {"read", PARAM_FLAG, PARAM_OPTION,
      "Download the archive objects that the backup needs and check their hashes, instead of checking only their "
      "sizes."},
+    {"part", PARAM_TEXT, PARAM_OPTION,
+     "Divide the shards into N parts, and verify only part I, so that N processes can share the work.", .label = "I/N",
+     .check = part_check},
     {NULL},
 };
 
@@ -53,6 +79,9 @@ static enum err listed_file_verify(void *user, size_t i, struct buf *why)
     const struct backup_entry *file = &x->set->files[i];
     const struct backup_pack_visitor packs = {pack_found, x};
     struct backup_verified found = {.packs = &packs};
+    if (file->chain_s != 0 || !part_has_shard(x->verb, file->shard)) { /* A predecessor is verified by itself. */
+        return OK;
+    }
     const enum err e = backup_verify_file(x->dir, x->set, file, &found, why);
     if (backup_error_is_outage(e)) {
         return e;
@@ -74,7 +103,7 @@ static enum err listed_file_verify(void *user, size_t i, struct buf *why)
 
 static enum err manifests_verify(struct verification *x, struct buf *why)
 {
-    if (!backup_set_is_encrypted(x->set)) {
+    if (!backup_set_is_encrypted(x->set) || !part_has_shard(x->verb, (struct shard_id){0})) {
         return OK;
     }
     const enum err e = encrypted_verify_manifests(&x->set->objects, why);
@@ -107,6 +136,10 @@ static enum err backup_verify_one(struct place *place, uint64_t chain, struct pa
     const enum err archived = pack_check_finish(packs, x.dir);
     verb_say(v, "%zu files, %llu bytes, %llu rows and entries, %zu damaged", x.files, (unsigned long long)x.bytes,
              (unsigned long long)x.records, x.damaged);
+    if (!backup_set_is_complete(&set)) {
+        verb_say(v, "%s: still needs the previous chain, because its own full backup is not finished", x.dir);
+    }
+    backup_lagging_tell(v, &set);
     if (set.unsure) {
         verb_warn(v, "%s: " BACKUP_UNSURE, x.dir);
     }

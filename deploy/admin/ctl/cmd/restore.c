@@ -96,9 +96,32 @@ static enum err chain_load(const struct restore_asked *a, uint64_t chain, struct
     return e;
 }
 
-/* A chain cannot be restored to a time at which its full backup was still running, but the previous chain may have
- * received increments then. If the loaded chain, which is chains->began_s[loaded], does not cover the time and the
- * previous finished one does, this replaces *io with that one. Returns the chain that *io then contains. */
+/* Replaces *io by that chain if it covers the time. ERR_STALE: its full backup is unfinished. ERR_INVAL: it does not
+ * cover the time, or cannot be read. */
+static enum err covering_chain_try(const struct restore_asked *a, uint64_t chain, struct backup_set *io)
+{
+    SCOPED(backup_set_fini) struct backup_set other = {0};
+    SCOPED_BUF(why, 8192);
+    const enum err e = place_load(a->place, chain, a->until_ms, &other, &why);
+    if (e == ERR_STALE) {
+        return e;
+    }
+    if (e != OK) {
+        verb_warn(a->place->verb, "could not read another backup chain: %.*s", (int)why.len,
+                  (const char *)buf_slice(&why).p);
+    }
+    if (e != OK || !backup_set_covers(&other, a->until_ms)) {
+        return ERR_INVAL;
+    }
+    const struct backup_set loaded = *io;
+    *io = other;
+    other = loaded;
+    return OK;
+}
+
+/* The loaded chain is chains->began_s[loaded]. The time after its last increment is in the first logs of its
+ * successor. Below LEVEL_ROLLING_BACKUPS, the time of its full backup is in the previous chain. Returns the chain that
+ * *io contains afterwards. */
 static uint64_t covering_chain_choose(const struct restore_asked *a, const struct backup_chains *chains, size_t loaded,
                                       struct backup_set *io)
 {
@@ -106,19 +129,14 @@ static uint64_t covering_chain_choose(const struct restore_asked *a, const struc
     if (a->until_ms == BACKUP_NOW || backup_set_covers(io, a->until_ms)) {
         return chains->began_s[loaded];
     }
+    if (loaded > 0 && a->until_ms > backup_set_reach_ms(io) &&
+        covering_chain_try(a, chains->began_s[loaded - 1], io) == OK) {
+        return chains->began_s[loaded - 1];
+    }
     for (size_t i = loaded + 1; i < chains->n && e == ERR_STALE; i++) {
-        SCOPED(backup_set_fini) struct backup_set other = {0};
-        SCOPED_BUF(why, 8192);
-        e = place_load(a->place, chains->began_s[i], a->until_ms, &other, &why);
-        if (e == OK && backup_set_covers(&other, a->until_ms)) {
-            const struct backup_set newer = *io;
-            *io = other;
-            other = newer;
+        e = covering_chain_try(a, chains->began_s[i], io);
+        if (e == OK) {
             return chains->began_s[i];
-        }
-        if (e != OK && e != ERR_STALE) {
-            verb_warn(a->place->verb, "could not read the previous backup chain: %.*s", (int)why.len,
-                      (const char *)buf_slice(&why).p);
         }
     }
     return chains->began_s[loaded];
@@ -296,6 +314,7 @@ static enum err restore_run(struct verb *v)
         backup_say_reach(v, a.from, &set);
     }
     if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
+        backup_lagging_tell(v, &set);
         verb_warn(v,
                   "%s: " BACKUP_UNSURE
                   ". To avoid this risk, restore to a point in time with --until, or restore from a consistent backup",

@@ -38,7 +38,9 @@ class Encryption : public ::testing::Test
     std::string encrypt(const std::string &content, size_t step = 50000)
     {
         struct encryption *x = nullptr;
-        EXPECT_EQ(OK, encryption_new(&keys, "name", &b, &x));
+        struct encryption_key key;
+        EXPECT_EQ(OK, encryption_key_new(&keys, "name", &key));
+        EXPECT_EQ(OK, encryption_new(&key, &b, &x));
         for (size_t at = 0; at < content.size(); at += step) {
             EXPECT_EQ(OK, encryption_add(x, slice_sub(slice_make(content.data(), content.size()), at, at + step)));
         }
@@ -50,7 +52,11 @@ class Encryption : public ::testing::Test
     {
         buf_reset(&b);
         TRY(buf_append(&b, object.data(), object.size()));
-        return encryption_decrypt(&keys, name, &b, &key_id);
+        struct encryption_key key;
+        TRY(encryption_key_head_set(buf_slice(&b), &key));
+        key_id = encryption_key_id(&key);
+        TRY(encryption_key_find(&keys, name, &key));
+        return encryption_decrypt(&key, &b);
     }
     struct keyring keys;
     struct buf b;

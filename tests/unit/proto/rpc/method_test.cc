@@ -79,7 +79,7 @@ TEST(Method, FrontendsNeedNoneThatAdministers)
     }
     for (unsigned n : {METHOD_DOMAIN_SET, METHOD_ACCOUNT_REMOVE, METHOD_ACCOUNT_DISABLE, METHOD_NODE_SET,
                        METHOD_UNDELETE, METHOD_DIRECTORY_LIST, METHOD_BACKUP_ROWS, METHOD_SESSION_KICK, METHOD_REPLICA,
-                       METHOD_HEALTH, METHOD_BACKUP_FOLLOWER_LOG}) {
+                       METHOD_HEALTH, METHOD_BACKUP_FOLLOWER_LOG, METHOD_BACKUP_EFFECTS, METHOD_BACKUP_TRANSFER}) {
         EXPECT_FALSE(method_for_frontends(n)) << n;
     }
     EXPECT_FALSE(method_for_frontends(0));

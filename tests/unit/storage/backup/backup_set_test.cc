@@ -176,9 +176,11 @@ TEST_F(Set, ItKnowsItsTipsAndHighestIndexes)
     EXPECT_EQ(nullptr, backup_set_tip(&set, {2}));
     EXPECT_EQ(600u, backup_set_index_max(&set, {1}));
     EXPECT_EQ(0u, backup_set_index_max(&set, {2}));
-    char a[BACKUP_NAME_BYTES_MAX + 1];
-    backup_set_name(&set, BACKUP_LOG, {3}, a);
-    EXPECT_STREQ("00003-00000007.log", a);
+    struct backup_entry next = {};
+    next.kind = BACKUP_LOG;
+    next.shard = {3};
+    backup_set_name(&set, backup_set_number(&set), &next);
+    EXPECT_STREQ("00003-00000007.log", next.name);
 }
 
 TEST_F(Set, ADirectoryIsSavedAndLoaded)

@@ -9,6 +9,7 @@
 
 extern "C" {
 #include "proto/base/clock.h"
+#include "proto/schema/backup_read.pb-c.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/restore.pb-c.h"
 #include "storage/apply/copy/copy_record.h"

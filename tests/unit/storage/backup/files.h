@@ -194,7 +194,7 @@ class Dir : public Folder
     }
     void add(File f)
     {
-        backup_set_name(&set, f.entry.kind, f.entry.shard, f.entry.name);
+        backup_set_name(&set, backup_set_number(&set), &f.entry);
         put(f.entry.name, f.bytes);
         ASSERT_EQ(OK, backup_set_add(&set, &f.entry));
     }

@@ -1,4 +1,5 @@
 extern "C" {
+#include "proto/schema/backup_read.pb-c.h"
 #include "replication/log/saved.h"
 #include "storage/method/node_info.h"
 }

@@ -6,6 +6,7 @@
 extern "C" {
 #include "proto/cluster/level.h"
 #include "proto/mail/sort_row.h"
+#include "proto/schema/backup_read.pb-c.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/proxy.pb-c.h"
 #include "proto/schema/replica.pb-c.h"
@@ -356,6 +357,10 @@ class MethodFailure : public ::testing::Test
         of_follower.index = log.index;
         of_follower.term_before = log.term_before;
         add(METHOD_BACKUP_FOLLOWER_LOG, ask(&s, METHOD_BACKUP_FOLLOWER_LOG, of_follower));
+        Pb__ReadBackupEffects effects = PB__READ_BACKUP_EFFECTS__INIT;
+        effects.index = log.index;
+        effects.term_before = log.term_before;
+        add(METHOD_BACKUP_EFFECTS, ask(&s, METHOD_BACKUP_EFFECTS, effects));
     }
 
     uint64_t first_body()

@@ -2,6 +2,7 @@
 #include <future>
 
 extern "C" {
+#include "proto/schema/backup_read.pb-c.h"
 #include "replication/log/saved.h"
 #include "replication/offline/restore.h"
 #include "storage/node/requests/log_pins.h"

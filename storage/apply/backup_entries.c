@@ -1,4 +1,4 @@
-#include "storage/backup/backup_entries.h"
+#include "storage/apply/backup_entries.h"
 
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
@@ -59,14 +59,33 @@ static struct backup_move_step handoff_end(struct shard_id from, const Pb__OpHan
                                      .move = backup_handoff_move(from, done->index, done->shard)};
 }
 
+static struct backup_move_step move_end(const Pb__OpMoveStep *op)
+{
+    struct backup_move_step step = account_step(BACKUP_MOVE_LEAVES, op->state == MOVE_OVER, op->account, op->id);
+    if (step.kind != BACKUP_MOVE_NONE && op->arrival != NULL && op->arrival->shard <= SHARDS_MAX) {
+        step.to = op->arrival->shard;
+        step.taken = op->arrival->index;
+    }
+    return step;
+}
+
+static struct backup_move_step handoff_attempt(const struct entry_head *head, const Pb__HandoffAttempt *attempt)
+{
+    struct backup_move_step step = {.kind = BACKUP_MOVE_ARRIVES, .move = get_le64(head->request_id.b)};
+    if (attempt != NULL && attempt->from <= SHARDS_MAX) {
+        step.from = attempt->from;
+        step.made = attempt->index;
+    }
+    return step;
+}
+
 static struct backup_move_step step_of(const struct entry_head *head, const void *op)
 {
-    const Pb__OpMoveStep *step = op;
     const Pb__OpArriveEnd *end = op;
     const Pb__OpDeliver *deliver = op;
     const Pb__OpSend *send = op;
     if (head->method == METHOD_MOVE_STEP) {
-        return account_step(BACKUP_MOVE_LEAVES, step->state == MOVE_OVER, step->account, step->id);
+        return move_end(op);
     }
     if (head->method == METHOD_ARRIVE_END) {
         return account_step(BACKUP_MOVE_ARRIVES, end->how == PB__OP_ARRIVE_END__HOW__ACTIVATE, end->account, end->id);
@@ -74,8 +93,11 @@ static struct backup_move_step step_of(const struct entry_head *head, const void
     if (head->method == METHOD_HANDOFF_DONE) {
         return handoff_end(head->shard, op);
     }
-    if ((head->method == METHOD_SEND && send->handoff) || (head->method == METHOD_DELIVER && deliver->handoff)) {
-        return (struct backup_move_step){.kind = BACKUP_MOVE_ARRIVES, .move = get_le64(head->request_id.b)};
+    if (head->method == METHOD_SEND && send->handoff) {
+        return handoff_attempt(head, send->attempt);
+    }
+    if (head->method == METHOD_DELIVER && deliver->handoff) {
+        return handoff_attempt(head, deliver->attempt);
     }
     return (struct backup_move_step){.kind = BACKUP_MOVE_NONE};
 }
@@ -142,5 +164,37 @@ enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause 
     if (cause != NULL && cause->shard != head.shard.v && cause->shard <= SHARDS_MAX) {
         *out = (struct backup_cause){.shard = cause->shard, .index = cause->index};
     }
+    return OK;
+}
+
+/* An account's arrival is no dependency here, because backup_entry_cause finds its fence. */
+static void step_dependency_set(const struct backup_move_step *step, struct backup_dependency *io)
+{
+    if (step->kind == BACKUP_MOVE_LEAVES) {
+        io->exists = step->taken != 0 || !step->refused;
+        io->cause = (struct backup_cause){step->to, step->taken};
+        io->deletes = step->account != 0;
+    } else if (step->kind == BACKUP_MOVE_ARRIVES && step->account == 0) {
+        io->exists = true;
+        io->cause = (struct backup_cause){step->from, step->made};
+    }
+}
+
+enum err backup_entry_dependency(const struct repl_entry *entry, struct backup_dependency *out)
+{
+    struct backup_dependency found = {.exists = false};
+    struct backup_move_step step;
+    struct entry_head head;
+    struct slice op;
+    if (backup_entry_command(entry, &head, &op)) {
+        TRY(backup_entry_cause(entry, &found.cause));
+        TRY(backup_entry_move_step(entry, &step));
+        found.exists = found.cause.index != 0;
+        found.deletes = head.method == METHOD_CROSS_COPY_FINISH;
+        found.entry_ms = head.entry_ms;
+        step_dependency_set(&step, &found);
+        found.exists = found.exists && found.cause.shard != head.shard.v && found.cause.shard <= SHARDS_MAX;
+    }
+    *out = found;
     return OK;
 }

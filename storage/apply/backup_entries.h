@@ -1,4 +1,10 @@
-/* The entries of a log file's block, and what they say. */
+/* Tells backups and restores which log entries depend on entries of other shards (storage/backup/README.md).
+ *
+ * Guarantees: An entry that apply would refuse as malformed is treated as depending on nothing.
+ *
+ * Threads: The functions have no state, and do not block.
+ *
+ * Failures: Decoding an entry returns ERR_NOMEM if there is not enough memory. */
 #pragma once
 
 #include "replication/log/saved.h"
@@ -19,10 +25,11 @@ struct backup_move_step {
         BACKUP_MOVE_ARRIVES, /* the destination makes its copy live, or is offered the mail */
         BACKUP_MOVE_LEAVES,  /* the source ends the move or the handoff, and may purge what it had */
     } kind;
-    uint32_t to;      /* of a handoff's end: the destination */
-    uint64_t made;    /* and the index of the entry that made the handoff */
-    uint64_t taken;   /* and of the destination's entry that took it. 0: the end does not say */
-    bool refused;     /* and whether it gives all recipients up */
+    uint32_t to;      /* The destination, in an end that names it. */
+    uint64_t made;    /* The index of the entry that made a handoff, in its end and in an attempt that names it. */
+    uint64_t taken;   /* The index of the destination's entry that an end follows from. 0: the end does not say. */
+    uint32_t from;    /* The shard that has the handoff, in an attempt that names it. */
+    bool refused;     /* The end of a handoff gives up all its recipients. */
     uint64_t account; /* 0: it is a handoff */
     uint64_t move;    /* half of the move's id, or of the handoff's request id */
     uint64_t entry_ms;
@@ -41,3 +48,13 @@ struct backup_cause {
 };
 /* ERR_NOMEM. */
 MUST_CHECK enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause *out);
+
+/* The entry of another shard that a backup must contain if it contains this entry. */
+struct backup_dependency {
+    bool exists;
+    struct backup_cause cause; /* Entries of older levels lack the index, and some lack the shard too. */
+    bool deletes;              /* The entry deletes stored mail, because the cause has stored it elsewhere. */
+    uint64_t entry_ms;         /* The entry's time, also without a dependency. 0 if it is no command. */
+};
+/* Covers the steps of moves and handoffs, and all that backup_entry_cause finds. The body is not needed. */
+MUST_CHECK enum err backup_entry_dependency(const struct repl_entry *entry, struct backup_dependency *out);
