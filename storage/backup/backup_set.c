@@ -169,7 +169,10 @@ bool backup_name_is_valid(struct slice name)
 
 uint32_t backup_set_number(struct backup_set *s)
 {
-    return backup_set_is_encrypted(s) ? backup_parts_number(&s->objects) : (uint32_t)s->n + 1;
+    if (backup_set_is_encrypted(s)) {
+        return backup_parts_number(&s->objects);
+    }
+    return (uint32_t)s->n + 1;
 }
 
 void backup_set_name(const struct backup_set *s, uint32_t number, struct backup_entry *io_file)

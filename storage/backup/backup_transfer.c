@@ -46,7 +46,10 @@ enum err transfer_gap_add(struct transfer_done *done, uint32_t shard, enum err e
 
 struct shard_id transfer_shard(const Pb__TransferJob *job)
 {
-    return (struct shard_id){job->n_ranges > 0 ? job->ranges[0]->shard : job->shard};
+    if (job->n_ranges > 0) {
+        return (struct shard_id){job->ranges[0]->shard};
+    }
+    return (struct shard_id){job->shard};
 }
 
 /* A node could report uploads that are garbage, so ctl reads some of them. */

@@ -165,7 +165,10 @@ static enum err move_step_commit(struct op_context *ox, const void *request, voi
 
 static uint8_t move_step_level(struct slice request)
 {
-    return op_highest_field(request) >= FIELD_ARRIVAL ? LEVEL_ROLLING_BACKUPS : LEVEL_MOVES;
+    if (op_highest_field(request) >= FIELD_ARRIVAL) {
+        return LEVEL_ROLLING_BACKUPS;
+    }
+    return LEVEL_MOVES;
 }
 
 STORAGE_OP(move_step) = {

@@ -73,7 +73,10 @@ static bool is_checked(const struct presence *p, const struct backup_entry *f)
 static bool is_present(const struct backup_objects *o, const struct expected_file *f)
 {
     const uint64_t bytes = backup_parts_bytes(o, f->file);
-    return f->file->bundle != 0 ? f->bytes >= f->file->offset + bytes : f->bytes == bytes;
+    if (f->file->bundle != 0) {
+        return f->bytes >= f->file->offset + bytes;
+    }
+    return f->bytes == bytes;
 }
 
 enum err presence_check(const struct presence *p, struct buf *why)

@@ -51,7 +51,10 @@ static const struct backup_entry *series_full(const struct series *s, uint64_t i
             return b;
         }
     }
-    return s->oldest->kind == BACKUP_FULL && (id == 0 || s->oldest->series == id) ? s->oldest : NULL;
+    if (s->oldest->kind == BACKUP_FULL && (id == 0 || s->oldest->series == id)) {
+        return s->oldest;
+    }
+    return NULL;
 }
 
 static bool series_is_named(const struct series *s, uint64_t name)

@@ -14,7 +14,7 @@
 #define COPIES_MAX 3   /* Of one shard in one run. */
 #define ATTEMPTS_MAX 5 /* Of one copy, which breaks off if the leader changes. */
 #define COPIES_ON_SOLE_NODE 3
-#define WORKERS_MAX 256
+#define WORKERS_MAX 1024
 
 struct bases {
     pthread_mutex_t lock; /* For all members. */

@@ -364,7 +364,10 @@ static bool cause_is_saved(const struct increment_plan *p, struct backup_cause c
 static bool range_hold(struct increment_plan *p, struct shard_id shard, bool is_stored)
 {
     struct shard_range *r = &p->ranges[shard.v];
-    const enum range_state state = r->state == RANGE_CURRENT || r->state == RANGE_LARGE ? RANGE_HELD : r->state;
+    enum range_state state = r->state;
+    if (state == RANGE_CURRENT || state == RANGE_LARGE) {
+        state = RANGE_HELD;
+    }
     for (size_t at = 0; at < r->deletions.len; at += sizeof(struct deletion)) {
         struct deletion d;
         memcpy(&d, r->deletions.base + at, sizeof(d));

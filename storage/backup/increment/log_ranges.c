@@ -77,7 +77,10 @@ static void ranges_jobs_plan(struct ranges_storing *x, size_t n)
     for (size_t i = 0; i < n; i++) {
         const bool is_new_node = i == 0 || x->orders[i].node != x->orders[i - 1].node;
         if (is_new_node || bytes >= JOB_BYTES_MAX || x->jobs[x->n_jobs - 1].n == JOB_RANGES_MAX) {
-            rank = is_new_node ? 0 : rank + 1;
+            rank++;
+            if (is_new_node) {
+                rank = 0;
+            }
             x->jobs[x->n_jobs++] = (struct ranges_job){.first = i, .rank = rank};
             x->n_nodes += is_new_node;
             bytes = 0;

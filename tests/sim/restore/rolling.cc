@@ -146,6 +146,8 @@ enum err RollingSite::rounds_run(Run *run)
             TRY(bases_verify(run->bases, &like, &run->why.b));
             has_verified = true;
         } else if (run->lag.large == 0) {
+            EXPECT_TRUE(run->lag.gaps == 0 || run->lag.unreachable > 0 || bases_are_exhausted(run->bases))
+                << "a finished base is not listed";
             break;
         }
         TRY(increment(run));

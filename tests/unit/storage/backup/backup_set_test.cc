@@ -127,7 +127,7 @@ TEST_F(Set, EveryTruncationAndEveryFlippedBitIsRefused)
 TEST_F(Set, ItSaysWhatIsWrongAndWhere)
 {
     std::string why;
-    EXPECT_EQ(ERR_UNSUPPORTED, parse("pillarbox-backup 9\n", &why));
+    EXPECT_EQ(ERR_UNSUPPORTED, parse("pillarbox-backup 17\n", &why));
     EXPECT_EQ("manifest: line 1: written by another version of Pillarbox", why);
     EXPECT_EQ(ERR_CORRUPT, parse("root:x:0:0\n", &why));
     EXPECT_EQ("manifest: line 1: this is not a backup manifest", why);
