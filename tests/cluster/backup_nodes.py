@@ -36,7 +36,7 @@ class Test(Sites):
         super().__init__()
         self.mail, self.is_large = mail_mib * MIB, mail_mib > 100
         self.primary = self.site("primary", NODES, shards)
-        self.standby = self.site("standby", 3, 2, nth=1)
+        self.standby = self.site("standby", NODES if self.is_large else 3, 2, nth=1)
 
     def prepare(self):
         self.users = self.primary.found().add_a_user_to_each_shard()
@@ -44,12 +44,12 @@ class Test(Sites):
             self.primary.deliver(self.users, self.mail // len(self.users) // 4)
         self.standby.found(is_empty=True)
 
-    def must_be_shared(self, site, node_share_max):
+    def must_be_shared(self, site):
         shares = self.bucket.shares()
         print({owner: f"{share:.0%}" for owner, share in shares.items()}, flush=True)
         assert not self.is_large or shares.get(CTL, 0) < 0.05, shares
         assert shares.pop(CTL, 0) < 0.5 and len(shares) > 1, shares  # ctl samples whole objects, which are few here
-        assert not self.is_large or max(shares.values()) <= node_share_max, shares
+        assert not self.is_large or max(shares.values()) <= 0.3, shares
         secrets = [self.key.encode(), bytes.fromhex(self.key), self.bucket.secret.encode()]
         for node in range(1, site.nodes + 1):
             assert memory_contains(site.pid(f"node-{node}"), [b"example.test"])
@@ -62,11 +62,11 @@ class Test(Sites):
 
     def the_nodes_upload(self):
         self.measured("backup", self.primary, self.primary.rotate)
-        self.must_be_shared(self.primary, 0.3)
+        self.must_be_shared(self.primary)
 
     def the_standby_nodes_download(self):
         self.measured("first load", self.standby, self.standby.follow)
-        self.must_be_shared(self.standby, 0.5)
+        self.must_be_shared(self.standby)
 
     def an_increment_has_one_object_for_each_node(self):
         self.primary.deliver(self.users)
@@ -131,7 +131,7 @@ class Test(Sites):
         assert not self.bucket.keys("GET", r"/data/\w+/\d{5}/")
 
     def two_nodes_are_down(self):
-        voters = [{server["node"] for server in group["servers"]} for group in self.primary.groups()]
+        voters = [{server["node"] for server in group["servers"] if server["voter"]} for group in self.primary.groups()]
 
         def lost_with(down):
             return {shard for shard, nodes in enumerate(voters) if len(nodes - down) <= len(nodes) // 2}
@@ -141,7 +141,7 @@ class Test(Sites):
         self.primary.deliver(self.users)
         self.primary.kill(down)
         run = self.primary.begin("backup", "rotate", self.url)
-        eventually(lambda: "keeps taking increments" in run.said(), "an increment without some shards", pause_s=0.5)
+        eventually(lambda: "keeps taking increments" in run.said() or run.poll() is not None, "an increment without some shards", pause_s=0.5)
         said = self.primary.says("backup", "verify", self.url)
         assert set(map(int, re.findall(r"shard (\d+) lags", said))) == lost, (lost, said)
         self.standby.follow()

@@ -262,6 +262,19 @@ class Engines(BucketCase):
     def test_minio(self):
         self.with_engine("minio")
 
+    def test_minio_keeps_its_chains_if_it_is_versioned_and_full(self):
+        self.more_mail(3 * MIB)
+        with s3_engines.engine("minio", os.path.join(self.scratch, "engine")) as engine:
+            self.keys["backup.credentials_file"] = engine.credentials
+            url = engine.url("backups")
+            engine.request("PUT", f"/{s3_mock.BUCKET}?versioning=", b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+            for _ in range(2):
+                self.ctl("backup", "rotate", url, "--full-every", "0")
+            engine.request("PUT", f"/minio/admin/v3/set-bucket-quota?bucket={s3_mock.BUCKET}", b'{"quota": 1048576, "quotatype": "hard"}')
+            said = self.ctl("backup", "rotate", url, "--full-every", "0", status=1)
+            self.assertIn("keeps the versions of deleted objects", said)
+            self.assertEqual(self.ctl("backup", "verify", url).count(" 0 damaged"), 3)
+
     def test_garage(self):
         self.with_engine("garage")
 
