@@ -42,7 +42,7 @@ static enum err parse_when(struct slice s, uint64_t *out_n, int *out_signal)
     } else {
         return ERR_INVAL;
     }
-    if (slice_u64(slice_sub(s, 0, digits), out_n) == OK && *out_n > 0) {
+    if (slice_u64(slice_sub(s, 0, digits), out_n) == OK && *out_n > 0 && *out_n <= INT64_MAX) {
         return OK;
     }
     return ERR_INVAL;
@@ -71,8 +71,9 @@ enum err fault_arm(const char *spec)
 
 enum err fault_reached(void)
 {
-    /* Fires once: the counter passes 1 in one thread only, and then wraps to numbers that are never reached. */
-    if (__atomic_fetch_sub(&passages_left, 1, __ATOMIC_RELAXED) != 1) {
+    /* The counter passes 1 in one thread only. A thread that comes later must not overtake a kill. */
+    const int64_t left = (int64_t)__atomic_fetch_sub(&passages_left, 1, __ATOMIC_RELAXED);
+    if (left != 1 && (left > 1 || signal_raised != SIGKILL)) {
         return OK;
     }
     if (signal_raised == 0) {
