@@ -5,6 +5,36 @@
 #include "storage/backup/backup_codec.h"
 #include "storage/backup/backup_parallel.h"
 
+static enum err replicas_list(const struct backup_upload *u, struct backup_numbers *out)
+{
+    Pb__ReadShard request = PB__READ_SHARD__INIT;
+    const Pb__ReadShardResult *group = NULL;
+    request.shard = u->shard.v;
+    TRY(u->connection->call(u->connection, u->shard, rpc_shard(&request, &group), NULL));
+    for (size_t i = 0; i < group->n_servers; i++) {
+        if (!group->servers[i]->down) {
+            TRY(backup_numbers_add(out, group->servers[i]->node));
+        }
+    }
+    return OK;
+}
+
+/* staged_load asks only the shard's replicas, and the node that led it when the pass began may be none of them. */
+static enum err downloader_choose(const struct backup_upload *u, uint64_t *out)
+{
+    SCOPED(backup_numbers_fini) struct backup_numbers nodes = {.at = NULL};
+    TRY(replicas_list(u, &nodes));
+    if (nodes.n == 0) {
+        return ERR_UNAVAILABLE;
+    }
+    backup_numbers_sort(&nodes);
+    *out = u->node;
+    if (!backup_numbers_has(&nodes, u->node)) {
+        *out = nodes.at[0];
+    }
+    return OK;
+}
+
 enum err staged_download(const struct backup_upload *u, const struct backup_set *set, const struct backup_entry *base)
 {
     const struct backup_connection *l = u->connection;
@@ -19,22 +49,8 @@ enum err staged_download(const struct backup_upload *u, const struct backup_set 
     transfer_init(&t, PB__TRANSFER_JOB__KIND__STAGE, set, set->objects.url);
     t.job.shard = u->shard.v;
     t.job.load = &load;
-    t.node = u->node;
+    TRY(downloader_choose(u, &t.node));
     return l->delegate(l, &t, u->why);
-}
-
-static enum err replicas_list(const struct backup_upload *u, struct backup_numbers *out)
-{
-    Pb__ReadShard request = PB__READ_SHARD__INIT;
-    const Pb__ReadShardResult *group = NULL;
-    request.shard = u->shard.v;
-    TRY(u->connection->call(u->connection, u->shard, rpc_shard(&request, &group), NULL));
-    for (size_t i = 0; i < group->n_servers; i++) {
-        if (!group->servers[i]->down) {
-            TRY(backup_numbers_add(out, group->servers[i]->node));
-        }
-    }
-    return OK;
 }
 
 enum err staged_load(struct backup_upload *u, uint64_t id)

@@ -131,6 +131,9 @@ enum err Connected::delegate(Ctl *ctl, struct transfer *t, struct buf *why)
     arena_init(&arena, SIZE_MAX / 2);
     enum err e = runner_of(job->kind)(&ctl->connection, &on_node, why);
     e = e == OK ? transfer_result_encode(&on_node, &arena, &result) : e;
+    if (e == OK && job->kind == PB__TRANSFER_JOB__KIND__LOAD && job->load->staged == 0 && chance(20)) {
+        e = ERR_TIMEOUT; /* The reply is lost, so ctl sends files that the shard already has. */
+    }
     if (e == OK) {
         e = transfer_result_accept(t, &result);
         EXPECT_EQ(e, OK);
