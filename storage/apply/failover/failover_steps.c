@@ -182,6 +182,11 @@ static enum err inherit_check(const struct failover_work *w, bool *out_due)
 static enum err inherit_take(const struct failover_work *w)
 {
     struct u128 digest;
+    struct op_account *shard;
+    if (w->ox->head.level >= LEVEL_ROLLING_BACKUPS) { /* The digests belong to account 0, which may have no row yet. */
+        TRY(op_account_any(w->ox, 0, &shard));
+        shard->dirty = true;
+    }
     for (size_t at = 0; at < w->req->data.len; at += sizeof(digest)) {
         memcpy(digest.b, w->req->data.data + at, sizeof(digest));
         TRY(cut_inherited_put(&w->ox->store, &digest));

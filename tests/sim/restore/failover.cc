@@ -352,6 +352,8 @@ class StandbySite : public Target
 
 /* --- checks --- */
 
+constexpr size_t HANDOFF_FIXED_BYTES = 32;
+
 template <typename Row> Row row_of(const std::string &value)
 {
     Row row = {};
@@ -359,7 +361,8 @@ template <typename Row> Row row_of(const std::string &value)
     return row;
 }
 
-/* Without the rows that depend on the range, and the stopped queue of a restore. */
+/* Without the rows that depend on the range, and the stopped queue of a restore. A promotion also marks the
+ * recipients of handoffs as inherited, so only the fixed part of those rows is kept. */
 Rows rangeless_state_of(uint32_t shard, const struct store *s)
 {
     const std::string ranged = {ACCOUNT_ROW, ACCOUNT_MAILBOXES, ACCOUNT_SUMMARIES, ACCOUNT_FAILOVER};
@@ -367,7 +370,7 @@ Rows rangeless_state_of(uint32_t shard, const struct store *s)
     for (const auto &[key, value] : state_of(shard, s)) {
         if (key != "dc" && key[0] != SHARD_HOLDS &&
             (account_in(key) == 0 || ranged.find(key[ACCOUNT_KEY_BYTES]) == std::string::npos)) {
-            rows[key] = value;
+            rows[key] = key[0] == SHARD_HANDOFFS ? value.substr(0, HANDOFF_FIXED_BYTES) : value;
         }
     }
     return rows;

@@ -65,6 +65,13 @@ TEST(RestoreSim, AStandbySiteFollowsIsPromotedAndTakesTheLateMailOnce)
     seeds_run(restoring::failover_run, SEEDS / 2, "late messages");
 }
 
+/* In this seed, a shard that has no row of its own yet inherits the digest of a handoff. */
+TEST(RestoreSim, AShardThatInheritsAHandoffPassesItsCheck)
+{
+    restoring::Happened happened;
+    restoring::failover_run(35, &happened);
+}
+
 TEST(RestoreSim, RollingChainsRestoreAfterEveryManifestWhileShardsLag)
 {
     restoring::Happened happened;
