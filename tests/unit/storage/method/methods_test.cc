@@ -73,8 +73,8 @@ TEST_F(Methods, every_read_method_is_there)
         rc.arena = &arena;
         rc.pop3 = s.pop3;
         memcpy(rc.prefix, s.prefix, 5);
-        const bool of_a_thread =
-            m == METHOD_QUEUE_TAKE || m == METHOD_QUEUE_RELAYS || m == METHOD_LOAD_REPORT || m == METHOD_BALANCE;
+        const bool of_a_thread = m == METHOD_QUEUE_TAKE || m == METHOD_QUEUE_RELAYS || m == METHOD_LOAD_REPORT ||
+                                 m == METHOD_BALANCE || m == METHOD_BACKUP_TRANSFER;
         EXPECT_EQ(storage_method_volume(m) || of_a_thread ? ERR_UNSUPPORTED : ERR_INVAL,
                   storage_method_run(&rc, m, slice_str("\xff\xff"), &meta, &attach))
             << m;
