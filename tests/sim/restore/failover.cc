@@ -188,7 +188,7 @@ class StandbySite : public Target
             if (is_in_download) {
                 bucket_->down_from = 0;
             } else {
-                ctl->calls_left = 1 + below(4);
+                ctl->calls_left = 2 + below(4); /* The second call empties the shard. */
             }
         };
         const enum err e = pass(&chains, UINT64_MAX);
