@@ -62,7 +62,7 @@ struct bucket {
     enum err (*list)(struct bucket *b, const struct bucket_listing *listing, struct buf *why);
     void (*close)(struct bucket *b);
 
-    /* A stream lacks these two, and a folder lacks `cancel`. */
+    /* `get_range` and `cancel` are NULL for a stream. `cancel` is also NULL for a folder. */
 
     /* As `get`. It gives fewer bytes, or none, if the object ends before the range does.
      * ERR_COLD, with a reason: the object's storage class cannot be read at once. `get` returns ERR_IO for that. */

@@ -127,7 +127,7 @@ struct backup_set {
     size_t capacity;
     /* Places in `files`, counted from 1; 0: none. */
     uint32_t *tips;   /* by shard: its last file */
-    uint32_t *bases;  /* by shard: its last full backup beside the log. Those are linked only to each other */
+    uint32_t *bases;  /* Each shard's last full backup with beside_log. These form a separate list. */
     uint32_t *before; /* by file: the one before it of the same shard */
 
     struct backup_objects objects; /* where the files are; without a bucket they lie in a directory */
@@ -170,7 +170,7 @@ void backup_set_fini(struct backup_set *s);
 MUST_CHECK enum err backup_set_add(struct backup_set *s, const struct backup_entry *f);
 /* ERR_NOMEM. */
 MUST_CHECK enum err backup_set_pending_add(struct backup_set *s, const struct backup_entry *base);
-/* Copies all that the other set has, but for its files, its objects and its progress. ERR_NOMEM. */
+/* Copies every member of the other set except its files, its objects and its progress. ERR_NOMEM. */
 MUST_CHECK enum err backup_set_state_copy(struct backup_set *s, const struct backup_set *other);
 
 /* Text and back. ERR_CORRUPT, ERR_UNSUPPORTED (another version), ERR_NOMEM; `name` stands before the reason. */

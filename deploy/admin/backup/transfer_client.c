@@ -15,7 +15,7 @@
 #define STALL_MS_MAX 30000   /* The same if a job of an increment makes no progress for this long. */
 #define POLL_RETRY_MS 200
 #define RATE_PAUSE_MS_MAX 1000
-#define LOGS_RETRY_MS_MAX 10000 /* An increment waits no longer than this for a node's bucket. */
+#define LOGS_RETRY_MS_MAX 10000 /* The longest time that a node retries an increment's upload. */
 
 struct polling {
     struct backup_client *client;

@@ -236,7 +236,7 @@ static enum err chain_start(struct encrypted_run *r, struct buf *loss, struct bu
     if (r->newest.text[0] == '\0') {
         r->set->branch = old.branch;
         TRY(unfinished_add(r, why));
-        r->has_manifest = false; /* That one lists none of this run's files. */
+        r->has_manifest = false; /* The unfinished manifest lists none of this run's files. */
     }
     r->starts_chain = true;
     return predecessor_files_carry(r, &old);
@@ -326,7 +326,7 @@ static enum err taken_add(const struct encrypted_run *r, struct backup_set *to)
     return OK;
 }
 
-/* A shard with a new full backup no longer needs the predecessor, nor a pending full backup. */
+/* A shard that has a full backup in this chain needs neither the predecessor nor a pending full backup. */
 static enum err based_shards_remove(const struct encrypted_run *r)
 {
     struct backup_set *set = r->set;
