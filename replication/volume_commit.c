@@ -267,6 +267,7 @@ static void turn_committed(struct volume *v, const struct turn *turn)
     }
     v->garbage = v->garbage && !turn->cleaned;
     v->bytes_since_check += turn->bytes;
+    v->has_retried_full = false;
     if (turn->entries > 0) {
         v->entries_max = u64_min(2 * v->entries_max, VOLUME_TURN_ENTRIES_MAX);
     }
@@ -337,6 +338,14 @@ static bool wait_for_repair(struct volume *v, const struct turn *turn, struct gr
     return false;
 }
 
+/* A store may withhold the pages of deleted rows, and release them only when a transaction has run out of space. */
+static bool store_has_freed_pages(const struct volume *v)
+{
+    struct kv_stat st;
+    kv_stat(v->cfg.kv, &st);
+    return st.free_pages > 0;
+}
+
 /* Nothing changed on disk. Cleanup is put off first; then the batch is halved until the proposal that does not fit
  * stands alone. */
 static void turn_aborted(struct volume *v, const struct turn *turn, enum err e)
@@ -363,7 +372,10 @@ static void turn_aborted(struct volume *v, const struct turn *turn, enum err e)
         retry_later(v, turn, NULL);
     } else if (turn->entries > 1) {
         v->entries_max = turn->entries / 2;
+    } else if (e == ERR_FULL && !v->has_retried_full && store_has_freed_pages(v)) {
+        v->has_retried_full = true;
     } else {
+        v->has_retried_full = false;
         refuse_first(v, e);
     }
 }

@@ -121,6 +121,7 @@ struct volume {
     /* Maximum number of entries in the next transaction. After ERR_FULL it is halved, until the proposal that does
      * not fit is the only one in its transaction. */
     size_t entries_max;
+    bool has_retried_full;    /* A single proposal has failed with ERR_FULL, and is being tried once more. */
     struct group_slot *slots; /* Results of the proposals in the open transaction. */
     size_t n_slots;
     struct group_slot spare; /* Receives the results of entries whose proposer is not waiting on this node. */

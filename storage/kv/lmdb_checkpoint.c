@@ -197,11 +197,12 @@ void lmdb_checkpoint_tick(struct lmdb_kv *kv)
 }
 
 /* On a full disk the WAL's current file may be too small for a single record. The WAL then returns to the other. */
-void lmdb_checkpoint_soon(struct lmdb_kv *kv)
+void lmdb_checkpoint_for_space(struct lmdb_kv *kv)
 {
     dead_readers_clear(kv);
-    if ((wal_bytes(kv->wal) > 0 || wal_other_file_is_larger(kv->wal)) && is_free(&kv->checkpointer, false)) {
+    if (is_free(&kv->checkpointer, true) && (wal_bytes(kv->wal) > 0 || wal_other_file_is_larger(kv->wal))) {
         checkpoint_begin(kv);
+        (void)is_free(&kv->checkpointer, true);
     }
 }
 

@@ -253,10 +253,10 @@ bool lmdb_checkpoint_due(struct lmdb_kv *kv);
 /* Begins a checkpoint if one is due. Call it after each LMDB commit. It waits for the previous checkpoint only if
  * the WAL has grown to four times its size limit. */
 void lmdb_checkpoint_tick(struct lmdb_kv *kv);
-/* Begins a checkpoint early, after a transaction has failed for lack of space. That frees space in two ways: the WAL
- * restarts in its other file, whose blocks are already allocated, and LMDB can reuse the pages freed since the last
- * checkpoint. */
-void lmdb_checkpoint_soon(struct lmdb_kv *kv);
+/* Takes a checkpoint and waits for it, after a transaction has failed for lack of space. That frees space in two ways:
+ * the WAL restarts in its other file, whose blocks are already allocated, and LMDB can reuse the pages freed since the
+ * last checkpoint. */
+void lmdb_checkpoint_for_space(struct lmdb_kv *kv);
 /* Takes a checkpoint of the last LMDB commit on the calling thread, and blocks until it is on disk. */
 void lmdb_checkpoint_now(struct lmdb_kv *kv);
 /* Takes a final checkpoint, so that the next start has nothing to replay. Then joins the checkpoint thread, and

@@ -251,7 +251,7 @@ static void abort_write(struct lmdb_kv *kv)
         hidden_restore(kv);
     }
     if (t->failed == ERR_FULL) {
-        lmdb_checkpoint_soon(kv); /* else none begins before a commit, which may need the pages that it frees */
+        lmdb_checkpoint_for_space(kv); /* else none begins before a commit, which may need the pages that it frees */
     }
 }
 
@@ -438,7 +438,7 @@ static enum err commit_publish(struct lmdb_kv *kv, bool recorded)
         hidden_restore(kv);
     }
     if (e == ERR_FULL) {
-        lmdb_checkpoint_soon(kv);
+        lmdb_checkpoint_for_space(kv);
     }
     return e;
 }

@@ -189,6 +189,21 @@ TEST_F(Bounded, DeletesGoOnWhenTheDiskFillsBeforeTheSecondLogFileWasUsed)
     expect_rows_after_a_crash();
 }
 
+/* The checkpoints run on their own thread here, as they do in a node. */
+TEST_F(Bounded, AWriteThatNeedsWithheldPagesSucceedsWhenItIsRepeatedAtOnce)
+{
+    ASSERT_EQ(open_lmdb(dir.file(), &kv, 4 << 20), OK);
+    const std::string value(3000, 'x');
+    int repeated = 0;
+    for (int i = 0; i < 2000 && repeated < 3; i++) {
+        if (change("k" + std::to_string(i % 10), &value) == ERR_FULL) {
+            ASSERT_EQ(change("k" + std::to_string(i % 10), &value), OK) << i;
+            repeated++;
+        }
+    }
+    EXPECT_GT(repeated, 0);
+}
+
 /* ulimit -f, LimitFSIZE=. */
 TEST_F(Bounded, AFileAtItsLimitIsAFullStore)
 {
