@@ -186,6 +186,9 @@ enum volume_restore {
     /* Backups are loaded one after another without end, as at a standby site. Groups keep logs of the normal length,
      * so that nodes that were down can catch up. */
     VOLUME_RESTORE_FOLLOWS,
+    /* The groups have been loaded from backups, and their next backup continues those with the logs. A group of one
+     * server keeps its log as if a backup had copied it. */
+    VOLUME_RESTORE_CONTINUES,
 };
 void volume_restoring(struct volume *v, enum volume_restore restore);
 struct volume_status {

@@ -71,17 +71,22 @@ enum err volume_skip(struct volume *v, struct shard_id shard, uint64_t index)
     return ERR_LOCKED;
 }
 
+static void restore_limits_set(struct group_limits *limits, enum volume_restore restore)
+{
+    limits->restoring = restore == VOLUME_RESTORE_LOADS || restore == VOLUME_RESTORE_FOLLOWS;
+    limits->short_logs = restore == VOLUME_RESTORE_LOADS;
+    limits->continues_backup = restore == VOLUME_RESTORE_CONTINUES;
+}
+
 void volume_restoring(struct volume *v, enum volume_restore restore)
 {
-    const bool on = restore != VOLUME_RESTORE_NONE;
-    const bool short_logs = restore == VOLUME_RESTORE_LOADS;
-    if (v->limits.restoring == on && v->limits.short_logs == short_logs) {
+    const struct group_limits before = v->limits;
+    restore_limits_set(&v->limits, restore);
+    if (before.restoring == v->limits.restoring && before.short_logs == v->limits.short_logs &&
+        before.continues_backup == v->limits.continues_backup) {
         return;
     }
-    v->limits.restoring = on;
-    v->limits.short_logs = short_logs;
     for (size_t i = 0; i < v->n_groups; i++) {
-        v->groups[i]->limits.restoring = on;
-        v->groups[i]->limits.short_logs = short_logs;
+        restore_limits_set(&v->groups[i]->limits, restore);
     }
 }

@@ -67,6 +67,7 @@ enum plant {
     PLANT_PRUNE_PREDECESSOR,   /* Pruning deletes the predecessor of an incomplete chain. */
     PLANT_TRANSFER_UNFINISHED, /* A manifest lists the files of a transfer that has not finished. */
     PLANT_RELOAD_EARLY,        /* A standby site empties a shard before it has downloaded the new files. */
+    PLANT_PROMOTION_OVERRUN,   /* A promoted site's chain continues entries that the site has never loaded. */
     PLANT_BUCKET_UNREAD,       /* an upload that is to be verified is not read back */
     PLANT_BUCKET_TRUSTED,      /* an increment continues the newest manifest without a look for lost uploads */
     PLANT_BUCKET_RESUMED,      /* an interrupted full backup is resumed without a look for lost uploads */

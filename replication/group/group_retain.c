@@ -12,7 +12,8 @@
 
 static bool has_sole_limits(const struct group *g)
 {
-    return g->limits.short_logs || (group_is_alone(g) && !(g->limits.sole_until_backup && g->backed_up));
+    const bool has_backup = g->backed_up || g->limits.continues_backup;
+    return g->limits.short_logs || (group_is_alone(g) && !(g->limits.sole_until_backup && has_backup));
 }
 
 static uint64_t entries_max(const struct group *g)

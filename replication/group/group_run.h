@@ -112,7 +112,8 @@ struct group_limits {
     /* True while a restore is running (VOLUME_RESTORE_LOADS). Every group then keeps only as much log as a group of
      * one server does. */
     bool short_logs;
-    bool pinned; /* True while a running backup keeps the logs from being trimmed (volume_logs_pin). */
+    bool continues_backup; /* True with VOLUME_RESTORE_CONTINUES. */
+    bool pinned;           /* True while a running backup keeps the logs from being trimmed (volume_logs_pin). */
     unsigned election_ms;
     unsigned heartbeat_ms;
     unsigned lease_drift_percent;

@@ -312,6 +312,16 @@ enum err restore_entry(struct restore *r, const struct repl_entry *entry)
     return commit_some(r, entry->head.data.n + entry->body.n, 1);
 }
 
+enum err restore_jump(struct restore *r, uint64_t next_index)
+{
+    if (next_index <= r->group.next.applied) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    r->group.next.applied = next_index - 1;
+    r->group.next.last_term = 1;
+    return OK;
+}
+
 uint64_t restore_index(const struct restore *r)
 {
     return r->group.next.applied;

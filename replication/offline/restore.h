@@ -60,6 +60,9 @@ MUST_CHECK enum err restore_full(struct restore *r, uint64_t index, uint64_t ter
 /* Applies the next backed-up entry, after restore_full. Returns ERR_CORRUPT if `entry` does not directly follow the
  * previous entry, or has a lower term. */
 MUST_CHECK enum err restore_entry(struct restore *r, const struct repl_entry *entry);
+/* Lets the next entry have the higher index `next_index` and any term, because another group has continued the state
+ * from here. Returns ERR_CORRUPT if the index is not higher. */
+MUST_CHECK enum err restore_jump(struct restore *r, uint64_t next_index);
 /* Returns the index of the last entry that the restored state includes. */
 uint64_t restore_index(const struct restore *r);
 /* Sets *out to the restore's write transaction, which is begun if necessary. The caller uses it to change the

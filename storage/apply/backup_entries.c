@@ -1,11 +1,13 @@
 #include "storage/apply/backup_entries.h"
 
 #include "proto/base/scope.h"
+#include "proto/cluster/level.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
+#include "proto/schema/restore.pb-c.h"
 #include "storage/apply/delivery/handoff.h"
 #include "storage/apply/delivery/handoff_due.h"
 #include "storage/mailbox/moving.h"
@@ -28,6 +30,53 @@ enum err backup_entries_each(struct slice block, enum err (*take)(void *ctx, con
 bool backup_entry_command(const struct repl_entry *entry, struct entry_head *out, struct slice *out_op)
 {
     return entry->head.type == REPL_ENTRY_COMMAND && entry_decode(entry->head.data, out, out_op) == OK;
+}
+
+struct u128 backup_join_id(uint64_t before, uint64_t index)
+{
+    struct u128 id;
+    put_le64(id.b, before);
+    put_le64(id.b + sizeof(before), index);
+    return id;
+}
+
+bool backup_head_is_join(const struct entry_head *head, uint64_t index)
+{
+    return head->method == METHOD_RESTORE && head->level >= LEVEL_ROLLING_BACKUPS &&
+           get_le64(head->request_id.b + sizeof(index)) == index && get_le64(head->request_id.b) < index;
+}
+
+bool backup_entry_joins(const struct repl_entry *entry, uint64_t before)
+{
+    struct entry_head head;
+    struct slice op;
+    return backup_entry_command(entry, &head, &op) && backup_head_is_join(&head, entry->head.index) &&
+           get_le64(head.request_id.b) == before;
+}
+
+/* *out is NULL if apply has refused the request as malformed. */
+static enum err request_unpack(const struct entry_head *head, struct slice op, struct arena *arena, const void **out)
+{
+    ProtobufCMessage *m = NULL;
+    const enum err e = pb_unpack(method_info(head->method)->request, op, arena, &m);
+    *out = m;
+    if (e == ERR_INVAL) {
+        return OK;
+    }
+    return e;
+}
+
+enum err backup_entry_opens(const struct repl_entry *entry, bool *out)
+{
+    struct entry_head head;
+    struct slice op;
+    const void *m = NULL;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    if (backup_entry_command(entry, &head, &op) && head.method == METHOD_RESTORE) {
+        TRY(request_unpack(&head, op, &arena, &m));
+    }
+    *out = m != NULL && ((const Pb__OpRestore *)m)->step == PB__OP_RESTORE__STEP__OPEN;
+    return OK;
 }
 
 static struct backup_move_step account_step(enum backup_move_kind kind, bool is, uint64_t account,
@@ -114,17 +163,16 @@ enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_mo
 {
     struct entry_head head;
     struct slice op;
-    ProtobufCMessage *m;
+    const void *m;
     *out = (struct backup_move_step){.kind = BACKUP_MOVE_NONE};
     if (!backup_entry_command(entry, &head, &op) || !may_be_step(&head)) {
         return OK;
     }
     SCOPED_ARENA(arena, ARENA_BYTES);
-    enum err e = pb_unpack(method_info(head.method)->request, op, &arena, &m);
-    if (e == ERR_INVAL) {
-        return OK; /* apply has refused it too */
+    TRY(request_unpack(&head, op, &arena, &m));
+    if (m == NULL) {
+        return OK;
     }
-    TRY(e);
     *out = step_of(&head, m);
     out->entry_ms = head.entry_ms;
     return OK;
@@ -136,7 +184,7 @@ enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause 
     Pb__EntryPosition last_end = PB__ENTRY_POSITION__INIT;
     struct entry_head head;
     struct slice op;
-    ProtobufCMessage *m;
+    const void *m;
     *out = (struct backup_cause){.index = 0};
     if (!backup_entry_command(entry, &head, &op) ||
         (head.method != METHOD_CROSS_COPY_END && head.method != METHOD_CROSS_COPY_FINISH &&
@@ -144,19 +192,18 @@ enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause 
         return OK;
     }
     SCOPED_ARENA(arena, ARENA_BYTES);
-    enum err e = pb_unpack(method_info(head.method)->request, op, &arena, &m);
-    if (e == ERR_INVAL) {
-        return OK; /* apply has refused it too */
+    TRY(request_unpack(&head, op, &arena, &m));
+    if (m == NULL) {
+        return OK;
     }
-    TRY(e);
-    const Pb__OpCrossCopyFinish *finish = (const void *)m;
+    const Pb__OpCrossCopyFinish *finish = m;
     if (head.method == METHOD_ARRIVE_END) {
-        cause = ((const Pb__OpArriveEnd *)(const void *)m)->fence;
+        cause = ((const Pb__OpArriveEnd *)m)->fence;
     } else if (head.method == METHOD_CROSS_COPY_END) {
-        cause = ((const Pb__OpCrossCopyEnd *)(const void *)m)->after;
+        cause = ((const Pb__OpCrossCopyEnd *)m)->after;
     } else if (head.method == METHOD_HANDOFF_RELEASE) {
-        last_end.shard = ((const Pb__OpHandoffRelease *)(const void *)m)->from;
-        last_end.index = ((const Pb__OpHandoffRelease *)(const void *)m)->last_end;
+        last_end.shard = ((const Pb__OpHandoffRelease *)m)->from;
+        last_end.index = ((const Pb__OpHandoffRelease *)m)->last_end;
         cause = &last_end;
     } else if (finish->decision != NULL) {
         cause = finish->decision->at;

@@ -17,6 +17,16 @@ MUST_CHECK enum err backup_entries_each(struct slice block, enum err (*take)(voi
 /* False: it is no command that apply could decode. */
 bool backup_entry_command(const struct repl_entry *entry, struct entry_head *out, struct slice *out_op);
 
+/* A promoted site's saved log begins with a *join*: the step JOIN of OpRestore. Only there do the indexes of a saved
+ * log jump, and may its terms fall. The request id marks it, and consists of the previous index and the join's own. */
+struct u128 backup_join_id(uint64_t before, uint64_t index);
+/* Returns whether the command with this head and index is a join. */
+bool backup_head_is_join(const struct entry_head *head, uint64_t index);
+/* Returns whether the entry is a join that follows the entry `before`. */
+bool backup_entry_joins(const struct repl_entry *entry, uint64_t before);
+/* Sets *out if the entry is the step OPEN of OpRestore, which ends a promotion. ERR_NOMEM. */
+MUST_CHECK enum err backup_entry_opens(const struct repl_entry *entry, bool *out);
+
 /* The two steps by which an account, or the mail of a handoff, moves to another shard. A backup must have them in
  * their order (deploy/docs/adr/0008). */
 struct backup_move_step {

@@ -4,6 +4,7 @@
 #include "proto/cluster/level.h"
 #include "replication/volume.h"
 #include "storage/apply/audit_prefix.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/apply/context/dedupe.h"
 #include "storage/apply/context/event_log.h"
 #include "storage/apply/context/op_internal.h"
@@ -267,11 +268,29 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     return op->finish(ox, req, &f->value);
 }
 
+/* From a step JOIN to the step OPEN, a backup's entries meet the closed shard that they met at the promoted site. */
+static enum err fsm_replay_gate(struct storage_fsm *f, const struct op_context *ox)
+{
+    struct restoring_row row;
+    if (!f->is_open) {
+        TRY(restoring_replayed_get(&ox->store, &row));
+        f->is_open = !restoring_is_closed(&row);
+    }
+    if (ox->head.method != METHOD_RESTORE && (f->is_open || restoring_allows(ox->head.method))) {
+        return OK;
+    }
+    if (ox->head.method != METHOD_RESTORE || (f->is_open && !backup_head_is_join(&ox->head, ox->pos.index))) {
+        return ERR_UNAVAILABLE;
+    }
+    f->is_open = false;
+    return OK;
+}
+
 static enum err fsm_restoring_gate(struct storage_fsm *f, const struct op_context *ox)
 {
     struct restoring_row row;
     if (f->cfg.replays) {
-        return ox->head.method == METHOD_RESTORE ? ERR_UNAVAILABLE : OK;
+        return fsm_replay_gate(f, ox);
     }
     if (ox->head.method == METHOD_RESTORE) { /* nothing else changes the row */
         f->is_open = false;
@@ -354,6 +373,7 @@ static enum err fsm_apply(void *ctx, struct kv_txn *txn, struct repl_position po
     }
     op_context_init(&ox, txn, f->cfg.prefix, &head, &f->arena);
     ox.pos = pos;
+    ox.replays = f->cfg.replays;
     ox.body_bytes = body_bytes;
     ox.events = &f->events;
     ox.trace_end = f->trace_end;

@@ -16,7 +16,8 @@ struct storage_fsm_config {
      * for each account that it has worked on, with 0. A restore may delete any email; it names email 1 of account 0. */
     void (*touched)(void *ctx, struct shard_id shard, struct account_id account, uint64_t deleted_email);
     void *touched_ctx;
-    /* Its entries are those of a backup: they pass though the shard is closed (restoring.h), and OpRestore does not. */
+    /* Its entries are those of a backup: they pass though the shard is closed (restoring.h). OpRestore passes only
+     * within a saved promotion. */
     bool replays;
 };
 

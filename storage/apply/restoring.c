@@ -5,12 +5,10 @@
 #include "storage/directory/directory.h"
 #include "storage/mailbox/row.h"
 
-enum err restoring_get(const struct store *s, struct restoring_row *out)
+static enum err restoring_row_get(const struct store *s, const struct key *k, struct restoring_row *out)
 {
-    struct key k;
     struct restoring_row row = {.version = ROW_VERSION};
-    key_shard(&k, s, SHARD_RESTORE);
-    TRY(store_optional(store_get_row(s, &k, &row, sizeof(row))));
+    TRY(store_optional(store_get_row(s, k, &row, sizeof(row))));
     if (row.version != ROW_VERSION || row.phase > RESTORING_OPEN) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -18,11 +16,47 @@ enum err restoring_get(const struct store *s, struct restoring_row *out)
     return OK;
 }
 
+enum err restoring_get(const struct store *s, struct restoring_row *out)
+{
+    struct key k;
+    key_shard(&k, s, SHARD_RESTORE);
+    return restoring_row_get(s, &k, out);
+}
+
 enum err restoring_put(const struct store *s, const struct restoring_row *row)
 {
     struct key k;
     key_shard(&k, s, SHARD_RESTORE);
     return store_put_row(s, &k, row, sizeof(*row));
+}
+
+void restoring_replayed_key(struct key *k, const struct store *s)
+{
+    key_shard(k, s, SHARD_RESTORE);
+    key_u8(k, 'j');
+}
+
+enum err restoring_replayed_get(const struct store *s, struct restoring_row *out)
+{
+    struct key k;
+    restoring_replayed_key(&k, s);
+    return restoring_row_get(s, &k, out);
+}
+
+enum err restoring_replayed_put(const struct store *s, const struct restoring_row *row)
+{
+    struct key k;
+    restoring_replayed_key(&k, s);
+    return store_put_row(s, &k, row, sizeof(*row));
+}
+
+enum err restoring_replayed_drop(const struct store *s)
+{
+    struct key k;
+    uint32_t budget = UINT32_MAX;
+    bool done;
+    restoring_replayed_key(&k, s);
+    return store_del_range(s, &k, &budget, &done);
 }
 
 void restoring_carry_key(struct key *k, const struct store *s)

@@ -36,6 +36,13 @@ struct restoring_row {
 /* Without a row all is 0. ERR_CORRUPT. */
 MUST_CHECK enum err restoring_get(const struct store *s, struct restoring_row *out);
 MUST_CHECK enum err restoring_put(const struct store *s, const struct restoring_row *row);
+/* While a restore replays the promotion of a saved standby site, the steps of that promotion use a second row. The
+ * shard that is being restored thus stays closed. The row is absent at all other times, and then all is 0. */
+MUST_CHECK enum err restoring_replayed_get(const struct store *s, struct restoring_row *out);
+MUST_CHECK enum err restoring_replayed_put(const struct store *s, const struct restoring_row *row);
+/* Deletes that row, and all rows whose keys begin with its key. */
+MUST_CHECK enum err restoring_replayed_drop(const struct store *s);
+void restoring_replayed_key(struct key *k, const struct store *s);
 /* The long value with the beginning of a saved entry whose end has not come yet. */
 void restoring_carry_key(struct key *k, const struct store *s);
 

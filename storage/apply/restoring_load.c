@@ -5,6 +5,7 @@
 #include "replication/log/body.h"
 #include "replication/log/saved.h"
 #include "replication/offline/load.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/apply/fsm.h"
 
 #define WIPE_ROWS 4000 /* of the state, and as many chunks of bodies */
@@ -55,6 +56,7 @@ enum err restoring_wipe(struct op_context *ox, struct restoring_row *row, uint64
         row->phase = RESTORING_LOADING;
         restoring_carry_key(&carry, &ox->store);
         TRY(store_del_long(&ox->store, &carry));
+        TRY(restoring_replayed_drop(&ox->store));
     }
     return load_bodies_reach(ox->store.t, ox->store.prefix, WIPE_ROWS, out_next);
 }
@@ -104,17 +106,20 @@ static enum err entry_check(const struct repl_entry *entry, uint8_t level)
 
 static enum err entries_check(const struct restoring_row *row, struct slice rest, uint8_t level)
 {
+    uint64_t before = row->index;
     for (uint64_t n = 1;; n++) {
         struct repl_entry entry;
         enum err e = saved_entry_get(&rest, &entry);
         if (e == ERR_NOTFOUND) {
             return OK;
         }
-        if (e != OK || n > RESTORING_ENTRIES_MAX || entry.head.index != row->index + n ||
-            entry.head.index > row->floor) {
+        if (e != OK || n > RESTORING_ENTRIES_MAX || entry.head.index > row->floor ||
+            (entry.head.index != before + 1 &&
+             (level < LEVEL_ROLLING_BACKUPS || !backup_entry_joins(&entry, before)))) {
             return ERR_INVAL;
         }
         TRY(entry_check(&entry, level));
+        before = entry.head.index;
     }
 }
 

@@ -23,7 +23,7 @@ static enum err check_entry(void *ctx, const struct repl_entry *entry)
     struct verified *v = ctx;
     struct entry_head head;
     struct slice op;
-    if (entry->head.index != v->index + 1 || entry->head.term < v->term) {
+    if ((entry->head.index != v->index + 1 || entry->head.term < v->term) && !backup_entry_joins(entry, v->index)) {
         return ERR_HERE(ERR_CORRUPT);
     }
     v->records++;

@@ -8,7 +8,6 @@ import contextlib
 import itertools
 import re
 import sys
-import threading
 import time
 
 from polling import eventually
@@ -83,27 +82,6 @@ class Test(Sites):
             if len(self.bucket.keys("PUT", MANIFEST)) > 2:
                 return
         raise AssertionError("no run has merged logs")
-
-    def stall_bases(self, after):
-        """Returns the set of the shards whose bases were begun. Those after the first few do not end."""
-        begun, lock = set(), threading.Lock()
-        stalled = set()
-
-        def before(method, key):
-            if method == "PUT" and (base := re.search(r"/data/\w+/(\d{5})/", key)):
-                with lock:
-                    if base[1] not in begun and len(begun) >= after:
-                        stalled.add(base[1])
-                    begun.add(base[1])
-                if base[1] in stalled:
-                    self.release.wait(600)
-        self.release.clear()
-        self.bucket.before = before
-        return stalled
-
-    def unstall(self):
-        self.bucket.before = None
-        self.release.set()
 
     def a_killed_run_keeps_its_bases(self):
         finished = len(self.users) // 2

@@ -80,12 +80,20 @@ class Test(Sites):
         assert self.standby.inboxes(self.users) == expected
 
     def the_promoted_site_is_restored(self):
-        self.standby.rotate()
+        """The site is lost before any account shard is copied."""
+        mail_bytes = sum(len(content) for key, content in self.bucket.objects.items() if re.search(r"/data/\w+/\d{5}/", key)) / 2  # two chains
         self.standby.deliver(self.users)
-        self.standby.rotate()
+        self.stall_bases(1)
+        begun = time.monotonic()
+        run = self.standby.begin("backup", "rotate", self.url)
+        eventually(lambda: "can now be restored" in run.said(), "the first increment")
+        share = sum(len(self.bucket.objects[key]) for key in self.bucket.keys("PUT")) / mail_bytes
+        print(f"the promoted site is restorable after {time.monotonic() - begun:.1f} s and {share:.1%} of its bytes", flush=True)
+        assert share < 0.05
         expected = self.standby.inboxes(self.users)
         assert not self.standby.defects(), self.standby.defects()
         self.standby.abandon()
+        self.unstall()
         restored = self.site("restored", 3, 2).found(is_empty=True)
         restored.says("restore", "--from", self.url, "--nodes", "3")
         assert restored.inboxes(self.users) == expected

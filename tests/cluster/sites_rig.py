@@ -188,6 +188,27 @@ class Sites:
         self.bucket.sites.append(site)
         return site
 
+    def stall_bases(self, after):
+        """Lets the bases of only `after` shards end. Returns the set of the shards whose bases are stalled."""
+        begun, lock = set(), threading.Lock()
+        stalled = set()
+
+        def before(method, key):
+            if method == "PUT" and (base := re.search(r"/data/\w+/(\d{5})/", key)):
+                with lock:
+                    if base[1] not in begun and len(begun) >= after:
+                        stalled.add(base[1])
+                    begun.add(base[1])
+                if base[1] in stalled:
+                    self.release.wait(600)
+        self.release.clear()
+        self.bucket.before = before
+        return stalled
+
+    def unstall(self):
+        self.bucket.before = None
+        self.release.set()
+
     def tell(self, *stories):
         try:
             for story in stories:
@@ -198,7 +219,7 @@ class Sites:
             for site in self.bucket.sites:
                 assert not os.path.exists(site.dir) or not site.defects(), site.defects()
         except BaseException:
-            for site in self.bucket.sites:
+            for site in (site for site in self.bucket.sites if os.path.exists(site.folder)):
                 print(site.logs()[-5000:], *(command.said()[-2000:] for command in site.commands[-2:]), sep="\n")
             raise
         finally:

@@ -16,6 +16,7 @@
 #include "storage/backup/backup_verify.h"
 #include "storage/backup/encrypted/encrypted_run.h"
 #include "storage/backup/failover/failover_calls.h"
+#include "storage/backup/failover/join.h"
 #include "storage/backup/failover/promotions.h"
 
 /* The shards that are asked for, by the map at the start. */
@@ -112,6 +113,23 @@ static enum err planned_take(struct backup *b, struct backup_write *w, struct ba
     return e;
 }
 
+static enum err promotion_join(const struct backup *b, const struct backup_client *client, struct encrypted_run *run,
+                               struct buf *why)
+{
+    const enum err e = join_prepare(&client->connection, run, why);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    if (why->len > 0) {
+        verb_warn(b->verb,
+                  "%.*s. This site therefore cannot continue the backups of the site that it has replaced, and has no "
+                  "backup until its full backup is finished",
+                  (int)why->len, (const char *)buf_slice(why).p);
+    }
+    buf_reset(why);
+    return OK;
+}
+
 /* Streams, backups of some shards, plain full backups and older levels follow the causes by the files' content. */
 static enum err shards_take(struct backup *b, struct backup_write *w, struct backup_client *client,
                             const struct backup_take_config *cfg, struct buf *why)
@@ -159,6 +177,10 @@ static enum err files_take(struct backup *b, struct backup_write *w, const Pb__R
                                            .new_full = new_full_tell,
                                            .unsure = unsure_tell,
                                            .checkpoint = checkpoint_save};
+    if (b->may_join && !b->incremental && b->set->n == 0 && backup_map_is_rolling(map) &&
+        verb_failover(map) == FAILOVER_PROMOTED) {
+        TRY(promotion_join(b, &connection, encrypted, why));
+    }
     place_progress_begin(b->place, b->set, "MiB saved");
     TRY(shards_take(b, w, &connection, &cfg, why));
     if (b->set->n == 0) {

@@ -14,6 +14,7 @@
 #include "storage/backup/encrypted/encrypted.h"
 #include "storage/backup/encrypted/folder_bucket.h"
 #include "storage/backup/encrypted/stream_bucket.h"
+#include "storage/backup/failover/promotions.h"
 
 #define BUCKET_THREADS 8
 #define PROBE_MS 15000
@@ -264,13 +265,27 @@ void place_warn_plain(const struct place *p, const char *dir, const struct backu
     }
 }
 
+/* A promoted site builds only on chains whose spare manifest it finds, so this check must follow that deletion. */
+static enum err replaced_owner_check(const struct place *p, const struct u128 *owner, struct buf *why)
+{
+    const struct backup_objects root = place_objects(p, PLACE_ITSELF);
+    struct u128 successor;
+    bool is_replaced;
+    TRY(promotions_find_successor(&root, owner, &successor, &is_replaced, why));
+    if (is_replaced) {
+        return EXPLAIN(why, ERR_PERM, "a standby site has been promoted, and may need this cluster's backup chains");
+    }
+    return OK;
+}
+
 /* A lock releases the oldest objects first, and deleting only those would leave a damaged chain. In a bucket, removal
  * therefore starts with the youngest object. */
-enum err place_remove(const struct place *p, uint64_t chain, struct buf *why)
+enum err place_remove(const struct place *p, uint64_t chain, const struct u128 *owner, struct buf *why)
 {
     const struct backup_objects o = place_objects(p, chain);
     if (p->kind == PLACE_BUCKET) {
         TRY(manifest_spare_remove(&o, why));
+        TRY(replaced_owner_check(p, owner, why));
     }
     if (place_is_encrypted(p, chain)) {
         return encrypted_remove(&o, why);

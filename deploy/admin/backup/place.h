@@ -62,7 +62,8 @@ MUST_CHECK enum err place_load(const struct place *p, uint64_t chain, uint64_t u
                                struct buf *why);
 /* Warns of a plain backup where an encrypted one is expected. */
 void place_warn_plain(const struct place *p, const char *dir, const struct backup_set *set);
-MUST_CHECK enum err place_remove(const struct place *p, uint64_t chain, struct buf *why);
+/* Deletes a chain of the cluster `owner`. ERR_PERM: a promotion has replaced that cluster. */
+MUST_CHECK enum err place_remove(const struct place *p, uint64_t chain, const struct u128 *owner, struct buf *why);
 /* Returns whether the place is a versioned bucket, in which removing this chain would free no space. Returns false if
  * the bucket refuses the test, which deletes an unused key, and may delete the spare copy of the chain's newest
  * manifest. */

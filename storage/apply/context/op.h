@@ -63,6 +63,7 @@ struct op_context {
     struct arena *arena;
     const struct guest *guest; /* NULL: the request is the owner's */
     bool precheck;             /* only prepare runs */
+    bool replays;              /* The entry comes from a backup (storage_fsm_config.replays). */
     bool changed;              /* commit changed something */
     bool body_used;            /* something refers to the attachment now */
     bool handed_off;           /* commit made a handoff for another shard */

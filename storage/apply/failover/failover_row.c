@@ -3,6 +3,7 @@
 #include "storage/mailbox/ahead.h"
 
 _Static_assert(sizeof(struct failover_row) == 104, "rows are on disk");
+_Static_assert(sizeof(struct failover_origin) == 80, "rows are on disk");
 
 static void failover_key(struct key *k, const struct store *s)
 {
@@ -10,12 +11,10 @@ static void failover_key(struct key *k, const struct store *s)
     key_u8(k, 'f');
 }
 
-enum err failover_get(const struct store *s, struct failover_row *out)
+static enum err failover_row_get(const struct store *s, const struct key *k, struct failover_row *out)
 {
-    struct key k;
     struct failover_row row = {.version = ROW_VERSION};
-    failover_key(&k, s);
-    TRY(store_optional(store_get_row(s, &k, &row, sizeof(row))));
+    TRY(store_optional(store_get_row(s, k, &row, sizeof(row))));
     if (row.version != ROW_VERSION || row.state > FAILOVER_REPLACED || row.ranges > AHEAD_RANGES_MAX) {
         return ERR_HERE(ERR_CORRUPT);
     }
@@ -23,11 +22,60 @@ enum err failover_get(const struct store *s, struct failover_row *out)
     return OK;
 }
 
+enum err failover_get(const struct store *s, struct failover_row *out)
+{
+    struct key k;
+    failover_key(&k, s);
+    return failover_row_get(s, &k, out);
+}
+
 enum err failover_put(const struct store *s, const struct failover_row *row)
 {
     struct key k;
     failover_key(&k, s);
     return store_put_row(s, &k, row, sizeof(*row));
+}
+
+static void failover_replayed_key(struct key *k, const struct store *s)
+{
+    restoring_replayed_key(k, s);
+    key_u8(k, 'f');
+}
+
+enum err failover_replayed_get(const struct store *s, struct failover_row *out)
+{
+    struct key k;
+    failover_replayed_key(&k, s);
+    return failover_row_get(s, &k, out);
+}
+
+enum err failover_replayed_put(const struct store *s, const struct failover_row *row)
+{
+    struct key k;
+    failover_replayed_key(&k, s);
+    return store_put_row(s, &k, row, sizeof(*row));
+}
+
+static void failover_origin_key(struct key *k, const struct store *s)
+{
+    key_shard(k, s, SHARD_RESTORE);
+    key_u8(k, 'o');
+}
+
+enum err failover_origin_get(const struct store *s, struct failover_origin *out)
+{
+    struct key k;
+    *out = (struct failover_origin){.version = 0};
+    failover_origin_key(&k, s);
+    return store_optional(store_get_row(s, &k, out, sizeof(*out)));
+}
+
+enum err failover_origin_put(const struct store *s, struct failover_origin origin)
+{
+    struct key k;
+    origin.version = ROW_VERSION;
+    failover_origin_key(&k, s);
+    return store_put_row(s, &k, &origin, sizeof(origin));
 }
 
 enum err failover_shadow_seek(struct scan *sc, const struct store *s, struct slice from, struct slice *out_key,

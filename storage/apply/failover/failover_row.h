@@ -42,6 +42,19 @@ struct failover_row {
     uint64_t urgent_until_ms;
 };
 
+/* Tells the first backup of a promoted site how to continue the backups that the site has followed. Shards store it
+ * from LEVEL_ROLLING_BACKUPS on. Little-endian, also on the wire. */
+struct failover_origin {
+    uint32_t version;
+    /* In the directory, these two name the manifest of the last pass that has ended. */
+    char manifest[44];
+    uint64_t chain_s;
+    /* In an account shard, these three describe the log entry of its step PROMOTE. */
+    uint64_t index;
+    uint64_t term;
+    uint64_t entry_ms;
+};
+
 static inline bool failover_is_promoted(const struct failover_row *f)
 {
     return f->state == FAILOVER_PROMOTED || f->state == FAILOVER_DRILL;
@@ -50,6 +63,12 @@ static inline bool failover_is_promoted(const struct failover_row *f)
 /* Without a row all but the version is 0. ERR_CORRUPT. */
 MUST_CHECK enum err failover_get(const struct store *s, struct failover_row *out);
 MUST_CHECK enum err failover_put(const struct store *s, const struct failover_row *row);
+/* The row that belongs to restoring_replayed_get. */
+MUST_CHECK enum err failover_replayed_get(const struct store *s, struct failover_row *out);
+MUST_CHECK enum err failover_replayed_put(const struct store *s, const struct failover_row *row);
+/* Without a row all is 0. ERR_CORRUPT. */
+MUST_CHECK enum err failover_origin_get(const struct store *s, struct failover_origin *out);
+MUST_CHECK enum err failover_origin_put(const struct store *s, struct failover_origin origin);
 
 /* Opens a scan at the first row of the shadow directory whose key, behind the state's prefix, is not below `from`.
  * ERR_NOTFOUND, ERR_INVAL. */

@@ -116,11 +116,22 @@ static enum err rebase_take(const struct failover_work *w)
     return OK;
 }
 
+static enum err origin_record(const struct failover_work *w, struct failover_origin origin)
+{
+    if (w->ox->head.level < LEVEL_ROLLING_BACKUPS) {
+        return OK;
+    }
+    return failover_origin_put(&w->ox->store, origin);
+}
+
 static enum err followed_take(const struct failover_work *w)
 {
+    const Pb__FailoverStep *step = w->req->failover;
+    struct failover_origin origin = {.chain_s = step->chain_s};
+    memcpy(origin.manifest, step->manifest, strnlen(step->manifest, sizeof(origin.manifest) - 1));
     w->row->complete = w->req->attempt;
-    w->row->reach_ms = w->req->failover->reach_ms;
-    return OK;
+    w->row->reach_ms = step->reach_ms;
+    return origin_record(w, origin);
 }
 
 /* --- the promotion --- */
@@ -165,6 +176,30 @@ static enum err promote_take(const struct failover_work *w)
         return OK;
     }
     w->restoring->phase = RESTORING_LOADED;
+    TRY(restoring_replayed_drop(&w->ox->store));
+    return origin_record(w, (struct failover_origin){
+                                .index = w->ox->pos.index, .term = w->ox->pos.term, .entry_ms = w->ox->head.entry_ms});
+}
+
+static enum err join_check(const struct failover_work *w, bool *out_due)
+{
+    const Pb__FailoverStep *step = w->req->failover;
+    *out_due = true;
+    if (!w->ox->replays || is_directory(w) || step->cluster.len != sizeof(w->row->cluster.b) || step->ranges == 0 ||
+        step->ranges > AHEAD_RANGES_MAX) {
+        return ERR_INVAL;
+    }
+    return OK;
+}
+
+/* Creates the rows that PROMOTE left in the promoted shard, as far as the remaining steps read them. */
+static enum err join_take(const struct failover_work *w)
+{
+    const Pb__FailoverStep *step = w->req->failover;
+    *w->restoring = (struct restoring_row){
+        .version = ROW_VERSION, .phase = RESTORING_LOADED, .attempt = w->req->attempt, .index = w->req->index};
+    *w->row = (struct failover_row){.version = ROW_VERSION, .state = FAILOVER_PROMOTED, .ranges = step->ranges};
+    memcpy(w->row->cluster.b, step->cluster.data, step->cluster.len);
     return OK;
 }
 
@@ -225,6 +260,7 @@ static const struct {
     [PB__OP_RESTORE__STEP__PROMOTE] = {promote_check, promote_take},
     [PB__OP_RESTORE__STEP__INHERIT] = {inherit_check, inherit_take},
     [PB__OP_RESTORE__STEP__REPLACE] = {replace_check, replace_take},
+    [PB__OP_RESTORE__STEP__JOIN] = {join_check, join_take},
 };
 
 enum err failover_step_check(const struct failover_work *w, bool *out_due)

@@ -34,6 +34,32 @@ static struct failover_work failover_of(struct op_context *ox, const Pb__OpResto
     return (struct failover_work){.ox = ox, .req = req, .restoring = &p->row, .row = &p->failover, .empty = p->empty};
 }
 
+static enum err plan_rows_get(const struct op_context *ox, struct restore_plan *p)
+{
+    if (ox->replays) {
+        TRY(restoring_replayed_get(&ox->store, &p->row));
+        return failover_replayed_get(&ox->store, &p->failover);
+    }
+    TRY(restoring_get(&ox->store, &p->row));
+    return failover_get(&ox->store, &p->failover);
+}
+
+static enum err plan_rows_put(const struct op_context *ox, const struct restore_plan *p)
+{
+    if (ox->replays && p->row.phase == RESTORING_OPEN) {
+        return restoring_replayed_drop(&ox->store);
+    }
+    if (ox->replays) {
+        TRY(restoring_replayed_put(&ox->store, &p->row));
+        return failover_replayed_put(&ox->store, &p->failover);
+    }
+    TRY(restoring_put(&ox->store, &p->row));
+    if (p->failover.state == FAILOVER_NONE) {
+        return OK;
+    }
+    return failover_put(&ox->store, &p->failover);
+}
+
 /* --- prepare --- */
 
 /* The directory has no domain and has never named an account. Another shard has no account. */
@@ -184,8 +210,7 @@ static enum err restore_prepare(struct op_context *ox, const void *request, void
     if (ox->head.level < LEVEL_RESTORE || ox->head.account.v != 0) {
         return ERR_INVAL;
     }
-    TRY(restoring_get(&ox->store, &p->row));
-    TRY(failover_get(&ox->store, &p->failover));
+    TRY(plan_rows_get(ox, p));
     if (p->failover.state == FAILOVER_NONE &&
         (req->step == PB__OP_RESTORE__STEP__STATUS || req->step == PB__OP_RESTORE__STEP__FOLLOW)) {
         TRY(empty_check(ox, &p->empty));
@@ -317,6 +342,7 @@ static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struc
         return restoring_entries_apply(ox, row, p->entries, req->dedupe_ms);
     case PB__OP_RESTORE__STEP__LOADED:
         row->phase = RESTORING_LOADED;
+        TRY(restoring_replayed_drop(&ox->store));
         return load_end(ox->store.t, ox->store.prefix);
     case PB__OP_RESTORE__STEP__AHEAD:
         if (failover_is_promoted(&p->failover)) {
@@ -334,17 +360,20 @@ static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struc
 
 static enum err restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
+    const Pb__OpRestore *req = request;
     struct restore_plan *p = plan;
+    struct failover_origin origin;
     Pb__OpRestoreResult answer = PB__OP_RESTORE_RESULT__INIT;
     struct queue_totals queue = {.messages = 0};
     SCOPED_BUF(data, SIZE_MAX / 2);
     if (p->due) {
         ox->changed = true;
-        TRY(step_take(ox, request, p, &answer.index, &data));
-        TRY(restoring_put(&ox->store, &p->row));
+        TRY(step_take(ox, req, p, &answer.index, &data));
+        TRY(plan_rows_put(ox, p));
     }
-    if (p->due && p->failover.state != FAILOVER_NONE) {
-        TRY(failover_put(&ox->store, &p->failover));
+    if (p->failover.state == FAILOVER_PROMOTED && req->step == PB__OP_RESTORE__STEP__STATUS) {
+        TRY(failover_origin_get(&ox->store, &origin));
+        answer.origin = pb_bytes(slice_make(&origin, sizeof(origin)));
     }
     if (p->failover.state != FAILOVER_NONE) {
         answer.failover = pb_bytes(slice_make(&p->failover, sizeof(p->failover)));

@@ -78,7 +78,8 @@ enum err encrypted_run_checkpoint(struct encrypted_run *r, struct buf *why)
     for (size_t i = r->n_listed; i < r->set->n; i++) {
         bytes += r->set->files[i].bytes;
     }
-    if (r->is_stream || bytes < r->set->objects.object_bytes / CHECKPOINTS_AN_OBJECT) {
+    if (r->is_stream || r->last.predecessor.began_s != 0 ||
+        bytes < r->set->objects.object_bytes / CHECKPOINTS_AN_OBJECT) {
         return OK;
     }
     return unfinished_add(r, why);
@@ -184,6 +185,7 @@ static enum err backup_continue(struct encrypted_run *r, struct manifest *m, str
     } else {
         TRY(oldest_check(&m->set, why));
         TRY(files_adopt(r, m, r->set, why));
+        r->set->predecessor_is_damaged = r->set->predecessor_is_damaged || r->predecessor_is_damaged;
     }
     r->n_listed = r->set->n;
     return OK;
@@ -392,10 +394,11 @@ enum err encrypted_run_commit(struct encrypted_run *r, struct buf *why)
     if (r->is_rolling) {
         backup_set_series_fill(r->set);
     }
+    TRY(based_shards_remove(r));
     if (!r->incremental) {
+        next.head.predecessor = r->last.predecessor;
         return finished_add(r, &next.head, r->set, why);
     }
-    TRY(based_shards_remove(r));
     TRY(next_init(r, &next));
     const uint64_t increments = next.head.increments;
     if (r->is_rolling || manifest_span(increments) == 1) {

@@ -29,7 +29,8 @@ struct encrypted_run {
  * backup those of an interrupted run. With OK, `why` names an upload of an earlier run that has been lost.
  * ERR_NONEMPTY: a full backup cannot go there. ERR_INVAL: the backup is of another cluster. */
 MUST_CHECK enum err encrypted_run_begin(struct encrypted_run *r, uint64_t wall_ms, struct rng *rng, struct buf *why);
-/* Records the files of a full backup so far, if they are worth a manifest. The set must not change meanwhile. */
+/* Records the files of a full backup so far, if they are worth a manifest and continue no other chain. The set must not
+ * change meanwhile. */
 MUST_CHECK enum err encrypted_run_checkpoint(struct encrypted_run *r, struct buf *why);
 /* Makes the set's new files part of the backup. ERR_IO also if one of them has been lost already. */
 MUST_CHECK enum err encrypted_run_commit(struct encrypted_run *r, struct buf *why);

@@ -81,6 +81,8 @@ MUST_CHECK enum err manifest_gather(struct manifest *io, uint64_t first_incremen
                                     struct buf *why);
 /* Returns the bucket's key of the second copy of the newest manifest, or an empty string if there is no manifest. */
 MUST_CHECK enum err manifest_spare_key(const struct backup_objects *o, char out[BUCKET_KEY_BYTES], struct buf *why);
+/* Fails if the second copy of the newest manifest cannot be read, as in a backup whose deletion has begun. */
+MUST_CHECK enum err manifest_spare_check(const struct backup_objects *o, struct buf *why);
 /* Deletes the second copy of the newest manifest, which is the backup's youngest object. The backup stays restorable.
  */
 MUST_CHECK enum err manifest_spare_remove(const struct backup_objects *o, struct buf *why);

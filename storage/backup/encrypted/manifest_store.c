@@ -95,6 +95,15 @@ enum err manifest_spare_key(const struct backup_objects *o, char out[BUCKET_KEY_
     return OK;
 }
 
+enum err manifest_spare_check(const struct backup_objects *o, struct buf *why)
+{
+    char name[BACKUP_OBJECT_NAME_BYTES];
+    struct manifest_name newest;
+    SCOPED_BUF(bytes, encryption_bytes(BACKUP_MANIFEST_BYTES_MAX));
+    TRY(manifest_find(o, NULL, &newest, why));
+    return backup_objects_get(o, copy_name_of(&newest, MANIFEST_COPIES - 1, name), &bytes, why);
+}
+
 enum err manifest_spare_remove(const struct backup_objects *o, struct buf *why)
 {
     char key[BUCKET_KEY_BYTES];

@@ -14,6 +14,9 @@ static enum err status_decode(const Pb__OpRestoreResult *answer, struct failover
                                     .index = answer->saved_index,
                                     .floor = answer->floor,
                                     .empty = answer->empty};
+    if (answer->origin.len == sizeof(out->origin)) {
+        memcpy(&out->origin, answer->origin.data, sizeof(out->origin));
+    }
     if (answer->failover.len == 0) {
         return OK;
     }

@@ -8,6 +8,7 @@
 /* Where a shard stands. */
 struct failover_status {
     struct failover_row row;
+    struct failover_origin origin; /* Only failover_status_get fills it, for a promoted shard. */
     uint32_t phase;
     uint64_t attempt;
     uint64_t full;  /* names the full backup that its state follows from; 0: it has none */

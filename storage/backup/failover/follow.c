@@ -411,6 +411,8 @@ enum err follow_pass(const struct backup_connection *l, const struct follow_conf
     backup_leaders_get(l, x.loaded.shards, x.phases.leaders);
     TRY(l->each(l, 0, x.loaded.shards, shard_follow, &x, why));
     end.failover.reach_ms = backup_set_reach_ms(set);
+    end.failover.chain_s = cfg->manifest.began_s;
+    end.failover.manifest = (char *)(uintptr_t)cfg->manifest.manifest.text;
     TRY(failover_step_send(l, &x.phases, directory, &end, &now, why));
     if (x.has_downloads) {
         staged_drop(l, x.loaded.shards);

@@ -2,11 +2,13 @@
  * so a pass may be broken off at any point. It blocks. */
 #pragma once
 
+#include "storage/backup/encrypted/manifest.h"
 #include "storage/backup/failover/failover_calls.h"
 
 struct follow_config {
     struct backup_load_config load; /* `afresh`: what the site has of another cluster is thrown away */
     const struct backup_set *other; /* the chain before load.set, or after it; may be NULL */
+    struct manifest_link manifest;  /* Names load.set, for the site's own backups after a promotion. */
     uint64_t lag_max_ms;            /* these two as in FailoverStep */
     bool urgent;
     /* No log leads from what a shard has to its last full backup. It gets load.ctx, and may be NULL. Any thread. */

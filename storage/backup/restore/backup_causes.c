@@ -126,9 +126,14 @@ static enum err entry_record(void *ctx, const struct repl_entry *entry)
     struct backup_cause cause;
     struct entry_head head;
     struct slice op;
+    bool ends_promotion;
     span->most = entry->head.index;
     if (!backup_entry_command(entry, &head, &op)) {
         return OK;
+    }
+    TRY(backup_entry_opens(entry, &ends_promotion));
+    if (ends_promotion) { /* Whatever the clocks say, no shard ends before its promotion does. */
+        span->least = u64_max(span->least, entry->head.index);
     }
     if (head.method == METHOD_ARRIVE_BEGIN && x->knows_arriving) {
         TRY(arriving_set(x, head.account.v, true));

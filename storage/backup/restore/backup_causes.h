@@ -17,7 +17,7 @@ struct backup_effect {
 
 /* The indexes at which a shard can end. */
 struct backup_span {
-    uint64_t least;   /* its full backup's */
+    uint64_t least;   /* That of its full backup, or of the end of a later promotion. */
     uint64_t by_time; /* the last one that is not after the time by the shard's own clock */
     uint64_t most;    /* the last one that was read */
     bool ends_in_gap; /* a gap or damage follows that, shortly after the time */

@@ -55,8 +55,9 @@ static enum err entry_visit(struct reading *x, const struct repl_entry *entry)
     if (!x->any_level && backup_entry_command(entry, &head, &op) && head.level > LEVEL_NOW) {
         return damaged(x, ERR_UNSUPPORTED, "a log entry was written by a later version of Pillarbox");
     }
-    enum err e = entry->head.index == ++x->index ? x->v->entry(x->v->ctx, entry) : ERR_HERE(ERR_CORRUPT);
-    return damaged(x, e, "a log entry cannot be applied");
+    const bool follows = entry->head.index == x->index + 1 || backup_entry_joins(entry, x->index);
+    x->index = entry->head.index;
+    return damaged(x, follows ? x->v->entry(x->v->ctx, entry) : ERR_HERE(ERR_CORRUPT), "a log entry cannot be applied");
 }
 
 static enum err block_visit(struct reading *x, struct slice block)

@@ -20,7 +20,7 @@ struct backup_visitor {
     enum err (*rows)(void *ctx, struct slice rows);
     /* They are the state at this entry. May be NULL. */
     enum err (*full_end)(void *ctx, uint64_t index, uint64_t term);
-    /* Each has the index after the one before. */
+    /* Each has the index after the one before, except for a join (storage/apply/backup_entries.h). */
     enum err (*entry)(void *ctx, const struct repl_entry *entry);
     uint64_t *broken; /* counts these rows; may be NULL */
 };

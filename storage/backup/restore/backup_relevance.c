@@ -6,6 +6,7 @@
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
+#include "proto/schema/restore.pb-c.h"
 #include "storage/apply/backup_entries.h"
 #include "storage/mailbox/pb.h"
 
@@ -79,6 +80,8 @@ static enum backup_relevance op_relevance(const struct entry_head *head, const v
     case METHOD_MOVE_START: /* only so many accounts leave at a time */
     case METHOD_QUEUE_CHANGE:
         return shared_if(named);
+    case METHOD_RESTORE: /* A promotion works on all accounts in turn. */
+        return shared_if(((const Pb__OpRestore *)op)->step != PB__OP_RESTORE__STEP__STATUS);
     case METHOD_SCOPE_REVOKE: /* later writes were refused for these */
     case METHOD_HANDOFF_RELEASE:
         return BACKUP_RELEVANCE_OWN;

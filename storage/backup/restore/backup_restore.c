@@ -3,6 +3,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "storage/apply/backup_entries.h"
 #include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/backup/restore/backup_input.h"
 #include "storage/backup/restore/backup_shard.h"
@@ -36,6 +37,9 @@ static enum err take_entry(void *ctx, const struct repl_entry *entry)
     struct backup_shard *x = ctx;
     x->out->entries++;
     x->out->bytes += entry->head.data.n + entry->body.n;
+    if (backup_entry_joins(entry, restore_index(x->r))) {
+        TRY(restore_jump(x->r, entry->head.index));
+    }
     return restore_entry(x->r, entry);
 }
 
@@ -156,7 +160,10 @@ enum err backup_shard_ahead(struct backup_shard *x)
 
 static enum err settle_state(struct backup_shard *x)
 {
+    struct store s;
     x->out->index = restore_index(x->r);
+    TRY(backup_shard_store(x, &s));
+    TRY(restoring_replayed_drop(&s));
     if (x->shard.v == 0) {
         TRY(settle_directory(x));
     }

@@ -104,11 +104,25 @@ static enum err content_download(const struct backup_set *like, const struct bac
     return OK;
 }
 
+/* The full backup may come from a site that the followed cluster has replaced, and then has that site's id. */
+static enum err staged_cluster_read(const char *dir, const char *name, struct u128 *out, struct buf *why)
+{
+    struct backup_reader *reader;
+    int fd;
+    TRY(backup_io_open(dir, name, &fd, why));
+    const enum err e = backup_reader_open(name, backup_fd_read, &fd, &reader, why);
+    (void)close(fd);
+    TRY(e);
+    *out = backup_reader_head(reader)->cluster;
+    backup_reader_free(reader);
+    return OK;
+}
+
 /* The manifest is written last, so only a complete and verified download has one. */
 static enum err base_download(const struct backup_set *like, const struct backup_entry *base, const char *dir,
                               struct buf *why)
 {
-    SCOPED(backup_set_fini) struct backup_set plain = {.cluster = like->cluster, .shards = like->shards};
+    SCOPED(backup_set_fini) struct backup_set plain = {.shards = like->shards};
     struct backup_verified verified = {.records = 0};
     int fd;
     TRY(backup_io_create(dir, base->name, &fd, why));
@@ -116,6 +130,7 @@ static enum err base_download(const struct backup_set *like, const struct backup
     const enum err flushed = backup_io_done(fd);
     TRY(e);
     TRY(flushed);
+    TRY(staged_cluster_read(dir, base->name, &plain.cluster, why));
     TRY(backup_set_add(&plain, base));
     TRY(backup_verify_from(dir, &plain, 0, &verified, why));
     return backup_dir_save(dir, &plain, why);

@@ -38,6 +38,8 @@ void restores_set(const struct node_common *n, struct node_table *table)
     enum volume_restore restore = VOLUME_RESTORE_NONE;
     if (c.restoring && c.failover != FAILOVER_REPLACED) {
         restore = dir_cluster_is_loading(&c) ? VOLUME_RESTORE_LOADS : VOLUME_RESTORE_FOLLOWS;
+    } else if (c.failover == FAILOVER_PROMOTED) {
+        restore = VOLUME_RESTORE_CONTINUES;
     }
     volume_restoring(n->volume, restore);
     metric_set(&metric_restoring, c.restoring);

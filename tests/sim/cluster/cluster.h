@@ -71,6 +71,7 @@ struct Options {
     uint64_t log_entries_max = 1000;
     uint64_t log_bytes_max = 1 << 20;
     uint64_t log_age_ms = 0;
+    bool sole_until_backup = false;
     uint64_t copy_bytes_per_s = 0;
     int ops_per_s = 40;
     unsigned election_ms = 0;  /* 0: the volume's own */

@@ -133,6 +133,7 @@ void Node::start()
     vc.log_age_ms = world_->options.log_age_ms;
     vc.copy_bytes_per_s = world_->options.copy_bytes_per_s;
     vc.sole_entries_max = 8;
+    vc.sole_until_backup = world_->options.sole_until_backup;
     vc.election_ms = world_->options.election_ms;
     vc.heartbeat_ms = world_->options.election_ms / 6;
     vc.lease_drift_percent = world_->options.lease_percent;

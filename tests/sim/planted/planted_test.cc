@@ -591,6 +591,11 @@ TEST(PlantedInRollingBackups, AShardThatIsEmptiedBeforeItsDownloadIsFound)
     must_be_the_cause(PLANT_RELOAD_EARLY, BackupFaults{restoring::bucket_loss_run});
 }
 
+TEST(PlantedInRollingBackups, EntriesOfTheOldSiteBeyondThePromotionAreFound)
+{
+    must_be_the_cause(PLANT_PROMOTION_OVERRUN, BackupFaults{restoring::joined_run});
+}
+
 TEST(PlantedInFailovers, ANewChainThatIsJoinedWithoutItsLogsIsFound)
 {
     must_be_the_cause(PLANT_FOLLOW_ANY_BASE, RestoreFaults{true, true});

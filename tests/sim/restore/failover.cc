@@ -3,13 +3,17 @@
  *
  *     - no shard serves before the promotion, and none is loaded twice while logs lead on
  *     - the promoted site has the rows and bodies of an offline restore, and UIDs above those of an earlier promotion
- *     - it gets each message that a disk of the first site has, in a folder or in a handoff, and none twice */
+ *     - it gets each message that a disk of the first site has, in a folder or in a handoff, and none twice
+ *     - its first backup copies no account shard, and restores to the promoted site's rows in every way */
 extern "C" {
 #include "proto/base/log.h"
+#include "proto/base/minmax.h"
 #include "proto/message/message.h"
 #include "storage/apply/delivery/handoff_due.h"
+#include "storage/backup/backup_verify.h"
 #include "storage/backup/failover/follow.h"
 #include "storage/backup/failover/followed.h"
+#include "storage/backup/failover/join.h"
 #include "storage/backup/failover/late.h"
 #include "storage/backup/failover/promote.h"
 #include "storage/backup/failover/promotions.h"
@@ -30,14 +34,18 @@ namespace
 {
 
 constexpr uint64_t FAILOVER_CALLS_MAX = 50; /* of a ctl that is killed */
+constexpr uint64_t JOINED_CHAIN_S = 1800001000;
 constexpr struct u128 FIRST_SITE = {{1}}, STANDBY_SITE = {{2}}, RIVAL_SITE = {{3}};
 
 struct Remains {
     Saved saved;
     std::vector<Rows> buckets; /* after each run */
+    Rows before_last_run;
+    uint64_t lost_ms = 0; /* By the site's own clock. */
     std::vector<Rows> disks;
     bool has_gap = false;
     bool is_rolling = false;
+    struct u128 cluster = FIRST_SITE;
 };
 
 Rows disk_of(struct kv *kv)
@@ -71,11 +79,14 @@ class FirstSite : public RollingSite
         for (size_t i = 0; i < moments.size(); i += i + 1 < moments.size() ? 1 + below(3) : 1) {
             out->buckets.push_back(moments[i].objects);
         }
+        out->before_last_run = out->saved.bucket->objects;
         if (gap_shard != 0) {
-            out->buckets = {out->saved.bucket->objects};
+            out->buckets = {out->before_last_run};
             gap_make(gap_shard);
-            EXPECT_EQ(rotate(false), OK);
+        } else {
+            step_ms(options.ms / 2);
         }
+        EXPECT_EQ(rotate(false), OK);
         out->buckets.push_back(out->saved.bucket->objects);
         out->has_gap = happened["gaps"] > 0;
         out->is_rolling = true;
@@ -128,6 +139,7 @@ class FirstSite : public RollingSite
                 out->disks.push_back(disk_of(n->kv));
             }
         }
+        out->lost_ms = node_wall_ms(true);
         saved_ = nullptr;
         end();
     }
@@ -224,7 +236,7 @@ class StandbySite : public Target
     }
 
     /* Returns the ranges that other sites may have used. */
-    uint32_t promote(bool after_rival)
+    uint32_t promote(bool after_rival, const struct u128 &own = STANDBY_SITE)
     {
         struct promote_config cfg = {};
         packed_mail::Buffer why;
@@ -232,7 +244,7 @@ class StandbySite : public Target
         if (after_rival) {
             EXPECT_EQ(promotions_add(&root_, &RIVAL_SITE, &FIRST_SITE, &used, &why.b), OK) << why.str();
         }
-        EXPECT_EQ(promotions_add(&root_, &STANDBY_SITE, &FIRST_SITE, &cfg.ranges, &why.b), OK) << why.str();
+        EXPECT_EQ(promotions_add(&root_, &own, &first_->cluster, &cfg.ranges, &why.b), OK) << why.str();
         (void)promotion(cfg, 2 + below(FAILOVER_CALLS_MAX));
         rival_ = [&] { chance(50) ? rival_pass() : (void)promotion(cfg, below(FAILOVER_CALLS_MAX)); };
         (void)promotion(cfg, below(2 * FAILOVER_CALLS_MAX));
@@ -262,7 +274,76 @@ class StandbySite : public Target
         return happened["late messages"] - before;
     }
 
+    /* Adds a manifest to the promoted site's own chain. The first copies only the directory and the shards without
+     * logs. */
+    void back_up_promoted(const struct u128 &own, uint64_t chain_s, bool incremental)
+    {
+        Ctl ctl(this);
+        struct backup_set set = {};
+        struct encrypted_run run = {};
+        struct backup_take_config take = {};
+        struct backup_taken taken = {};
+        uint64_t gaps = 0; /* A full disk may trim a log. */
+        packed_mail::Buffer why;
+        Pb__OpClusterSet cluster = PB__OP_CLUSTER_SET__INIT;
+        cluster.level = level();
+        cluster.replicas = 3;
+        EXPECT_EQ(ask(0, METHOD_CLUSTER_SET, &cluster.base).status, OK); /* A restore reads the level there. */
+        backup_chain_prefix(chain_s, &bucket_->at);
+        set.cluster = own;
+        set.shards = shards_told_;
+        set.objects = bucket_->at;
+        take.set = run.set = &set;
+        take.dir = "bucket";
+        take.level = level();
+        take.wall_ms = nodes[0]->clock.wall_ms;
+        take.incremental = run.incremental = incremental;
+        run.is_rolling = true;
+        take.ctx = &gaps;
+        take.new_full = [](void *ctx, struct shard_id, const char *) { ++*static_cast<uint64_t *>(ctx); };
+        const auto write = [&] {
+            const struct increment_config cfg = {&take, nullptr, UINT64_MAX};
+            struct increment_lag lag;
+            TRY(encrypted_run_begin(&run, take.wall_ms, bucket_->names(), &why.b));
+            if (incremental) {
+                TRY(increment_take(&ctl.connection, &cfg, &taken, &lag, &why.b));
+            } else {
+                TRY(join_prepare(&ctl.connection, &run, &why.b));
+                TRY(increment_take_first(&ctl.connection, &take, &nodes[0]->clock.base, bucket_->names(), &taken,
+                                         &why.b));
+            }
+            return encrypted_run_commit(&run, &why.b);
+        };
+        EXPECT_EQ(write(), OK) << why.str();
+        backup_set_fini(&set);
+        end();
+        if (!incremental) {
+            EXPECT_GE(gaps, trimmed_gaps_);
+            EXPECT_EQ(taken.full_backups, 1 + gaps + shards_told_ - followed_shards_);
+        }
+    }
+
+    void wait_until(uint64_t wall_ms)
+    {
+        step_ms(u64_minus(wall_ms, nodes[0]->clock.wall_ms));
+    }
+
+    void log_trim(uint32_t shard)
+    {
+        trimmed_[shard] = volume_applied(leader_of(shard)->volume, {shard}) + 1;
+        trimmed_gaps_++;
+    }
+
   private:
+    /* As storage/node/writer/restores.c does once the site is promoted. */
+    void opened(cluster::Node *n, uint32_t shard, const uint8_t *prefix) override
+    {
+        Target::opened(n, shard, prefix);
+        if (options.sole_until_backup) {
+            volume_restoring(n->volume, VOLUME_RESTORE_CONTINUES);
+        }
+    }
+
     void calling() override
     {
         Target::calling();
@@ -279,11 +360,12 @@ class StandbySite : public Target
         Ctl ctl(this, calls);
         struct follow_config cfg = {};
         packed_mail::Buffer why;
-        TRY(followed_refresh(chains, FIRST_SITE, &why.b));
+        TRY(followed_refresh(chains, first_->cluster, &why.b));
         cfg.load.set = &followed_target(chains)->set;
         cfg.load.dir = "";
         cfg.load.ctx = this;
         cfg.other = followed_other(chains);
+        cfg.manifest = {followed_target(chains)->began_s, followed_target(chains)->loaded};
         cfg.reloads = [](void *ctx, struct shard_id shard) {
             StandbySite *me = static_cast<StandbySite *>(ctx);
             EXPECT_TRUE(me->first_->has_gap || !me->is_loaded_) << "shard " << shard.v << " is loaded again";
@@ -293,6 +375,7 @@ class StandbySite : public Target
         passing_ = &ctl;
         const enum err e = follow_pass(&ctl.connection, &cfg, &why.b);
         is_loaded_ = is_loaded_ || e == OK;
+        followed_shards_ = e == OK ? cfg.load.set->shards : followed_shards_;
         why_ = why.str();
         return e;
     }
@@ -348,6 +431,8 @@ class StandbySite : public Target
     Ctl *passing_ = nullptr;
     std::string why_;
     bool is_loaded_ = false;
+    uint64_t trimmed_gaps_ = 0;
+    uint32_t followed_shards_ = 0;
 };
 
 /* --- checks --- */
@@ -478,6 +563,69 @@ void remains_follow(uint64_t seed, const post::PostOptions &o, Remains &first, H
     }
 }
 
+/* A restore stops the queue, and counts the shards again. */
+Rows unrestored_state_of(uint32_t shard, const struct store *s)
+{
+    Rows rows = state_of(shard, s);
+    for (auto it = rows.begin(); it != rows.end();) {
+        it = it->first == "dc" || it->first[0] == SHARD_HOLDS ? rows.erase(it) : std::next(it);
+    }
+    return rows;
+}
+
+void joined_rows_check(StandbySite *site, const Saved &saved, uint64_t until_ms, uint64_t accounts)
+{
+    const Offline offline(saved, until_ms, false);
+    ASSERT_FALSE(testing::Test::HasFailure());
+    site->each_shard([&](uint32_t shard, const struct store *s) {
+        SCOPED_TRACE("shard " + std::to_string(shard));
+        must_be_equal(unrestored_state_of(shard, &offline.shards.at(shard)), unrestored_state_of(shard, s), "rows");
+        must_be_equal(live_chunks_of(&offline.shards.at(shard)), live_chunks_of(s), "bodies");
+    });
+    offline_check(saved, until_ms, accounts);
+}
+
+/* is_unchanged: the site has taken no mail since its promotion, so its earliest restorable time has all its rows. */
+void joined_restore_check(StandbySite *site, Saved *saved, uint64_t accounts, bool is_unchanged)
+{
+    struct backup_verified verified = {};
+    packed_mail::Buffer why;
+    ASSERT_EQ(saved->bucket->load(BACKUP_NOW, &saved->set, &why.b), OK) << why.str();
+    EXPECT_FALSE(backup_set_is_complete(&saved->set));
+    EXPECT_EQ(backup_verify_from("", &saved->set, 0, &verified, &why.b), OK) << why.str();
+    saved->modseqs.clear();
+    joined_rows_check(site, *saved, BACKUP_NOW, accounts);
+    const uint64_t earliest_ms = backup_set_before(&saved->set, backup_set_tip(&saved->set, {0}))->wall_ms;
+    if (is_unchanged && backup_set_covers(&saved->set, earliest_ms)) {
+        joined_rows_check(site, *saved, earliest_ms, accounts);
+        site->happened["restores to a time"]++;
+    }
+}
+
+post::PostOptions joining_options(post::PostOptions o)
+{
+    o.log_entries_max = 100000;
+    o.sole_until_backup = true;
+    o.skew_ms = 3000;
+    return o;
+}
+
+/* A third site follows the promoted one across its promotion, and is promoted in turn. */
+void third_site_check(uint64_t seed, const post::PostOptions &o, Remains &second, Happened *happened)
+{
+    second.cluster = STANDBY_SITE;
+    second.buckets = {second.saved.bucket->objects};
+    StandbySite site(seed + (1ull << 32), joining_options(target_options(seed + 1, second.saved.set.shards + 1)),
+                     &second);
+    site.follow();
+    ASSERT_FALSE(testing::Test::HasFailure());
+    site.promote(false, RIVAL_SITE);
+    site.back_up_promoted(RIVAL_SITE, JOINED_CHAIN_S + 1, false);
+    ASSERT_FALSE(testing::Test::HasFailure());
+    joined_restore_check(&site, &second.saved, o.shards * o.accounts, false);
+    (*happened)["chains across two promotions"]++;
+}
+
 } // namespace
 
 void failover_run(uint64_t seed, Happened *happened)
@@ -517,6 +665,38 @@ void rolling_failover_run(uint64_t seed, Happened *happened)
     const post::PostOptions o = rolling_remains_make(seed, {true, seed % 2 == 0, 2}, 0, &first, happened);
     ASSERT_FALSE(testing::Test::HasFailure());
     remains_follow(seed, o, first, happened);
+}
+
+void joined_run(uint64_t seed, Happened *happened)
+{
+    Remains first;
+    const post::PostOptions o = rolling_remains_make(seed, {false, false, 2}, 0, &first, happened);
+    ASSERT_FALSE(testing::Test::HasFailure());
+    const Rows last_bucket = first.buckets.back();
+    first.buckets = {first.buckets[first.buckets.size() / 2], first.before_last_run};
+    StandbySite site(~seed, joining_options(target_options(seed, o.shards + (seed % 3 == 0))), &first);
+    site.follow();
+    ASSERT_FALSE(testing::Test::HasFailure());
+    first.saved.bucket->objects = last_bucket; /* The first site has ended one more run than this site has loaded. */
+    site.wait_until(first.lost_ms);
+    site.promote(false);
+    if (seed % 4 == 3) {
+        site.log_trim(1);
+    }
+    site.back_up_promoted(STANDBY_SITE, JOINED_CHAIN_S, false);
+    ASSERT_FALSE(testing::Test::HasFailure());
+    joined_restore_check(&site, &first.saved, o.shards * o.accounts, true);
+    site.late_mail(first.disks.at(0));
+    first.saved.has_late_mail = true;
+    site.back_up_promoted(STANDBY_SITE, JOINED_CHAIN_S, true);
+    ASSERT_FALSE(testing::Test::HasFailure());
+    joined_restore_check(&site, &first.saved, o.shards * o.accounts, false);
+    for (const auto &[what, n] : site.happened) {
+        (*happened)[what] += n;
+    }
+    ASSERT_FALSE(testing::Test::HasFailure());
+    seed % 2 == 0 ? running_check(seed + (1ull << 32), first.saved, BACKUP_NOW, 0, happened)
+                  : third_site_check(seed, o, first, happened);
 }
 
 void bucket_loss_run(uint64_t seed, Happened *happened)

@@ -93,6 +93,11 @@ TEST(RestoreSim, AStandbySiteFollowsRollingChainsWithoutReloading)
     seeds_run(restoring::rolling_failover_run, short_or_thorough<uint64_t>(1, SEEDS / 2), "transfers by nodes");
 }
 
+TEST(RestoreSim, APromotedSiteContinuesTheChainThatItHasFollowed)
+{
+    seeds_run(restoring::joined_run, short_or_thorough<uint64_t>(2, SEEDS), "chains across two promotions");
+}
+
 TEST(RestoreSim, AStandbySiteIsPromotedWithoutTheBucketWhileItReloadsAShard)
 {
     seeds_run(restoring::bucket_loss_run, short_or_thorough<uint64_t>(1, SEEDS / 2), "loads from a download");

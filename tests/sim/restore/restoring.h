@@ -36,6 +36,8 @@ void failover_run(uint64_t seed, Happened *happened);
 void rolling_run(uint64_t seed, Happened *happened);
 /* As failover_run, with rolling chains. */
 void rolling_failover_run(uint64_t seed, Happened *happened);
+/* A promoted site continues the chain that it has followed, and is restored from it (failover.cc). */
+void joined_run(uint64_t seed, Happened *happened);
 /* The bucket is lost while a standby site reloads a shard, and the site is promoted (failover.cc). */
 void bucket_loss_run(uint64_t seed, Happened *happened);
 
@@ -53,6 +55,7 @@ struct Saved {
     std::unique_ptr<sim::BackupBucket> bucket; /* has the backup instead */
     struct backup_set set;
     uint64_t from_ms = 0, to_ms = 0; /* the times that it is meant to cover */
+    bool has_late_mail = false;      /* Late mail doubles the messages that were moved between accounts. */
     /* By time and account: a MODSEQ that the account had when no clock showed that time yet. */
     std::map<uint64_t, std::map<uint64_t, uint64_t>> modseqs;
 };
@@ -62,6 +65,10 @@ std::string address_of(uint64_t account);
 void partners_check(const std::map<uint32_t, struct store> &shards, bool lags);
 /* Restores the backup into memory, and checks the accounts 1 to `accounts`. */
 void offline_check(const Saved &saved, uint64_t until_ms, uint64_t accounts);
+
+/* Restores the backup into a running cluster, and compares that with an offline restore. other_ms: as for
+ * Target::restore. */
+void running_check(uint64_t seed, const Saved &saved, uint64_t until_ms, uint64_t other_ms, Happened *happened);
 
 class Source : public Connected
 {

@@ -151,6 +151,8 @@ uint64_t some_time(const Saved &saved, struct rng *r)
     return e == OK ? in.until_ms : BACKUP_NOW;
 }
 
+} // namespace
+
 void running_check(uint64_t seed, const Saved &saved, uint64_t until_ms, uint64_t other_ms, Happened *happened)
 {
     SCOPED_TRACE("into a running cluster, until " + std::to_string(until_ms));
@@ -174,8 +176,6 @@ void running_check(uint64_t seed, const Saved &saved, uint64_t until_ms, uint64_
     }
 }
 
-} // namespace
-
 void offline_check(const Saved &saved, uint64_t until_ms, uint64_t accounts)
 {
     SCOPED_TRACE("until " + std::to_string(until_ms));
@@ -183,7 +183,7 @@ void offline_check(const Saved &saved, uint64_t until_ms, uint64_t accounts)
     const Offline offline(saved, until_ms, false);
     ASSERT_FALSE(testing::Test::HasFailure());
     shards_check(offline);
-    partners_check(offline.shards, lags);
+    partners_check(offline.shards, lags || saved.has_late_mail);
     for (uint64_t account = 1; account <= accounts && !testing::Test::HasFailure(); account++) {
         SCOPED_TRACE("account " + std::to_string(account));
         account_check(saved, until_ms, offline, account);

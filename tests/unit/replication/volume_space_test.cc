@@ -211,6 +211,16 @@ TEST_F(Room, ASoleLogIsLongOnceABackupHasCopiedIt)
     EXPECT_EQ(status(1).log_first, first);
 }
 
+TEST_F(Room, ASoleLogIsLongIfItsNextBackupContinuesAnEarlierOne)
+{
+    sole_entries_max = 8;
+    sole_until_backup = true;
+    open(1);
+    volume_restoring(nodes[1]->volume, VOLUME_RESTORE_CONTINUES);
+    write(50, "entry", 0);
+    EXPECT_EQ(status(1).log_first, 1u);
+}
+
 /* --- a backup's log pin --- */
 
 TEST_F(Room, APinnedLogOutlastsItsLimitsUntilThePinEnds)

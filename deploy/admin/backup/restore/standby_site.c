@@ -116,7 +116,9 @@ static void unprotected_reload_tell(void *ctx, struct shard_id shard, enum err e
 
 static enum err pass_run(struct site *s, struct follow_config cfg)
 {
-    cfg.load = running_config(&s->running, &followed_target(&s->followed)->set);
+    const struct followed_chain *target = followed_target(&s->followed);
+    cfg.load = running_config(&s->running, &target->set);
+    cfg.manifest = (struct manifest_link){target->began_s, target->loaded};
     cfg.other = followed_other(&s->followed);
     cfg.reloads = reload_tell;
     cfg.reloads_unprotected = unprotected_reload_tell;

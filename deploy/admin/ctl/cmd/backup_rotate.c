@@ -61,6 +61,7 @@ struct rotation {
     bool newest_is_long;      /* it will soon have too many files */
     uint64_t newest_reach_ms; /* 0: there is no such chain, or it is damaged */
     bool newest_is_damaged;
+    bool predecessor_is_lost; /* The newest chain needs a chain of a replaced site, which cannot be read. */
     uint64_t now_s;
     uint64_t oldest_s;       /* no chain of any cluster in the folder began earlier, nor will this run's */
     uint64_t next_s;         /* the name for a new chain: later than any in the folder */
@@ -275,7 +276,7 @@ static enum err oldest_remove(struct rotation *r, const char *reason)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     const uint64_t began_s = r->own.began_s[--r->own.n];
-    TRY(place_remove(r->place, began_s, &r->why));
+    TRY(place_remove(r->place, began_s, &r->owner.own.cluster, &r->why));
     r->has_removed = true;
     if (cold_backup_is(&r->cold, began_s)) {
         r->cold.object[0] = '\0';
@@ -298,7 +299,7 @@ static enum err old_chains_remove(struct rotation *r)
     }
     for (size_t i = 0; i < r->remains.n; i++) {
         if (r->remains.began_s[i] < r->good_s) {
-            TRY(place_remove(r->place, r->remains.began_s[i], &r->why));
+            TRY(place_remove(r->place, r->remains.began_s[i], &r->owner.own.cluster, &r->why));
         }
     }
     return OK;
@@ -400,6 +401,8 @@ static enum err dir_take(struct rotation *r, uint64_t chain, const char *dir, bo
 {
     struct backup run = run_of(r, chain, dir, incremental);
     SCOPED(overlap_close) struct overlap *overlap = NULL;
+    run.may_join = r->own.n == 0 && r->place->kind == PLACE_BUCKET;
+    run.predecessor_is_damaged = incremental && r->predecessor_is_lost;
     if (!incremental && !r->is_rolling && r->place->kind == PLACE_BUCKET &&
         r->newest_reach_ms + OVERLAP_AGE_MS_MAX > r->now_s * 1000) {
         TRY(overlap_open(&run, r->own.began_s[0], &overlap));
@@ -483,12 +486,41 @@ static enum err successor_take(struct rotation *r)
     return full_end(r, false);
 }
 
+/* The chains of a replaced site are the operator's to delete, so each run says which of them are still needed. */
+static enum err inherited_chains_tell(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    uint64_t told_s = 0;
+    const enum err e = place_load(r->place, r->own.began_s[0], BACKUP_NOW, &set, &r->why);
+    if (backup_error_is_outage(e)) {
+        return e;
+    }
+    r->predecessor_is_lost = e != OK;
+    if (r->predecessor_is_lost) {
+        rotation_warn(r, "this cluster cannot be restored until its full backup is finished");
+        return OK;
+    }
+    for (const struct backup_entry *f = set.files; f < set.files + set.n && f->chain_s != 0; f++) {
+        if (f->chain_s != told_s) {
+            told_s = f->chain_s;
+            verb_say(r->verb, "%s: do not delete this chain until this cluster's own full backup is finished",
+                     place_path(r->place, told_s, path));
+        }
+    }
+    return OK;
+}
+
 static enum err increment_add(struct rotation *r)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     const bool was_incomplete = r->own_is_incomplete[0];
+    if (was_incomplete && r->own.n == 1) {
+        TRY(inherited_chains_tell(r));
+    }
     if (was_incomplete) {
         verb_say(r->verb, "%s: resuming its full backup", place_path(r->place, r->own.began_s[0], path));
+        verb_flush(r->verb);
     }
     enum err e = dir_take(r, r->own.began_s[0], place_path(r->place, r->own.began_s[0], path), true);
     if (e != OK) {
@@ -504,6 +536,18 @@ static enum err increment_add(struct rotation *r)
     }
     verb_say(r->verb, "%s: increment, %s", path, verdict_of(r));
     return OK;
+}
+
+/* A promoted site's first manifest continues the replaced site's chain. The shards are copied afterwards. */
+static enum err joined_chain_complete(struct rotation *r)
+{
+    char path[BACKUP_PATH_BYTES_MAX];
+    verb_say(r->verb, "%s: continues the backups of the replaced site, so this site can now be restored",
+             place_path(r->place, r->own.began_s[0], path));
+    increment_time_record(r, r->place, &r->taken);
+    r->own_is_incomplete[0] = true;
+    r->owner.own.branch = r->taken.branch;
+    return increment_add(r);
 }
 
 static enum err full_take(struct rotation *r)
@@ -524,6 +568,9 @@ static enum err full_take(struct rotation *r)
         TRY(dir_take(r, r->next_s, place_path(r->place, r->next_s, path), false));
     }
     newest_add(r);
+    if (!backup_set_is_complete(&r->taken)) {
+        return joined_chain_complete(r);
+    }
     return full_end(r, r->resumes);
 }
 
@@ -555,7 +602,7 @@ static enum err unfinished_chain_remove(struct rotation *r)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     if (place_is_encrypted(r->place, r->next_s)) {
-        return place_remove(r->place, r->next_s, &r->why);
+        return place_remove(r->place, r->next_s, &r->owner.own.cluster, &r->why);
     }
     (void)rmdir(place_path(r->place, r->next_s, path)); /* if not even its manifest had room */
     return OK;
