@@ -16,7 +16,6 @@ import re
 import signal
 import smtplib
 import subprocess
-import time
 
 import mail
 import pillarbox
@@ -115,19 +114,7 @@ class Test:
 
         assert self.take("lost", lose) > 3, "the logs were not trimmed"
 
-    def run(self):
-        try:
-            for story in (self.prepare, self.the_pin_outlasts_restarts, self.a_lost_pin_costs_new_full_backups):
-                begun = time.monotonic()
-                story()
-                print(f"{story.__name__}: {time.monotonic() - begun:.1f} s", flush=True)
-            assert not self.cluster.defects(), self.cluster.defects()
-        except BaseException:
-            print(self.cluster.logs()[-20000:])
-            raise
-        finally:
-            self.cluster.abandon()
-
 
 if __name__ == "__main__":
-    Test().run()
+    test = Test()
+    test.cluster.run_stories(test.prepare, test.the_pin_outlasts_restarts, test.a_lost_pin_costs_new_full_backups)

@@ -72,17 +72,8 @@ class Test:
         assert said.startswith("0 bases"), said
         assert self.restored_markers("then", "--until", until) == list(range(sent_by_then))
         assert self.restored_markers("now") == list(range(self.sent))
-        assert not self.cluster.defects(), self.cluster.defects()
-
-    def run(self):
-        try:
-            self.story()
-        except BaseException:
-            print(self.cluster.logs()[-20000:])
-            raise
-        finally:
-            self.cluster.abandon()
 
 
 if __name__ == "__main__":
-    Test().run()
+    test = Test()
+    test.cluster.run_stories(test.story)

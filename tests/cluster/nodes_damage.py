@@ -149,20 +149,12 @@ class Test:
         return [self.prepare, self.the_leader_meets_damage, self.the_scrub_finds_damage_on_a_follower,
                 self.an_operator_chooses_a_replica, self.a_node_starts_on_an_older_copy]
 
+    def the_stores_are_sound(self):
+        self.cluster.run("stop")
+        self.cluster.check()
+
     def run(self):
-        try:
-            for story in self.stories():
-                begun = time.monotonic()
-                story()
-                print(f"{story.__name__}: {time.monotonic() - begun:.1f} s", flush=True)
-            self.cluster.run("stop")
-            assert not self.cluster.defects(), self.cluster.defects()
-            self.cluster.check()
-        except BaseException:
-            print(self.cluster.logs()[-20000:])
-            raise
-        finally:
-            self.cluster.abandon()
+        self.cluster.run_stories(*self.stories(), self.the_stores_are_sound)
 
 
 if __name__ == "__main__":

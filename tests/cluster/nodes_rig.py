@@ -96,11 +96,16 @@ class Cluster:
             eventually(lambda: not (found := self.connections(n)) or wanted.items() <= found.items(), f"{wanted} at node {n}")
 
     def tell(self, users, *stories):
-        """Starts with so many users and calls one story after the other. When one fails, the logs are shown."""
-        try:
+        """Starts with so many users, and runs the stories."""
+        def begin():
             self.first += ["--users", str(users)]
             self.start()
             self.wait_settled()
+        self.run_stories(begin, *stories)
+
+    def run_stories(self, *stories):
+        """Calls one story after the other, and removes the cluster. When one fails, the logs are shown."""
+        try:
             for story in stories:
                 begun = time.monotonic()
                 story()

@@ -119,14 +119,19 @@ class Test:
         return [self.gauge(n, "store_used_bytes") for n in range(1, self.cluster.nodes + 1)]
 
     def await_bytes(self, more):
-        """Until the stores have grown by so much."""
+        """Until the stores have grown by so much. ctl runs only in short steps meanwhile, so that it cannot get much further."""
+        self.ctl.send_signal(signal.SIGSTOP)
         wanted = sum(self.used()) + more
 
         def have_grown():
+            self.ctl.send_signal(signal.SIGCONT)
+            time.sleep(0.05)
+            self.ctl.send_signal(signal.SIGSTOP)
             grown = sum(self.used()) >= wanted
             assert grown or self.ctl.poll() is None, f"not in the middle: {self.ended(0)}"
             return grown
-        eventually(have_grown, "the stores to grow", deadline_s=RESTORE_S, pause_s=0.02)
+        eventually(have_grown, "the stores to grow", deadline_s=RESTORE_S, pause_s=0.2)
+        self.ctl.send_signal(signal.SIGCONT)
 
     def must_serve_nobody(self):
         with Smtp.greeted(self.ports["smtp"]) as c:
