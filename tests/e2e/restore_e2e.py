@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """`ctl restore` into a running node, of older programs' backups, and of one account where there is little room.
 
-restore_e2e.py --write LEVEL PROGRAM makes a file of tests/data/backups again."""
+restore_e2e.py --write LEVEL PROGRAM makes a file of tests/data/backups again, and --write-chain LEVEL PROGRAM an encrypted one."""
 # Covers: storage/backup/** deploy/admin/backup/** deploy/admin/ctl deploy/admin/ctl/cmd
 
 import concurrent.futures
@@ -60,6 +60,27 @@ def write(level, program):
     server.stop()
 
 
+def write_chain(level, program):
+    """The chain has enough increments for a merge. The archive also has the key, and a time before the last message."""
+    server = pillarbox.Server({"cluster.level_max": level, "storage.shards": 2}, program=program).start()
+    backup, key, until = (os.path.join(server.folder, name) for name in ("backup", "key", "until"))
+    with open(key, "w") as f:
+        f.write("5a" * 32 + "\n")
+    server.add_domain()
+    server.add_user("alice")
+    for run in range(18):
+        if run == 8:
+            with open(until, "w") as f:
+                f.write(f"@{time.time():.3f}")
+        if run % 3 == 0:
+            append(server, "alice", OLD_MAIL[run // 3:run // 3 + 1])
+        server.ctl("--set", f"backup.key_file={key}", "backup", "rotate", backup)
+    with tarfile.open(os.path.join(BACKUPS, f"{level}-chain.tar.xz"), "w:xz") as tar:
+        for path in (backup, key, until):
+            tar.add(path, os.path.basename(path))
+    server.stop()
+
+
 class Older(unittest.TestCase):
     def unpack(self, level):
         folder = tempfile.mkdtemp()
@@ -92,6 +113,17 @@ class Older(unittest.TestCase):
 
     def test_level_10(self):
         self.both_ways(10)
+
+    def test_an_encrypted_chain_of_level_10_at_its_end_and_at_a_time(self):
+        backup = self.unpack("10-chain")
+        folder = os.path.dirname(backup)
+        with open(os.path.join(folder, "until")) as f:
+            until = f.read()
+        for options, expected in (([], OLD_MAIL), (["--until", until], OLD_MAIL[:3])):
+            server = pillarbox.Server(split=False).start()
+            self.addCleanup(server.stop)
+            server.ctl("--set", f"backup.key_file={folder}/key", "restore", "--from", backup, *options)
+            self.assertEqual(texts(server, "alice"), expected)
 
 
 class Room(case.ServerCase):
@@ -156,5 +188,7 @@ class Room(case.ServerCase):
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--write"]:
         write(*sys.argv[2:])
+    elif sys.argv[1:2] == ["--write-chain"]:
+        write_chain(*sys.argv[2:])
     else:
         case.main()
