@@ -1,5 +1,6 @@
 #include "storage/backup/restore/backup_causes.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
@@ -10,6 +11,7 @@
 #include "storage/apply/delivery/handoff_receipt.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_numbers.h"
+#include "storage/backup/backup_parallel.h"
 
 #define RECORD_KEY_BYTES 32 /* table, account, table, bucket, request id, piece */
 #define RECORD_ID_AT 14
@@ -411,12 +413,42 @@ static enum err shard_read(struct search *x, struct buf *why)
     const struct backup_visitor v = {.ctx = x, .rows = rows_record};
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     TRY(backup_set_plan(x->in->set, (struct shard_id){x->shard}, x->in->until_ms, &plan, why));
-    x->arriving.n = 0;
     x->knows_arriving = is_recent(x, plan.full) && plan.full->left_out == 0;
     if (is_recent(x, plan.full)) {
         TRY(backup_input_read_file(x->in, plan.full, &v, why));
     }
     return logs_read(x, &plan, why);
+}
+
+/* The shards are read on several threads, each with a search of its own. */
+struct shared_search {
+    struct search *all;
+    const struct search start; /* `all` before any shard was read. */
+    pthread_mutex_t lock;      /* For `all`. */
+};
+
+static enum err findings_add(struct search *all, const struct search *shard)
+{
+    all->gap_shard = u32_max(all->gap_shard, shard->gap_shard);
+    TRY(buf_append_slice(&all->steps, buf_slice(&shard->steps)));
+    return buf_append_slice(&all->out->effects, buf_slice(&shard->out->effects));
+}
+
+static enum err shard_effects_search(void *user, size_t shard, struct buf *why)
+{
+    struct shared_search *shared = user;
+    struct backup_causes found = {.spans = shared->start.out->spans, .effects.limit_bytes = SIZE_MAX / 2};
+    SCOPED(search_fini) struct search x = shared->start;
+    x.out = &found;
+    x.shard = (uint32_t)shard;
+    enum err e = shard_read(&x, why);
+    pthread_mutex_lock(&shared->lock);
+    if (e == OK) {
+        e = findings_add(shared->all, &x);
+    }
+    pthread_mutex_unlock(&shared->lock);
+    buf_fini(&found.effects);
+    return e;
 }
 
 enum err backup_causes_read(const struct backup_input *in, struct backup_causes *out, struct buf *why)
@@ -435,8 +467,9 @@ enum err backup_causes_read(const struct backup_input *in, struct backup_causes 
     while (x.counted != NULL && x.counted < in->set->files + in->set->n && x.counted->shard.v != 0) {
         x.counted++;
     }
-    for (x.shard = 0; x.shard <= shards && in->until_ms != BACKUP_NOW; x.shard++) {
-        TRY(shard_read(&x, why));
+    if (in->until_ms != BACKUP_NOW) {
+        struct shared_search shared = {&x, x, PTHREAD_MUTEX_INITIALIZER};
+        TRY(backup_parallel(in->set->objects.threads, (size_t)shards + 1, shard_effects_search, &shared, why));
     }
     return moves_record(&x);
 }

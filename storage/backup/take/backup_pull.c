@@ -238,6 +238,10 @@ static enum err step_follow(const struct log_pull *l, const struct backup_move_s
     if (step->kind == BACKUP_MOVE_NONE || step->account != 0) {
         return OK;
     }
+    cause_record(r, (struct backup_cause){step->from, step->made});
+    if (step->made == 0) {
+        __atomic_store_n(&r->has_unnamed_origin, true, __ATOMIC_RELAXED);
+    }
     const bool needs_end =
         (l->until == 0 && l->found == 0) || u64_minus(l->walk.read_ms, step->entry_ms) > DEDUPE_BUCKET_MS;
     return record_locked(r, &r->handoffs, step->move + (needs_end ? WANT_END : WANT_ORIGIN));
@@ -346,9 +350,13 @@ enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_n
     return log_search_and_save(&l);
 }
 
-/* Whether this delivery has made a handoff whose own delivery is saved. That one may not have ended yet. */
+/* Whether this delivery has made a handoff whose own delivery is saved. That one may not have ended yet. From
+ * level 10 on, a delivery names its origin, which spares this search through all shards. */
 static bool is_origin(const struct log_pull *l, uint64_t index)
 {
+    if (!__atomic_load_n(&l->pull->run->has_unnamed_origin, __ATOMIC_RELAXED)) {
+        return false;
+    }
     for (uint32_t to = 1; to <= l->pull->run->cfg->set->shards; to++) {
         const uint64_t move = backup_handoff_move(l->pull->shard, index, to);
         if (backup_numbers_has(l->wanted, move + WANT_END) || backup_numbers_has(l->wanted, move + WANT_ORIGIN)) {

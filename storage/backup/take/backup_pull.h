@@ -17,6 +17,7 @@ struct backup_run {
     size_t n_earlier;                 /* the first files of the set, which earlier runs have written */
     uint64_t recent_ms;               /* an account that left a shard before this time is in its new shard's files */
     struct backup_numbers known;      /* `shown` of the rounds before; it changes only between them */
+    bool has_unnamed_origin;          /* A saved delivery does not name the entry that made its handoff. Atomic. */
     pthread_mutex_t lock;             /* for the set, and for what follows */
     struct backup_taken taken;
     struct backup_numbers left;     /* accounts that have left a shard, as the new files show */
