@@ -123,6 +123,11 @@ class Test(Sites):
         said = self.primary.says("backup", "verify", self.url)
         assert set(map(int, re.findall(r"shard (\d+) lags", said))) == lost, (lost, said)
         self.standby.follow()
+        drill = self.site("drill", 1, 2, nth=2).found(is_empty=True)
+        drill.follow()
+        said = drill.says("cluster", "promote", "--drill")  # It does not read the bucket.
+        assert set(map(int, re.findall(r"shard (\d+) lags", said))) == lost, (lost, said)
+        drill.abandon()
         for node in down:
             self.primary.run("start-node", str(node))
         assert run.wait(300) == 0, run.said()

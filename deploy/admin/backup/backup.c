@@ -17,15 +17,19 @@ enum err backup_rate_check(struct verb *v, const struct verb_param *p, const cha
     return OK;
 }
 
+void backup_lagging_shard_tell(struct verb *v, struct shard_id shard, uint64_t reach_ms)
+{
+    char time[BACKUP_TIME_BYTES];
+    backup_time_text(reach_ms, time);
+    verb_warn(v, "shard %u lags behind the other shards: the backup has its mail only up to %s", shard.v, time);
+}
+
 void backup_lagging_tell(struct verb *v, const struct backup_set *set)
 {
     for (size_t i = 0; i < set->lagging.n; i++) {
         const struct backup_entry *tip = backup_set_tip(set, (struct shard_id){(uint32_t)set->lagging.at[i]});
-        char time[BACKUP_TIME_BYTES];
         if (tip != NULL) {
-            backup_time_text(tip->wall_ms, time);
-            verb_warn(v, "shard %u lags behind the other shards: the backup has its mail only up to %s", tip->shard.v,
-                      time);
+            backup_lagging_shard_tell(v, tip->shard, tip->wall_ms);
         }
     }
 }

@@ -75,6 +75,7 @@ MUST_CHECK enum err backup_chains_admit(const struct place *p, struct u128 *out_
 MUST_CHECK enum err backup_make(struct backup *b, struct buf *why);
 /* Warns of each shard that the backup has not saved up to its time. */
 void backup_lagging_tell(struct verb *v, const struct backup_set *set);
+void backup_lagging_shard_tell(struct verb *v, struct shard_id shard, uint64_t reach_ms);
 /* Says what was done. */
 void backup_report(const struct backup *b);
 /* Says up to when a backup has the mail. Nothing else would show that its newest manifests have been deleted. */

@@ -36,7 +36,7 @@ struct failover_row {
     uint32_t ranges;     /* that its promotion skips */
     uint32_t shards;     /* of the followed cluster */
     struct failover_walk walk;
-    /* Only in the directory: */
+    /* The directory uses the rest. An account shard uses only reach_ms, for its own time if it lags in the backup. */
     uint64_t complete; /* the last pass that has ended */
     uint64_t reach_ms; /* of that pass; 0: none has */
     uint64_t urgent_until_ms;

@@ -84,6 +84,9 @@ static enum err follow_take(const struct failover_work *w)
     }
     w->row->owner = step->owner;
     w->row->shards = w->req->shards;
+    if (!step->urgent && !is_directory(w) && w->ox->head.level >= LEVEL_ROLLING_BACKUPS) {
+        w->row->reach_ms = step->reach_ms;
+    }
     if (step->urgent && is_directory(w)) {
         w->row->urgent_until_ms = w->ox->head.entry_ms + URGENT_MS;
     }

@@ -149,11 +149,15 @@ struct failover_step follow_step_of(const struct failover_row *pass)
 static enum err shard_join(struct shard_pass *s)
 {
     const struct follow_config *cfg = s->pass->cfg;
+    const struct backup_entry *tip = backup_set_tip(cfg->load.set, s->shard);
     struct failover_step step = follow_step_of(&s->pass->row);
     step.op.index = backup_set_index_max(cfg->load.set, s->shard) + FAILOVER_INDEX_GAP;
     step.op.afresh = cfg->load.afresh;
     step.failover.urgent = cfg->urgent;
     step.failover.lag_max_ms = cfg->lag_max_ms;
+    if (tip != NULL && backup_numbers_has(&cfg->load.set->lagging, s->shard.v)) {
+        step.failover.reach_ms = tip->wall_ms;
+    }
     return shard_step(s, &step);
 }
 

@@ -290,7 +290,7 @@ static enum err followed_branch_check(struct site *s, const struct promote_asked
         return EXPLAIN(&s->why, ERR_NOTFOUND, NO_CHAIN_ADVICE);
     }
     buf_reset(&s->why);
-    if (s->followed.n > 0) {
+    if (s->followed.n > 0 && !asked->as_is) {
         backup_lagging_tell(s->verb, &followed_target(&s->followed)->set);
         verb_flush(s->verb);
     }
@@ -342,6 +342,16 @@ static enum err last_pass_run(struct site *s)
     return pass_run(s, (struct follow_config){.urgent = true});
 }
 
+static enum err loaded_lag_tell(const struct backup_connection *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct failover_status at;
+    TRY(failover_status_get(l, shard, &at, why));
+    if (at.row.reach_ms != 0) {
+        backup_lagging_shard_tell(user, shard, at.row.reach_ms);
+    }
+    return OK;
+}
+
 static enum err following_end(struct site *s, const struct promote_asked *asked)
 {
     if (!asked->as_is && !asked->drill) {
@@ -359,6 +369,8 @@ static enum err following_end(struct site *s, const struct promote_asked *asked)
             &s->why, ERR_INVAL,
             "the standby site has not completed its first load of the backup; let `restore --follow` finish first");
     }
+    TRY(s->connection->each(s->connection, 1, s->status.row.shards, loaded_lag_tell, s->verb, &s->why));
+    verb_flush(s->verb);
     if (!asked->as_is) {
         return OK;
     }
