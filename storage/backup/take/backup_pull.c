@@ -206,6 +206,12 @@ enum handoff_want {
     WANT_ORIGIN, /* the entry that made it, which its end names, and its request id */
 };
 
+/* Stands for the entry that a saved delivery names as the origin of its handoff. No handoff has this slot. */
+static uint64_t origin_number(struct shard_id shard, uint64_t index)
+{
+    return backup_handoff_move(shard, index, UINT32_MAX);
+}
+
 struct log_pull {
     const struct backup_pull *pull;
     struct backup_entry tip;
@@ -238,9 +244,10 @@ static enum err step_follow(const struct log_pull *l, const struct backup_move_s
     if (step->kind == BACKUP_MOVE_NONE || step->account != 0) {
         return OK;
     }
-    cause_record(r, (struct backup_cause){step->from, step->made});
     if (step->made == 0) {
         __atomic_store_n(&r->has_unnamed_origin, true, __ATOMIC_RELAXED);
+    } else {
+        TRY(record_locked(r, &r->handoffs, origin_number((struct shard_id){step->from}, step->made)));
     }
     const bool needs_end =
         (l->until == 0 && l->found == 0) || u64_minus(l->walk.read_ms, step->entry_ms) > DEDUPE_BUCKET_MS;
@@ -354,6 +361,9 @@ enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_n
  * level 10 on, a delivery names its origin, which spares this search through all shards. */
 static bool is_origin(const struct log_pull *l, uint64_t index)
 {
+    if (backup_numbers_has(l->wanted, origin_number(l->pull->shard, index))) {
+        return true;
+    }
     if (!__atomic_load_n(&l->pull->run->has_unnamed_origin, __ATOMIC_RELAXED)) {
         return false;
     }
