@@ -78,18 +78,32 @@ class Test(Sites):
         said = self.second.says("restore", "--from", self.url, "--account", self.users[0])
         assert f"INBOX\t{len(self.expected[self.users[0]])} restored" in said, said
 
-    def a_deleted_predecessor_is_reported(self):
-        saved = self.chain_objects(self.old_chain)
-        for key in saved:
-            del self.bucket.objects[key]
-        stalled = self.stall_bases(0)
-        run = self.second.begin("backup", "rotate", self.url)
-        eventually(lambda: stalled, "the copies of the account shards")
-        assert "cannot be restored until its full backup is finished" in run.said(), run.said()
+    def run_until_stalled(self, *options, bases=0):
+        stalled = self.stall_bases(bases)
+        run = self.second.begin("backup", "rotate", self.url, *options)
+        eventually(lambda: stalled and len(self.bucket.keys("PUT", "/checkpoints/")) >= bases, "the copies of the account shards")
         run.kill()
         run.wait()
         self.unstall()
-        self.bucket.objects.update(saved)
+        return run.said()
+
+    def a_damaged_predecessor_is_reported(self):
+        saved = self.chain_objects(self.old_chain)
+        for lost in (list(saved), [max(key for key in saved if re.search(BASE, key))]):
+            for key in lost:
+                del self.bucket.objects[key]
+            assert "cannot be restored until its full backup is finished" in self.run_until_stalled()
+            self.bucket.objects.update(saved)
+
+    def a_damaged_copy_is_found_and_replaced(self):
+        self.run_until_stalled(bases=1)
+        run = self.bucket.keys("PUT", "/checkpoints/")[0].split("/")[-1].split("-")[0]
+        key = next(key for key in self.bucket.objects if f"/data/{run}/" in key and re.search(BASE, key))
+        self.bucket.objects[key] = self.bucket.objects[key][:-1] + bytes([self.bucket.objects[key][-1] ^ 1])
+        assert key.split("/")[-1] in self.second.says("backup", "verify", self.url, status=1)
+        chains = self.chains()
+        self.run_until_stalled("--full-every", "0")
+        assert self.chains()[:-1] == chains
 
     def a_new_standby_site_follows_it_at_once(self):
         self.third = self.site("third", 1, 2).found(is_empty=True)
@@ -118,5 +132,5 @@ class Test(Sites):
 if __name__ == "__main__":
     test = Test()
     test.tell(test.prepare, test.the_old_site_stops_deleting_at_the_promotion, test.the_first_run_copies_only_the_directory,
-              test.it_is_restored_from_both_chains, test.a_deleted_predecessor_is_reported, test.a_new_standby_site_follows_it_at_once,
-              test.its_complete_chain_needs_no_other, test.another_location_gets_a_full_backup)
+              test.it_is_restored_from_both_chains, test.a_damaged_predecessor_is_reported, test.a_damaged_copy_is_found_and_replaced,
+              test.a_new_standby_site_follows_it_at_once, test.its_complete_chain_needs_no_other, test.another_location_gets_a_full_backup)

@@ -202,7 +202,8 @@ static enum err predecessor_files_carry(struct encrypted_run *r, const struct ba
 {
     r->set->objects.object_bytes = old->objects.object_bytes;
     TRY(backup_set_state_copy(r->set, old));
-    r->set->predecessor_is_damaged = r->predecessor_is_damaged;
+    r->set->predecessor_is_damaged =
+        r->predecessor_is_damaged || (old->predecessor_is_damaged && !backup_set_is_complete(old));
     buf_reset(&r->set->pending);
     r->set->unbased.n = 0;
     for (uint32_t shard = 0; shard <= old->shards; shard++) {

@@ -8,7 +8,9 @@
 #include "storage/apply/backup_entries.h"
 #include "storage/backup/backup_chains.h"
 #include "storage/backup/backup_io.h"
+#include "storage/backup/encrypted/inherited.h"
 #include "storage/backup/failover/failover_calls.h"
+#include "storage/backup/failover/promotions.h"
 #include "storage/backup/increment/log_scan.h"
 #include "storage/backup/take/backup_output.h"
 #include "storage/mailbox/pb.h"
@@ -35,15 +37,6 @@ static void joining_fini(struct joining *x)
 
 /* --- the replaced site's chains --- */
 
-static bool chain_is_listed(const struct backup_chains *all, uint64_t began_s)
-{
-    size_t i = 0;
-    while (i < all->n && all->began_s[i] != began_s) {
-        i++;
-    }
-    return i < all->n;
-}
-
 /* The replaced site deletes the spare copy of a chain's last manifest first, and then looks for a promotion. So a chain
  * that still has this copy stays whole. No site deletes its newest chain, which comes after the run's own in the list.
  */
@@ -67,23 +60,41 @@ static enum err followed_load(struct joining *x, const struct backup_objects *ow
         TRY(manifest_find(&o, NULL, &x->link.manifest, why));
     }
     TRY(encrypted_newest_intact(&o, &x->link.manifest, &m, why));
-    buf_reset(why);
+    if (strcmp(m.head.name.text, x->link.manifest.text) != 0) { /* `why` names the object that is lost. */
+        return ERR_NOTFOUND;
+    }
     if (m.head.unfinished || !u128_eq(&m.set.cluster, &x->directory.row.cluster)) {
         return backup_objects_explain(&o, "", ERR_NOTFOUND, "is not the chain that this site has followed", why);
     }
-    x->link.manifest = m.head.name;
     TRY(encrypted_gather(&m, false, &x->followed, why));
     for (const struct backup_entry *f = x->followed.files; f < x->followed.files + x->followed.n; f++) {
         if (f->chain_s != 0 && f->chain_s != checked_s) {
             checked_s = f->chain_s;
             TRY(deletion_check(own, all, checked_s, why));
+            TRY(inherited_chain_check(&x->followed, checked_s, why));
         }
     }
+    TRY(inherited_chain_check(&x->followed, 0, why));
     return deletion_check(own, all, x->link.began_s, why);
 }
 
-static enum err followed_find(struct joining *x, const struct backup_objects *own, struct buf *why)
+/* A cluster that was restored from a promoted site's backup has that site's rows, but not its id. */
+static enum err promotion_check(const struct backup_set *set, const struct u128 *replaced, struct buf *why)
 {
+    struct backup_objects root = set->objects;
+    struct u128 successor;
+    bool is_replaced;
+    root.prefix[0] = '\0';
+    TRY(promotions_find_successor(&root, replaced, &successor, &is_replaced, why));
+    if (!is_replaced || !u128_eq(&successor, &set->cluster)) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+static enum err followed_find(struct joining *x, const struct backup_set *set, struct buf *why)
+{
+    const struct backup_objects *own = &set->objects;
     const struct failover_origin *origin = &x->directory.origin;
     const struct slice name = slice_make(origin->manifest, strnlen(origin->manifest, sizeof(origin->manifest)));
     struct backup_chains all;
@@ -91,10 +102,8 @@ static enum err followed_find(struct joining *x, const struct backup_objects *ow
     if (x->directory.row.state != FAILOVER_PROMOTED || !manifest_name_parse(name, &x->link.manifest)) {
         return ERR_NOTFOUND;
     }
+    TRY(promotion_check(set, &x->directory.row.cluster, why));
     TRY(backup_chains_list_bucket(own->bucket, own->url, &all, why));
-    if (!chain_is_listed(&all, x->link.began_s) || all.began_s[0] == x->link.began_s) {
-        return ERR_NOTFOUND;
-    }
     const enum err e = followed_load(x, own, &all, why);
     if (e != OK && !backup_error_is_outage(e)) {
         return ERR_NOTFOUND;
@@ -153,7 +162,7 @@ static enum err majority_check(const struct joining *x, struct buf *why)
         return EXPLAIN(why, ERR_NOTFOUND, "this site was promoted while it had loaded only part of a backup run");
     }
     if (2 * with_log < x->followed.shards) {
-        return EXPLAIN(why, ERR_NOTFOUND, "the replication logs no longer reach back to the promotion");
+        return EXPLAIN(why, ERR_NOTFOUND, "the replication logs do not reach back to the promotion");
     }
     return OK;
 }
@@ -218,7 +227,7 @@ enum err join_prepare(const struct backup_connection *l, struct encrypted_run *r
     SCOPED(joining_fini) struct joining x = {.run = {.cfg = &cfg, .lock = PTHREAD_MUTEX_INITIALIZER}};
     SCOPED(backup_bundle_fini) struct backup_bundle bundle = {.stored = 0};
     TRY(failover_status_get(l, (struct shard_id){0}, &x.directory, why));
-    TRY(followed_find(&x, &set->objects, why));
+    TRY(followed_find(&x, set, why));
     if (x.followed.shards > set->shards) {
         return ERR_NOTFOUND;
     }

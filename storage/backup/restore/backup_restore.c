@@ -160,10 +160,7 @@ enum err backup_shard_ahead(struct backup_shard *x)
 
 static enum err settle_state(struct backup_shard *x)
 {
-    struct store s;
     x->out->index = restore_index(x->r);
-    TRY(backup_shard_store(x, &s));
-    TRY(restoring_replayed_drop(&s));
     if (x->shard.v == 0) {
         TRY(settle_directory(x));
     }
@@ -220,10 +217,13 @@ enum err backup_shard_fill_by(struct backup_shard *x, enum err (*read)(void *ctx
     const struct backup_visitor v = {
         .ctx = x, .rows = take_rows, .full_end = take_full_end, .entry = take_entry, .broken = &x->out->broken};
     struct repl_fsm fsm = {.ctx = NULL};
+    struct store s;
     TRY(machine_new(x, &fsm));
     TRY(restore_begin(&cfg, &fsm, &x->r));
     set_prefix(x);
     TRY(read(ctx, &v));
+    TRY(backup_shard_store(x, &s));
+    TRY(restoring_replayed_drop(&s));
     return settle_state(x);
 }
 

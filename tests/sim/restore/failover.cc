@@ -308,6 +308,9 @@ class StandbySite : public Target
             if (incremental) {
                 TRY(increment_take(&ctl.connection, &cfg, &taken, &lag, &why.b));
             } else {
+                set.cluster = FIRST_SITE; /* A cluster with the promoted site's rows and another id must not join. */
+                EXPECT_EQ(join_prepare(&ctl.connection, &run, &why.b), ERR_NOTFOUND);
+                set.cluster = own;
                 TRY(join_prepare(&ctl.connection, &run, &why.b));
                 TRY(increment_take_first(&ctl.connection, &take, &nodes[0]->clock.base, bucket_->names(), &taken,
                                          &why.b));

@@ -16,8 +16,10 @@
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_verify.h"
+#include "storage/backup/encrypted/inherited.h"
 
 #define KEEP_MAX (BACKUP_CHAINS_MAX / 2)
+#define INCOMPLETE_CHAINS_MAX 4
 #define WHY_BYTES_MAX 8192
 /* The logs may not reach back to an older run, and its chain would then get a second full backup. */
 #define OVERLAP_AGE_MS_MAX (12 * 3600 * 1000)
@@ -486,36 +488,52 @@ static enum err successor_take(struct rotation *r)
     return full_end(r, false);
 }
 
-/* The chains of a replaced site are the operator's to delete, so each run says which of them are still needed. */
-static enum err inherited_chains_tell(struct rotation *r)
+static enum err inherited_chains_check(struct rotation *r)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     SCOPED(backup_set_fini) struct backup_set set = {0};
-    uint64_t told_s = 0;
-    const enum err e = place_load(r->place, r->own.began_s[0], BACKUP_NOW, &set, &r->why);
+    uint64_t checked_s = 0;
+    TRY(place_load(r->place, r->own.began_s[0], BACKUP_NOW, &set, &r->why));
+    for (const struct backup_entry *f = set.files; f < set.files + set.n && f->chain_s != 0; f++) {
+        if (f->chain_s != checked_s) {
+            checked_s = f->chain_s;
+            verb_say(r->verb, "%s: do not delete this chain yet, because a restore of this cluster needs it",
+                     place_path(r->place, checked_s, path));
+            TRY(inherited_chain_check(&set, checked_s, &r->why));
+        }
+    }
+    return OK;
+}
+
+/* The chains of a replaced site are the operator's to delete, so each run says which of them are still needed. */
+static enum err inherited_chains_tell(struct rotation *r)
+{
+    const enum err e = inherited_chains_check(r);
     if (backup_error_is_outage(e)) {
         return e;
     }
     r->predecessor_is_lost = e != OK;
     if (r->predecessor_is_lost) {
         rotation_warn(r, "this cluster cannot be restored until its full backup is finished");
-        return OK;
-    }
-    for (const struct backup_entry *f = set.files; f < set.files + set.n && f->chain_s != 0; f++) {
-        if (f->chain_s != told_s) {
-            told_s = f->chain_s;
-            verb_say(r->verb, "%s: do not delete this chain until this cluster's own full backup is finished",
-                     place_path(r->place, told_s, path));
-        }
     }
     return OK;
+}
+
+/* Returns how many of the cluster's newest chains are incomplete. */
+static size_t incomplete_count(const struct rotation *r)
+{
+    size_t n = 0;
+    while (n < r->own.n && r->own_is_incomplete[n]) {
+        n++;
+    }
+    return n;
 }
 
 static enum err increment_add(struct rotation *r)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     const bool was_incomplete = r->own_is_incomplete[0];
-    if (was_incomplete && r->own.n == 1) {
+    if (incomplete_count(r) == r->own.n) {
         TRY(inherited_chains_tell(r));
     }
     if (was_incomplete) {
@@ -608,6 +626,21 @@ static enum err unfinished_chain_remove(struct rotation *r)
     return OK;
 }
 
+/* With --full-every 0, the operator may be replacing a leaked key or a damaged file that the incomplete chain has. But
+ * a schedule with that option must not pile up chains whose full backups never end. */
+static bool incomplete_chain_resumes(struct rotation *r)
+{
+    if (!r->own_is_incomplete[0] || r->resumes) {
+        return false;
+    }
+    if (r->full_every_ms == 0 && incomplete_count(r) >= INCOMPLETE_CHAINS_MAX) {
+        verb_warn(r->verb, "no new chain is started despite --full-every 0, because the last %d chains are incomplete",
+                  INCOMPLETE_CHAINS_MAX);
+        return true;
+    }
+    return r->full_every_ms > 0;
+}
+
 /* If a full backup does not fit, an increment still saves the new mail. The run fails all the same. */
 static enum err rotation_take(struct rotation *r)
 {
@@ -615,7 +648,7 @@ static enum err rotation_take(struct rotation *r)
         return take_making_room(r, full_take);
     }
     const uint64_t newest_s = r->own.began_s[0];
-    if ((r->own_is_incomplete[0] && !r->resumes) || (!full_is_due(r) && (r->quick || chain_verifies(r, newest_s)))) {
+    if (incomplete_chain_resumes(r) || (!full_is_due(r) && (r->quick || chain_verifies(r, newest_s)))) {
         const enum err added = take_making_room(r, increment_add);
         if (added != ERR_CORRUPT || !place_is_encrypted(r->place, newest_s)) {
             return added;

@@ -12,6 +12,7 @@
 #include "storage/backup/backup_parallel.h"
 #include "storage/backup/backup_verify.h"
 #include "storage/backup/encrypted/encrypted.h"
+#include "storage/backup/increment/base_checkpoints.h"
 
 #define PARTS_SHIFT 32
 
@@ -114,6 +115,29 @@ static enum err manifests_verify(struct verification *x, struct buf *why)
     return OK;
 }
 
+/* The next run lists the full backups that an incomplete chain has so far, and does not read them again. */
+static enum err unlisted_bases_verify(struct verification *x, struct buf *why)
+{
+    const struct backup_set *listed = x->set;
+    SCOPED(backup_set_fini) struct backup_set bases = {0};
+    if (backup_set_is_complete(listed)) {
+        return OK;
+    }
+    TRY(backup_set_init_like(&bases, listed));
+    TRY(base_checkpoints_read(listed, &listed->unbased, &bases, why));
+    for (size_t i = 0; i < backup_set_pending_count(listed); i++) {
+        const struct backup_entry *pending = backup_set_pending_at(listed, i);
+        const struct backup_entry *found = backup_set_tip(&bases, pending->shard);
+        if (found == NULL || strcmp(found->name, pending->name) != 0) {
+            TRY(backup_set_add(&bases, pending));
+        }
+    }
+    x->set = &bases;
+    const enum err e = backup_parallel(bases.objects.threads, bases.n, listed_file_verify, x, why);
+    x->set = listed;
+    return e;
+}
+
 /* ERR_CORRUPT or ERR_COLD without a reason means that the damage has already been printed. */
 static enum err backup_verify_one(struct place *place, uint64_t chain, struct pack_check *packs, struct buf *why)
 {
@@ -133,6 +157,7 @@ static enum err backup_verify_one(struct place *place, uint64_t chain, struct pa
     place_progress_begin(place, &set, "MiB verified");
     TRY(manifests_verify(&x, why));
     TRY(backup_parallel(set.objects.threads, set.n, listed_file_verify, &x, why));
+    TRY(unlisted_bases_verify(&x, why));
     const enum err archived = pack_check_finish(packs, x.dir);
     verb_say(v, "%zu files, %llu bytes, %llu rows and entries, %zu damaged", x.files, (unsigned long long)x.bytes,
              (unsigned long long)x.records, x.damaged);
