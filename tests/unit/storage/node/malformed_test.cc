@@ -65,6 +65,8 @@ TEST_F(MalformedTest, AMessageThatComesManyTimesDoesNotExhaustTheMemoryOfApply)
 
 TEST_F(MalformedTest, AnUnknownFieldDoesNotHideThatTheLevelIsSet)
 {
+    /* A new node refuses the method as unsupported until it has raised the cluster's level. */
+    ASSERT_TRUE(eventually([&] { return send({}, METHOD_CLUSTER_SET, "\x08\x01") == ERR_PERM; }));
     EXPECT_EQ(ERR_PERM, send({}, METHOD_CLUSTER_SET, "\x7d\x01\x7a\x7f\x01\x08\x01"));
 }
 
