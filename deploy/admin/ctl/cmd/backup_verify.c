@@ -12,6 +12,7 @@
 #include "storage/backup/backup_parallel.h"
 #include "storage/backup/backup_verify.h"
 #include "storage/backup/encrypted/encrypted.h"
+#include "storage/backup/encrypted/presence.h"
 #include "storage/backup/increment/base_checkpoints.h"
 
 #define PARTS_SHIFT 32
@@ -115,6 +116,16 @@ static enum err manifests_verify(struct verification *x, struct buf *why)
     return OK;
 }
 
+/* A copy that was deleted for lack of space is no damage, and the next run makes it again. */
+static enum err lost_base_skip(void *ctx, const struct backup_entry *base)
+{
+    struct backup_set *bases = ctx;
+    struct backup_entry *own = &bases->files[base - bases->files];
+    own->name[0] = '\0';
+    own->bytes = 0;
+    return OK;
+}
+
 /* The next run lists the full backups that an incomplete chain has so far, and does not read them again. */
 static enum err unlisted_bases_verify(struct verification *x, struct buf *why)
 {
@@ -132,6 +143,7 @@ static enum err unlisted_bases_verify(struct verification *x, struct buf *why)
             TRY(backup_set_add(&bases, pending));
         }
     }
+    TRY(presence_check(&(struct presence){.set = &bases, .lost = lost_base_skip, .ctx = &bases}, why));
     x->set = &bases;
     const enum err e = backup_parallel(bases.objects.threads, bases.n, listed_file_verify, x, why);
     x->set = listed;
