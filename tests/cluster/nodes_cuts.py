@@ -31,6 +31,7 @@ HANDSHAKE_CHANCE = 0.25
 HANDSHAKE_TURNS = 4  # the caller, the node, the caller with its greeting, the node with its greeting
 LIFE_S = 0.7
 GROWTH_KIB_MAX = 12 * 1024  # a connection has buffers of over 100 KiB in either process
+NODE_GROWTH_KIB_MAX = 32 * 1024  # The mail alone lets a node's buffers grow by up to 26 MiB.
 
 
 class Cutter(multiprocessing.Process):
@@ -164,7 +165,8 @@ def main(cuts: int) -> None:
         finally:
             for p in after:
                 print(f"{p}: descriptors, threads and KiB {before[p]} after the first cuts, {after[p]} after all")
-        assert sanitized or all(after[p][2] - before[p][2] <= GROWTH_KIB_MAX for p in before), "memory has grown"
+        limits = {p: NODE_GROWTH_KIB_MAX if p.startswith("node") else GROWTH_KIB_MAX for p in before}
+        assert sanitized or all(after[p][2] - before[p][2] <= limits[p] for p in before), "memory has grown"
     rig.run(play)
 
 

@@ -452,7 +452,8 @@ class LastRelease(SitesCase):
         self.rotate()
         second = self.standby_site()
         step("1-old")
-        until = f"@{time.time():.3f}"
+        until = f"@{time.time():.3f}".replace(".000", ".001")  # A whole second would include all of that second.
+        time.sleep(0.01)  # The next delivery may otherwise fall into the same millisecond.
         step("2-old")
         self.upgrade(second)
         step("3-old-chain", "--full-every", "0")

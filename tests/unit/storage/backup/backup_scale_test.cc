@@ -7,6 +7,7 @@ extern "C" {
 #include "proto/base/scope.h"
 #include "proto/cluster/level.h"
 #include "proto/schema/backup_read.pb-c.h"
+#include "storage/backup/backup_transfer.h"
 #include "storage/backup/increment/increment.h"
 #include "storage/backup/increment/log_merge.h"
 }
