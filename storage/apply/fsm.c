@@ -268,7 +268,8 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     return op->finish(ox, req, &f->value);
 }
 
-/* From a step JOIN to the step OPEN, a backup's entries meet the closed shard that they met at the promoted site. */
+/* The promoted site refused mail entries until its step OPEN, so a replay refuses them between JOIN and OPEN too.
+ * Outside that range, a replay refuses every OpRestore except a JOIN. */
 static enum err fsm_replay_gate(struct storage_fsm *f, const struct op_context *ox)
 {
     struct restoring_row row;

@@ -14,7 +14,8 @@ static enum err backup_source_explain(struct buf *why, enum err e, const char *p
     return EXPLAIN(why, e, "%s: %s", path, what);
 }
 
-/* The earlier chains of a promoted site have the id of the site that it has replaced. */
+/* The cluster id is not compared for a file of an earlier chain. After a promotion, such a file carries the id of the
+ * replaced site. */
 static bool head_agrees(const struct backup_head *h, const struct backup_set *set, const struct backup_entry *f)
 {
     return h->kind == f->kind && (u128_eq(&h->cluster, &set->cluster) || f->chain_s != 0) && h->shards <= set->shards &&

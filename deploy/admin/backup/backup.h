@@ -15,7 +15,7 @@ struct backup {
     /* The branch of a scheduled run, with its last run (place_owner.h). If its id is 0, the backup keeps its branch. */
     struct backup_branch branch;
     bool incremental;
-    bool verify;   /* new files are read again before the manifest names them */
+    bool verify;   /* New files are read back and checked before the manifest lists them. */
     bool may_join; /* A promoted site may continue the replaced site's chain. It needs an encrypted chain. */
     bool one_shard;
     uint32_t shard;

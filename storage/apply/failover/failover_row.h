@@ -36,7 +36,8 @@ struct failover_row {
     uint32_t ranges;     /* that its promotion skips */
     uint32_t shards;     /* of the followed cluster */
     struct failover_walk walk;
-    /* The directory uses the rest. An account shard uses only reach_ms, for its own time if it lags in the backup. */
+    /* The following members describe the passes, and are set in the directory. An account shard sets only reach_ms:
+     * the time up to which the backup has its mail if the shard lags, and otherwise 0. */
     uint64_t complete; /* the last pass that has ended */
     uint64_t reach_ms; /* of that pass; 0: none has */
     uint64_t urgent_until_ms;
@@ -63,10 +64,10 @@ static inline bool failover_is_promoted(const struct failover_row *f)
 /* Without a row all but the version is 0. ERR_CORRUPT. */
 MUST_CHECK enum err failover_get(const struct store *s, struct failover_row *out);
 MUST_CHECK enum err failover_put(const struct store *s, const struct failover_row *row);
-/* The row that belongs to restoring_replayed_get. */
+/* These two read and write the separate failover row that a restore uses while it replays a saved promotion. */
 MUST_CHECK enum err failover_replayed_get(const struct store *s, struct failover_row *out);
 MUST_CHECK enum err failover_replayed_put(const struct store *s, const struct failover_row *row);
-/* Without a row all is 0. ERR_CORRUPT. */
+/* Fills *out with zeros if the shard has stored no origin. Returns ERR_CORRUPT if the row is damaged. */
 MUST_CHECK enum err failover_origin_get(const struct store *s, struct failover_origin *out);
 MUST_CHECK enum err failover_origin_put(const struct store *s, struct failover_origin origin);
 

@@ -15,7 +15,8 @@ enum err inherited_chain_check(const struct backup_set *set, uint64_t chain_s, s
         if (file.chain_s != chain_s || !backup_entry_is_stored(&file)) {
             continue;
         }
-        if (sample == NULL || (sample->kind != BACKUP_FULL && file.kind == BACKUP_FULL)) { /* Rules spare small logs. */
+        if (sample == NULL || (sample->kind != BACKUP_FULL && file.kind == BACKUP_FULL)) {
+            /* A full backup is the better sample, because lifecycle rules often skip small objects. */
             sample = &set->files[i];
         }
         file.chain_s = 0;

@@ -60,7 +60,8 @@ static enum err followed_load(struct joining *x, const struct backup_objects *ow
         TRY(manifest_find(&o, NULL, &x->link.manifest, why));
     }
     TRY(encrypted_newest_intact(&o, &x->link.manifest, &m, why));
-    if (strcmp(m.head.name.text, x->link.manifest.text) != 0) { /* `why` names the object that is lost. */
+    if (strcmp(m.head.name.text, x->link.manifest.text) != 0) {
+        /* The followed backup run has lost an object, and encrypted_newest_intact has named it in `why`. */
         return ERR_NOTFOUND;
     }
     if (m.head.unfinished || !u128_eq(&m.set.cluster, &x->directory.row.cluster)) {
@@ -111,7 +112,7 @@ static enum err followed_find(struct joining *x, const struct backup_set *set, s
     return e;
 }
 
-/* --- the shards --- */
+/* --- which shards can continue the replaced site's logs --- */
 
 static bool shard_matches(const struct joining *x, struct shard_id shard, const struct failover_status *at)
 {
@@ -149,7 +150,8 @@ static enum err shard_examine(const struct backup_connection *l, struct shard_id
     return backup_pull_explain(&pull, "reading its log", e);
 }
 
-/* A run that continues a chain cannot resume its copies, so it is worth starting only if it needs few of them. */
+/* If this run is killed, the shards that it had to copy are copied again. An ordinary full backup can resume, so it is
+ * the better choice when most shards need a copy. */
 static enum err majority_check(const struct joining *x, struct buf *why)
 {
     uint32_t matching = 0;
@@ -167,7 +169,7 @@ static enum err majority_check(const struct joining *x, struct buf *why)
     return OK;
 }
 
-/* --- the files --- */
+/* --- writing each shard's join entry --- */
 
 static enum err join_encode(struct shard_id shard, const struct failover_status *at, uint64_t before, struct buf *out)
 {

@@ -423,8 +423,8 @@ static enum err shard_read(struct search *x, struct buf *why)
 /* The shards are read on several threads, each with a search of its own. */
 struct shared_search {
     struct search *all;
-    const struct search start; /* `all` before any shard was read. */
-    pthread_mutex_t lock;      /* For `all`. */
+    const struct search start; /* The initial state that each thread copies. */
+    pthread_mutex_t lock;      /* Protects the results that the threads add to `all`. */
 };
 
 static enum err findings_add(struct search *all, const struct search *shard)
