@@ -7,7 +7,6 @@ entries from the other replicas, so it takes no full backup, and a time between 
 
 import os
 import re
-import shutil
 import smtplib
 import subprocess
 import time
@@ -45,9 +44,7 @@ class Test:
 
     def replace_a_node(self):
         self.cluster.run("kill", "3")
-        shutil.rmtree(self.cluster.data(3))
-        self.cluster.run("start-node", "3")
-        self.cluster.wait_settled()
+        self.cluster.replace_disk(3)
         self.cluster.ctl("shard", "transfer", "1", str(NEW_NODE))
 
     def restored_markers(self, name, *options):

@@ -7,7 +7,6 @@ deleted. The standby site must never be two minutes behind, and must reload no s
 
 import concurrent.futures
 import re
-import shutil
 import threading
 import time
 
@@ -47,9 +46,7 @@ class Test(Sites):
 
     def replace_a_node(self):
         self.primary.kill([5])
-        shutil.rmtree(self.primary.data(5))
-        self.primary.run("start-node", "5")
-        self.primary.wait_settled()
+        self.primary.replace_disk(5)
 
     def run_backups(self):
         said = ""

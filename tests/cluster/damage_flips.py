@@ -9,7 +9,6 @@ import collections
 import json
 import os
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -95,9 +94,7 @@ class Flips:
         eventually(lambda: len(Pages(os.path.join(self.c.data(NODE), "volume.mdb")).kinds) >= 10 * TOGETHER, "the new store's first checkpoint")
 
     def replace(self):
-        shutil.rmtree(self.c.data(NODE))
-        self.c.run("start-node", str(NODE))
-        self.c.wait_settled()
+        self.c.replace_disk(NODE)
         self.wait_for_checkpoint()
         self.in_structure = 0
 

@@ -53,9 +53,7 @@ def emptied(rig, c):
     c.wait_settled()
     n = rig.rng.randint(1, c.nodes)
     c.run("kill", str(n))
-    shutil.rmtree(c.data(n))
-    c.run("start-node", str(n))
-    c.wait_settled()
+    c.replace_disk(n)
 
 
 def rolling(rig, c):

@@ -151,6 +151,21 @@ class Cluster:
             os.kill(pid, signal.SIGKILL)
         eventually(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids), f"processes {pids} to end")
 
+    def replace_disk(self, node):
+        """Starts a stopped node with an empty data directory, and waits until it has taken over the replicas of its former node id.
+
+        wait_settled() alone can return too early, because the leaders count the former node as up for a few seconds."""
+        rows = json.loads(self.ctl("node", "list", "--json"))
+        former = max(row["node"] for row in rows if f"//{self.host(node)}:" in row["peer"])
+        shutil.rmtree(self.data(node))
+        self.run("start-node", str(node))
+
+        def has_left():
+            groups = json.loads(self.run("ctl", "--", "shard", "status", "--json", check=False).stdout or "[]")  # the new node may not know them yet
+            return groups and all(group["servers"] and former not in [server["node"] for server in group["servers"]] for group in groups)
+        eventually(has_left, f"node {former} to leave all shards", deadline_s=SETTLE_S, pause_s=0.5)
+        self.wait_settled()
+
     def leads(self, node):
         """Returns how many shards the node leads, or 0 if it does not answer."""
         try:
