@@ -178,6 +178,8 @@ class Ageing(SparseCase):
 
     mail_bytes = 10_000_000_000 if IS_LARGE else 200_000_000
     users = 160 if IS_LARGE else 32
+    # Freed pages wait about two seconds for checkpoints. Without this limit on the pace, they would be a third of a small store.
+    replaced_bytes_per_s = 0.03 * mail_bytes
     settings = {"storage.shards": str(users), "storage.text_index": "false", "storage.sole_log": "1 MiB",
                 "storage.map_size": f"{4 * mail_bytes // MIB} MiB", "storage.reserve": "1 MiB"}
 
@@ -211,6 +213,7 @@ class Ageing(SparseCase):
         for user in self.sizes:
             self.top_up(client, user)
         replaced = peak_use = 0
+        began = time.monotonic()
         for step in range(100 * self.users):
             if step % 5 == 0:
                 peak_use = max(peak_use, metric(self.server, "pillarbox_store_used_bytes"))
@@ -219,6 +222,7 @@ class Ageing(SparseCase):
             user = self.random.choice(list(self.sizes))
             replaced += self.expunge_some(user)
             self.top_up(client, user)
+            time.sleep(max(0, began + replaced / self.replaced_bytes_per_s - time.monotonic()))
         longest_turn_ms = metric(self.server, "pillarbox_storage_longest_turn_cpu_seconds") * 1000
         self.shut_down()
         ratio = os.path.getsize(self.server.data + "/volume.mdb") / peak_use
