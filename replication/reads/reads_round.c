@@ -148,7 +148,7 @@ static void query_peers(struct repl_reads *r, struct reads_round *round, struct 
 {
     if (round->sent_ms >= r->fastest_until_ms) {
         r->n_fastest = 0;
-        r->fastest_until_ms = round->sent_ms + FASTEST_MS;
+        r->fastest_until_ms = round->sent_ms + FASTEST_KEEP_MS;
     }
     const bool asks_all = !fastest_suffice(r, round);
     round->again_ms = round->sent_ms + ROUND_AGAIN_MS;
@@ -156,7 +156,7 @@ static void query_peers(struct repl_reads *r, struct reads_round *round, struct 
         if (asks_all || is_among_fastest(r, round->peers[i])) {
             query_peer(r, round, round->peers[i], out);
         } else {
-            round->again_ms = round->sent_ms + FASTEST_MS;
+            round->again_ms = round->sent_ms + FASTEST_WAIT_MS;
         }
     }
 }

@@ -21,8 +21,10 @@
 #define ROUND_NEXT_MS 20   /* Longest time that a new round of pings waits for the previous round's answers. */
 #define ROUND_AGAIN_MS 100
 /* For this many milliseconds after a round of pings to all voters, further rounds ping only the nodes that answered
- * first. Such a reduced round also waits this long for answers before it pings the other voters. */
-#define FASTEST_MS 10
+ * first. */
+#define FASTEST_KEEP_MS 1000
+/* A round that has pinged only the fastest voters waits this long for their answers before it pings the others. */
+#define FASTEST_WAIT_MS 10
 /* If all ROUNDS_MAX rounds of pings are still waiting for answers, the oldest is abandoned once it is this old, and
  * its reads join a new round. */
 #define ROUND_FOLD_MS 250

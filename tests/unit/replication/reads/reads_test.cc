@@ -146,7 +146,7 @@ TEST_F(Reads, AMajorityOfTheVotersConfirmsARead)
     EXPECT_EQ(tick(), UINT64_MAX) << "nothing is left to do";
 }
 
-TEST_F(Reads, ForAMomentOnlyTheVotersThatAnsweredFirstAreAsked)
+TEST_F(Reads, ForASecondOnlyTheVotersThatAnsweredFirstAreAsked)
 {
     Read first(0);
     Read soon(0);
@@ -155,6 +155,7 @@ TEST_F(Reads, ForAMomentOnlyTheVotersThatAnsweredFirstAreAsked)
     std::vector<Frame> pings = take();
     pong(pings[1]);
     pong(pings[0]);
+    now += 999;
     begin(&soon);
     pings = take();
     ASSERT_EQ(pings.size(), 1u);
@@ -162,7 +163,7 @@ TEST_F(Reads, ForAMomentOnlyTheVotersThatAnsweredFirstAreAsked)
     EXPECT_TRUE(soon.waits());
     pong(pings[0]);
     EXPECT_TRUE(soon.is(OK));
-    now += 10;
+    now += 1;
     begin(&later);
     pings = take();
     ASSERT_EQ(pings.size(), 2u);
@@ -686,6 +687,7 @@ TEST_F(Reads, WithoutMemoryAReadIsAskedForLater)
         pong(pings[0]);
         EXPECT_TRUE(r.is(OK));
         take();
+        now += 1000; /* The next round pings both voters again. */
     }
 }
 
