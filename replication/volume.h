@@ -9,7 +9,8 @@
  * configuration change in progress. Raft learns of the entries only after the commit, so a failed transaction leaves
  * Raft unchanged. In a group of several servers, Raft first processes messages, timeouts and proposals
  * (volume_step.c). Its changes wait in memory for the turn's transaction, which also applies the entries that are
- * both committed and durable here.
+ * both committed and durable here. If that transaction needs a flush, the entries that a caller is waiting for are
+ * applied and answered before it, in a transaction of their own.
  *
  * Guarantees: A proposal completes with OK only when its entry is durable on a majority and applied here. Raft's
  * messages are sent after the commit that they depend on. Only AppendEntries are sent earlier, unless a new term,
@@ -143,6 +144,9 @@ bool volume_take_missing(struct volume *v, struct shard_id *out);
  * turn's transaction (8 MiB) is kept for the next turn, and 0 is returned. Log entries that the turn has written are
  * durable on return, but LMDB itself may commit them later (kv_publish). */
 uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_received *received);
+/* Makes volume_turn call `call(ctx)` before it writes and flushes new log entries. A caller that batches the replies to
+ * completed proposals can send them then, so that they do not wait for the disk. NULL removes the callback. */
+void volume_before_flush(struct volume *v, void (*call)(void *ctx), void *ctx);
 
 /* --- on the volume's thread, between calls of volume_turn --- */
 

@@ -1,4 +1,4 @@
-/* The turn's transaction: which groups are in it, what it writes, and what follows its success or failure. */
+/* The transactions of a turn: which groups are in them, what they write, and what follows their success or failure. */
 #include "proto/base/fault.h"
 #include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
@@ -50,6 +50,14 @@ static bool collect_group(struct volume *v, struct turn *turn, struct group *g, 
     return group_peers_collect(g, entries_left, bytes_left, out_bytes);
 }
 
+static void add_to_batch(struct volume *v, struct turn *turn, struct group *g, size_t bytes)
+{
+    g->slot = turn->entries;
+    turn->entries += g->taken;
+    turn->bytes += bytes;
+    list_push_back(&v->batch, &g->batch);
+}
+
 static void collect_batch(struct volume *v, struct turn *turn)
 {
     LIST_FOREACH_SAFE (it, &v->active) {
@@ -65,14 +73,23 @@ static void collect_batch(struct volume *v, struct turn *turn)
         if (!collect_group(v, turn, g, &bytes)) {
             break; /* the transaction is full: this group is first next time */
         }
-        g->slot = turn->entries;
-        turn->entries += g->taken;
-        turn->bytes += bytes;
-        list_push_back(&v->batch, &g->batch);
+        add_to_batch(v, turn, g, bytes);
     }
 }
 
-static enum err write_group(struct volume *v, struct kv_txn *t, struct group *g, uint64_t wall_ms)
+static void collect_awaited(struct volume *v, struct turn *turn)
+{
+    LIST_FOREACH (it, &v->active) {
+        struct group *g = LIST_ENTRY(it, struct group, active);
+        size_t bytes = 0;
+        if (!group_is_alone(g) && turn->now_ms >= g->retry_at_ms &&
+            group_peers_collect_awaited(g, v->entries_max - turn->entries, VOLUME_TURN_BYTES_MAX - turn->bytes, &bytes)) {
+            add_to_batch(v, turn, g, bytes);
+        }
+    }
+}
+
+static enum err write_group(struct volume *v, struct kv_txn *t, struct group *g, const struct turn *turn)
 {
     struct kv_tracker tracker;
     struct kv_txn *watched = volume_watch(g, &tracker, t);
@@ -80,11 +97,14 @@ static enum err write_group(struct volume *v, struct kv_txn *t, struct group *g,
     if (group_is_alone(g)) {
         TRY(group_write(g, watched, slots));
     } else {
-        TRY(group_peers_write(g, watched, slots, &v->spare, &v->scratch));
+        if (!turn->only_applies) {
+            TRY(group_peers_write(g, watched));
+        }
+        TRY(group_peers_apply(g, watched, slots, &v->spare, &v->scratch));
     }
     size_t appended = group_is_alone(g) ? g->appended : g->written;
     if (appended > 0) {
-        TRY(group_timestamp_appended(g, t, g->next.log_last + 1 - appended, wall_ms));
+        TRY(group_timestamp_appended(g, t, g->next.log_last + 1 - appended, turn->wall_ms));
     }
     TRY(group_stats_write(g, t));
     if (g->copied > 0) {
@@ -97,7 +117,7 @@ static enum err write_batch(struct volume *v, struct kv_txn *t, struct turn *tur
 {
     LIST_FOREACH (it, &v->batch) {
         turn->bad = LIST_ENTRY(it, struct group, batch);
-        TRY(write_group(v, t, turn->bad, turn->wall_ms));
+        TRY(write_group(v, t, turn->bad, turn));
         turn->changed = true;
     }
     turn->bad = NULL;
@@ -164,11 +184,12 @@ static enum err write_all(struct volume *v, struct kv_txn *t, struct turn *turn)
 /* Whether the transaction only applies entries that a majority has on disk, or trims behind them. Nothing then rests on
  * its being durable here: after a crash the entries are applied again, with the same results. A configuration counts as
  * applied only when that is durable. */
-static bool only_applies(const struct volume *v)
+static bool may_defer_flush(const struct volume *v)
 {
     LIST_FOREACH (it, &v->batch) {
         const struct group *g = LIST_ENTRY(it, const struct group, batch);
-        if (g->appended > 0 || !group_is_durable(g) || g->cut_from != 0 || g->copied > 0 || g->change_index != 0) {
+        const bool wrote_raft_state = g->wrote_state && (!group_is_durable(g) || g->cut_from != 0);
+        if (g->appended > 0 || wrote_raft_state || g->copied > 0 || g->change_index != 0) {
             return false;
         }
     }
@@ -182,7 +203,7 @@ static enum err commit_turn(struct volume *v, const struct turn *turn, struct kv
     LIST_FOREACH (it, &v->batch) {
         __atomic_store_n(&LIST_ENTRY(it, struct group, batch)->last_commit, number, __ATOMIC_RELEASE);
     }
-    if (turn->entries > 0 && only_applies(v)) {
+    if (turn->entries > 0 && may_defer_flush(v)) {
         return kv_commit_deferred(t);
     }
     uint64_t from_us = clock_perf_us();
@@ -267,10 +288,6 @@ static void turn_committed(struct volume *v, const struct turn *turn)
     }
     v->garbage = v->garbage && !turn->cleaned;
     v->bytes_since_check += turn->bytes;
-    v->has_retried_full = false;
-    if (turn->entries > 0) {
-        v->entries_max = u64_min(2 * v->entries_max, VOLUME_TURN_ENTRIES_MAX);
-    }
 }
 
 /* The only proposal of the transaction does not fit by itself. Groups of several servers that wait for another try may
@@ -386,6 +403,34 @@ static enum err turn_write(struct volume *v, struct turn *turn)
     return write_turn(v, turn);
 }
 
+bool volume_turn_needs_flush(const struct volume *v, uint64_t now_ms)
+{
+    LIST_FOREACH (it, &v->active) {
+        const struct group *g = LIST_ENTRY(it, const struct group, active);
+        const bool has_rows = group_is_alone(g) ? g->waiting.first != NULL : !group_is_durable(g) || g->copied > 0;
+        if (has_rows && now_ms >= g->retry_at_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void volume_turn_apply_awaited(struct volume *v, const struct turn *turn)
+{
+    struct turn early = {.now_ms = turn->now_ms, .wall_ms = turn->wall_ms, .only_applies = true};
+    collect_awaited(v, &early);
+    if (list_empty(&v->batch)) {
+        return;
+    }
+    enum err e = turn_write(v, &early);
+    if (e == OK) {
+        turn_committed(v, &early);
+        return;
+    }
+    volume_abort_batch(v); /* The turn's main transaction applies the same entries, and handles their failure. */
+    v->dead = v->dead || e == ERR_IO;
+}
+
 void volume_turn_commit(struct volume *v, struct turn *turn)
 {
     turn->cleanup = (!list_empty(&v->cleanup) || v->garbage) && turn->now_ms >= v->pause_until_ms;
@@ -400,4 +445,8 @@ void volume_turn_commit(struct volume *v, struct turn *turn)
         return;
     }
     turn_committed(v, turn);
+    v->has_retried_full = false;
+    if (turn->entries > 0) {
+        v->entries_max = u64_min(2 * v->entries_max, VOLUME_TURN_ENTRIES_MAX);
+    }
 }

@@ -91,6 +91,12 @@ void volume_prefetch_by(struct volume *v, struct repl_prefetcher by)
     v->prefetcher = by;
 }
 
+void volume_before_flush(struct volume *v, void (*call)(void *ctx), void *ctx)
+{
+    v->before_flush = call;
+    v->before_flush_ctx = ctx;
+}
+
 void volume_prefetched(struct volume *v, struct repl_prefetch *job)
 {
     struct group *g = volume_group(v, job->shard);

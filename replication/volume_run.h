@@ -80,6 +80,8 @@ struct volume {
     struct copy_scheduler copies;
     struct volume_health_state health;
     struct repl_prefetcher prefetcher;
+    void (*before_flush)(void *ctx); /* See volume_before_flush. */
+    void *before_flush_ctx;
     struct prefetch_gate garbage_gate;
     /* Number of the obsolete replica whose pages were last prefetched so that its rows can be deleted. */
     uint32_t garbage_replica;
@@ -313,6 +315,8 @@ struct turn {
     uint64_t wall_ms;
     size_t entries; /* Number of entries that the transaction may apply. */
     size_t bytes;
+    /* True if the transaction only applies committed entries, and leaves Raft's unwritten changes to the next one. */
+    bool only_applies;
     /* True if the transaction should also trim logs, delete unreferenced mail bodies and delete obsolete replicas. */
     bool cleanup;
     bool changed;      /* True if the transaction has something to commit. */
@@ -327,7 +331,12 @@ struct turn {
 /* Deletes up to `rows` rows of replicas that are marked as garbage, within the rate limit that is shared with
  * replica copies. */
 MUST_CHECK enum err volume_garbage_step(struct volume *v, struct kv_txn *t, struct turn *turn, size_t rows);
-/* Writes and commits the one transaction of the current volume_turn, if there is anything to write. Then notifies
+/* Returns true if a group has something to write that must be flushed, such as new log entries or a vote. */
+bool volume_turn_needs_flush(const struct volume *v, uint64_t now_ms);
+/* Applies the committed entries that a proposer or a leader is waiting for, in a transaction that is not flushed, and
+ * answers the proposers. If the transaction fails, volume_turn_commit applies those entries. */
+void volume_turn_apply_awaited(struct volume *v, const struct turn *turn);
+/* Writes and commits the main transaction of the current volume_turn, if there is anything to write. Then notifies
  * Raft and the proposers, or handles the failure. */
 void volume_turn_commit(struct volume *v, struct turn *turn);
 

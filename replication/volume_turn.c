@@ -234,6 +234,17 @@ static void flush_sent(struct volume *v)
     }
 }
 
+/* Entries that a majority has stored need not wait for the flush of later entries. */
+static void answer_before_flush(struct volume *v, const struct turn *turn)
+{
+    volume_turn_apply_awaited(v, turn);
+    flush_sent(v);
+    volume_end_reader(v);
+    if (v->before_flush != NULL) {
+        v->before_flush(v->before_flush_ctx);
+    }
+}
+
 uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_received *received)
 {
     struct turn turn = {.now_ms = clock_mono_ms(v->cfg.clock), .wall_ms = clock_wall_ms(v->cfg.clock)};
@@ -259,6 +270,9 @@ uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_receiv
         volume_end_reader(v);
     }
     flush_sent(v); /* while this node writes, the others do */
+    if (!v->dead && volume_turn_needs_flush(v, turn.now_ms)) {
+        answer_before_flush(v, &turn);
+    }
     if (!v->dead) {
         scan_due(v, &turn);
         volume_turn_commit(v, &turn);

@@ -142,6 +142,26 @@ bool group_peers_collect(struct group *g, size_t entries_max, size_t bytes_max, 
     return applies > 0 || !group_is_durable(g) || g->copied > 0;
 }
 
+/* Returns true if a proposer waits for an entry up to `last`, or if the leader waits for this replica's digest. */
+static bool has_waiting_caller(const struct group *g, uint64_t last)
+{
+    if (g->flights.first != NULL) {
+        return g->flights.first->index <= last;
+    }
+    return g->health.questions[1].from.v != 0;
+}
+
+bool group_peers_collect_awaited(struct group *g, size_t entries_max, size_t bytes_max, size_t *out_bytes)
+{
+    const uint64_t last = u64_min(group_target(g), g->meta.log_last);
+    if (g->hard_state || g->cut_from != 0 || g->copied > 0 || !has_waiting_caller(g, last)) {
+        return false;
+    }
+    g->taken = (size_t)u64_min(u64_minus(last, g->meta.applied), u64_min(bytes_max / APPLY_ENTRY_BYTES, entries_max));
+    *out_bytes = g->taken * APPLY_ENTRY_BYTES;
+    return g->taken > 0;
+}
+
 /* A planted bug: entries are applied before they are in the log. */
 static bool puts_off_log(const struct group *g)
 {
@@ -157,7 +177,7 @@ static bool puts_off_log(const struct group *g)
     return true;
 }
 
-static enum err write_state(struct group *g, struct kv_txn *t)
+enum err group_peers_write(struct group *g, struct kv_txn *t)
 {
     struct repl_meta *m = &g->next;
     if (g->hard_state) {
@@ -228,12 +248,11 @@ static enum err apply_committed(struct group *g, struct kv_txn *t, struct group_
     return OK;
 }
 
-enum err group_peers_write(struct group *g, struct kv_txn *t, struct group_slot *slots, struct group_slot *spare,
+enum err group_peers_apply(struct group *g, struct kv_txn *t, struct group_slot *slots, struct group_slot *spare,
                            struct buf *scratch)
 {
     g->applied_now = 0;
     g->answers = 0;
-    TRY(write_state(g, t));
     TRY(apply_committed(g, t, slots, spare, scratch));
     return log_meta_put(t, g->replica, &g->next);
 }

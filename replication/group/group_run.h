@@ -7,7 +7,8 @@
  *         group_start_raft    starts the Raft server                                   -> GROUP_RUNNING
  *
  * Turn:   group_collect, group_write                one server: writes and applies proposals together
- *         group_peers_collect, group_peers_write    several servers: writes Raft's changes, and applies entries
+ *         group_peers_collect, group_peers_write    several servers: writes Raft's changes
+ *         group_peers_apply                         several servers: applies committed entries
  *         group_cleanup                             trims the log and deletes dead bodies
  *         group_committed or group_aborted          reports the transaction's outcome
  *
@@ -397,9 +398,16 @@ void group_received_unref(struct repl_received *r);
  * entries that will be applied, and *out_bytes to the estimated size. Returns false if the group does not fit or has
  * nothing to do. */
 MUST_CHECK bool group_peers_collect(struct group *g, size_t entries_max, size_t bytes_max, size_t *out_bytes);
-/* Writes Raft's term, vote and new entries in `t`, and applies committed entries. `slots` receives the results of
- * this node's proposals, and `spare` receives the results of all other entries. */
-MUST_CHECK enum err group_peers_write(struct group *g, struct kv_txn *t, struct group_slot *slots,
+/* Plans a transaction that only applies committed entries which are already durable here, within `entries_max` and
+ * `bytes_max`. Sets g->taken and *out_bytes as group_peers_collect does. Returns false if no proposer and no leader
+ * waits for such an entry, or if a term, a vote, a truncation or rows of a replica copy must be written first. */
+MUST_CHECK bool group_peers_collect_awaited(struct group *g, size_t entries_max, size_t bytes_max, size_t *out_bytes);
+/* Writes Raft's term, vote and new entries in `t`. The caller must then call group_peers_apply, which writes the meta
+ * row. */
+MUST_CHECK enum err group_peers_write(struct group *g, struct kv_txn *t);
+/* Applies up to g->taken committed entries in `t`, and writes the meta row. `slots` receives the results of this
+ * node's proposals, and `spare` receives the results of all other entries. */
+MUST_CHECK enum err group_peers_apply(struct group *g, struct kv_txn *t, struct group_slot *slots,
                                       struct group_slot *spare, struct buf *scratch);
 /* Frees the pending entries that group_peers_write wrote, once their transaction is durable. The caller then calls
  * raft_driver_persisted. */

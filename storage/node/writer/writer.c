@@ -302,6 +302,13 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
     return u64_min(u64_min(wait, hints_wait_ms(w->hints, now) + 1), u64_min(others, groups) + 1);
 }
 
+static void replies_send(void *ctx)
+{
+    struct writer *w = ctx;
+    rpc_server_uncork(w->server);
+    rpc_server_cork(w->server);
+}
+
 /* Its answers leave together: a write for each would cost both sides more than applying a STORE does. */
 static uint64_t turn_run(struct writer *w)
 {
@@ -322,6 +329,7 @@ static void *writer_run(void *arg)
     struct liveness liveness; /* groups_run wants a turn twice a second */
     liveness_begin(&liveness, "storage writer");
     kv_checked_on_damage(w->node->kv, writer_wake, w);
+    volume_before_flush(w->node->volume, replies_send, w);
     while (!inbox_wait(w, wait) || wait == 0 || !may_end(w)) {
         volume_prefetch_by(w->node->volume, prefetcher_for_turn(w->prefetcher));
         prefetched_take(w);
@@ -333,6 +341,7 @@ static void *writer_run(void *arg)
     liveness_end(&liveness);
     kv_publish(w->node->kv);
     kv_checked_on_damage(w->node->kv, NULL, NULL);
+    volume_before_flush(w->node->volume, NULL, NULL);
     pulls_end(w);
     return NULL;
 }
