@@ -25,6 +25,7 @@
 #include "storage/node/requests/facts.h"
 #include "storage/node/requests/log_pins.h"
 #include "storage/node/requests/node_calls.h"
+#include "storage/node/requests/spare_buffers.h"
 #include "storage/search/search_cache.h"
 
 #define QUEUE_MAX 8192
@@ -67,6 +68,7 @@ struct readers {
     struct session_table *sessions;
     struct abuse_sums *sums;
     struct search_cache *search_cache;
+    struct spare_buffers spare_buffers;
     struct pool *threads;
     /* Under its lock. */
     struct queue_node *head; /* oldest first; searches and chunks wait apart */
@@ -339,14 +341,14 @@ static void reader_run(void *owner, void *memory, void *work)
     const struct account_id account = r->head.account; /* the request goes with its answer */
     struct account_queue *queue = account_queue_for(p, r);
     metric_add(&metric_queue, -1);
+    if (r->head.method == METHOD_FETCH || r->head.method == METHOD_BODY) {
+        spare_buffers_take(&p->spare_buffers, &rd->attach);
+    }
     reader_handle(rd, r);
     rd->archive.missed.bytes = 0;
     arena_reset(&rd->arena);
     buf_reset(&rd->meta);
-    buf_reset(&rd->attach);
-    if (rd->attach.cap > 2 * RPC_FRAME_BYTES_MAX) {
-        buf_shrink(&rd->attach);
-    }
+    spare_buffers_return(&p->spare_buffers, &rd->attach);
     if (queue != NULL) {
         account_turn_end(p, queue, account);
     }
@@ -411,6 +413,7 @@ enum err readers_open(const struct facts *own, struct proposer *proposer, uint32
     p->searching_max = u32_min(u32_max(threads * 3 / 4, 1), SEARCHES_A_CPU * (uint32_t)get_nprocs());
     account_queue_init(&p->chunks);
     account_queue_init(&p->searches);
+    spare_buffers_init(&p->spare_buffers);
     enum err e = readers_start(p, threads);
     if (e != OK) {
         readers_close(p);
@@ -428,6 +431,7 @@ void readers_close(struct readers *p)
     pool_close(p->threads);
     account_queue_fini(&p->chunks);
     account_queue_fini(&p->searches);
+    spare_buffers_fini(&p->spare_buffers);
     log_pins_fini(&p->log_pins);
     verified_close(p->logins);
     pop3_locks_free(p->pop3);
