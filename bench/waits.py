@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+"""How many flush times a write waits on a slow disk, and how many page faults the FETCH of a large message causes.
+
+Each part starts a frontend and three storage nodes of PB_BIN, or else of build/release."""
+
+import argparse
+import concurrent.futures
+import contextlib
+import imaplib
+import json
+import os
+import random
+import smtplib
+import statistics
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from disk_requests import PORT_BASE, ROOT, address, message, run, select_inbox
+
+NODES, SHARDS, USERS = 3, 16, 64
+FLUSH_S = 0.1
+FETCHES, WARM_FETCHES, LARGE_BYTES = 200, 20, 1_000_000
+MINOR_FAULTS_FIELD = 7  # This is the field's position in /proc/PID/stat after the program's name.
+
+
+@contextlib.contextmanager
+def cluster(flush_delay_s: float) -> Iterator[dict[str, list[int]]]:
+    """Yields the process ids of the nodes and of the frontend."""
+    os.environ.setdefault("PB_BIN", str(ROOT / "build" / "release" / "program" / "pillarbox"))
+    script = ROOT / "deploy" / "scripts" / "dev_cluster.sh"
+    with tempfile.TemporaryDirectory(prefix="pb-waits-") as folder:
+        where = "--dir", Path(folder) / "cluster"
+        try:
+            run(script, "start", *where, "--nodes", NODES, "--frontends", 1, "--shards", SHARDS, "--users", USERS, "--insecure-auth",
+                "--port-base", PORT_BASE, "--set", f"dns.servers=127.0.0.1:{PORT_BASE + 53}",
+                "--set", f"storage.flush_delay_ms={flush_delay_s * 1000:.0f}")
+            status = json.loads(run(script, "status", *where, "--json"))
+            yield {kind: [process["pid"] for process in status[kind]] for kind in ("nodes", "frontends")}
+        finally:
+            run(script, "stop", *where)
+
+
+def lmtp_session() -> smtplib.LMTP:
+    return smtplib.LMTP("127.0.0.1", PORT_BASE + 424, local_hostname="client.example.test", timeout=120)
+
+
+def deliver(session: smtplib.LMTP, user: int, size: int = 4096) -> None:
+    session.sendmail("bob@example.test", [address(user)], message(size))
+
+
+def flip_flag(session: imaplib.IMAP4, count: int) -> None:
+    status, reply = session.store("1", "-FLAGS" if count % 2 else "+FLAGS", r"(\Flagged)")
+    if status != "OK":
+        raise RuntimeError(f"STORE failed: {reply}")
+
+
+def median_flush_times(operation: Callable[[int, int], None], rate: float, seconds: float) -> float:
+    """Calls operation(user, count of that user's earlier operations) at random times, for the users in turn."""
+    def timed(number: int) -> float:
+        began = time.monotonic()
+        operation(number % USERS + 1, number // USERS)
+        return (time.monotonic() - began) / FLUSH_S
+
+    arrivals, due = random.Random(1), time.monotonic()
+    calls: list[concurrent.futures.Future[float]] = []
+    with concurrent.futures.ThreadPoolExecutor(USERS) as pool:
+        for number in range(round(rate * seconds)):
+            due += arrivals.expovariate(rate)
+            time.sleep(max(0, due - time.monotonic()))
+            if number >= USERS:
+                calls[number - USERS].result()  # A session runs one command at a time.
+            calls.append(pool.submit(timed, number))
+    return statistics.median(call.result() for call in calls)
+
+
+def measure_flush_waits(writes_per_flush: float, seconds: float) -> None:
+    users, rate = range(1, USERS + 1), writes_per_flush / FLUSH_S
+    with cluster(FLUSH_S), concurrent.futures.ThreadPoolExecutor(USERS) as pool:
+        lmtp = {user: lmtp_session() for user in users}
+        list(pool.map(deliver, lmtp.values(), users))
+        imap = dict(zip(users, pool.map(select_inbox, users)))
+        store = median_flush_times(lambda user, count: flip_flag(imap[user], count), rate, seconds)
+        delivery = median_flush_times(lambda user, count: deliver(lmtp[user], user), rate, seconds)
+    print(f"With {writes_per_flush:g} writes per flush time, a STORE waits {store:.2f} flush times, and a delivery waits {delivery:.2f}.")
+
+
+def minor_faults(pids: list[int]) -> int:
+    return sum(int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[MINOR_FAULTS_FIELD]) for pid in pids)
+
+
+def fetch_message(session: imaplib.IMAP4, times: int) -> None:
+    for _ in range(times):
+        status, reply = session.fetch("1", "(BODY.PEEK[])")
+        if status != "OK" or not isinstance(reply[0], tuple) or len(reply[0][1]) < LARGE_BYTES // 2:
+            raise RuntimeError(f"FETCH did not return the message: {status}")
+
+
+def measure_page_faults() -> None:
+    with cluster(0) as pids, lmtp_session() as lmtp:
+        deliver(lmtp, 1, LARGE_BYTES)
+        session = select_inbox(1)
+        fetch_message(session, WARM_FETCHES)
+        before = {kind: minor_faults(pids[kind]) for kind in pids}
+        fetch_message(session, FETCHES)
+        each = {kind: (minor_faults(pids[kind]) - before[kind]) / FETCHES for kind in pids}
+    print(f"A FETCH of 1 MB causes {each['nodes']:.1f} page faults in the nodes, and {each['frontends']:.1f} in the frontend.")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", choices=["flush_waits", "page_faults"], help="run only this part")
+    parser.add_argument("--writes", type=float, default=3, help="writes that arrive in one flush time")
+    parser.add_argument("--seconds", type=float, default=15, help="length of the load for each kind of write")
+    options = parser.parse_args()
+    if options.only != "page_faults":
+        measure_flush_waits(options.writes, options.seconds)
+    if options.only != "flush_waits":
+        measure_page_faults()
+
+
+if __name__ == "__main__":
+    main()
