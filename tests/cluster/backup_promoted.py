@@ -95,6 +95,12 @@ class Test(Sites):
             assert "cannot be restored until its full backup is finished" in self.run_until_stalled()
             self.bucket.objects.update(saved)
 
+    def a_predecessor_in_cold_storage_is_reported(self):
+        self.bucket.classes.update({key: "GLACIER" for key in self.chain_objects(self.old_chain) if re.search(BASE, key)})
+        assert "cannot be restored until its full backup is finished" in self.run_until_stalled()
+        self.bucket.classes.clear()
+        assert "cannot be restored" not in self.run_until_stalled()
+
     def a_damaged_copy_is_found_and_replaced(self):
         self.run_until_stalled(bases=1)
         run = self.bucket.keys("PUT", "/checkpoints/")[0].split("/")[-1].split("-")[0]
@@ -104,6 +110,12 @@ class Test(Sites):
         chains = self.chains()
         self.run_until_stalled("--full-every", "0")
         assert self.chains()[:-1] == chains
+
+    def at_most_four_incomplete_chains_pile_up(self):
+        before = len(self.chains())  # Two of them are incomplete.
+        said = [self.run_until_stalled("--full-every", "0") for _ in range(3)]
+        assert ["no new chain is started" in text for text in said] == [False, False, True], said
+        assert len(self.chains()) == before + 2
 
     def a_new_standby_site_follows_it_at_once(self):
         self.third = self.site("third", 1, 2).found(is_empty=True)
@@ -132,5 +144,6 @@ class Test(Sites):
 if __name__ == "__main__":
     test = Test()
     test.tell(test.prepare, test.the_old_site_stops_deleting_at_the_promotion, test.the_first_run_copies_only_the_directory,
-              test.it_is_restored_from_both_chains, test.a_damaged_predecessor_is_reported, test.a_damaged_copy_is_found_and_replaced,
+              test.it_is_restored_from_both_chains, test.a_damaged_predecessor_is_reported, test.a_predecessor_in_cold_storage_is_reported,
+              test.a_damaged_copy_is_found_and_replaced, test.at_most_four_incomplete_chains_pile_up,
               test.a_new_standby_site_follows_it_at_once, test.its_complete_chain_needs_no_other, test.another_location_gets_a_full_backup)
