@@ -78,44 +78,51 @@ class Test(Sites):
         said = self.second.says("restore", "--from", self.url, "--account", self.users[0])
         assert f"INBOX\t{len(self.expected[self.users[0]])} restored" in said, said
 
-    def run_until_stalled(self, *options, bases=0):
+    def run_until(self, is_reached, *options, bases=0):
+        """Kills a run whose copies are stalled, once is_reached(its output) is true.
+
+        A stalled upload alone proves nothing, because a node may still be uploading for the previous run."""
         stalled = self.stall_bases(bases)
         run = self.second.begin("backup", "rotate", self.url, *options)
-        eventually(lambda: stalled and len(self.bucket.keys("PUT", "/checkpoints/")) >= bases, "the copies of the account shards")
+        eventually(lambda: is_reached(run.said()) and stalled, lambda: f"the run's progress; it said: {run.said()}")
         run.kill()
         run.wait()
         self.unstall()
-        return run.said()
+
+    def must_be_unrestorable(self):
+        self.run_until(lambda said: "cannot be restored until its full backup is finished" in said)
+
+    def start_an_incomplete_chain(self):
+        chains = self.chains()
+        self.run_until(lambda said: self.chains()[:-1] == chains, "--full-every", "0")
 
     def a_damaged_predecessor_is_reported(self):
         saved = self.chain_objects(self.old_chain)
         for lost in (list(saved), [max(key for key in saved if re.search(BASE, key))]):
             for key in lost:
                 del self.bucket.objects[key]
-            assert "cannot be restored until its full backup is finished" in self.run_until_stalled()
+            self.must_be_unrestorable()
             self.bucket.objects.update(saved)
 
     def a_predecessor_in_cold_storage_is_reported(self):
         self.bucket.classes.update({key: "GLACIER" for key in self.chain_objects(self.old_chain) if re.search(BASE, key)})
-        assert "cannot be restored until its full backup is finished" in self.run_until_stalled()
+        self.must_be_unrestorable()
         self.bucket.classes.clear()
-        assert "cannot be restored" not in self.run_until_stalled()
 
     def a_damaged_copy_is_found_and_replaced(self):
-        self.run_until_stalled(bases=1)
+        self.run_until(lambda said: self.bucket.keys("PUT", "/checkpoints/"), bases=1)
         run = self.bucket.keys("PUT", "/checkpoints/")[0].split("/")[-1].split("-")[0]
         key = next(key for key in self.bucket.objects if f"/data/{run}/" in key and re.search(BASE, key))
         self.bucket.objects[key] = self.bucket.objects[key][:-1] + bytes([self.bucket.objects[key][-1] ^ 1])
         assert key.split("/")[-1] in self.second.says("backup", "verify", self.url, status=1)
-        chains = self.chains()
-        self.run_until_stalled("--full-every", "0")
-        assert self.chains()[:-1] == chains
+        self.start_an_incomplete_chain()
 
     def at_most_four_incomplete_chains_pile_up(self):
-        before = len(self.chains())  # Two of them are incomplete.
-        said = [self.run_until_stalled("--full-every", "0") for _ in range(3)]
-        assert ["no new chain is started" in text for text in said] == [False, False, True], said
-        assert len(self.chains()) == before + 2
+        for _ in range(2):  # Two chains are incomplete already.
+            self.start_an_incomplete_chain()
+        chains = self.chains()
+        self.run_until(lambda said: "no new chain is started" in said, "--full-every", "0")
+        assert self.chains() == chains
 
     def a_new_standby_site_follows_it_at_once(self):
         self.third = self.site("third", 1, 2).found(is_empty=True)
