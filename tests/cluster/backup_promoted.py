@@ -40,7 +40,6 @@ class Test(Sites):
         self.bucket.before = promote
         assert "may need this cluster's backup chains" in self.first.rotate("--full-every", "0")
         assert len(before - set(self.bucket.objects)) == 1
-        self.first.abandon()
 
     def expunge_a_new_message(self):
         """The entries name a UID that follows the promotion's skip."""
@@ -55,6 +54,10 @@ class Test(Sites):
         self.second.deliver(self.users[:1] * 2, 3_000_000)  # A single server without a backup would trim this log.
         self.second.deliver(self.users)
         self.expunge_a_new_message()
+        self.first.abandon()
+        self.second.run("kill", "1")  # The first turns after a start must not trim the log either.
+        self.second.run("start-node", "1")
+        self.second.wait_settled()
         stalled = self.stall_bases(1)
         run = self.second.begin("backup", "rotate", self.url)
         eventually(lambda: stalled, "the copies of the account shards")

@@ -16,7 +16,8 @@
 
 /* Tells the replication layer whether a backup is being restored into the cluster, and exports that as metrics.
  * While a backup is being loaded, the Raft logs are kept short. Their entries would only hold a second copy of the
- * rows that are being loaded into the store. */
+ * rows that are being loaded into the store. A promoted site keeps its logs for its first backup, so call this before
+ * any turn that follows a start or a change of the directory. */
 void restores_set(const struct node_common *n, struct node_table *table);
 /* During a restore, the Raft log of each shard must be advanced past the log indexes that the backup contains. This
  * function performs one step of that for `shard`, which this node must lead. Returns true if the log has not reached

@@ -14,6 +14,7 @@
 #include "storage/node/writer/gather.h"
 #include "storage/node/writer/groups.h"
 #include "storage/node/writer/hints.h"
+#include "storage/node/writer/restores.h"
 #include "storage/node/writer/shards.h"
 #include "storage/node/writer/store_metrics.h"
 
@@ -283,6 +284,7 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
     if (shards_take_directory_change(w->shards, &tables) || node_table_retry_is_due(w->cluster->table, now)) {
         node_table_refresh(w->cluster->table, tables);
         peers_follow_table(w->cluster->peers);
+        restores_set(w->node, w->cluster->table);
     }
     if (shards_open_wanted(w->shards, w->cluster->table)) {
         wait = 0;
@@ -330,6 +332,7 @@ static void *writer_run(void *arg)
     liveness_begin(&liveness, "storage writer");
     kv_checked_on_damage(w->node->kv, writer_wake, w);
     volume_before_flush(w->node->volume, replies_send, w);
+    restores_set(w->node, w->cluster->table);
     while (!inbox_wait(w, wait) || wait == 0 || !may_end(w)) {
         volume_prefetch_by(w->node->volume, prefetcher_for_turn(w->prefetcher));
         prefetched_take(w);
