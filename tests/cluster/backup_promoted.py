@@ -82,12 +82,13 @@ class Test(Sites):
         assert f"INBOX\t{len(self.expected[self.users[0]])} restored" in said, said
 
     def run_until(self, is_reached, *options, bases=0):
-        """Kills a run whose copies are stalled, once is_reached(its output) is true.
+        """Kills a run once is_reached(its output) is true and an upload to the newest chain is stalled.
 
         A stalled upload alone proves nothing, because a node may still be uploading for the previous run."""
         stalled = self.stall_bases(bases)
         run = self.second.begin("backup", "rotate", self.url, *options)
-        eventually(lambda: is_reached(run.said()) and stalled, lambda: f"the run's progress; it said: {run.said()}")
+        eventually(lambda: is_reached(run.said()) and any(f"/{self.chains()[-1]}/" in key for key in set(stalled)),
+                   lambda: f"the run's progress; it said: {run.said()}")
         run.kill()
         run.wait()
         self.unstall()

@@ -189,17 +189,17 @@ class Sites:
         return site
 
     def stall_bases(self, after):
-        """Lets the bases of only `after` shards end. Returns the set of the shards whose bases are stalled."""
-        begun, lock = set(), threading.Lock()
+        """Lets the bases of only `after` shards end. Returns the set of the keys whose uploads are stalled."""
+        permitted, lock = set(), threading.Lock()
         stalled = set()
 
         def before(method, key):
             if method == "PUT" and (base := re.search(r"/data/\w+/(\d{5})/", key)):
                 with lock:
-                    if base[1] not in begun and len(begun) >= after:
-                        stalled.add(base[1])
-                    begun.add(base[1])
-                if base[1] in stalled:
+                    if len(permitted) < after:
+                        permitted.add(base[1])
+                if base[1] not in permitted:
+                    stalled.add(key)
                     self.release.wait(600)
         self.release.clear()
         self.bucket.before = before
