@@ -62,8 +62,8 @@ def message(size: int) -> bytes:
     return head + base64.encodebytes(os.urandom((size - len(head)) * 57 // 78)).replace(b"\n", b"\r\n")
 
 
-def select_inbox(user: int) -> imaplib.IMAP4:
-    session = imaplib.IMAP4("127.0.0.1", PORT_BASE + 143, 120)
+def select_inbox(user: int, port_base: int = PORT_BASE) -> imaplib.IMAP4:
+    session = imaplib.IMAP4("127.0.0.1", port_base + 143, 120)
     session.login(address(user), "pw")
     session.select()
     return session

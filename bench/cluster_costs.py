@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""How many flush times a write waits on a slow disk, and how many page faults the FETCH of a large message causes.
+"""Measures the flush times that a write waits, the page faults of a large FETCH, and the packets of a change beside idle frontends.
 
-Each part starts a frontend and three storage nodes of PB_BIN, or else of build/release."""
+Each part starts its own frontends and three storage nodes of PB_BIN, or else of build/release.
+The script needs root, because it runs in a network namespace of its own."""
 
 import argparse
 import concurrent.futures
@@ -12,28 +13,31 @@ import os
 import random
 import smtplib
 import statistics
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from disk_requests import PORT_BASE, ROOT, address, message, run, select_inbox
+from disk_requests import ROOT, address, message, run, select_inbox
 
 NODES, SHARDS, USERS = 3, 16, 64
+PORT_BASE = 2000  # Each frontend takes 1,000 ports from here on.
 FLUSH_S = 0.1
 FETCHES, WARM_FETCHES, LARGE_BYTES = 200, 20, 1_000_000
+CHANGES, CHANGE_PAUSE_S, IDLE_FRONTENDS = 1000, 0.005, 44
 MINOR_FAULTS_FIELD = 7  # This is the field's position in /proc/PID/stat after the program's name.
 
 
 @contextlib.contextmanager
-def cluster(flush_delay_s: float) -> Iterator[dict[str, list[int]]]:
-    """Yields the process ids of the nodes and of the frontend."""
+def cluster(flush_delay_s: float = 0, frontends: int = 1) -> Iterator[dict[str, list[int]]]:
+    """Yields the process ids of the nodes and of the frontends."""
     os.environ.setdefault("PB_BIN", str(ROOT / "build" / "release" / "program" / "pillarbox"))
     script = ROOT / "deploy" / "scripts" / "dev_cluster.sh"
-    with tempfile.TemporaryDirectory(prefix="pb-waits-") as folder:
+    with tempfile.TemporaryDirectory(prefix="pb-costs-") as folder:
         where = "--dir", Path(folder) / "cluster"
         try:
-            run(script, "start", *where, "--nodes", NODES, "--frontends", 1, "--shards", SHARDS, "--users", USERS, "--insecure-auth",
+            run(script, "start", *where, "--nodes", NODES, "--frontends", frontends, "--shards", SHARDS, "--users", USERS, "--insecure-auth",
                 "--port-base", PORT_BASE, "--set", f"dns.servers=127.0.0.1:{PORT_BASE + 53}",
                 "--set", f"storage.flush_delay_ms={flush_delay_s * 1000:.0f}")
             status = json.loads(run(script, "status", *where, "--json"))
@@ -80,7 +84,7 @@ def measure_flush_waits(writes_per_flush: float, seconds: float) -> None:
     with cluster(FLUSH_S), concurrent.futures.ThreadPoolExecutor(USERS) as pool:
         lmtp = {user: lmtp_session() for user in users}
         list(pool.map(deliver, lmtp.values(), users))
-        imap = dict(zip(users, pool.map(select_inbox, users)))
+        imap = dict(zip(users, pool.map(lambda user: select_inbox(user, PORT_BASE), users)))
         store = median_flush_times(lambda user, count: flip_flag(imap[user], count), rate, seconds)
         delivery = median_flush_times(lambda user, count: deliver(lmtp[user], user), rate, seconds)
     print(f"With {writes_per_flush:g} writes per flush time, a STORE waits {store:.2f} flush times, and a delivery waits {delivery:.2f}.")
@@ -98,9 +102,9 @@ def fetch_message(session: imaplib.IMAP4, times: int) -> None:
 
 
 def measure_page_faults() -> None:
-    with cluster(0) as pids, lmtp_session() as lmtp:
+    with cluster() as pids, lmtp_session() as lmtp:
         deliver(lmtp, 1, LARGE_BYTES)
-        session = select_inbox(1)
+        session = select_inbox(1, PORT_BASE)
         fetch_message(session, WARM_FETCHES)
         before = {kind: minor_faults(pids[kind]) for kind in pids}
         fetch_message(session, FETCHES)
@@ -108,16 +112,53 @@ def measure_page_faults() -> None:
     print(f"A FETCH of 1 MB causes {each['nodes']:.1f} page faults in the nodes, and {each['frontends']:.1f} in the frontend.")
 
 
+def tcp_data_packets() -> int:
+    names, values = (line.split() for line in Path("/proc/net/netstat").read_text().splitlines()[:2])
+    return int(values[names.index("TCPOrigDataSent")])
+
+
+def packets_per_change(idle_frontends: int) -> float:
+    """Subtracts the packets of an equally long pause, which are heartbeats and periodic calls."""
+    with cluster(frontends=1 + idle_frontends), lmtp_session() as lmtp:
+        deliver(lmtp, 1)
+        session = select_inbox(1, PORT_BASE)
+        time.sleep(3)
+        began, before = time.monotonic(), tcp_data_packets()
+        for count in range(CHANGES):
+            flip_flag(session, count)
+            time.sleep(CHANGE_PAUSE_S)  # Each change's hints leave in a batch of their own.
+        seconds, after = time.monotonic() - began, tcp_data_packets()
+        time.sleep(seconds)
+        return (after - before - (tcp_data_packets() - after)) / CHANGES
+
+
+def measure_idle_frontends() -> None:
+    alone, beside = packets_per_change(0), packets_per_change(IDLE_FRONTENDS)
+    print(f"A STORE causes {alone:.1f} packets, and {beside:.1f} beside {IDLE_FRONTENDS} idle frontends.")
+
+
+def enter_own_network() -> None:
+    """The namespace has its own packet counters, and its outgoing connections can be kept away from the frontends' ports."""
+    if "PB_OWN_NETWORK" not in os.environ:
+        os.execvpe("unshare", ["unshare", "--net", sys.executable, *sys.argv], os.environ | {"PB_OWN_NETWORK": "1"})
+    run("ip", "link", "set", "lo", "up")
+    Path("/proc/sys/net/ipv4/ip_local_port_range").write_text("50000 65000")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", choices=["flush_waits", "page_faults"], help="run only this part")
-    parser.add_argument("--writes", type=float, default=3, help="writes that arrive in one flush time")
-    parser.add_argument("--seconds", type=float, default=15, help="length of the load for each kind of write")
+    parts: dict[str, Callable[[], None]] = {
+        "flush_waits": lambda: measure_flush_waits(options.writes, options.seconds),
+        "page_faults": measure_page_faults,
+        "idle_frontends": measure_idle_frontends,
+    }
+    parser.add_argument("--only", choices=list(parts), help="run only this part")
+    parser.add_argument("--writes", type=float, default=3, help="for flush_waits: writes that arrive in one flush time")
+    parser.add_argument("--seconds", type=float, default=15, help="for flush_waits: length of the load for each kind of write")
     options = parser.parse_args()
-    if options.only != "page_faults":
-        measure_flush_waits(options.writes, options.seconds)
-    if options.only != "flush_waits":
-        measure_page_faults()
+    enter_own_network()
+    for name in [options.only] if options.only else parts:
+        parts[name]()
 
 
 if __name__ == "__main__":
