@@ -83,7 +83,8 @@ static void collect_awaited(struct volume *v, struct turn *turn)
         struct group *g = LIST_ENTRY(it, struct group, active);
         size_t bytes = 0;
         if (!group_is_alone(g) && turn->now_ms >= g->retry_at_ms &&
-            group_peers_collect_awaited(g, v->entries_max - turn->entries, VOLUME_TURN_BYTES_MAX - turn->bytes, &bytes)) {
+            group_peers_collect_awaited(g, v->entries_max - turn->entries, VOLUME_TURN_BYTES_MAX - turn->bytes,
+                                        &bytes)) {
             add_to_batch(v, turn, g, bytes);
         }
     }

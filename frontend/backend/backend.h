@@ -139,7 +139,7 @@ MUST_CHECK enum err backend_resolve(struct backend *b, struct slice address, str
 struct conn;
 struct backend_watch;
 /* Wakes the connection by conn_notify whenever the account may have changed (hint, gap, or link loss re-checked within
- * 3 s). mailbox 0 = any. */
+ * 3 s). The caller must read the account afterwards, because that call makes the storage node send its hints. */
 MUST_CHECK enum err backend_watch_add(struct backend *b, const struct account_ref *a, struct conn *c,
                                       struct backend_watch **out);
 /* The modseq last heard of for the account; a session compares with what it has. Thread-safe, cheap. */

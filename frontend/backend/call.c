@@ -85,6 +85,9 @@ static enum err call_try(struct call *c, uint64_t left_ms, bool *out_again)
     a->call.timeout_ms = a->call.head.budget_ms = has_gateway(b) ? c->timeout_ms : (uint32_t)left_ms;
     a->call.status = OK;
     TRY(has_gateway(b) ? gateway_link_take(&b->gateway.link, a, left_ms) : nodes_take(b->nodes, &a->route));
+    if (b->watches != NULL) {
+        a->call.head.hint = watch_token(b->watches, a->route.slot, &a->call.head);
+    }
     enum err e = attempt_send(a);
     if (e == OK) {
         e = attempt_wait(a);

@@ -1,11 +1,15 @@
 /* Change hints wake the connections that watch an account; their sessions then read what changed, unless the hints
  * say it (struct rpc_change).
  *
+ * A node sends only the hints of the accounts that this process has registered there (proto/rpc/hint_filter.h). Every
+ * call about a watched account registers it, so a session must read the account after it has added its watch.
+ *
  * Hints may be lost with a slow subscriber or a broken link. So every second each node says how many it has sent
  * (proto/rpc/transport/frame.h). When this process has counted fewer, or heard nothing for 3 s, it asks for the MODSEQs
  * of the accounts that are watched here and live in shards that the node may lead. So it does when the node's epoch or
  * link has changed, and in a shard whose leader has changed. For that it must know each account's shard: it follows a
- * move by the hint of the old shard, and by the calls that are sent on from there.
+ * move by the hint of the old shard, and by the calls that are sent on from there. Each such check also registers the
+ * accounts at their present leader.
  *
  * Threads: on_hint and on_link on the transport's, on_source and on_leader on the map's, add and remove on loops, the
  * checker on its own. Accounts are spread over stripes, each with a lock that is held for moments. */
@@ -101,8 +105,9 @@ static void check_later(struct watch_registry *r, struct shard_id shard)
     pthread_mutex_unlock(&r->lock);
 }
 
-/* The check learns where it has gone. It waits for its next tick, since accounts often move by the thousand. */
-static void account_left(struct watch_registry *r, struct account_id a)
+/* Handles a hint without a MODSEQ: the account has left its shard, or its registration is about to expire. The check
+ * waits for its next tick, since accounts often move by the thousand. */
+static void account_check_later(struct watch_registry *r, struct account_id a)
 {
     struct stripe *s = stripe_of(r, a);
     pthread_mutex_lock(&s->lock);
@@ -154,6 +159,24 @@ void watch_account_moved(struct watch_registry *r, struct account_id a, struct s
     }
 }
 
+static bool is_watched(struct watch_registry *r, struct account_id a)
+{
+    struct stripe *s = stripe_of(r, a);
+    pthread_mutex_lock(&s->lock);
+    const bool found = watched_find(s, a) != NULL;
+    pthread_mutex_unlock(&s->lock);
+    return found;
+}
+
+uint64_t watch_token(struct watch_registry *r, unsigned slot, const struct rpc_head *head)
+{
+    const uint64_t token = __atomic_load_n(&r->tokens[slot], __ATOMIC_SEQ_CST);
+    if (token == 0 || head->shard.v == 0 || (head->method != METHOD_WATCH && !is_watched(r, head->account))) {
+        return 0;
+    }
+    return token;
+}
+
 /* --- what the nodes say --- */
 
 void watch_missed_shard(struct watch_registry *r, struct shard_id shard)
@@ -162,12 +185,23 @@ void watch_missed_shard(struct watch_registry *r, struct shard_id shard)
     r->missed_any = true;
 }
 
-static void heartbeat(struct watch_registry *r, struct source *s, const struct rpc_hint *h)
+/* Returns true if the token is new. No account is registered under it yet. */
+static bool token_store(struct watch_registry *r, unsigned slot, const struct rpc_hint *h)
 {
+    const uint64_t token = h->modseq;
+    const bool is_new = __atomic_exchange_n(&r->tokens[slot], token, __ATOMIC_SEQ_CST) != token;
+    const bool is_unused = token != 0 && h->mailbox.v != RPC_HINT_FILTERED;
+    __atomic_store_n(&r->is_token_unused[slot], is_unused, __ATOMIC_SEQ_CST);
+    return is_new;
+}
+
+static void heartbeat(struct watch_registry *r, unsigned slot, const struct rpc_hint *h)
+{
+    struct source *s = &r->sources[slot];
     if (h->shard.v != RPC_HINT_SHARD_ALL) {
         return;
     }
-    if (s->epoch != h->epoch || s->counted != h->seq) {
+    if (token_store(r, slot, h) || s->epoch != h->epoch || s->counted != h->seq) {
         s->leads_more = s->leads_more || (s->epoch != h->epoch && s->epoch != 0);
         s->gap = true;
         job_wake(&r->job);
@@ -181,9 +215,9 @@ static void on_hint(void *user, unsigned slot, const struct rpc_hint *h)
     struct watch_registry *r = user;
     struct source *s = &r->sources[slot];
     pthread_mutex_lock(&r->lock);
-    s->heard_ms = clock_mono_ms(clock_system());
+    s->heard_ms = clock_mono_ms(r->clock);
     if (h->account.v == 0) {
-        heartbeat(r, s, h);
+        heartbeat(r, slot, h);
     } else {
         s->counted++; /* a hint of another epoch: the next heartbeat corrects it */
     }
@@ -193,7 +227,7 @@ static void on_hint(void *user, unsigned slot, const struct rpc_hint *h)
     }
     metric_inc(&metric_hints);
     if (h->modseq == 0) {
-        account_left(r, h->account);
+        account_check_later(r, h->account);
     } else {
         account_hinted(r, h);
     }
@@ -213,7 +247,8 @@ static void on_source(void *user, unsigned slot, bool open)
 {
     struct watch_registry *r = user;
     pthread_mutex_lock(&r->lock);
-    r->sources[slot] = (struct source){.open = open, .heard_ms = clock_mono_ms(clock_system())};
+    r->sources[slot] = (struct source){.open = open, .heard_ms = clock_mono_ms(r->clock)};
+    __atomic_store_n(&r->tokens[slot], 0, __ATOMIC_SEQ_CST);
     r->n_sources = u32_max(r->n_sources, slot + 1);
     pthread_mutex_unlock(&r->lock);
 }
@@ -235,6 +270,7 @@ enum err watch_registry_open(struct backend *b, struct watch_registry **out)
     struct watch_registry *r = mem_zalloc(sizeof(*r));
     TRY_ALLOC(r);
     r->backend = b;
+    r->clock = clock_system();
     pthread_mutex_init(&r->lock, NULL);
     for (size_t i = 0; i < WATCH_STRIPES; i++) {
         pthread_mutex_init(&r->stripes[i].lock, NULL);

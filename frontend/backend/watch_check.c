@@ -160,7 +160,7 @@ static void sources_check(struct watch_registry *r, uint64_t now)
 static bool missed_take(struct watch_registry *r, struct shard_bits *out)
 {
     pthread_mutex_lock(&r->lock);
-    sources_check(r, clock_mono_ms(clock_system()));
+    sources_check(r, clock_mono_ms(r->clock));
     const bool any = r->missed_any;
     if (any) {
         *out = r->missed;
@@ -181,16 +181,37 @@ static void missed_return(struct watch_registry *r, const struct check *c)
     pthread_mutex_unlock(&r->lock);
 }
 
+/* Sends an empty check to each node that has not seen its token yet, so that a process without watches gets no hints.
+ * If the call fails, the node's next heartbeat causes another one. */
+static void tokens_use(struct watch_registry *r, struct check *c, struct arena *arena)
+{
+    const struct nodes *m = r->backend->nodes;
+    c->n = 0;
+    for (c->shard.v = 1; c->shard.v < nodes_shards(m); c->shard.v++) {
+        const uint32_t slot = nodes_leader_slot(m, c->shard);
+        if (slot != SLOT_NONE && __atomic_load_n(&r->is_token_unused[slot], __ATOMIC_SEQ_CST)) {
+            __atomic_store_n(&r->is_token_unused[slot], false, __ATOMIC_SEQ_CST);
+            (void)check_send(r, c, arena);
+        }
+    }
+}
+
+void watch_check_run(struct watch_registry *r, struct arena *arena)
+{
+    struct check c;
+    if (missed_take(r, &c.shards)) {
+        check_all(r, &c, arena);
+        missed_return(r, &c);
+    }
+    tokens_use(r, &c, arena);
+}
+
 static void watch_check_main(void *arg)
 {
     struct watch_registry *r = arg;
-    struct check c;
     SCOPED_ARENA(arena, ARENA_BYTES);
     do {
-        if (missed_take(r, &c.shards)) {
-            check_all(r, &c, &arena);
-            missed_return(r, &c);
-        }
+        watch_check_run(r, &arena);
     } while (job_sleep(&r->job, TICK_MS) == OK);
 }
 

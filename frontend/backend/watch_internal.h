@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include "frontend/backend/backend_internal.h"
+#include "proto/base/clock.h"
 #include "proto/base/hmap.h"
 #include "proto/base/job.h"
 #include "proto/base/list.h"
@@ -58,6 +59,11 @@ struct shard_bits {
 
 struct watch_registry {
     struct backend *backend;
+    struct clock *clock;
+    /* By slot, the token that the node has offered to this process (proto/rpc/hint_filter.h), or 0. Atomic. */
+    uint64_t tokens[NODES_MAX];
+    /* By slot, whether the node still sends all hints because no request has used its token. Atomic. */
+    bool is_token_unused[NODES_MAX];
     struct stripe stripes[WATCH_STRIPES];
     struct job job;
     pthread_mutex_t lock;     /* below */
@@ -85,3 +91,9 @@ void watch_account_answered(struct watch_registry *r, struct account_id a, struc
 void watch_account_moved(struct watch_registry *r, struct account_id a, struct shard_id to);
 /* With the lock held. */
 void watch_missed_shard(struct watch_registry *r, struct shard_id shard);
+/* Returns the token for a request to the node in `slot`, which makes that node send the hints of the request's
+ * accounts. Returns 0 if the request is not about a watched account, or if the node has offered no token. */
+uint64_t watch_token(struct watch_registry *r, unsigned slot, const struct rpc_head *head);
+/* Asks for the MODSEQs of the accounts whose hints may have been missed, and registers them at their shards' leaders.
+ * The registry's thread calls it twice a second, and whenever the thread is woken. It blocks. */
+void watch_check_run(struct watch_registry *r, struct arena *arena);

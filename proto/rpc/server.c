@@ -162,6 +162,13 @@ void rpc_server_publish(struct rpc_server *srv, const struct rpc_hint *h)
     }
 }
 
+void rpc_server_watch(struct rpc_server *srv, uint64_t token, const uint64_t *accounts, size_t n)
+{
+    if (srv->streams != NULL) {
+        server_stream_watch(srv->streams, token, accounts, n);
+    }
+}
+
 void rpc_server_cork(struct rpc_server *srv)
 {
     if (srv->streams != NULL) {

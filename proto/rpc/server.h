@@ -52,6 +52,7 @@ struct rpc_server_config {
     uint32_t greeting_ms;      /* time limit for TLS and greeting of a new connection. Default 5,000 */
     const struct rpc_socket_folder *folders;
     size_t n_folders;
+    bool filters_hints; /* True if the handler calls rpc_server_watch. Subscribers are then offered tokens. */
 };
 
 MUST_CHECK enum err rpc_server_open(const struct rpc_server_config *cfg, struct rpc_server **out, struct buf *why);
@@ -77,3 +78,6 @@ void rpc_server_uncork(struct rpc_server *s);
 
 /* Thread-safe. A slow subscriber loses hints (that is why they carry sequence numbers). */
 void rpc_server_publish(struct rpc_server *s, const struct rpc_hint *h);
+/* Limits the hints of the subscriber that has `token` to the accounts that it has registered, and registers `n`
+ * accounts for it (hint_filter.h). Call it before the accounts' MODSEQs are read. It is thread-safe. */
+void rpc_server_watch(struct rpc_server *s, uint64_t token, const uint64_t *accounts, size_t n);

@@ -42,6 +42,7 @@ MUST_CHECK int server_stream_listen(struct rpc_server *srv, const char *url, boo
 /* Once, after the last server_stream_listen. */
 MUST_CHECK int server_stream_start(struct rpc_server *srv);
 void server_stream_publish(struct rpc_server *srv, const struct rpc_hint *h);
+void server_stream_watch(struct stream_server *ss, uint64_t token, const uint64_t *accounts, size_t n);
 void server_stream_cork(struct stream_server *ss);
 void server_stream_uncork(struct stream_server *ss);
 bool server_stream_sending(struct rpc_server *srv);

@@ -9,11 +9,16 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/rng.h"
+#include "proto/rpc/hint_filter.h"
 #include "proto/rpc/transport/refusal.h"
 #include "proto/rpc/transport/stream.h"
 
 #define LISTENERS_MAX 16
-#define HINTS_QUEUED 1024 /* a subscriber */
+#define HINTS_QUEUED 1024         /* a subscriber */
+#define REGISTRATIONS_MAX 1000000 /* They take about 100 MB. */
+/* Maximum number of requests to renew a registration that are sent with one heartbeat. */
+#define RENEWALS_MAX (HINTS_QUEUED / 2)
 #define ACCEPT_RETRY_MS 100
 #define EVENTS_MAX 64
 /* With TLS a peer that has not proved itself gets little time and room. */
@@ -64,6 +69,7 @@ struct peer {
     struct peer *next_corked;
     uint32_t handled; /* requests with the handler, and others that keep it alive */
     uint32_t unsent;  /* replies not yet written */
+    struct hint_subscriber subscriber;
 };
 
 struct stream_request {
@@ -84,6 +90,7 @@ struct stream_server {
     uint32_t n_unidentified; /* the I/O thread's */
     pthread_mutex_t mutex;   /* all below */
     struct list peers;
+    struct hint_filter filter;
     uint32_t inflight; /* handled + unsent of all peers: at srv->contexts reading stops */
     uint32_t n_paused;
     bool stopping;
@@ -291,6 +298,9 @@ static void peer_greeted(void *user)
     (void)pthread_mutex_lock(&p->ss->mutex);
     p->greeted = true;
     p->restricted = caller == RPC_CALLER_MX || caller == RPC_CALLER_RELAY;
+    if (p->pub && !p->restricted && p->ss->srv->cfg.filters_hints) {
+        hint_filter_add(&p->ss->filter, &p->subscriber, rng_u64(rng_system()));
+    }
     (void)pthread_mutex_unlock(&p->ss->mutex);
 }
 
@@ -298,8 +308,10 @@ static const struct rpc_stream_ops peer_ops = {.on_open = peer_greeted, .on_fram
 
 /* --- the I/O thread --- */
 
+/* If the peer has greeted, the caller must hold the mutex or be the only thread. */
 static void peer_free(struct peer *p)
 {
+    hint_filter_remove(&p->ss->filter, &p->subscriber);
     if (p->greeted) {
         metric_add(peer_metric(p), -1);
     }
@@ -480,6 +492,7 @@ static int streams_open(struct rpc_server *srv)
     }
     ss->srv = srv;
     list_init(&ss->peers);
+    hint_filter_init(&ss->filter, REGISTRATIONS_MAX);
     int error = rpc_poller_open(&ss->poller);
     if (error != 0) {
         mem_free(ss);
@@ -543,20 +556,47 @@ static void hint_send(struct peer *peer, const struct rpc_hint *h)
     }
 }
 
+static void renewals_request(struct stream_server *ss)
+{
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    for (unsigned i = 0; i < RENEWALS_MAX; i++) {
+        struct rpc_hint h;
+        struct hint_subscriber *s = hint_filter_expire(&ss->filter, now_ms, &h);
+        if (s == NULL) {
+            return;
+        }
+        struct peer *peer = LIST_ENTRY(s, struct peer, subscriber);
+        if (!peer->closed) {
+            hint_send(peer, &h);
+        }
+    }
+}
+
+void server_stream_watch(struct stream_server *ss, uint64_t token, const uint64_t *accounts, size_t n)
+{
+    (void)pthread_mutex_lock(&ss->mutex);
+    hint_filter_watch(&ss->filter, token, accounts, n, clock_mono_ms(clock_system()));
+    (void)pthread_mutex_unlock(&ss->mutex);
+}
+
 /* MX frontends and restricted relays watch no mailbox. They get only the node's heartbeat, which counts no hints. */
 void server_stream_publish(struct rpc_server *srv, const struct rpc_hint *h)
 {
     struct stream_server *ss = srv->streams;
     (void)pthread_mutex_lock(&ss->mutex);
+    if (h->shard.v == RPC_HINT_SHARD_ALL) {
+        renewals_request(ss);
+    }
     LIST_FOREACH (it, &ss->peers) {
         struct peer *peer = LIST_ENTRY(it, struct peer, node);
+        struct rpc_hint passed;
         if (!peer->pub || !peer->greeted || peer->closed) {
             continue;
         }
-        if (!peer->restricted) {
-            hint_send(peer, h);
-        } else if (h->shard.v == RPC_HINT_SHARD_ALL) {
+        if (peer->restricted && h->shard.v == RPC_HINT_SHARD_ALL) {
             hint_send(peer, &(struct rpc_hint){.shard = h->shard, .epoch = h->epoch});
+        } else if (!peer->restricted && hint_filter_pass(&ss->filter, &peer->subscriber, h, &passed)) {
+            hint_send(peer, &passed);
         }
     }
     (void)pthread_mutex_unlock(&ss->mutex);
@@ -599,6 +639,7 @@ void server_stream_close(struct rpc_server *srv)
         rpc_socket_close(ss->ports[i].fd);
         mem_free(ss->ports[i].url);
     }
+    hint_filter_fini(&ss->filter);
     rpc_poller_close(&ss->poller);
     (void)pthread_mutex_destroy(&ss->mutex);
     mem_free(ss);

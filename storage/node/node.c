@@ -398,7 +398,8 @@ static enum err server_open(struct node *n)
                                    .on_request = requests_take,
                                    .tls = n->cfg->rpc_tls,
                                    .folders = folders,
-                                   .n_folders = sizeof(folders) / sizeof(folders[0])};
+                                   .n_folders = sizeof(folders) / sizeof(folders[0]),
+                                   .filters_hints = true};
     return rpc_server_open(&rc, &n->rpc, n->why);
 }
 

@@ -50,8 +50,13 @@ MUST_CHECK enum err rpc_frame_decode(struct slice frame, struct rpc_head *out, s
  * Every account hint raises its shard's seq by one. Heartbeats (account 0) repeat the latest: for a shard, each second
  * while it changed in the last RPC_HINT_QUIET_S seconds; and once a second one for RPC_HINT_SHARD_ALL, whose seq counts
  * the account hints of all shards of this publisher. So idle shards are silent, but a subscriber learns within a second
- * that it missed a hint, and within 3 s that the publisher is gone. */
+ * that it missed a hint, and within 3 s that the publisher is gone.
+ *
+ * In the heartbeat for RPC_HINT_SHARD_ALL, modseq is the subscriber's token (proto/rpc/hint_filter.h), or 0 if the node
+ * offers none. Once a request has used the token, mailbox is RPC_HINT_FILTERED, and seq counts only the account hints
+ * that were sent to this subscriber. */
 #define RPC_HINT_SHARD_ALL UINT32_MAX
+#define RPC_HINT_FILTERED 1
 #define RPC_HINT_QUIET_S 3
 
 /* What is known of the one entry that gave an account a MODSEQ. A session that knows it need not read it. */

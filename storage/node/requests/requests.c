@@ -2,11 +2,15 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/scope.h"
+#include "storage/mailbox/pb.h"
 #include "storage/mailbox/pb_check.h"
 #include "storage/method/directory_replica.h"
 #include "storage/method/method.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/requests/node_calls.h"
+
+#define WATCH_ARENA_BYTES (4 * 1024 * 1024)
 
 METRIC_COUNTER_L(metric_reads, "pillarbox_rpc_requests_total", "Number of RPC requests received, by kind.",
                  "kind=\"read\"");
@@ -44,6 +48,25 @@ static enum err unknown_shard(const struct requests *all, struct shard_id shard)
     return ERR_NOT_LEADER;
 }
 
+/* Registers the request's accounts for the subscriber whose token it carries. This happens before the request takes its
+ * snapshot, so each change is either in the reply or in a later hint. */
+static enum err watched_accounts_register(const struct rpc_request *r)
+{
+    if (r->head.hint == 0 || r->head.shard.v == 0) {
+        return OK;
+    }
+    if (r->head.method != METHOD_WATCH) {
+        rpc_server_watch(r->server, r->head.hint, &r->head.account.v, r->head.account.v != 0);
+        return OK;
+    }
+    ProtobufCMessage *message;
+    SCOPED_ARENA(arena, WATCH_ARENA_BYTES);
+    TRY(pb_unpack(&pb__read_watch__descriptor, r->meta, &arena, &message));
+    const Pb__ReadWatch *watch = (const Pb__ReadWatch *)message;
+    rpc_server_watch(r->server, r->head.hint, watch->accounts, watch->n_accounts);
+    return OK;
+}
+
 static enum err requests_request_admit(struct requests *all, struct rpc_request *r, bool *out_mx_mail)
 {
     const struct method_info *info = method_info(r->head.method);
@@ -57,6 +80,7 @@ static enum err requests_request_admit(struct requests *all, struct rpc_request 
     TRY(pb_check(info->request, r->meta)); /* before anything unpacks it */
     TRY(callers_allow(&all->callers, r, out_mx_mail));
     TRY(mx_mail_count_dsn(all->mx_mail, r));
+    TRY(watched_accounts_register(r));
     if (info->write || r->head.account.v != 0) {
         __atomic_add_fetch(&all->counts[r->head.shard.v], 1, __ATOMIC_RELAXED);
     }

@@ -19,8 +19,8 @@ METRIC_GAUGE(metric_led, "pillarbox_shards_led",
 
 struct hinted {
     uint64_t seq;
-    uint64_t sent_ms; /* when the last hint went out */
-    bool led;         /* when leadership was last looked at */
+    uint64_t sent_ms;  /* when the last hint went out */
+    uint64_t led_term; /* The term in which this node led the shard at the last check, or 0. */
 };
 
 struct hints {
@@ -83,9 +83,9 @@ static void events_publish(struct hints *h, struct rpc_server *to, struct shard_
     s->sent_ms = now_ms;
 }
 
-/* Looks which shards this node has come to lead. Their leader before may have left hints unsent and handoffs
- * undelivered. So a new epoch makes every frontend read again what it watches, and `leads` has the handoffs looked
- * at. */
+/* Finds the shards that this node leads in a new term. Their previous leader may have left hints unsent and handoffs
+ * undelivered, and the frontends have registered their accounts there. So a new epoch makes every frontend reread and
+ * register the accounts that it watches, and the callback `leads` resumes the handoffs. */
 static void leadership_check(struct hints *h)
 {
     int64_t led = 0;
@@ -96,11 +96,11 @@ static void leadership_check(struct hints *h)
         if (leads) {
             proxy_table_lead(h->node->proxies, (struct shard_id){i}, term, clock_mono_ms(h->node->clock));
         }
-        if (leads && !h->at[i].led) {
+        if (leads && term != h->at[i].led_term) {
             more = true;
             h->leads(h->ctx, (struct shard_id){i});
         }
-        h->at[i].led = leads;
+        h->at[i].led_term = leads ? term : 0;
         led += leads;
     }
     if (led != h->led) {
@@ -123,7 +123,7 @@ static bool has_new_leadership(struct hints *h, uint64_t now_ms)
     h->look_ms = now_ms;
     for (uint32_t i = 0; i < node_n_shards(h->node); i++) {
         uint64_t term;
-        if (!h->at[i].led && volume_leads(h->node->volume, (struct shard_id){i}, &term)) {
+        if (volume_leads(h->node->volume, (struct shard_id){i}, &term) && term != h->at[i].led_term) {
             return true;
         }
     }
