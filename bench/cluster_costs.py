@@ -30,20 +30,19 @@ MINOR_FAULTS_FIELD = 7  # This is the field's position in /proc/PID/stat after t
 
 
 @contextlib.contextmanager
-def cluster(flush_delay_s: float = 0, frontends: int = 1) -> Iterator[dict[str, list[int]]]:
-    """Yields the process ids of the nodes and of the frontends."""
+def cluster(flush_delay_s: float = 0, frontends: int = 1) -> Iterator[Callable[..., str]]:
+    """Yields a function that runs dev_cluster.sh for this cluster."""
     os.environ.setdefault("PB_BIN", str(ROOT / "build" / "release" / "program" / "pillarbox"))
-    script = ROOT / "deploy" / "scripts" / "dev_cluster.sh"
     with tempfile.TemporaryDirectory(prefix="pb-costs-") as folder:
-        where = "--dir", Path(folder) / "cluster"
+        def control(*words: object) -> str:
+            return run(ROOT / "deploy" / "scripts" / "dev_cluster.sh", *words, "--dir", Path(folder) / "cluster")
         try:
-            run(script, "start", *where, "--nodes", NODES, "--frontends", frontends, "--shards", SHARDS, "--users", USERS, "--insecure-auth",
-                "--port-base", PORT_BASE, "--set", f"dns.servers=127.0.0.1:{PORT_BASE + 53}",
-                "--set", f"storage.flush_delay_ms={flush_delay_s * 1000:.0f}")
-            status = json.loads(run(script, "status", *where, "--json"))
-            yield {kind: [process["pid"] for process in status[kind]] for kind in ("nodes", "frontends")}
+            control("start", "--nodes", NODES, "--frontends", frontends, "--shards", SHARDS, "--users", USERS, "--insecure-auth",
+                    "--port-base", PORT_BASE, "--set", f"dns.servers=127.0.0.1:{PORT_BASE + 53}",
+                    "--set", f"storage.flush_delay_ms={flush_delay_s * 1000:.0f}")
+            yield control
         finally:
-            run(script, "stop", *where)
+            control("stop")
 
 
 def lmtp_session() -> smtplib.LMTP:
@@ -102,8 +101,14 @@ def fetch_message(session: imaplib.IMAP4, times: int) -> None:
 
 
 def measure_page_faults() -> None:
-    with cluster() as pids, lmtp_session() as lmtp:
+    """The nodes restart after the delivery, because earlier allocations can keep a heap from returning memory to the kernel."""
+    with cluster() as control, lmtp_session() as lmtp:
         deliver(lmtp, 1, LARGE_BYTES)
+        for command in "kill", "start-node":
+            for node in range(1, NODES + 1):
+                control(command, node)
+        status = json.loads(control("status", "--json"))
+        pids = {kind: [process["pid"] for process in status[kind]] for kind in ("nodes", "frontends")}
         session = select_inbox(1, PORT_BASE)
         fetch_message(session, WARM_FETCHES)
         before = {kind: minor_faults(pids[kind]) for kind in pids}
