@@ -14,7 +14,7 @@
 
 METRIC_COUNTER(metric_checks, "pillarbox_hint_checks_total",
                "Number of times that accounts watched by sessions were checked for changes, because change "
-               "notifications from storage were lost or none had arrived.");
+               "notifications from storage may have been lost, or the registration for them was due for renewal.");
 
 struct check {
     struct shard_bits shards;
