@@ -133,10 +133,16 @@ bool Site::try_claim(bool force)
     return false;
 }
 
+/* If a forced claim stands still for a day between its writes to the buckets and to the directory, the cluster takes it
+ * for the claim of a copy, and reports a dispute. The operator then repeats the claim, as that report advises. */
 void Site::claim()
 {
     const bool force = std::exchange(outside_->owner, id_) != 0;
-    for (int i = 0; !testing::Test::HasFailure() && !try_claim(force); i++) {
+    for (int i = 0; !testing::Test::HasFailure(); i++) {
+        const uint64_t began_ms = now();
+        if (try_claim(force) && now() - began_ms < DAY_MS) {
+            return;
+        }
         ASSERT_LT(i, TRIES_MAX) << "the buckets cannot be claimed";
         disturb_buckets();
     }
