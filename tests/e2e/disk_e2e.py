@@ -152,9 +152,10 @@ class FullAtStart(Disk):
     def die_before_a_checkpoint(self):
         """How many messages were acknowledged: the last ones in the log alone."""
         self.stop()
-        self.server.environment = {"PILLARBOX_FAULT": "checkpoint.before:3:kill", "PILLARBOX_STORAGE_CHECKPOINT_INTERVAL": "1 s",
-                                   "PILLARBOX_LOG_LEVEL": "warn"}  # ROOM limits the log file too, and a fast machine would fill it.
+        self.server.environment = {"PILLARBOX_FAULT": "checkpoint.before:3:kill", "PILLARBOX_STORAGE_CHECKPOINT_INTERVAL": "1 s"}
+        self.server.settings["log_level"] = "warn"  # ROOM limits the log file too, and a fast machine would fill it.
         self.server.start()
+        self.server.settings["log_level"] = "info"
         acknowledged = 0
         node = self.server.processes[0]
         deadline = time.monotonic() + DEADLINE_S
