@@ -117,11 +117,13 @@ TEST_F(ClusterTest, ACallBetweenTwoShardsThatNameEachOtherWaits)
 {
     everybody({1, 1, 2, 3}, 5);
     nodes[1]->answer = moved_from(1, 2);
-    nodes[2]->answer = moved_from(2, 1);
     start(nodes[1]->url);
+    ASSERT_TRUE(eventually([&] { return call(2) == 2; }));
+    nodes[2]->change([&] { nodes[2]->answer = moved_from(2, 1); });
+    const size_t before = nodes[1]->ids(METHOD_ACCOUNT).size();
     PENDING(p, 1, 0);
     std::this_thread::sleep_for(std::chrono::milliseconds(300));
-    size_t asked = nodes[1]->ids(METHOD_ACCOUNT).size();
+    size_t asked = nodes[1]->ids(METHOD_ACCOUNT).size() - before;
     EXPECT_GT(asked, 1u);
     EXPECT_LT(asked, 100u) << "not without pauses";
     nodes[2]->change([&] { nodes[2]->answer = nullptr; });
