@@ -80,7 +80,7 @@ struct volume {
     struct copy_scheduler copies;
     struct volume_health_state health;
     struct repl_prefetcher prefetcher;
-    void (*before_flush)(void *ctx); /* See volume_before_flush. */
+    void (*before_flush)(void *ctx); /* The callback that volume_before_flush has set, or NULL. */
     void *before_flush_ctx;
     struct prefetch_gate garbage_gate;
     /* Number of the obsolete replica whose pages were last prefetched so that its rows can be deleted. */

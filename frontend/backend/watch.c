@@ -185,7 +185,8 @@ void watch_missed_shard(struct watch_registry *r, struct shard_id shard)
     r->missed_any = true;
 }
 
-/* Returns true if the token is new. No account is registered under it yet. */
+/* Stores the token that the node's heartbeat `h` offers. Returns true if the token has changed, in which case the
+ * watched accounts must be registered at that node again. */
 static bool token_store(struct watch_registry *r, unsigned slot, const struct rpc_hint *h)
 {
     const uint64_t token = h->modseq;

@@ -60,9 +60,11 @@ struct shard_bits {
 struct watch_registry {
     struct backend *backend;
     struct clock *clock;
-    /* By slot, the token that the node has offered to this process (proto/rpc/hint_filter.h), or 0. Atomic. */
+    /* For each storage node, the token with which this process registers accounts for hints (proto/rpc/hint_filter.h),
+     * or 0 if the node has offered none. The index is the node's slot in the cluster map. Access is atomic. */
     uint64_t tokens[NODES_MAX];
-    /* By slot, whether the node still sends all hints because no request has used its token. Atomic. */
+    /* For each storage node, true if it still sends this process all hints, because no request has carried its token.
+     * The index is the node's slot in the cluster map. Access is atomic. */
     bool is_token_unused[NODES_MAX];
     struct stripe stripes[WATCH_STRIPES];
     struct job job;

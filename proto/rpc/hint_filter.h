@@ -19,7 +19,7 @@
 
 /* A subscriber is asked to renew a registration that no request has renewed for this long. */
 #define HINT_FILTER_RENEW_MS (10 * 60 * 1000)
-/* The registration is dropped this much later, so that a prompt renewal delays no hint. */
+/* A registration is dropped this long after its subscriber was asked to renew it. Hints continue until then. */
 #define HINT_FILTER_GRACE_MS (10 * 1000)
 
 /* The caller owns this struct. A zeroed one receives every hint, and is offered no token. */
@@ -40,7 +40,7 @@ struct hint_filter {
 };
 
 void hint_filter_init(struct hint_filter *f, size_t registrations_max);
-/* All subscribers must have been removed. */
+/* Frees the filter's tables. The caller must have removed all subscribers. */
 void hint_filter_fini(struct hint_filter *f);
 
 /* Offers `token` to the zeroed subscriber `s`. If the token is 0 or in use, or memory is short, nothing is offered. */

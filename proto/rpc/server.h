@@ -52,7 +52,9 @@ struct rpc_server_config {
     uint32_t greeting_ms;      /* time limit for TLS and greeting of a new connection. Default 5,000 */
     const struct rpc_socket_folder *folders;
     size_t n_folders;
-    bool filters_hints; /* True if the handler calls rpc_server_watch. Subscribers are then offered tokens. */
+    /* If true, subscribers can limit their hints to the accounts that they watch (hint_filter.h). The request handler
+     * must then call rpc_server_watch for each request that carries a subscriber's token. */
+    bool filters_hints;
 };
 
 MUST_CHECK enum err rpc_server_open(const struct rpc_server_config *cfg, struct rpc_server **out, struct buf *why);

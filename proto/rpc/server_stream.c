@@ -15,9 +15,11 @@
 #include "proto/rpc/transport/stream.h"
 
 #define LISTENERS_MAX 16
-#define HINTS_QUEUED 1024         /* a subscriber */
-#define REGISTRATIONS_MAX 1000000 /* They take about 100 MB. */
-/* Maximum number of requests to renew a registration that are sent with one heartbeat. */
+/* Maximum number of hints that wait to be sent to one subscriber. Further hints are dropped. */
+#define HINTS_QUEUED 1024
+/* Maximum number of accounts that all subscribers together may register for hints. That many take about 100 MB. */
+#define REGISTRATIONS_MAX 1000000
+/* With each heartbeat, the node asks its subscribers to renew at most this many expiring registrations. */
 #define RENEWALS_MAX (HINTS_QUEUED / 2)
 #define ACCEPT_RETRY_MS 100
 #define EVENTS_MAX 64

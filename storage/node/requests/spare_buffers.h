@@ -27,5 +27,6 @@ void spare_buffers_fini(struct spare_buffers *s);
 
 /* Replaces the empty buffer `b` with a kept buffer, if there is one. All buffers must have the same limit. */
 void spare_buffers_take(struct spare_buffers *s, struct buf *b);
-/* Empties `b`. If its capacity is large, its memory is kept for spare_buffers_take, or freed if enough is kept. */
+/* Empties `b`. A buffer larger than SPARE_BUFFERS_SMALL_BYTES also gives up its memory. That memory is kept for
+ * spare_buffers_take, or is freed if SPARE_BUFFERS_MAX buffers are already kept. */
 void spare_buffers_return(struct spare_buffers *s, struct buf *b);
