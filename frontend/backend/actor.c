@@ -66,15 +66,3 @@ enum err backend_call(struct backend *b, const struct backend_request *req, stru
     TRY(backend_actor(b, req->actor, &scratch, &actor));
     return backend_call_as(b, req, &actor, arena, out);
 }
-
-enum err backend_account_call(struct backend *b, struct account_ref *a, struct method_call call, struct slice attach,
-                              struct arena *arena, struct backend_reply *out)
-{
-    struct backend_request req = {
-        .shard = a->shard, .account = a->id, .actor = a->actor, .call = call, .attach = attach};
-    enum err e = backend_call(b, &req, arena, out);
-    if (out->shard.v != 0) {
-        a->shard = out->shard;
-    }
-    return e;
-}

@@ -104,9 +104,10 @@ struct backend_request {
 
 /* What a call returns besides its typed reply. */
 struct backend_reply {
-    struct slice attach;   /* points into `raw` */
+    struct slice attach;   /* points into `raw` or `unpacked` */
     struct shard_id shard; /* that answered: the request's, or where its account has moved */
     struct rpc_reply raw;
+    uint8_t *unpacked; /* The attachment, if it arrived in compressed form (account_call.c). */
 };
 
 /* Returns the method's status, and stores the reply, allocated in the arena, in the variable of req->call. On an error
@@ -115,7 +116,8 @@ MUST_CHECK enum err backend_call(struct backend *b, const struct backend_request
                                  struct backend_reply *out);
 void backend_reply_fini(struct backend_reply *r);
 
-/* Shorthand for calls on an account. If the account has moved, the reference names the new shard afterwards. */
+/* Shorthand for calls on an account. If the account has moved, the reference names the new shard afterwards.
+ * The content of messages is transferred in compressed form, and is unpacked before this function returns. */
 MUST_CHECK enum err backend_account_call(struct backend *b, struct account_ref *a, struct method_call call,
                                          struct slice attach, struct arena *arena, struct backend_reply *out);
 

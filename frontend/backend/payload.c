@@ -1,6 +1,7 @@
 /* Packs the messages of requests, and unpacks those of replies. */
 #include "frontend/backend/backend_internal.h"
 #include "frontend/backend/backend_node.h"
+#include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
 static void *allocate(void *arena, size_t n)
@@ -60,6 +61,7 @@ enum err backend_reply_take(const struct rpc_call *call, enum err status, struct
 void backend_reply_fini(struct backend_reply *r)
 {
     rpc_reply_fini(&r->raw);
+    mem_free(r->unpacked);
     memset(r, 0, sizeof(*r));
 }
 

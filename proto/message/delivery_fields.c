@@ -103,13 +103,14 @@ uint32_t delivery_fields_body_offset(const struct delivery_fields *f, uint32_t o
 }
 
 /* The fields are appended first and then swapped with the Return-Path, so the rest of the body is never moved. */
-enum err delivery_fields_read(const struct delivery_fields *f, struct shared_body body, uint32_t offset, uint32_t bytes,
-                              struct buf *out)
+enum err delivery_fields_read_unmoved(const struct delivery_fields *f, struct shared_body body, uint32_t offset,
+                                      uint32_t bytes, struct buf *out, struct delivery_fields_move *out_move)
 {
     uint8_t text[DELIVERY_FIELDS_BYTES_MAX];
     const uint32_t from = delivery_fields_body_offset(f, offset);
     const uint32_t to = delivery_fields_body_offset(f, offset + bytes);
     if (to - from == bytes) {
+        *out_move = (struct delivery_fields_move){0, 0};
         return body.read(body.ctx, from, bytes, out);
     }
     const size_t start = out->len;
@@ -120,8 +121,27 @@ enum err delivery_fields_read(const struct delivery_fields *f, struct shared_bod
         buf_truncate(out, start);
         return e;
     }
-    uint8_t *p = out->base + out->off + start;
-    copy_and_advance(copy_and_advance(p, slice_make(p + inserted.n, f->offset - from)), inserted);
+    *out_move = (struct delivery_fields_move){(uint32_t)inserted.n, f->offset - from};
+    return OK;
+}
+
+void delivery_fields_move_apply(struct delivery_fields_move move, uint8_t *range)
+{
+    uint8_t fields[DELIVERY_FIELDS_BYTES_MAX];
+    memcpy(fields, range, move.fields_bytes);
+    memmove(range, range + move.fields_bytes, move.distance);
+    memcpy(range + move.distance, fields, move.fields_bytes);
+}
+
+enum err delivery_fields_read(const struct delivery_fields *f, struct shared_body body, uint32_t offset, uint32_t bytes,
+                              struct buf *out)
+{
+    struct delivery_fields_move move;
+    const size_t start = out->len;
+    TRY(delivery_fields_read_unmoved(f, body, offset, bytes, out, &move));
+    if (move.distance > 0) {
+        delivery_fields_move_apply(move, out->base + out->off + start);
+    }
     return OK;
 }
 

@@ -66,6 +66,19 @@ struct shared_body {
 MUST_CHECK enum err delivery_fields_read(const struct delivery_fields *f, struct shared_body body, uint32_t offset,
                                          uint32_t bytes, struct buf *out);
 
+/* The first `fields_bytes` octets of a range are delivery fields that belong after the next `distance` octets. */
+struct delivery_fields_move {
+    uint32_t fields_bytes;
+    uint32_t distance;
+};
+
+/* Works like delivery_fields_read, but leaves the fields before the range's other octets. It is for a reader that does
+ * not have the body's octets yet. Once they are there, delivery_fields_move_apply puts the fields in their place. */
+MUST_CHECK enum err delivery_fields_read_unmoved(const struct delivery_fields *f, struct shared_body body,
+                                                 uint32_t offset, uint32_t bytes, struct buf *out,
+                                                 struct delivery_fields_move *out_move);
+void delivery_fields_move_apply(struct delivery_fields_move move, uint8_t *range);
+
 /* Turns the record of the shared body into the record of the copy. The changed sections replace the content of
  * `scratch`. Fails with ERR_LIMIT or ERR_NOMEM. */
 MUST_CHECK enum err delivery_fields_adjust_record(const struct delivery_fields *f, struct buf *scratch,

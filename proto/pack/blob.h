@@ -60,7 +60,7 @@ MUST_CHECK enum err pack_blob_encode(struct pack_encoder *e, struct slice octets
 
 /* --- decoding --- */
 
-/* About 300 KiB, all of it allocated at the start. A thread owns one. */
+/* About 400 KiB, all of it allocated at the start. A thread owns one. */
 struct pack_decoder;
 
 /* ERR_NOMEM. */

@@ -82,3 +82,8 @@ void pack_encoder_free(struct pack_encoder *e)
     buf_fini(&e->unpacked);
     mem_free(e);
 }
+
+struct pack_decoder *pack_encoder_decoder(struct pack_encoder *e)
+{
+    return e->decoder;
+}

@@ -11,3 +11,5 @@ struct pack_encoder;
 MUST_CHECK enum err pack_encoder_new(struct pack_encoder **out);
 /* Takes NULL. */
 void pack_encoder_free(struct pack_encoder *e);
+/* Returns the decoder with which the encoder checks its output. The encoder's thread may use it for other work. */
+struct pack_decoder *pack_encoder_decoder(struct pack_encoder *e);

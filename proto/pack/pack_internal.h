@@ -18,6 +18,7 @@ struct pack_decoder {
     struct base64_tables base64;
     uint8_t frame[ZSTD_HEAD_BYTES + PACK_FRAME_RAW_MAX]; /* zstd wants its header and the blocks in one piece */
     uint8_t data[BASE64_RUN_DATA_MAX];
+    uint8_t octets[PACK_FRAME_RAW_MAX]; /* A decoded frame of which the caller needs only a part. */
 };
 
 struct pack_encoder {

@@ -58,6 +58,12 @@ static enum err stored_read(const struct store *s, struct body_ref ref, uint64_t
 
 /* --- octets --- */
 
+/* Where a read appends its result. */
+struct content_output {
+    struct buf *buf;
+    struct packed_reply *packed; /* If this is not NULL, frames may be appended as they are stored. */
+};
+
 struct blob {
     struct body_ref ref;
     struct slice first; /* its first bytes, which are all of most blobs */
@@ -94,30 +100,52 @@ static enum err frame_bytes(const struct store *s, const struct blob *b, const s
     return OK;
 }
 
+static enum err frame_append_stored(const struct store *s, const struct blob *b, const struct pack_frame *frame,
+                                    struct frame_range range, struct content_output out)
+{
+    const size_t end = (size_t)frame->stored_off + frame->stored_bytes;
+    TRY(packed_reply_add_frame(out.packed, out.buf->len, frame, range));
+    if (end <= b->first.n) {
+        return buf_append_slice(out.buf, slice_sub(b->first, frame->stored_off, end));
+    }
+    return stored_read(s, b->ref, frame->stored_off, frame->stored_bytes, out.buf);
+}
+
+static enum err frame_append(const struct store *s, const struct blob *b, const struct pack_frame *frame,
+                             struct frame_range range, struct content_output out)
+{
+    struct frame_reader *reader;
+    struct slice stored;
+    if (out.packed != NULL && packed_reply_saves(frame, range.bytes)) {
+        return frame_append_stored(s, b, frame, range, out);
+    }
+    TRY(frame_reader_of_thread(&reader));
+    TRY(frame_bytes(s, b, frame, reader, &stored));
+    return frame_reader_read(reader, frame, stored, range.offset, range.bytes, out.buf);
+}
+
 /* Appends octets [from, to) of a blob. */
-static enum err blob_read(const struct store *s, struct body_ref ref, uint32_t from, uint32_t to, struct buf *out)
+static enum err blob_read(const struct store *s, struct body_ref ref, uint32_t from, uint32_t to,
+                          struct content_output out)
 {
     struct blob b;
-    struct frame_reader *reader;
     TRY(blob_open(s, ref, &b));
     if (b.head.raw_bytes != ref.bytes) {
         return ERR_HERE(ERR_CORRUPT);
     }
-    TRY(frame_reader_of_thread(&reader));
     for (uint32_t i = 0; i < b.head.n_frames; i++) {
         const struct pack_frame *frame = &b.head.frames[i];
         uint32_t begin = u32_max(from, frame->raw_off);
         uint32_t end = u32_min(to, frame->raw_off + frame->raw_bytes);
-        struct slice stored;
         if (begin < end) {
-            TRY(frame_bytes(s, &b, frame, reader, &stored));
-            TRY(frame_reader_read(reader, frame, stored, begin - frame->raw_off, end - begin, out));
+            TRY(frame_append(s, &b, frame, (struct frame_range){begin - frame->raw_off, end - begin}, out));
         }
     }
     return OK;
 }
 
-static enum err extents_read(const struct store *s, struct body_ref body, uint64_t from, uint64_t to, struct buf *out)
+static enum err extents_read(const struct store *s, struct body_ref body, uint64_t from, uint64_t to,
+                             struct content_output out)
 {
     while (from < to) {
         struct extent x;
@@ -129,27 +157,33 @@ static enum err extents_read(const struct store *s, struct body_ref body, uint64
         if (x.ref.blob) {
             TRY(blob_read(s, x.ref, (uint32_t)(from - x.offset), (uint32_t)(upto - x.offset), out));
         } else {
-            TRY(stored_read(s, x.ref, from - x.offset, upto - from, out));
+            TRY(stored_read(s, x.ref, from - x.offset, upto - from, out.buf));
         }
         from = upto;
     }
     return OK;
 }
 
-enum err content_body_read(const struct store *s, struct body_ref body, uint64_t offset, size_t bytes, struct buf *out)
+static enum err body_append(const struct store *s, struct body_ref body, uint64_t offset, size_t bytes,
+                            struct content_output out)
 {
-    size_t len = out->len;
+    size_t len = out.buf->len;
     if (!body.blob && body.bytes <= BODY_INLINE_MAX) { /* such a body is rarely staged: do not look for pieces first */
-        enum err plain = repl_body_read(s->t, s->prefix, body.index, body.ordinal, offset, bytes, out);
+        enum err plain = repl_body_read(s->t, s->prefix, body.index, body.ordinal, offset, bytes, out.buf);
         if (plain != ERR_UNSUPPORTED && plain != ERR_NOTFOUND) {
             return plain;
         }
     }
     enum err e = extents_read(s, body, offset, offset + bytes, out);
     if (e != OK) {
-        buf_truncate(out, len);
+        buf_truncate(out.buf, len);
     }
     return e;
+}
+
+enum err content_body_read(const struct store *s, struct body_ref body, uint64_t offset, size_t bytes, struct buf *out)
+{
+    return body_append(s, body, offset, bytes, (struct content_output){out, NULL});
 }
 
 /* Turns an offset in the mail into one in the stub. */
@@ -166,8 +200,8 @@ static enum err stub_offset_find(const struct store *s, const struct email_row *
     return OK;
 }
 
-enum err content_shared_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
-                             struct buf *out)
+static enum err shared_append(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
+                              struct content_output out)
 {
     if (email_is_archived(email) && offset + bytes > email->first_hole) {
         if (bytes == 0) {
@@ -175,25 +209,65 @@ enum err content_shared_read(const struct store *s, const struct email_row *emai
         }
         TRY(stub_offset_find(s, email, &offset, bytes));
     }
-    return store_required(content_body_read(s, email_body(email), offset, bytes, out));
+    return store_required(body_append(s, email_body(email), offset, bytes, out));
+}
+
+enum err content_shared_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
+                             struct buf *out)
+{
+    return shared_append(s, email, offset, bytes, (struct content_output){out, NULL});
 }
 
 struct stored_email {
     const struct store *store;
     const struct email_row *row;
+    struct packed_reply *packed;
 };
 
 static enum err stored_email_read(const void *ctx, uint32_t offset, uint32_t bytes, struct buf *out)
 {
     const struct stored_email *email = ctx;
-    return content_shared_read(email->store, email->row, offset, bytes, out);
+    return shared_append(email->store, email->row, offset, bytes, (struct content_output){out, email->packed});
 }
 
 enum err content_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
                       struct buf *out)
 {
-    const struct shared_body body = {stored_email_read, &(struct stored_email){s, email}};
+    const struct shared_body body = {stored_email_read, &(struct stored_email){s, email, NULL}};
     return delivery_fields_read(&email->fields, body, (uint32_t)offset, (uint32_t)bytes, out);
+}
+
+static enum err packed_append(const struct stored_email *email, uint32_t offset, uint32_t bytes, struct buf *out)
+{
+    const size_t start = out->len;
+    const size_t saved_before = email->packed->saved_bytes;
+    const struct shared_body body = {stored_email_read, email};
+    struct delivery_fields_move move;
+    TRY(delivery_fields_read_unmoved(&email->row->fields, body, offset, bytes, out, &move));
+    if (move.distance == 0) {
+        return OK;
+    }
+    if (email->packed->saved_bytes != saved_before) {
+        return packed_reply_add_move(email->packed, start + saved_before, move);
+    }
+    delivery_fields_move_apply(move, out->base + out->off + start);
+    return OK;
+}
+
+enum err content_read_packed(const struct store *s, const struct email_row *email, uint32_t offset, uint32_t bytes,
+                             struct packed_reply *packed, struct buf *out)
+{
+    if (packed == NULL) {
+        return content_read(s, email, offset, bytes, out);
+    }
+    const struct packed_reply before = *packed;
+    const size_t len = out->len;
+    const enum err e = packed_append(&(struct stored_email){s, email, packed}, offset, bytes, out);
+    if (e != OK) {
+        packed_reply_rewind(packed, &before);
+        buf_truncate(out, len);
+    }
+    return e;
 }
 
 enum err content_body_bytes(const struct store *s, struct body_ref body, uint64_t *out_bytes)

@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "proto/pack/packed_reply.h"
 #include "storage/mailbox/row.h"
 
 /* Appends octets [offset, offset + bytes), which lie within the mail. Only the frames that hold them are decoded, and a
@@ -15,6 +16,10 @@
  * (storage/archive/archive_read.h). */
 MUST_CHECK enum err content_read(const struct store *s, const struct email_row *email, uint64_t offset, size_t bytes,
                                  struct buf *out);
+/* Reads like content_read into the attachment of a reply. Where that saves bytes, it appends the stored frames instead
+ * of their octets, and records them in `packed`. If `packed` is NULL, it appends only octets. */
+MUST_CHECK enum err content_read_packed(const struct store *s, const struct email_row *email, uint32_t offset,
+                                        uint32_t bytes, struct packed_reply *packed, struct buf *out);
 /* Reads like content_read, but as if the email had no delivery fields. The range lies within `body_bytes`. */
 MUST_CHECK enum err content_shared_read(const struct store *s, const struct email_row *email, uint64_t offset,
                                         size_t bytes, struct buf *out);

@@ -50,3 +50,16 @@ struct msg_range fetch_content_range(const Pb__ReadFetch *req, const struct emai
     }
     return range;
 }
+
+Pb__PackedAttachment *fetch_content_describe(const struct packed_reply *packed, const struct buf *attachment,
+                                             Pb__PackedAttachment *storage)
+{
+    if (packed->saved_bytes == 0) {
+        return NULL;
+    }
+    pb__packed_attachment__init(storage);
+    storage->bytes = (uint32_t)(attachment->len + packed->saved_bytes);
+    storage->frames = pb_bytes(buf_slice(&packed->frames));
+    storage->moves = pb_bytes(buf_slice(&packed->moves));
+    return storage;
+}

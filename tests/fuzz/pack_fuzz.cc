@@ -1,10 +1,12 @@
-/* Any bytes as a blob, as a packed record, as delivery fields, and as a mail that is compressed and must come back. */
+/* Any bytes as a blob, a packed reply, a packed record, delivery fields, and a mail that must survive compression. */
 #include <cstdlib>
 
 extern "C" {
+#include "proto/base/bytes.h"
 #include "proto/message/delivery_fields.h"
 #include "proto/message/record.h"
 #include "proto/pack/blob.h"
+#include "proto/pack/packed_reply.h"
 #include "proto/pack/record.h"
 }
 
@@ -48,6 +50,21 @@ void as_blob(slice bytes)
         err e = pack_frame_decode(decoder, &f, slice_make(bytes.p + f.stored_off, f.stored_bytes), out.data());
         must(e == OK || e == ERR_CORRUPT);
     }
+}
+
+/* The input has the unpacked size, the lengths of the two lists, the lists, and the attachment. */
+void as_packed_reply(slice bytes)
+{
+    reader in = reader_make(bytes);
+    std::vector<uint8_t> out(reader_le16(&in) + 1);
+    const size_t frames_bytes = reader_u8(&in);
+    const size_t moves_bytes = reader_u8(&in);
+    packed_attachment packed;
+    packed.frames = reader_bytes(&in, frames_bytes);
+    packed.moves = reader_bytes(&in, moves_bytes);
+    packed.bytes = reader_bytes(&in, reader_left(&in));
+    const err e = packed_reply_unpack(decoder, &packed, out.data(), out.size());
+    must(e == OK || e == ERR_CORRUPT);
 }
 
 /* What unpacks has passed the check that apply makes, and expands to a plain record. */
@@ -110,6 +127,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     slice bytes = slice_make(data, size);
     as_blob(bytes);
+    as_packed_reply(bytes);
     as_delivery_fields(bytes);
     as_record(bytes);
     std::string sealed = Forged(bytes).sealed(); /* no mutation would get past the checksums */

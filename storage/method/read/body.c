@@ -1,11 +1,13 @@
 /* ReadBody: a range of a message's bytes. ERR_EXPUNGED when the message is gone, ERR_NOTFOUND when the mailbox is.
  * ERR_CORRUPT, ERR_COLD. */
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/mail/flags.h"
 #include "replication/volume_health.h"
 #include "storage/archive/archive_read.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
+#include "storage/method/fetch_content.h"
 #include "storage/method/node_info.h"
 #include "storage/method/read.h"
 
@@ -67,13 +69,14 @@ static enum err archived_range(const struct read_context *rc, const struct store
 }
 
 static enum err range_read(const struct read_context *rc, const struct store *s, const struct email_row *email,
-                           const Pb__ReadBody *req, struct buf *out)
+                           const Pb__ReadBody *req, struct packed_reply *packed, struct buf *out)
 {
     if (req->offset >= email_bytes(email) || req->length == 0) {
         return OK;
     }
     if (!email_is_archived(email)) {
-        return content_read(s, email, req->offset, reply_octets(rc, email, req), out);
+        return content_read_packed(s, email, req->offset, reply_octets(rc, email, req), req->packed ? packed : NULL,
+                                   out);
     }
     const enum err e = archived_range(rc, s, email, req, out);
     if (req->cached_only && rc->archive != NULL) {
@@ -116,14 +119,18 @@ static enum err body_run(struct read_context *rc, const ProtobufCMessage *reques
     struct store s = method_store(rc);
     struct email_row email;
     Pb__ReadBodyResult answer = PB__READ_BODY_RESULT__INIT;
+    Pb__PackedAttachment description;
+    SCOPED(packed_reply_fini) struct packed_reply packed;
+    packed_reply_init(&packed);
     rc->is_large = rc->carries_large && req->large;
     TRY(requested_email_find(&s, req, &email));
-    TRY(range_read(rc, &s, &email, req, attach));
-    if (req->offset + attach->len < email_bytes(&email)) {
+    TRY(range_read(rc, &s, &email, req, &packed, attach));
+    if (req->offset + attach->len + packed.saved_bytes < email_bytes(&email)) {
         TRY(known_damage_check(rc, &s, email_body(&email)));
     }
     answer.email = email.number;
     answer.size = email_bytes(&email);
+    answer.packed = fetch_content_describe(&packed, attach, &description);
     return pb_pack(&answer.base, meta);
 }
 

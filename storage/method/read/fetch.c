@@ -47,12 +47,14 @@ struct fetch {
     bool has_estimates;
     struct msg_preview preview; /* of the row that is being added */
     struct buf *attach;
+    struct packed_reply packed;
 };
 
 static void fetch_fini(struct fetch *f)
 {
     email_reader_close(&f->emails);
     buf_fini(&f->envelope);
+    packed_reply_fini(&f->packed);
 }
 
 static enum err columns_alloc(struct read_context *rc, struct fetch *f)
@@ -223,12 +225,12 @@ static struct msg_range content_choose(const struct fetch *f, const struct email
 /* A damaged message is left empty, like a large one. The caller hears of the damage when it asks for it alone. */
 static enum err add_content(struct fetch *f, const struct email_row *email, struct msg_range range)
 {
-    const size_t before = f->attach->len;
-    enum err e = content_read(f->store, email, range.from, range.length, f->attach);
+    struct packed_reply *packed = f->req->packed ? &f->packed : NULL;
+    enum err e = content_read_packed(f->store, email, range.from, range.length, packed, f->attach);
     if (e != ERR_CORRUPT || !method_damage_lasts(f->rc)) {
         TRY(e);
     }
-    column_le32(&f->columns[FETCH_LENS], (uint32_t)(f->attach->len - before));
+    column_le32(&f->columns[FETCH_LENS], e == OK ? range.length : 0);
     if (f->content_offsets.p != NULL) {
         column_le32(&f->content_offsets, range.from);
         page_spend(f, sizeof(uint32_t) + u32_min(email_bytes(email) - range.length, SECTION_COST_BYTES));
@@ -413,6 +415,7 @@ static enum err read_page(struct read_context *rc, struct fetch *f, const struct
 static enum err answer_pack(const struct fetch *f, const struct keyword_table *table, struct buf *meta)
 {
     Pb__ReadFetchResult answer = PB__READ_FETCH_RESULT__INIT;
+    Pb__PackedAttachment description;
     for (unsigned id = 0; id < FETCH_N_COLUMNS; id++) {
         ProtobufCBinaryData data = column_data(&f->columns[id]);
         memcpy((char *)&answer + fetch_columns[id].field, &data, sizeof(data));
@@ -427,6 +430,7 @@ static enum err answer_pack(const struct fetch *f, const struct keyword_table *t
     if (f->has_estimates) {
         answer.estimates = (ProtobufCBinaryData){(size_t)f->rows * SIZE_ESTIMATE_BYTES, f->estimates};
     }
+    answer.packed = fetch_content_describe(&f->packed, f->attach, &description);
     answer.keywords = table->names;
     answer.n_keywords = table->n;
     return pb_pack(&answer.base, meta);
@@ -460,6 +464,7 @@ static enum err fetch_run(struct read_context *rc, const ProtobufCMessage *reque
     struct fetch f = {
         .rc = rc, .store = &s, .account = {req->account}, .mailbox = (uint32_t)req->mailbox, .attach = attach};
     buf_init(&f.envelope, SIZE_MAX / 4);
+    packed_reply_init(&f.packed);
     if (req->n_sections > FETCH_SECTIONS_MAX) {
         return ERR_INVAL;
     }
