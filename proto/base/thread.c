@@ -1,9 +1,13 @@
 #include "proto/base/thread.h"
 
+#include <sched.h>
 #include <string.h>
 
 #include "proto/base/assert.h"
+#include "proto/base/clock.h"
 #include "proto/base/crash_thread.h"
+
+#define YIELD_INTERVAL_US 200
 
 /* The function that a new thread runs. It is passed at the start of the thread's signal stack, because freeing a
  * separate allocation would make every thread use the allocator. */
@@ -41,4 +45,12 @@ void thread_signals_block(sigset_t *out_before)
     (void)sigfillset(&blocked);
     crash_signals_remove(&blocked);
     (void)pthread_sigmask(SIG_SETMASK, &blocked, out_before);
+}
+
+void thread_yield_often(uint64_t *io_last_us)
+{
+    if (clock_perf_us() - *io_last_us >= YIELD_INTERVAL_US) {
+        (void)sched_yield();
+        *io_last_us = clock_perf_us();
+    }
 }

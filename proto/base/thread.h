@@ -17,3 +17,7 @@ MUST_CHECK enum err thread_create(const char *name, void *(*run)(void *arg), voi
  * signals of crash.h stay unblocked. They include SIGSYS, which a confined process handles on each thread. The caller
  * restores the mask `out_before`. */
 void thread_signals_block(sigset_t *out_before);
+
+/* Offers the CPU to other threads if 200 microseconds have passed since *io_last_us, and then updates that time. A long
+ * computation calls it so that other threads need not wait until its time slice ends. The caller must hold no lock. */
+void thread_yield_often(uint64_t *io_last_us);

@@ -31,7 +31,11 @@ struct rpc_request {
     /* The handler may set it. It is called once, on the thread that replies, before the reply is sent. */
     void (*on_reply)(void *user, const struct rpc_request *r, enum err status);
     void *on_reply_user;
-    enum err refusal; /* the handler's: the answer to a write, unless it was carried out before */
+    /* The handler may record for on_reply how long it took to execute a read, and the size of the reply. */
+    uint32_t read_us;
+    uint32_t reply_bytes;
+    bool is_background; /* The handler sets this if other requests should get the CPU first. */
+    enum err refusal;   /* the handler's: the answer to a write, unless it was carried out before */
 };
 
 /* A folder for the unix sockets `rpc` and `events`, which its group may use too. */

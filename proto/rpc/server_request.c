@@ -173,6 +173,9 @@ void server_request_run(struct server_request *r)
     q->wants_large = false;
     q->user = NULL;
     q->on_reply = NULL;
+    q->read_us = 0;
+    q->reply_bytes = 0;
+    q->is_background = false;
     (void)pthread_rwlock_rdlock(&srv->gate);
     bool stopped = __atomic_load_n(&srv->stopped, __ATOMIC_RELAXED);
     if (!stopped) {

@@ -51,6 +51,7 @@ struct read_context {
     struct archive_reader *archive;  /* the call's; storage/archive/archive_read.h */
     struct archive_orders *archive_orders; /* storage/archive/archive_orders.h */
     const struct node_origin *origin;      /* proto/cluster/node_origin.h; may be NULL */
+    bool is_background;                    /* A long read should often offer its CPU to other threads. */
     bool carries_large;                    /* the caller's connection could carry a large reply */
     bool is_large;                         /* the method's: it can, and the request asks for one */
     enum restricted caller;

@@ -367,6 +367,7 @@ static enum err requests_make(struct node *n)
                                        .balancer = {.ctx = n, .take = balancer_called},
                                        .transfers = {n->cfg->transfers.ctx, n->cfg->transfers.take},
                                        .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
+                                       .busy = n->cfg->busy,
                                        .operators = n->cfg->operators,
                                        .frontend_here = n->cfg->frontend_here,
                                        .mx = n->cfg->mx};

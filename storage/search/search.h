@@ -39,6 +39,8 @@ struct search_budget {
     uint64_t end_ms;      /* monotonic: the run ends and says where to continue */
     uint64_t hard_ms;     /* a first message that lasts longer, and than its size allows for, is ERR_LIMIT */
     uint64_t deadline_ms; /* nobody waits any more: ERR_TIMEOUT */
+    bool yields;          /* The run often offers its CPU to other threads. */
+    uint64_t yielded_us;
 };
 
 struct search_result {

@@ -37,6 +37,9 @@
 
 #define ARCHIVE_RETRY_MS 30000
 #define FULL_POLL_MS 1000
+#define BUSY_CPUS_MAX 8 /* Several nodes share a larger machine, and each node has only one writer thread. */
+#define BUSY_READ_BYTES_A_CPU (UINT64_C(32) << 20)
+#define BUSY_WRITE_BYTES_A_CPU (UINT64_C(4) << 20)
 #define READERS_A_CPU 4
 #define READERS_MIN 16
 #define READERS_MAX 64 /* a container may have few of its machine's CPUs, and little memory */
@@ -102,6 +105,14 @@ static uint32_t readers_of(const struct config *c)
         return (uint32_t)c->storage_readers;
     }
     return u32_min(u32_max(READERS_A_CPU * (uint32_t)get_nprocs(), READERS_MIN), READERS_MAX);
+}
+
+static struct busy_limits busy_limits_of(const struct config *c)
+{
+    const uint64_t percent = c->storage_busy_percent * u32_min((uint32_t)get_nprocs(), BUSY_CPUS_MAX);
+    return (struct busy_limits){.search_us_per_s = percent * 1000000 / 100,
+                                .read_bytes_per_s = percent * BUSY_READ_BYTES_A_CPU / 100,
+                                .write_bytes_per_s = percent * BUSY_WRITE_BYTES_A_CPU / 100};
 }
 
 static enum err storage_archive_open(const struct config *c, struct storage *s, struct buf *why)
@@ -170,6 +181,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .pub_urls = pub,
         .n_pub_urls = n_pub,
         .readers = readers_of(c),
+        .busy = busy_limits_of(c),
         .map_bytes = c->storage_map_bytes,
         .reserve_bytes = c->storage_reserve_bytes,
         .undelete_retention_ms = c->storage_undelete_ms,

@@ -20,7 +20,7 @@ static struct search_budget search_budget_of(const struct read_context *rc, uint
 {
     uint64_t left_ms = ms_minus(rc->deadline_ms, rc->now_ms);
     uint64_t want_ms = wanted_ms == 0 ? BUDGET_MS_DEFAULT : u64_min(wanted_ms, BUDGET_MS_MAX);
-    struct search_budget b = {.clock = clock_system()};
+    struct search_budget b = {.clock = clock_system(), .yields = rc->is_background};
     uint64_t now_ms = clock_mono_ms(b.clock);
     b.end_ms = now_ms + u64_min(want_ms, left_ms - left_ms / 8); /* the reply takes time, too */
     b.hard_ms = now_ms + HARD_MS;

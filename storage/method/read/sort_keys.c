@@ -4,6 +4,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/base/thread.h"
 #include "proto/mail/sort_row.h"
 #include "proto/message/field.h"
 #include "proto/message/sort_text.h"
@@ -213,14 +214,18 @@ static enum err sort_keys_add_row(struct sort_keys_page *p, uint32_t uid)
     return OK;
 }
 
-static enum err add_rows(struct sort_keys_page *p, struct message_walk *w, uint32_t *out_next_uid)
+static enum err add_rows(struct sort_keys_page *p, struct message_walk *w, bool yields, uint32_t *out_next_uid)
 {
+    uint64_t yielded_us = 0;
     uint64_t end_ms = clock_mono_ms(clock_system()) + PAGE_MS;
     for (unsigned n = 1;; n++) {
         uint32_t uid;
         enum err e = message_walk_next(w, &uid, &p->message);
         if (e != OK) {
             return store_optional(e);
+        }
+        if (yields && n % CLOCK_ROWS == 0) {
+            thread_yield_often(&yielded_us);
         }
         bool late = (n % CLOCK_ROWS == 0 || p->header.len > 0) && clock_mono_ms(clock_system()) >= end_ms;
         if (late || p->rows.n > REPLY_BYTES_MAX - ROW_BYTES_MAX) {
@@ -251,7 +256,7 @@ static enum err sort_keys_run(struct read_context *rc, const ProtobufCMessage *r
     TRY(buf_reserve(attach, REPLY_BYTES_MAX, &p.rows.p));
     TRY(email_reader_open(&p.emails, &s, account));
     TRY(message_walk_open(&w, &s, account, (uint32_t)req->mailbox, &uids, req->from_uid));
-    TRY(add_rows(&p, &w, &answer.next_uid));
+    TRY(add_rows(&p, &w, rc->is_background, &answer.next_uid));
     buf_commit(attach, p.rows.n);
     return pb_pack(&answer.base, meta);
 }

@@ -42,6 +42,13 @@ struct mx_config {
     uint32_t user_recipients_hour, recipients_hour, forwards_hour;
 };
 
+/* The rates that all busy accounts of a node share while other accounts use the node. 0 means no limit. */
+struct busy_limits {
+    uint64_t search_us_per_s; /* Time that reader threads spend on searches and sorts. */
+    uint64_t read_bytes_per_s;
+    uint64_t write_bytes_per_s;
+};
+
 struct node_config {
     /* The data directory, which holds node.id, volume.mdb, text.mdb and ctl.sock. It is created with mode 0700 if it
      * is missing. */
@@ -58,6 +65,7 @@ struct node_config {
     uint64_t map_bytes;     /* Maximum size of the store. 0 means the size of the file system. */
     uint64_t reserve_bytes; /* New mail is refused when less than this many bytes are free. */
     struct entry_warnings warnings;
+    struct busy_limits busy;
     /* How long expunged messages can be restored. 0 means that they are not kept. */
     uint64_t undelete_retention_ms;
     uint64_t history_ms;    /* How long mail traces are kept. */

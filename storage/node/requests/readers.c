@@ -137,6 +137,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .archive_orders = n->archive_orders,
         .origin = n->origin,
         .carries_large = r->carries_large,
+        .is_background = r->is_background,
         .caller = callers_restricted(r),
     };
     uint64_t now;
@@ -213,6 +214,8 @@ static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struc
         maps_count_answered(r->meta.n, rd->meta.len);
     }
     const bool of_mail = reads_mail(r) && !storage_method_local(r->head.method);
+    r->read_us = (uint32_t)u64_min(clock_perf_us() - start, UINT32_MAX);
+    r->reply_bytes = (uint32_t)(rd->meta.len + rd->attach.len);
     rpc_request_reply(r, e, hint, buf_slice(&rd->meta), buf_slice(&rd->attach));
     const uint64_t us = clock_perf_us() - start;
     metric_observe_us(&metric_read, us);

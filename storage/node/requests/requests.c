@@ -17,6 +17,22 @@ METRIC_COUNTER_L(metric_reads, "pillarbox_rpc_requests_total", "Number of RPC re
 METRIC_COUNTER_L(metric_writes, "pillarbox_rpc_requests_total", "Number of RPC requests received, by kind.",
                  "kind=\"write\"");
 
+/* Passes on a request that is a read or a write of a shard. */
+static void shard_request_run(void *requests, struct rpc_request *r)
+{
+    const struct requests *all = requests;
+    const bool is_write = method_info(r->head.method)->write;
+    if (!is_write && (storage_method_local(r->head.method) || directory_replica_asked(&r->head))) {
+        readers_submit(all->readers, r);
+    } else if (propose_is_checked_again(all->proposer, r)) {
+        linear_submit_unconfirmed(all->linear, r);
+    } else if (!is_write || propose_needs_check(all->proposer, r)) { /* what is looked at must be the latest */
+        linear_submit(all->linear, r);
+    } else {
+        propose_request(all->proposer, r);
+    }
+}
+
 enum err requests_open(struct requests *r, const struct requests_config *cfg)
 {
     r->node = cfg->cluster->node;
@@ -35,6 +51,7 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
         .node = r->node, .cluster = cfg->cluster, .writer = cfg->writer, .indexer = cfg->indexer, .scrub = cfg->scrub};
     TRY(readers_open(&own, r->proposer, cfg->readers, &r->readers));
     TRY(linear_new(cfg->cluster, r->readers, &r->linear));
+    TRY(pacer_open(&(struct pacer_config){cfg->busy, r->node->clock, r, shard_request_run}, &r->pacer));
     return mx_mail_open(cfg->cluster, &cfg->mx, r->proposer, r->linear, &r->mx_mail);
 }
 
@@ -102,7 +119,6 @@ static void transfer_take(const struct requests *all, struct rpc_request *r)
 void requests_take(void *requests, struct rpc_request *r)
 {
     struct requests *all = requests;
-    const struct method_info *info = method_info(r->head.method);
     bool mx_mail = false;
     enum err e = requests_request_admit(all, r, &mx_mail);
     if (e != OK) {
@@ -115,19 +131,14 @@ void requests_take(void *requests, struct rpc_request *r)
         all->balancer.take(all->balancer.ctx, r);
     } else if (r->head.method == METHOD_BACKUP_TRANSFER) {
         transfer_take(all, r);
-    } else if (!info->write && (storage_method_local(r->head.method) || directory_replica_asked(&r->head))) {
-        readers_submit(all->readers, r);
-    } else if (propose_is_checked_again(all->proposer, r)) {
-        linear_submit_unconfirmed(all->linear, r);
-    } else if (!info->write || propose_needs_check(all->proposer, r)) { /* what is looked at must be the latest */
-        linear_submit(all->linear, r);
     } else {
-        propose_request(all->proposer, r);
+        pacer_submit(all->pacer, r);
     }
 }
 
 void requests_stop(struct requests *r)
 {
+    pacer_stop(r->pacer);
     mx_mail_close(r->mx_mail);
     linear_stop(r->linear);
     readers_close(r->readers);
@@ -138,5 +149,6 @@ void requests_close(struct requests *r)
     linear_free(r->linear);
     proposer_free(r->proposer);
     audit_free(r->audit);
+    pacer_free(r->pacer);
     mem_sparse_free(r->counts);
 }

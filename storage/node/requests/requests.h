@@ -1,6 +1,6 @@
 /* This module admits and dispatches the RPC requests that a storage node receives. Writes become Raft proposals
  * (propose.h). Reads go to the reader threads (readers.h), normally after this node has been confirmed as the
- * shard's leader (linear.h).
+ * shard's leader (linear.h). The requests of busy accounts may have to wait first (pacer.h).
  *
  * Guarantees: A request is dispatched only after its method, shard number, encoding and caller's rights have been
  * checked.
@@ -17,6 +17,7 @@
 #include "storage/node/requests/callers.h"
 #include "storage/node/requests/linear.h"
 #include "storage/node/requests/mx_mail.h"
+#include "storage/node/requests/pacer.h"
 #include "storage/node/requests/propose.h"
 #include "storage/node/requests/readers.h"
 
@@ -35,6 +36,7 @@ struct requests {
     struct readers *readers;
     struct linear *linear;
     struct mx_mail *mx_mail;
+    struct pacer *pacer;
     struct maintenance_calls relays;
     struct maintenance_calls balancer;
     struct maintenance_calls transfers;
@@ -53,6 +55,7 @@ struct requests_config {
     struct maintenance_calls balancer;  /* Receives LOAD_REPORT and BALANCE requests. */
     struct maintenance_calls transfers; /* Receives BACKUP_TRANSFER requests, unless its `take` is NULL. */
     uint32_t readers;                   /* Number of reader threads. */
+    struct busy_limits busy;
     /* `operators` and `frontend_here` set the struct callers fields of those names, which limit the rights of
      * frontends. */
     bool operators;
