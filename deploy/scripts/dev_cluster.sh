@@ -180,11 +180,11 @@ node_start() {
     --set "storage.flush_delay_ms=$flush_delay" --set "storage.shards=$shards" $(mail_args 1) $(tls_args "node-$n") "${more[@]}"
 }
 
-# Another program's ports would answer in place of this frontend's. Looks without knocking.
+# Another program's ports would answer in place of this frontend's. Only listeners on 127.0.0.1 and on all addresses conflict.
 front_ports_free() { # front_ports_free N OFFSETS
   local p ports=""
   for p in $2; do ports+=$(printf ':%04X ' "$(front_port "$1" "$p")"); done
-  awk -v ports="$ports" '$4 == "0A" && index(ports, substr($2, length($2) - 4) " ") { taken = 1 } END { exit taken }' /proc/net/tcp
+  awk -v ports="$ports" '$4 == "0A" && $2 ~ /^(0100007F|00000000):/ && index(ports, substr($2, length($2) - 4) " ") { taken = 1 } END { exit taken }' /proc/net/tcp
 }
 front_launch() { # front_launch ROLE N CERTIFICATE OFFSETS ARGUMENT...: the first offset is that of its HTTP port
   local role=$1 n=$2 certificate=$dir/certs/$3 offsets=$4 folder=$dir/$1-$2
