@@ -80,7 +80,7 @@ wanted() {
 
 while [ $# -gt 0 ]; do
   case "$1" in
-    --quick) seconds=2; many=1000; huge=4000; idle=40; texts=1000; sorted=1000; corpus_divisor=10
+    --quick) seconds=2; many=1000; huge=4000; idle=40; cold_users=100; texts=1000; sorted=1000; corpus_divisor=10
       day_accounts=100; day_mail_mib=20; day_seconds=1; day_steps=2; large_mb=200; shift ;;
     --seconds) seconds=${2:?--seconds needs a number}; day_seconds=$2; shift 2 ;;
     --rounds) rounds=${2:?--rounds needs a number}; shift 2 ;;
@@ -168,10 +168,16 @@ measure_load() {
 
 measure_text() { attempt search measure "$(imap "$1")" "$text_user" "$kept/words.json" "$name" "$seconds" "$(cgroup_of "$1")"; }
 
+measure_busy() {
+  sync -f "$data"
+  attempt python3 "$here/support/busy.py" "$load" "$domain" "$busy_domain" "$(imap "$1")" "$(port_of "$1" 424)" "$seconds"
+  index_build "$1" || true
+}
+
 fill() {
   local server=$1
   shift
-  "$load" "$@" --server "$server" --domain "$domain" >>"$data/fill.jsonl" 2>"$data/load.err" ||
+  "$load" "$1" --domain "$domain" "${@:2}" --server "$server" >>"$data/fill.jsonl" 2>"$data/load.err" ||
     fail "cannot fill $server: $(head -c 400 "$data/load.err")"
 }
 
@@ -207,7 +213,9 @@ measure_row() {
       [[ $round -gt 1 && "$row_work $server" == "text dovecot" ]] && continue
       if [[ $name =~ ^(sort|thread)_.*_first$ ]]; then order_forget "$server"; fi
       if [ "$name" = sort_hold ]; then PILLARBOX_FRONTEND_THREADS=1 order_forget "$server"; fi
+      if [ "$name" = cold_lmtp ]; then server_restart_cold "$server"; fi
       case "$row_work" in
+        busy) members=$(measure_busy "$server") ;;
         text) members=$(measure_text "$server") ;;
         order) members=$(order_result "$server") ;;
         *) members=$(measure_load "$server" "$round") ;;

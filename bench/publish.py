@@ -37,6 +37,7 @@ PARTS = {
     "imap": f"--rounds 3 --seconds 1 --without dovecot_zstd {only(*figures.WRITING, 'fetch_*', 'search_*', 'login', 'pop3*', 'select')}",
     # A second round would reuse the memory that the first round has freed.
     "idle": "--seconds 5 --only idle",
+    "provider": "--rounds 3 --seconds 6 --only cold_lmtp --only busy_tenant",
     "disk": "--only disk",
     "text": "--rounds 3 --seconds 1 --texts 3000 --without pillarbox_scan --only text_*",
     "sorting": f"--sorted 25000 {only('sort_*_*', 'sort_hold', 'thread_*', 'qresync_*')}",

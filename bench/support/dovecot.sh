@@ -2,7 +2,7 @@
 # limits that would refuse the load. The home of u0403, whose mail the text rows search, lies in $kept.
 
 dovecot_start() {
-  local name=$1 d=$data/$1 more=
+  local name=$1 d=$data/$1 more='' domain_name
   mkdir -p "$d/run" "$d/mail"
   chown 65534:65534 "$d/mail"
   chmod 755 "$d"
@@ -39,6 +39,9 @@ service pop3-login {
   awk -v d="$d" -v domain="$domain" -v kept="$kept/$name" 'BEGIN {
     for (i = 1; i <= 500; i++) printf "u%04d@%s:{PLAIN}pw:65534:65534::%s::\n", i, domain, i == 403 ? kept : sprintf("%s/mail/u%04d", d, i)
   }' >"$d/users"
+  for domain_name in "$busy_domain" "$cold_domain"; do
+    seq -f "u%04g@$domain_name" "$cold_users" | awk -v d="$d" '{ printf "%s:{PLAIN}pw:65534:65534::%s/mail/%s::\n", $1, d, $1 }' >>"$d/users"
+  done
   if [ "$name" = dovecot_day ]; then day_dovecot_users >"$d/users"; fi
   cat >"$d/dovecot.conf" <<EOT
 base_dir = $d/run

@@ -5,7 +5,7 @@ import statistics
 from collections.abc import Callable, Iterable, Sequence
 
 from stored_run import Part
-from table import CLUSTER, OURS, Line, failed
+from table import BUSY_KINDS, CLUSTER, OURS, QUIET_KINDS, Line, failed
 
 MISSING = "not measured"
 DOVECOT, FSYNC, POSTFIX = "dovecot", "dovecot_fsync", "postfix"
@@ -17,6 +17,7 @@ SENDING = ("relay_4k_16", "relay_signed")
 WRITING = ("append_4k_1", "append_4k_16", "store_1", "store_16", "store_4_mailboxes", "store_fetch")
 READING = ("fetch_flags", "fetch_envelope", "fetch_headers", "fetch_structure", "fetch_list", "fetch_body", "search_header", "search_date",
            "search_sent", "login", "pop3", "pop3_poll", "select")
+EPOLL = ("lmtp_4k_16", "fetch_list", "fetch_body", "login")
 TEXT = tuple(f"text_{words}" for words in ("1in10000", "1in1000", "1in100", "common", "2chars", "1char"))
 SORT_COMMANDS = {"sort_arrival": "SORT ARRIVAL", "sort_date": "SORT DATE", "sort_subject": "SORT SUBJECT", "sort_from": "SORT FROM",
                  "thread_references": "THREAD REFERENCES", "qresync": "SELECT with QRESYNC"}
@@ -125,6 +126,28 @@ def day(run: Run) -> str:
     return markdown(("", *OUR_TITLES, "Dovecot with Postfix"), rows) + (ratios and f"\n\nThe ratios of the loads are {ratios.replace(', ', ' and ')}.")
 
 
+def cold(run: Run) -> str:
+    load = max(run.values("day", OURS, "first_load"), default=0)
+    day_title = f"the day at {load:.0f} clients per second" if load else "the day"
+    rows = [["`cold_lmtp`: CPU time per delivery, ms", *run.cells("cold_lmtp", [DOVECOT], CPU, milliseconds)],
+            *([f"`cold_lmtp`: {share}, ms", *run.cells("cold_lmtp", [DOVECOT], f"{share}_ms")] for share in ("p50", "p99")),
+            [f"{day_title}: CPU time per client, ms", *run.cells("day", [DOVECOT], "first_cpu_ms")],
+            [f"{day_title}: highest p99 of any kind, ms", *run.cells("day", [DOVECOT], "first_p99_ms")]]
+    return markdown(("", *OUR_TITLES, "Dovecot"), rows)
+
+
+def busy(run: Run) -> str:
+    titles = {f"{kind}_{when}_p99_ms": f"quiet tenant: p99 of a {kind} {words}, ms"
+              for kind in QUIET_KINDS for when, words in (("alone", "alone"), ("beside", "beside the busy tenant"))}
+    titles |= {f"{kind}_per_s": f"busy tenant: {kind} per second" for kind in BUSY_KINDS}
+    return markdown(("`busy_tenant`", *OUR_TITLES, "Dovecot"), ([title, *run.cells("busy_tenant", [DOVECOT], key)] for key, title in titles.items()))
+
+
+def epoll(run: Run) -> str:
+    return markdown(("cluster", "per second with io_uring", "with epoll", "CPU microseconds with io_uring", "with epoll"),
+                    ([f"`{row}`", *(run.cell(row, server, key) for key in (RATE, CPU) for server in (CLUSTER, "cluster_epoll"))] for row in EPOLL))
+
+
 def disk(run: Run) -> str:
     rows = []
     for kind, title in DISK_KINDS.items():
@@ -198,6 +221,6 @@ REGIONS: dict[str, dict[str, Callable[[Run], str]]] = {
         "setup": setup, "day": day, "disk": disk, "receiving": receiving, "sending": lambda run: rates(run, SENDING, "Postfix"),
         "writing": writing, "reading": lambda run: rates(run, READING, "Dovecot"), "idle": idle,
         "cpu": lambda run: costs(run, "CPU microseconds per operation", CPU), "latency": lambda run: costs(run, "p99 in ms", "p99_ms"),
-        "text": text, "sorting": sorting,
+        "text": text, "sorting": sorting, "cold": cold, "busy": busy, "epoll": epoll,
     },
 }

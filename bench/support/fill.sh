@@ -52,6 +52,21 @@ fill_bodies() {
   fill "$1" append --port "$(imap "$1")" --user-first 402 --connections 8 --ops 500 --size 65536 --seed 10
 }
 
+# Each account of $cold_domain gets ten messages.
+fill_cold() {
+  say "$1: $cold_users accounts of 10 messages"
+  if [ "$(family_of "$1")" = pillarbox ]; then domain_users "$cold_domain" "$cold_users" ctl "$1"; fi
+  fill "$1" lmtp --port "$(port_of "$1" 424)" --domain "$cold_domain" --users "$cold_users" --connections 16 --ops $((10 * cold_users)) --seed 12
+}
+
+# Of the 32 accounts of $busy_domain, the first 16 get 200 messages of 64 KiB each. busy.py relies on these numbers.
+fill_busy() {
+  say "$1: the busy tenant's mailboxes"
+  if [ "$(family_of "$1")" = pillarbox ]; then domain_users "$busy_domain" 32 ctl "$1"; fi
+  fill "$1" append --port "$(imap "$1")" --domain "$busy_domain" --users 16 --connections 16 --ops-each 200 --size 65536 --seed 13
+  fill "$1" login --port "$(imap "$1")" --domain "$busy_domain" --users 32 --connections 32 --ops-each 1
+}
+
 # u0401: Big, ten times the INBOX.
 fill_huge() {
   once "$1.many" fill_many "$1"

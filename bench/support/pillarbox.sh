@@ -18,6 +18,7 @@ pillarbox_start() {
   local d=$data/$name
   local setting key environment=() # an older program would refuse these keys as options
   if [ "$name" = pillarbox_scan ]; then environment=(PILLARBOX_STORAGE_TEXT_INDEX=false); fi
+  if [ "$name" = cluster_epoll ]; then environment=(PILLARBOX_FRONTEND_IO_BACKEND=epoll); fi
   for setting in "${to_sink[@]}" "${incoming[@]}"; do
     key=${setting%%=*} key=${key//./_}
     environment+=("PILLARBOX_${key^^}=${setting#*=}")
@@ -49,7 +50,10 @@ index_build() {
   ctl "$1" index build --wait || fail "$1 cannot build its text index"
 }
 
-unsigned_users() { # unsigned_users CTL...: users whose mail is not signed, as Postfix's is not
-  "$@" domain add "$unsigned" --no-dkim >/dev/null
-  printf 'pw\n' | "$@" user add-many "$unsigned" 128 >/dev/null
+# domain_users DOMAIN COUNT CTL...: adds a domain without DKIM keys, and its users.
+domain_users() {
+  "${@:3}" domain add "$1" --no-dkim >/dev/null
+  printf 'pw\n' | "${@:3}" user add-many "$1" "$2" >/dev/null
 }
+
+unsigned_users() { domain_users "$unsigned" 128 "$@"; } # unsigned_users CTL...: users whose mail is not signed, as Postfix's is not

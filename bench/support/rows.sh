@@ -1,5 +1,8 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 unsigned=unsigned.test # a domain without DKIM keys
+busy_domain=busy.test # the domain of the busy tenant
+cold_users=2000 # accounts of the row cold_lmtp, in a domain of their own
+cold_domain=cold.test
 ours=(pillarbox before cluster cluster_before)
 
 # The rows of the comparison: name | work | mailboxes that it needs | servers | arguments of the load program.
@@ -11,7 +14,7 @@ disk|disk||dovecot dovecot_zstd|
 day|day||dovecot|
 large|large|||
 lmtp_4k_1|lmtp|users|$sync|--connections 1 --users 200
-lmtp_4k_16|lmtp|users|$sync dovecot_zstd|--connections 16 --users 200
+lmtp_4k_16|lmtp|users|$sync dovecot_zstd cluster_epoll|--connections 16 --users 200
 lmtp_4k_128|lmtp|users|$sync|--connections 128 --users 200
 lmtp_64k_1|lmtp|users|$all|--connections 1 --users 200 --size 65536
 lmtp_64k_16|lmtp|users|$all dovecot_zstd|--connections 16 --users 200 --size 65536
@@ -32,8 +35,8 @@ fetch_flags|fetch_flags|many|$all|--connections 4 --user-first 401 --messages $m
 fetch_envelope|fetch_envelope|many|$all dovecot_zstd|--connections 4 --user-first 401 --messages $many
 fetch_headers|fetch_headers|many|$all dovecot_zstd|--connections 4 --user-first 401 --messages $many
 fetch_structure|fetch_structure|many|$all|--connections 4 --user-first 401 --messages $many
-fetch_list|fetch_list|many|$all|--connections 4 --user-first 401 --messages $many
-fetch_body|fetch_body|bodies|$all dovecot_zstd|--connections 4 --user-first 402 --messages 500
+fetch_list|fetch_list|many|$all cluster_epoll|--connections 4 --user-first 401 --messages $many
+fetch_body|fetch_body|bodies|$all dovecot_zstd cluster_epoll|--connections 4 --user-first 402 --messages 500
 store_1|store|small|$sync|--connections 1 --user-first 301 --messages 100 --watchers 1
 store_16|store|small|$sync|--connections 16 --user-first 301 --users 16 --messages 100 --watchers 16
 store_shared|store|small|$sync|--connections 4 --user-first 301 --messages 100 --watchers 2
@@ -43,11 +46,13 @@ store_fetch|store_fetch|small|$sync|--connections 1 --user-first 301 --messages 
 search_header|search_header|many|$all|--connections 4 --user-first 401 --messages $many
 search_date|search_date|many|$all|--connections 4 --user-first 401 --messages $many
 search_sent|search_sent|four|$all|--connections 4 --user-first 411 --users 4 --messages $many
-login|login|users|$all|--connections 16 --users 200
+login|login|users|$all cluster_epoll|--connections 16 --users 200
 pop3|pop3|small|$all|--connections 8 --user-first 301 --users 16 --messages 100
 pop3_poll|pop3_poll|small|$all|--connections 8 --user-first 301 --users 16 --messages 100
 select|select|huge|$all|--connections 8 --user-first 401 --mailbox Big
 idle|lmtp|users|$all|--connections 1 --users 200 --interval-ms 25 --watchers $idle
+cold_lmtp|lmtp|cold|dovecot|--connections 1 --domain $cold_domain --users $cold_users --interval-ms 25 --warm 0
+busy_tenant|busy|users small busy|dovecot|
 EOT
   for key in text body; do
     for words in 1in10000 1in1000 1in100 common 2chars 1char; do echo "${key}_$words|text|texts|pillarbox_scan dovecot dovecot_xapian|"; done

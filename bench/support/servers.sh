@@ -1,8 +1,8 @@
 # Starts and stops the servers under test, each in a control group of its own, all below $data and on loopback only.
 # A server stays up once a row has needed it, but only one is loaded at a time.
 
-servers=(pillarbox dovecot dovecot_fsync postfix dovecot_tuned before pillarbox_scan dovecot_zstd dovecot_xapian dovecot_sieve
-  pillarbox_day dovecot_day cluster cluster_before cluster_day pillarbox_large)
+servers=(pillarbox dovecot dovecot_fsync postfix dovecot_tuned before pillarbox_scan dovecot_zstd cluster_epoll dovecot_sieve
+  pillarbox_day dovecot_day cluster cluster_before cluster_day pillarbox_large dovecot_xapian)
 declare -A pid_of=() # of the servers that server_up has started
 started=()           # other process ids
 sink_port=$((base + 26)) # where all mail for other domains goes
@@ -16,7 +16,8 @@ place_of() {
 }
 
 # Every server has 100 ports: base + 100 * its place + the well-known number modulo 100 (imap 43, pop3 10, lmtp 24, smtp 25).
-# The clusters have the numbers of dev_cluster.sh, interleaved above those.
+# The clusters have the numbers of dev_cluster.sh, interleaved above those. The ports of two clusters collide if their places
+# differ by 3 or 6. That is harmless for cluster_day, which never runs together with another cluster.
 port_of() {
   local place
   place=$(place_of "$1")
@@ -130,6 +131,13 @@ server_down() {
     wait "${pid_of[$1]}" || fail "$1 did not stop cleanly: $(tail -n 3 "$data/$1.log")"
   fi
   unset "pid_of[$1]"
+}
+
+# server_restart_cold SERVER: restarts it with none of its files in the page cache.
+server_restart_cold() {
+  server_down "$1"
+  day evict "$data/$1"
+  server_up "$1"
 }
 
 # Microseconds of CPU time that a server has used.

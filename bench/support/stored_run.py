@@ -38,8 +38,11 @@ def members(line: Line, *keys: str) -> Line:
 
 
 def day_figures(line: Line) -> Line:
-    """Keeps only the step with the highest load that the server sustained."""
+    """Keeps the step with the highest load that the server sustained, and a summary of the first step."""
     figures = members(line, "load", "searched", "store_mib", "limit_mib")
+    for first in line["steps"][:1]:
+        p99s = [kind["p99_ms"] for name, kind in first["kinds"].items() if kind["ops"] and name != "notice"]
+        figures |= {"first_load": first["rate"], "first_cpu_ms": 1000 * first["cores"] / first["rate"], "first_p99_ms": max(p99s, default=0)}
     for step in line["steps"]:
         if step["held"] and step["rate"] == line["load"]:
             figures |= members(step, *STEP_FIGURES) | {f"{name}_p99_ms": kind["p99_ms"] for name, kind in step["kinds"].items() if kind["ops"]}
@@ -59,6 +62,10 @@ def figures_of(line: Line) -> Line:
         return {"failed": True}
     if row == "day":
         return day_figures(line)
+    if row == "busy_tenant":
+        return {key: value for key, value in line.items() if key.endswith(("_p99_ms", "_per_s"))}
+    if row == "cold_lmtp":
+        return members(line, "p50_ms", *RATE_FIGURES)
     if row == "idle":
         return members(line, *IDLE_FIGURES)
     if row.startswith("disk_"):

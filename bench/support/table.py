@@ -52,15 +52,17 @@ BARS: dict[str, list[tuple[str, str, float]]] = {
     "qresync_again": [("cpu", "dovecot", 4), GROWTH],
     "sort_hold": [("hold_ms", "", 10)],
 }
-# The same for the cluster. These are meant for a run whose --before is release 0.3.
+# The same for the cluster, which stores three copies and confirms each read with another node.
 CLUSTER_BARS: dict[str, tuple[str, str, float]] = {
-    "fetch_body": ("cpu", "dovecot", 1),
-    "fetch_list": ("cpu", "cluster_before", 2),
-    "lmtp_4k_16": ("cpu", "cluster_before", 1.67),
-    "lmtp_64k_16": ("cpu", "cluster_before", 1.43),
+    "fetch_body": ("cpu", "dovecot", 0.69),
+    "fetch_list": ("cpu", "cluster_before", 1),
+    "lmtp_4k_16": ("cpu", "dovecot", 2.7),
+    "lmtp_64k_16": ("cpu", "dovecot", 1.39),
     "append_4k_1": ("rate", "dovecot", 1),
-    "store_4_mailboxes": ("cpu", "cluster_before", 2),
+    "store_4_mailboxes": ("cpu", "cluster_before", 1),
 }
+QUIET_KINDS, BUSY_KINDS = ("list", "delivery"), ("searches", "downloads", "appends")
+QUIET_P99_FACTOR = 5
 BOUNDS = {"notice_p99_ms": "{} ms", "pss_per_watcher_kib": "{} KiB", "hold_ms": "{} ms", "growth": "{}x"}
 BOUND_NAMES = {"hold_ms": " of waiting", "growth": " the CPU of a tenth"}
 DISK_BARS = {"disk_real": 1.0, "disk_newsletter": 0.35, "disk_attach": 0.8}  # bytes a byte of mail
@@ -68,7 +70,7 @@ INDEX_PERCENT_MAX = 25
 DISK_COLUMNS = ("mail", "bodies", "records", "index", "log", "requests", "files")
 RATE_FORM = "{:23} {:14} {:>12} {:>9} {:>9} {:>10} {:>8} {:>9} {:>9}"
 DISK_FORM = "{:16} {:14} {:>8} {:>7}" + " {:>8}" * len(DISK_COLUMNS)
-DAY_FACTORS = {OURS: 5, CLUSTER: 2}
+DAY_FACTORS = {OURS: 4, CLUSTER: 2}
 DAY_STORE_FACTOR = 10
 DAY_USAGE = {"cores": "cores", "load_cores": "load's", "memory_mib": "MiB", "anonymous_mib": "anon", "read_mb_per_s": "read MB/s",
              "written_mb_per_s": "written"}
@@ -238,11 +240,29 @@ def large_verdicts(states: dict[str, dict[str, float]]) -> Iterator[Verdict]:
     yield Verdict(f"{LARGE_REUSE_PERCENT} % of new mail in freed pages", f"{reused:.0f} %", reused >= LARGE_REUSE_PERCENT)
 
 
+def busy_lines(row: Row) -> Iterator[str]:
+    for server, rounds in row.items():
+        quiet = (f"{kind} p99 {median(rounds, f'{kind}_alone_p99_ms'):.1f} ms alone, {median(rounds, f'{kind}_beside_p99_ms'):.1f} ms beside"
+                 for kind in QUIET_KINDS)
+        busy = ", ".join(f"{median(rounds, f'{kind}_per_s'):,.0f} {kind}/s" for kind in BUSY_KINDS)
+        yield f"{'busy_tenant':23} {server:14} " + ("failed" if failed(rounds) else "; ".join([*quiet, busy]))
+    if row:
+        yield ""
+
+
+def busy_verdicts(rounds: list[Line]) -> Iterator[Verdict]:
+    for kind in QUIET_KINDS:
+        factor = median(rounds, f"{kind}_beside_p99_ms") / median(rounds, f"{kind}_alone_p99_ms")
+        yield Verdict(f"{kind}: at most {QUIET_P99_FACTOR}x its p99 alone", f"{factor:.1f}x", factor <= QUIET_P99_FACTOR)
+
+
 def verdicts(name: str, row: Row) -> Iterable[Verdict]:
     if OURS not in row or failed(row[OURS]):
         return [Verdict("a figure", "failed", False)] if OURS in row else []
     if name == "day":
         return day_verdicts(row)
+    if name == "busy_tenant":
+        return busy_verdicts(row[OURS])
     if name == "large":
         return large_verdicts(row[OURS][0]["states"])
     return disk_verdicts(name, row) if name.startswith("disk_") else rate_verdicts(name, row)
@@ -255,6 +275,8 @@ def cluster_verdicts(name: str, row: Row) -> Iterator[Verdict]:
         yield Verdict("a figure", "failed", False)
     elif name == "day":
         yield from day_verdicts(row, CLUSTER)
+    elif name == "busy_tenant":
+        yield from busy_verdicts(row[CLUSTER])
     elif name in CLUSTER_BARS and CLUSTER_BARS[name][1] in row:
         yield rate_verdict(*CLUSTER_BARS[name], row, CLUSTER)
 
@@ -264,10 +286,11 @@ def table(lines: Iterable[Line]) -> Iterator[str]:
     for line in lines:
         rows.setdefault(line["row"], {}).setdefault(line["server"], []).append(line)
     disk = [text for name, row in rows.items() if name.startswith("disk_") for text in disk_lines(name, row)]
-    rates = [text for name, row in rows.items() if not name.startswith(("day", "large", "disk_", "sort_answers", "sort_hold"))
+    rates = [text for name, row in rows.items() if not name.startswith(("day", "large", "disk_", "sort_answers", "sort_hold", "busy_tenant"))
              for text in rate_lines(name, row)]
     yield from day_lines(rows.get("day", {}))
     yield from large_lines(rows.get("large", {}))
+    yield from busy_lines(rows.get("busy_tenant", {}))
     if disk:
         yield from (DISK_FORM.format("bytes a byte", "server", "messages", "MB", *DISK_COLUMNS), *disk, "")
     if rates:

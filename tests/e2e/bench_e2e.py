@@ -111,12 +111,18 @@ class Table(unittest.TestCase):
         self.assertEqual(list(verdicts(ours, theirs).values()), [("9.8x", False), ("5.00x", True)])
         self.assertEqual(verdicts({**ours, "store_mib": 3000}, theirs)["a store of 10x the memory"], ("9.8x", False))
         for other in ({"searched": False}, {"load": 0}):
-            self.assertEqual(verdicts(ours, {**theirs, **other})["5x the load of dovecot"], ("unknown", False))
+            self.assertEqual(verdicts(ours, {**theirs, **other})["4x the load of dovecot"], ("unknown", False))
 
     def test_the_cluster_is_evaluated_by_its_own_figures(self):
         costs = {"pillarbox": 10, "cluster": 100, "cluster_before": 150}
         lines = [{"row": "fetch_list", "server": server, "server_cpu_us_per_op": us} for server, us in costs.items()]
-        self.assertRegex("\n".join(table.table(lines)), r"bar of the cluster.*\nfetch_list +2x less CPU than cluster_before +1\.50x +missed")
+        self.assertRegex("\n".join(table.table(lines)), r"bar of the cluster.*\nfetch_list +1x less CPU than cluster_before +1\.50x +met")
+
+    def test_the_quiet_tenant_is_compared_with_itself(self):
+        line = {"row": "busy_tenant", "server": "pillarbox", "list_alone_p99_ms": 0.5, "list_beside_p99_ms": 2.5,
+                "delivery_alone_p99_ms": 2, "delivery_beside_p99_ms": 11}
+        self.assertEqual(list(verdicts(line).values()), [("5.0x", True), ("5.5x", False)])
+        self.assertIn("list p99 0.5 ms alone, 2.5 ms beside", "\n".join(table.table([line])))
 
     def test_a_large_store_is_evaluated_by_waiting_idling_and_growth(self):
         states = {"new": {"idle_percent": 1}, "expunging": {"max_ms": 199}, "expunged": {"idle_percent": 8, "used_mb": 50, "file_mb": 103},

@@ -44,7 +44,7 @@ class Published(unittest.TestCase):
         words = " ".join(publish.PARTS.values()).split()
         measured = [row for option, pattern in zip(words, words[1:]) if option == "--only" for row in known if Path(row).match(pattern)]
         self.assertCountEqual(measured, [*figures.RECEIVING, *figures.SENDING, *figures.WRITING, *figures.READING, *figures.TEXT, *figures.SORTING,
-                                         "sort_hold", "idle", "disk", "day"])
+                                         "sort_hold", "idle", "disk", "day", "cold_lmtp", "busy_tenant"])
 
 
 class Generator(unittest.TestCase):
@@ -102,7 +102,7 @@ class Generator(unittest.TestCase):
         page = self.generate(stored_run.reduced({"row": "day", "server": "pillarbox", "steps": steps, "load": 100, "searched": False}),
                              stored_run.reduced({"row": "day", "server": "dovecot", "steps": steps[1:2], "load": 0, "searched": True}))
         for row in ("| **at least 100** | **not measured** | **0** |", "`deliver`, ms | 20 |", "server's CPU time per client, ms | 5.0 |",
-                    "written to the device, MB per second | 10 |"):
+                    "written to the device, MB per second | 10 |", "at 50 clients per second: CPU time per client, ms | 10 |"):
             self.assertIn(row, page)
 
     def test_a_day_whose_search_ended_early_has_no_ratio(self):
@@ -112,6 +112,13 @@ class Generator(unittest.TestCase):
 
         self.assertIn("The ratios of the loads are 4.0 and 2.0.", page(searched=True))
         self.assertNotIn("The ratios of the loads", page(searched=False))
+
+    def test_the_busy_tenant_and_epoll_have_their_tables(self):
+        busy = {"row": "busy_tenant", "server": "cluster", "list_alone_p99_ms": 0.5, "list_beside_p99_ms": 2, "appends_per_s": 170}
+        page = self.generate(stored_run.reduced(busy), *rates("login", "cluster", 30), *rates("login", "cluster_epoll", 29))
+        for row in ("list alone, ms | not measured | 0.50 |", "list beside the busy tenant, ms | not measured | 2.0 |",
+                    "appends per second | not measured | 170 |", "| `login` | 30 | 29 |"):
+            self.assertIn(row, page)
 
     def test_wrong_and_differing_answers_are_shown(self):
         lines = [{"row": "text_1char", "server": "dovecot_xapian", "p50_ms": 2, "wrong": ["q: 0 hits, not 7"]},
