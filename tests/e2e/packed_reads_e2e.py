@@ -9,6 +9,7 @@ import re
 
 import case
 import mail
+import pillarbox
 from polling import eventually
 
 SAVED = "pillarbox_backend_compression_saved_bytes_total"
@@ -90,6 +91,21 @@ class PackedReads(case.ServerCase):
             self.assertTrue(pop3.ask(f"RETR {number}").startswith(b"+OK"))
             self.assert_is_letter(number, b"".join(line + b"\r\n" for line in iter(pop3.line, b".")))
         self.assertGreater(self.saved() - before, 800_000)
+
+    def test_a_damaged_message_does_not_spoil_the_others_of_its_page(self):
+        """The damage is in the message's second frame, so the node has already added the first frame when it finds the damage."""
+        sound, (damaged, parts) = LETTERS[1][0], letter(80_000, 8000)
+        user = self.new_user("bob")
+        for octets in sound, damaged, sound:
+            self.deliver(user, octets)
+        self.assertEqual([process.terminate() for process in reversed(self.server.processes)], [0, 0])
+        pillarbox.flip_bit(self.server.data, base64.b64decode(parts[1].split()[-3])[:32])
+        self.server.restart()
+        client, before = self.imap(user, "INBOX"), self.saved()
+        self.assertEqual(client.fetch("1:3", "(BODY.PEEK[])")[0], "NO")
+        bodies = [reply[1] for reply in client.response("FETCH")[1] if isinstance(reply, tuple)]
+        self.assertEqual([body[-len(sound):] for body in bodies], [sound, sound])
+        self.assertGreater(self.saved(), before)
 
 
 if __name__ == "__main__":
