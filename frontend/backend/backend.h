@@ -97,6 +97,7 @@ struct backend_request {
     /* A caller that is told of a failure would repeat the write. So once it has been sent and its answer has not come,
      * the call goes on for four times as long, up to four minutes. */
     bool insists;
+    bool for_append;    /* as in struct rpc_head */
     bool once;          /* it follows a few hints to the leader, but a temporary error is returned without a pause */
     enum feature needs; /* for its fields, beyond what the method needs */
     void *caller;       /* for the hooks of gateway.h; NULL: the backend's own */

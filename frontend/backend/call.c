@@ -358,6 +358,7 @@ enum err backend_call_as(struct backend *b, const struct backend_request *req, c
                      .timeout_ms = req->timeout_ms == 0 ? b->cfg.timeout_ms : req->timeout_ms};
     c.attempt.call.head =
         (struct rpc_head){.method = (uint16_t)req->call.method,
+                          .for_append = req->for_append,
                           .shard = req->shard,
                           .account = req->account,
                           .request_id = req->request_id != NULL ? *req->request_id : rng_u128(rng_system()),

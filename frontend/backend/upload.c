@@ -197,6 +197,7 @@ static enum err stage_chunk(const struct upload *u, struct commit_shard *h)
     op.offset = (uint32_t)u->sent;
     op.raw_bytes = u->form == FORM_PACKED ? u->piece_octets : 0;
     req.attach = piece_of(u);
+    req.for_append = h->at.for_append;
     TRY(chunk_error_of(chunk_window_send(&h->window, &req)));
     piece_count(u, 0);
     return OK;

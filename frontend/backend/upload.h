@@ -21,9 +21,10 @@ struct upload_commit_shard {
     /* The mail stays in this shard also if the account moves: storage hands it on. Otherwise it follows the account
      * until it is staged. */
     bool stays;
-    bool insists;  /* for upload_commit, as in struct backend_request */
-    bool pinned;   /* its request names staged messages, which only this shard has */
-    bool replaces; /* as in OpStageBegin */
+    bool insists;    /* for upload_commit, as in struct backend_request */
+    bool pinned;     /* its request names staged messages, which only this shard has */
+    bool for_append; /* An IMAP client appends the mail, so storage may delay its chunks. */
+    bool replaces;   /* as in OpStageBegin */
 };
 
 /* size_hint: 0 if the size is not known. ERR_NOMEM. */

@@ -72,6 +72,14 @@ class BusyAccounts(case.ServerCase):
         self.ok(client.noop())
         self.assertTrue(self.body_of(client, 1) == large)
 
+    def test_a_large_delivery_to_a_busy_account_is_not_delayed(self):
+        client = self.busy_client("recipient")
+        self.repeat_until_delayed(lambda number: self.ok(client.append("Drafts", None, None, mail.made(number))))
+        before = self.delayed()
+        with self.quiet_client():
+            self.deliver("recipient", mail.dense(1, 2_000_000))
+        self.assertEqual(self.delayed(), before)
+
     def test_delayed_downloads_and_searches_return_the_right_results(self):
         client = self.busy_client("reader")
         messages = [mail.made(number, size=100_000, marker=f"marker{number}x") for number in range(20)]

@@ -16,7 +16,9 @@ enum err imap_new_message_begin(struct imap_new_message *m, struct backend *b, c
         TRY(msg_binary_new(&m->binary));
     }
     TRY(msg_parser_new(&msg_limits_default, &m->parser));
-    return upload_begin(b, at, 1, bytes, &m->upload);
+    struct upload_commit_shard for_append = *at;
+    for_append.for_append = true;
+    return upload_begin(b, &for_append, 1, bytes, &m->upload);
 }
 
 void imap_new_message_fini(struct imap_new_message *m)

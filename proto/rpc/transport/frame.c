@@ -8,6 +8,7 @@
 #define FRAME_VERSION 1
 #define FRAME_FLAG_REPLY 1u
 #define FRAME_FLAG_FORWARD 2u
+#define FRAME_FLAG_FOR_APPEND 4u
 #define HINT_TOPIC "HINT"
 
 void rpc_head_encode(const struct rpc_head *h, uint8_t out[RPC_HEAD_BYTES])
@@ -18,6 +19,9 @@ void rpc_head_encode(const struct rpc_head *h, uint8_t out[RPC_HEAD_BYTES])
     }
     if (h->forward) {
         flags |= FRAME_FLAG_FORWARD;
+    }
+    if (h->for_append) {
+        flags |= FRAME_FLAG_FOR_APPEND;
     }
     put_le32(out, FRAME_MAGIC);
     out[4] = FRAME_VERSION;
@@ -40,6 +44,7 @@ static void head_fields(const uint8_t *p, struct rpc_head *h)
     h->method = get_le16(p + 6);
     h->reply = (p[5] & FRAME_FLAG_REPLY) != 0;
     h->forward = (p[5] & FRAME_FLAG_FORWARD) != 0;
+    h->for_append = (p[5] & FRAME_FLAG_FOR_APPEND) != 0;
     h->shard.v = get_le32(p + 8);
     h->status = err_from_wire(get_le32(p + 12));
     memcpy(h->request_id.b, p + 16, 16);

@@ -24,6 +24,7 @@ struct busy_account {
     struct shard_id shard;     /* An account that is being moved has a separate entry for its new shard. */
     uint32_t staged_us;        /* Time spent on chunks since the last APPEND. */
     uint64_t drained_ms;
+    uint64_t last_turn[BUSY_WORKS]; /* The caller numbers the turns of delayed requests. */
     uint32_t level_us[BUSY_WORKS];
     uint32_t waiting[BUSY_WORKS]; /* Number of delayed requests. The caller counts them. They keep the account busy. */
 };
@@ -35,9 +36,9 @@ struct busy_accounts {
 
 /* Returns the entry of a request's account, or NULL if it has none. */
 struct busy_account *busy_accounts_find(struct busy_accounts *all, const struct rpc_head *request, uint64_t now_ms);
-/* Records that a request of this kind of work has taken took_us. Chunks count only once an APPEND follows
- * them, because deliveries and account moves also send chunks. Returns the account's entry, or NULL if there is no
- * room. */
+/* Records that a request of this kind of work has taken took_us. All chunks of an APPEND count together with it, as one
+ * request, so that a single large message does not make its account busy. Returns the account's entry, or NULL if there
+ * is no room. */
 const struct busy_account *busy_accounts_count(struct busy_accounts *all, const struct rpc_head *request,
                                                enum busy_work work, uint64_t took_us, uint64_t now_ms);
 /* Both functions return false for NULL. */

@@ -15,18 +15,19 @@ void pace_queue_init(struct pace_queue *q, const struct busy_limits *limits)
     q->lanes[BUSY_WRITE].rate = limits->write_bytes_per_s;
 }
 
-/* Returns BUSY_WORKS for a method that is never delayed. */
-static enum busy_work work_of(uint16_t method)
+/* Returns BUSY_WORKS for a request that is never delayed. */
+static enum busy_work work_of(const struct rpc_head *request)
 {
-    switch (method) {
+    switch (request->method) {
     case METHOD_SEARCH:
     case METHOD_SORT_KEYS:
         return BUSY_SEARCH;
     case METHOD_FETCH:
     case METHOD_BODY:
         return BUSY_READ;
-    case METHOD_APPEND:
     case METHOD_STAGE_CHUNK:
+        return request->for_append ? BUSY_WRITE : BUSY_WORKS;
+    case METHOD_APPEND:
     case METHOD_STORE:
     case METHOD_EXPUNGE:
     case METHOD_COPY:
@@ -66,7 +67,7 @@ static bool others_are_active(struct pace_queue *q, uint64_t now_ms)
 /* Returns the cost in the unit of the lane's rate. For a search or a read, it is known only after the reply. */
 static uint64_t cost_of(const struct rpc_request *r)
 {
-    const enum busy_work work = work_of(r->head.method);
+    const enum busy_work work = work_of(&r->head);
     if (work == BUSY_SEARCH) {
         return r->read_us;
     }
@@ -75,7 +76,7 @@ static uint64_t cost_of(const struct rpc_request *r)
 
 static void lane_charge(struct pace_lane *lane, const struct rpc_request *r, uint64_t now_ms)
 {
-    const uint64_t cost = work_of(r->head.method) == BUSY_WRITE ? cost_of(r) : lane->mean_cost;
+    const uint64_t cost = work_of(&r->head) == BUSY_WRITE ? cost_of(r) : lane->mean_cost;
     const uint64_t from_us = u64_max(lane->next_us, u64_minus(now_ms * 1000, PACE_BURST_US));
     lane->next_us = u64_min(from_us + cost * 1000000 / lane->rate, (now_ms + PACE_WAIT_MS_MAX) * 1000);
 }
@@ -93,7 +94,7 @@ static void lane_push(struct pace_lane *lane, struct rpc_request *r)
 
 enum pace_decision pace_queue_admit(struct pace_queue *q, struct rpc_request *r, uint64_t now_ms)
 {
-    const enum busy_work work = work_of(r->head.method);
+    const enum busy_work work = work_of(&r->head);
     struct busy_account *account = busy_accounts_find(&q->accounts, &r->head, now_ms);
     if (!busy_account_is_busy_with_any(account) && (r->head.account.v != 0 || r->head.method == METHOD_DELIVER)) {
         others_remember(q, &r->head, now_ms);
@@ -111,7 +112,7 @@ enum pace_decision pace_queue_admit(struct pace_queue *q, struct rpc_request *r,
         lane_charge(lane, r, now_ms);
         return PACE_RUN;
     }
-    if (q->waiting >= PACE_WAITING_MAX) {
+    if (q->waiting >= (account->waiting[work] == 0 ? PACE_WAITING_MAX : PACE_WAITING_MAX - PACE_RESERVED)) {
         return PACE_REFUSE;
     }
     lane_push(lane, r);
@@ -128,30 +129,77 @@ static uint64_t lane_due_ms(const struct pace_queue *q, const struct pace_lane *
     return u64_min(u64_min(lane->next_us / 1000, arrival_ms(lane->first) + PACE_WAIT_MS_MAX), q->others[0].until_ms);
 }
 
+static struct rpc_request *request_after(const struct rpc_request *r)
+{
+    return (struct rpc_request *)(void *)r->node.next; /* The node is the request's first member. */
+}
+
+/* Removes the request that follows `previous`, or the first one if `previous` is NULL. */
+static struct rpc_request *lane_remove(struct pace_lane *lane, struct rpc_request *previous)
+{
+    struct rpc_request *r = previous == NULL ? lane->first : request_after(previous);
+    if (previous == NULL) {
+        lane->first = request_after(r);
+    } else {
+        previous->node.next = r->node.next;
+    }
+    if (lane->last == r) {
+        lane->last = previous;
+    }
+    return r;
+}
+
+/* Removes the oldest request of the account whose last turn is longest ago. */
+static struct rpc_request *lane_remove_in_turn(struct pace_queue *q, enum busy_work work, uint64_t now_ms)
+{
+    struct pace_lane *lane = &q->lanes[work];
+    struct busy_account *chosen = busy_accounts_find(&q->accounts, &lane->first->head, now_ms);
+    struct rpc_request *before_chosen = NULL;
+    for (struct rpc_request *r = lane->first; r != lane->last; r = request_after(r)) {
+        struct busy_account *account = busy_accounts_find(&q->accounts, &request_after(r)->head, now_ms);
+        if (account->last_turn[work] < chosen->last_turn[work]) {
+            chosen = account;
+            before_chosen = r;
+        }
+    }
+    chosen->last_turn[work] = ++q->turns;
+    return lane_remove(lane, before_chosen);
+}
+
+/* A request that has waited too long is not charged. Otherwise an account with many connections could use up the rate
+ * with such requests, and the other busy accounts would have to wait equally long. */
+static struct rpc_request *lane_take(struct pace_queue *q, enum busy_work work, uint64_t now_ms)
+{
+    struct pace_lane *lane = &q->lanes[work];
+    if (lane->first == NULL) {
+        return NULL;
+    }
+    if (!others_are_active(q, now_ms) || arrival_ms(lane->first) + PACE_WAIT_MS_MAX <= now_ms) {
+        return lane_remove(lane, NULL);
+    }
+    if (lane->next_us / 1000 > now_ms) {
+        return NULL;
+    }
+    struct rpc_request *r = lane_remove_in_turn(q, work, now_ms);
+    lane_charge(lane, r, now_ms);
+    return r;
+}
+
 struct rpc_request *pace_queue_take(struct pace_queue *q, uint64_t now_ms)
 {
-    for (struct pace_lane *lane = q->lanes; lane < q->lanes + BUSY_WORKS; lane++) {
-        struct rpc_request *r = lane->first;
-        if (r == NULL) {
-            continue;
+    for (enum busy_work work = 0; work < BUSY_WORKS; work++) {
+        struct rpc_request *r = lane_take(q, work, now_ms);
+        if (r != NULL) {
+            q->waiting--;
+            return r;
         }
-        const bool is_limited = others_are_active(q, now_ms);
-        if (is_limited && lane_due_ms(q, lane) > now_ms) {
-            continue;
-        }
-        if (is_limited) {
-            lane_charge(lane, r, now_ms);
-        }
-        lane->first = (struct rpc_request *)(void *)r->node.next; /* The node is the request's first member. */
-        q->waiting--;
-        return r;
     }
     return NULL;
 }
 
 void pace_queue_passed_on(struct pace_queue *q, const struct rpc_head *head, uint64_t now_ms)
 {
-    busy_accounts_find(&q->accounts, head, now_ms)->waiting[work_of(head->method)]--;
+    busy_accounts_find(&q->accounts, head, now_ms)->waiting[work_of(head)]--;
 }
 
 uint64_t pace_queue_due_ms(const struct pace_queue *q)
@@ -167,7 +215,7 @@ uint64_t pace_queue_due_ms(const struct pace_queue *q)
  * least the time that it takes at the lane's rate. */
 void pace_queue_answered(struct pace_queue *q, const struct rpc_request *r, uint64_t now_ms)
 {
-    const enum busy_work work = work_of(r->head.method);
+    const enum busy_work work = work_of(&r->head);
     struct pace_lane *lane = &q->lanes[work];
     const uint64_t cost = cost_of(r);
     const uint64_t took_us = u64_max(u64_minus(now_ms, arrival_ms(r)) * 1000, cost * 1000000 / lane->rate);

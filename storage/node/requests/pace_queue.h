@@ -2,7 +2,8 @@
  * one rate for searches, one for reads, and one for writes. The rates apply only while other accounts use the node.
  *
  * Guarantees: Deliveries and the requests of other accounts are never delayed. A request waits at most
- * PACE_WAIT_MS_MAX. An account's requests of one kind of work run in their order of arrival.
+ * PACE_WAIT_MS_MAX. An account's requests of one kind of work run in their order of arrival. Accounts take turns,
+ * however many requests each has.
  *
  * Threads: The queue is not thread-safe. The caller supplies the time, and no function blocks.
  *
@@ -15,6 +16,7 @@
 
 #define PACE_WAIT_MS_MAX 3000
 #define PACE_WAITING_MAX 256
+#define PACE_RESERVED 64             /* These places are only for accounts that have no such request waiting yet. */
 #define PACE_OTHERS 4                /* The queue remembers this many other accounts. */
 #define PACE_OTHERS_MS 250           /* The rates apply for this long after a request of another account. */
 #define PACE_REQUEST_BYTES_MIN 16384 /* A smaller read or write counts as this many bytes. */
@@ -37,6 +39,7 @@ struct pace_queue {
     struct busy_accounts accounts;
     struct pace_lane lanes[BUSY_WORKS];
     uint32_t waiting;
+    uint64_t turns;                           /* The number of requests that have been taken in their account's turn. */
     struct other_account others[PACE_OTHERS]; /* The most recent entry comes first. */
 };
 

@@ -31,6 +31,7 @@ struct PaceQueue : testing::Test {
     {
         rpc_request &r = requests.emplace_back();
         r.head.method = m;
+        r.head.for_append = m == METHOD_STAGE_CHUNK;
         r.head.account.v = account;
         r.head.shard.v = 1;
         r.head.budget_ms = 30000;
@@ -126,6 +127,18 @@ TEST_F(PaceQueue, BusyAccountsShareTheRateOfEachKindOfWorkEqually)
     }
 }
 
+TEST_F(PaceQueue, AnAccountWithManyWaitingRequestsGetsOnlyItsTurn)
+{
+    make_waiting(50, METHOD_APPEND);
+    for (int i = 0; i < 150; i++) {
+        ASSERT_EQ(PACE_WAIT, send(50, METHOD_APPEND));
+    }
+    run_clients(1, METHOD_APPEND, 500, true);
+    const std::map<uint64_t, int> answered = run_clients(1, METHOD_APPEND, 1000, true);
+    EXPECT_NEAR(50, answered.at(1), 2);
+    EXPECT_NEAR(50, answered.at(50), 2);
+}
+
 TEST_F(PaceQueue, SmallRequestsCountAsTheMinimumSize)
 {
     run_clients(1, METHOD_STORE, 2000, true, 10);
@@ -159,6 +172,9 @@ TEST_F(PaceQueue, ADeliveryCountsAsAnotherAccountAndIsNeverDelayed)
     EXPECT_EQ(PACE_RUN, send(1, METHOD_APPEND));
     EXPECT_EQ(PACE_WAIT, send(1, METHOD_APPEND));
     EXPECT_EQ(PACE_IGNORE, send(1, METHOD_DELIVER));
+    rpc_request *chunk = request(1, METHOD_STAGE_CHUNK);
+    chunk->head.for_append = false;
+    EXPECT_EQ(PACE_IGNORE, admit(chunk));
 }
 
 TEST_F(PaceQueue, OnlyTheBusyKindOfWorkIsDelayed)
@@ -191,7 +207,7 @@ TEST_F(PaceQueue, AnAccountStopsBeingBusyAfterThreeSeconds)
     EXPECT_FALSE(busy_account_is_busy(busy_accounts_find(&q->accounts, &head, now_ms + 3000), BUSY_WRITE));
 }
 
-TEST_F(PaceQueue, ChunksCountOnlyForAnAppend)
+TEST_F(PaceQueue, TheChunksOfOneMessageDoNotMakeAnAccountBusy)
 {
     send(QUIET, METHOD_SELECT);
     for (int i = 0; i < 1000; i++) {
@@ -222,11 +238,20 @@ TEST_F(PaceQueue, ARequestCannotOvertakeOneThatIsBeingPassedOn)
 
 TEST_F(PaceQueue, TheNumberOfWaitingRequestsAndTheirWaitAreBounded)
 {
+    for (uint64_t account = 2; account <= 2 + PACE_RESERVED; account++) {
+        for (int i = 0; i < 10; i++) {
+            pace_queue_answered(q.get(), request(account, METHOD_SEARCH), now_ms);
+        }
+    }
     make_waiting(1, METHOD_SEARCH);
-    for (int i = 1; i < PACE_WAITING_MAX; i++) {
+    for (int i = 1; i < PACE_WAITING_MAX - PACE_RESERVED; i++) {
         ASSERT_EQ(PACE_WAIT, send(1, METHOD_SEARCH));
     }
     EXPECT_EQ(PACE_REFUSE, send(1, METHOD_SEARCH));
+    for (uint64_t account = 2; account < 2 + PACE_RESERVED; account++) {
+        ASSERT_EQ(PACE_WAIT, send(account, METHOD_SEARCH));
+    }
+    EXPECT_EQ(PACE_REFUSE, send(2 + PACE_RESERVED, METHOD_SEARCH));
     EXPECT_EQ(PACE_RUN, send(QUIET, METHOD_SEARCH));
     run_clients(0, METHOD_SEARCH, PACE_WAIT_MS_MAX, true);
     EXPECT_GT(q->waiting, 200u);
