@@ -14,7 +14,7 @@ Figures = dict[str, float]
 
 BUSY_USERS, BUSY_MESSAGES = 16, 200
 BUSY_HEAD_START_S, QUIET_WARM_S = 1, 1
-QUIET_PAUSE_MS = 10
+QUIET_PAUSE_MS = 20  # With 100 lists per second, the quiet account would fetch as much as a busy one.
 
 
 def quiet_loads(options: argparse.Namespace) -> dict[str, str]:
