@@ -1,6 +1,7 @@
 #include "storage/method/fetch_content.h"
 
 #include "proto/base/minmax.h"
+#include "storage/mailbox/pb.h"
 
 #define BETWEEN_BYTES_MAX (32u << 10) /* that nobody has asked for: about the cost of another call */
 
