@@ -42,7 +42,7 @@ class RoundTrips(unittest.TestCase):
 class Zones(unittest.TestCase):
     def test_the_cluster_is_measured_beside_one_process(self):
         lines = compare("--only", "fetch_list", "--without", "dovecot")
-        self.assertEqual([(line["server"], line["server_cpu_us_per_op"] > 0) for line in lines], [("pillarbox", True), ("cluster", True)])
+        self.assertEqual([line["server"] for line in lines if line["server_cpu_us_per_op"] > 0], ["pillarbox", "cluster", "cluster_epoll"])
 
     def test_one_node_keeps_one_copy(self):
         lines = compare("--only", "lmtp_4k_1", "--one-node", "--before", program(),
