@@ -48,7 +48,8 @@ class Cost(NamedTuple):
     peak_mib: float  # of the tool
 
     def cpu_s(self) -> float:
-        return self.tool_s + self.source_s + self.target_s
+        """The kernel counts in ticks, so a short run can show no time at all. Such a run counts as one tick."""
+        return max(self.tool_s + self.source_s + self.target_s, 1 / os.sysconf("SC_CLK_TCK"))
 
 
 Way = Callable[[str], tuple[Cost, Cost]]  # copies to a new account of this name, and runs again
