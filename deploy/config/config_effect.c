@@ -52,7 +52,7 @@ static const struct {
     {"rspamd.on_failure", "rspamd.url"},
     {"rspamd.junk", "rspamd.url"},
     {"rspamd.password_file", "rspamd.controller_url"},
-    {"milter.*", "milter.servers"},
+    {"milter.on_failure", "milter.servers"},
     {"reports.organization", "reports.sender"},
     {"reports.lease", "reports.sender"},
     {"abuse.refuse_weight", "abuse.dns_lists"},

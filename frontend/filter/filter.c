@@ -61,8 +61,11 @@ struct filters {
     struct dns *clients_dns;
     struct filter list[MILTERS_MAX + 1];
     size_t n;
-    const struct filter *failed[2]; /* atomic; the latest one, by fail_open. Only its verdict ends the outage */
 };
+
+/* The filter that has failed last, by fail_open. Only its verdict ends the outage, which all lists of filters share.
+ * The pointers are atomic, and are only compared. */
+static const struct filter *last_failed[2];
 
 /* --- the list --- */
 
@@ -82,7 +85,7 @@ static enum err milters_add(struct filters *f, const struct filter_config *cfg, 
         enum err e = f->n < MILTERS_MAX ? filter_server_parse(text, &f->arena, &server) : ERR_INVAL;
         if (e != OK) {
             return EXPLAIN(
-                why, e, "milter.servers: '%.*s' is not host:port or unix:/PATH, or the list has more than %d servers",
+                why, e, "%s: '%.*s' is not host:port or unix:/PATH, or the list has more than %d servers", cfg->key,
                 (int)text.n, (const char *)text.p, MILTERS_MAX);
         }
         filter_add(f, &milter_kind, cfg, &server);
@@ -98,7 +101,7 @@ static enum err rspamd_add(struct filters *f, const struct filter_config *cfg, s
     }
     enum err e = filter_server_parse_url(slice_str(cfg->servers), RSPAMD_PORT, &f->arena, &server);
     if (e != OK) { /* not quoted: it may have a password */
-        return EXPLAIN(why, e, "rspamd.url must have the form http://HOST:PORT");
+        return EXPLAIN(why, e, "%s must have the form http://HOST:PORT", cfg->key);
     }
     filter_add(f, &rspamd_kind, cfg, &server);
     return OK;
@@ -213,9 +216,9 @@ static enum outage_cause outage_of(const struct filter *one)
 }
 
 /* A filter that fails without a mark at its breaker may fail only for this client's messages. */
-static void outage_update(struct filters *f, struct filter *one, const struct filter_mail *mail, enum err e)
+static void outage_update(struct filter *one, const struct filter_mail *mail, enum err e)
 {
-    const struct filter **failed = &f->failed[one->cfg.fail_open];
+    const struct filter **failed = &last_failed[one->cfg.fail_open];
     if (e == OK) {
         if (__atomic_load_n(failed, __ATOMIC_RELAXED) == one) {
             outage_end(outage_of(one));
@@ -233,7 +236,7 @@ static void outage_update(struct filters *f, struct filter *one, const struct fi
 static struct filter_outcome outcome_of_failure(const struct filter *one, const struct filter_mail *mail)
 {
     metric_inc(&one->kind->failures);
-    if (one->kind == &rspamd_kind) {
+    if (one->kind == &rspamd_kind && mail->user == NULL) {
         rspamd_fields_remove(mail->content); /* they would pass for Rspamd's */
     }
     return (struct filter_outcome){.action = one->cfg.fail_open ? FILTER_ACCEPT : FILTER_DEFER,
@@ -248,19 +251,25 @@ void filters_scan(struct filters *f, const struct filter_mail *mail, struct filt
 {
     char client_name[DNS_NAME_BYTES_MAX + 1] = ""; /* Rspamd gives mail without one 3.5 points */
     struct ip ip;
-    if (ip_parse(slice_str(mail->ip), &ip) == OK) {
+    bool spam = false;
+    if (mail->user == NULL && ip_parse(slice_str(mail->ip), &ip) == OK) {
         (void)!dns_fcrdns_name(f->clients_dns, &ip, client_name);
     }
     *out = (struct filter_outcome){.action = FILTER_ACCEPT, .by = ""};
     for (size_t i = 0; i < f->n && out->action < FILTER_DEFER; i++) {
         struct filter_outcome one = {.action = FILTER_ACCEPT, .by = f->list[i].kind->name};
         enum err e = filter_query(f, &f->list[i], mail, client_name, &one);
-        outage_update(f, &f->list[i], mail, e);
+        outage_update(&f->list[i], mail, e);
         if (e != OK) {
             one = outcome_of_failure(&f->list[i], mail);
         }
+        if (one.action == FILTER_GREYLIST && mail->user != NULL) {
+            one.action = FILTER_ACCEPT;
+        }
+        spam = spam || one.action == FILTER_JUNK;
         if (one.action >= out->action) {
             *out = one;
         }
     }
+    out->spam = spam;
 }

@@ -9,6 +9,7 @@
 struct filters;
 
 struct filter_config {
+    const char *key;     /* The configuration key of `servers`, for error messages. */
     const char *servers; /* "": none */
     uint64_t timeout_ms;
     bool fail_open;  /* mail is accepted while the filter does not answer */
@@ -18,7 +19,7 @@ struct filter_config {
 struct filters_config {
     struct filter_config milter; /* "host:port, unix:PATH" */
     struct filter_config rspamd; /* a URL */
-    struct dns *dns;             /* for the names of clients; outlives the filters */
+    struct dns *dns;             /* for the names of clients; outlives the filters. Submissions need none */
 };
 
 /* *out is NULL when there is no filter. ERR_INVAL, ERR_IO with the reason in why. */
@@ -34,6 +35,8 @@ struct filter_mail {
     const char *helo;
     const char *tls;    /* "TLSv1.3 TLS_AES_128_GCM_SHA256"; "" without */
     const char *sender; /* "": null */
+    const char *user;      /* The login of a submission. NULL: the message comes from another server. */
+    const char *mechanism; /* With `user`: the SASL mechanism of the login. */
     const char *const *recipients;
     uint32_t n_recipients;
     const char *account; /* the name of the one account that gets a copy; NULL: there are none, or several */
@@ -49,6 +52,7 @@ enum filter_action { FILTER_ACCEPT, FILTER_JUNK, FILTER_GREYLIST, FILTER_DEFER, 
 
 struct filter_outcome {
     enum filter_action action;
+    bool spam;      /* Some filter has said FILTER_JUNK, even if another has asked for greylisting. */
     const char *by; /* "rspamd", "milter"; static */
     /* The reply for DEFER and REJECT. */
     int code;
@@ -58,5 +62,5 @@ struct filter_outcome {
 };
 
 /* Blocks the fiber. The hardest action counts, and no filter is asked after one from DEFER on. A filter that fails
- * gives DEFER, unless it fails open. */
+ * gives DEFER, unless it fails open. A submission is never greylisted. */
 void filters_scan(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out);

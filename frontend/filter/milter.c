@@ -131,6 +131,8 @@ static enum err put_path(struct dialogue *d, const char *address)
 static enum err send_sender(struct dialogue *d)
 {
     TRY(put_macro(d, "{mail_addr}", slice_str(d->mail->sender)));
+    TRY(put_macro(d, "{auth_authen}", slice_str(d->mail->user)));
+    TRY(put_macro(d, "{auth_type}", slice_str(d->mail->mechanism)));
     TRY(define(d, MILTER_STEP_MAIL));
     TRY(put_path(d, d->mail->sender));
     return send_step(d, MILTER_STEP_MAIL);

@@ -220,6 +220,9 @@ static void header_change(const struct filter_mail *mail, const json_t *answer, 
     struct edit edit = {.message = message};
     changes_make(&edit, json_object_get(milter, "remove_headers"), field_remove);
     changes_make(&edit, json_object_get(milter, "add_headers"), field_add);
+    if (mail->user != NULL) { /* Recipients must not see how we have rated our user's message. */
+        return;
+    }
     if (slice_eq_str(member_text(answer, "action"), "rewrite subject") && subject.n > 0 && !mail->leaves) {
         (void)!spooled_field_replace(message, slice_str("Subject"), 1, subject);
     }

@@ -26,6 +26,7 @@ static enum err add_client(const struct filter_call *call, struct buf *out)
     TRY(add_text(out, "IP", slice_str(mail->ip)));
     TRY(add_text(out, "Hostname", slice_str(call->client_name)));
     TRY(add_text(out, "Helo", slice_str(mail->helo)));
+    TRY(add_text(out, "User", slice_str(mail->user))); /* Without it, mail from a home network gets 9 points. */
     TRY(add_text(out, "TLS-Version", piece_take(&tls, ' ')));
     return add_text(out, "TLS-Cipher", tls);
 }

@@ -1,4 +1,4 @@
-/* The five limits on mail that leaves, by number, and how settings inherit them. Pure. */
+/* The sending limits, by number, and how settings inherit them. Pure. */
 #pragma once
 
 #include <stdbool.h>
@@ -12,6 +12,7 @@ enum limit_kind {
     LIMIT_RECIPIENTS_HOUR,
     LIMIT_RECIPIENTS_DAY,
     LIMIT_FAILED_PERCENT,
+    LIMIT_SPAM_HOUR,
     LIMIT_KINDS,
 };
 

@@ -79,14 +79,14 @@ static enum err user_policy_load(struct backend *b, const struct send_limits_con
     p->each.recipients_hour = cfg->recipients_hour;
     p->each.recipients_day = cfg->recipients_day;
     p->each.failed_percent = cfg->failed_percent;
+    p->each.spam_hour = cfg->spam_hour;
     TRY(policy_load(b, user->name, arena, p));
     return send_limits_apply_setting(b, user->name, user->id, arena, &p->each, &no_total);
 }
 
 /* --- totals --- */
 
-/* *out is "" if it is not held. */
-static enum err read_hold(struct backend *b, struct account_ref user, struct arena *arena, const char **out)
+enum err send_limits_read_hold(struct backend *b, struct account_ref user, struct arena *arena, const char **out)
 {
     Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
     const Pb__ReadSendCountsResult *result = NULL;
@@ -102,7 +102,7 @@ static enum err account_is_held(struct backend *b, struct account_ref user, bool
 {
     const char *reason;
     SCOPED_ARENA(arena, ARENA_BYTES);
-    TRY(read_hold(b, user, &arena, &reason));
+    TRY(send_limits_read_hold(b, user, &arena, &reason));
     *out = reason[0] != '\0';
     return OK;
 }
@@ -157,10 +157,11 @@ static bool is_for_other_servers(const Pb__QueueMail *mail)
     return (mail->message->flags & QUEUE_FLAG_LOCAL) == 0;
 }
 
-static uint32_t leaving_recipients(Pb__QueueMail *const *mails, size_t n_mails)
+static uint32_t counted_recipients(Pb__QueueMail *const *mails, size_t n_mails)
 {
     size_t n = 0;
     for (size_t i = 0; i < n_mails; i++) {
+        n += mails[i]->local_recipients;
         if (mails[i]->hold[0] != '\0' || !is_for_other_servers(mails[i])) {
             continue;
         }
@@ -175,7 +176,7 @@ static uint32_t leaving_recipients(Pb__QueueMail *const *mails, size_t n_mails)
 enum err send_limits_begin(struct backend *b, const struct send_limits_config *cfg, const struct account_ref *user,
                            Pb__QueueMail *const *mails, size_t n_mails, struct arena *arena, struct send_ticket **out)
 {
-    uint32_t recipients = leaving_recipients(mails, n_mails);
+    uint32_t recipients = counted_recipients(mails, n_mails);
     metric_register(&metric_holds);
     if (recipients == 0) {
         *out = NULL;
@@ -188,10 +189,11 @@ enum err send_limits_begin(struct backend *b, const struct send_limits_config *c
     t->message.id = mails[0]->message->id;
     t->message.originator = t->user.name;
     TRY(user_policy_load(b, cfg, user, arena, &t->policy));
+    t->policy.each.spam_hour = 0; /* OpSend does not enforce this limit, and older nodes do not know the field. */
     t->policy.count.recipients = recipients;
     TRY(totals_take(b, t, arena));
     for (size_t i = 0; i < n_mails; i++) {
-        if (!is_for_other_servers(mails[i])) {
+        if (!is_for_other_servers(mails[i]) && mails[i]->local_recipients == 0) {
             continue;
         }
         mails[i]->limits = &t->policy.each;
@@ -257,6 +259,43 @@ enum err send_limits_take_one(struct backend *b, const struct account_ref *user)
     return OK;
 }
 
+/* --- spam --- */
+
+static enum err spam_count(struct backend *b, const struct send_limits_config *cfg, struct account_ref user,
+                           const Pb__QueueMessage *message)
+{
+    struct policy policy = {.each = PB__QUEUE_LIMITS__INIT};
+    Pb__OpSpamCount op = PB__OP_SPAM_COUNT__INIT;
+    const Pb__OpSpamCountResult *result = NULL;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    SCOPED_REPLY(reply);
+    TRY(user_policy_load(b, cfg, &user, &arena, &policy));
+    op.account = user.id.v;
+    op.spam_hour = policy.each.spam_hour;
+    op.id = message->id;
+    TRY(backend_account_call(b, &user, rpc_spam_count(&op, &result), slice_str(""), &arena, &reply));
+    if (result->held[0] != '\0') {
+        send_limits_log_held(message, result->held);
+    }
+    return OK;
+}
+
+void send_limits_count_spam(struct backend *b, const struct send_limits_config *cfg, const struct account_ref *user,
+                            const char *id)
+{
+    Pb__QueueMessage message = PB__QUEUE_MESSAGE__INIT;
+    message.id = (char *)(uintptr_t)id;
+    message.originator = (char *)(uintptr_t)user->name;
+    if (!backend_has(b, FEATURE_OUTGOING_SPAM)) {
+        return;
+    }
+    const enum err e = spam_count(b, cfg, *user, &message);
+    if (e != OK) {
+        log_warn("limit.spam_uncounted", "a user's spam could not be counted towards limits.user_spam_hour",
+                 LOG_STR("user", user->name), LOG_STR("id", id), LOG_ERR(e));
+    }
+}
+
 /* --- lists --- */
 
 static enum err passed_on_limits_load(struct backend *b, const struct send_limits_config *cfg, const char *domain,
@@ -316,7 +355,7 @@ void send_limits_end_outcomes(struct backend *b, const struct send_ticket *list,
     for (const struct send_ticket *t = list; t != NULL; t = t->next) {
         const char *reason = "";
         SCOPED_ARENA(arena, ARENA_BYTES);
-        bool held = status == OK && !t->was_held && read_hold(b, t->user, &arena, &reason) == OK && reason[0] != '\0';
+        bool held = status == OK && !t->was_held && send_limits_read_hold(b, t->user, &arena, &reason) == OK && reason[0] != '\0';
         if (held && !logged) {
             send_limits_log_held(&t->message, reason);
             logged = true;

@@ -6,6 +6,9 @@
 #include "frontend/backend/backend.h"
 #include "proto/schema/queue.pb-c.h"
 
+/* The key limits.count_local: whose mailboxes count as recipients (local_count.h). */
+enum send_count_local { SEND_COUNT_LOCAL_NONE, SEND_COUNT_LOCAL_OTHERS, SEND_COUNT_LOCAL_ALL };
+
 /* Of a user for whom no setting says otherwise: the keys limits.user_*. 0: no limit. */
 struct send_limits_config {
     uint32_t messages_hour;
@@ -13,6 +16,8 @@ struct send_limits_config {
     uint32_t recipients_hour;
     uint32_t recipients_day;
     uint32_t failed_percent;
+    uint32_t spam_hour;
+    enum send_count_local count_local;
     uint64_t queued_bytes;        /* of every user */
     uint32_t list_recipients_day; /* The default limit of send_limits_take_passed_on. */
 };
@@ -21,7 +26,8 @@ struct send_limits_config {
 struct send_ticket;
 
 /* Once before a user's message is committed, when it has all its mails: fills `limits` and `hold_account` of those for
- * other servers, in the arena. A message without parcels that may leave gets no ticket. Fails as backend_call does. */
+ * other servers or with `local_recipients`, in the arena. A message without a recipient that counts gets no ticket.
+ * Fails as backend_call does. */
 MUST_CHECK enum err send_limits_begin(struct backend *b, const struct send_limits_config *cfg,
                                       const struct account_ref *user, Pb__QueueMail *const *mails, size_t n_mails,
                                       struct arena *arena, struct send_ticket **out);
@@ -35,6 +41,14 @@ void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum e
 MUST_CHECK enum err send_limits_join(struct backend *b, struct send_ticket *ticket, struct send_ticket **io_list);
 /* As send_limits_end, after the request that has carried the outcomes out. The list may be NULL. */
 void send_limits_end_outcomes(struct backend *b, const struct send_ticket *list, enum err status);
+
+/* Counts a user's message that a filter has classified as spam, which may put the account on hold. A failure is only
+ * logged, because it must not change the reply to the message. */
+void send_limits_count_spam(struct backend *b, const struct send_limits_config *cfg, const struct account_ref *user,
+                            const char *id);
+/* Returns the reason why the account is on hold, in the arena, or "". Fails as backend_call does. */
+MUST_CHECK enum err send_limits_read_hold(struct backend *b, struct account_ref user, struct arena *arena,
+                                          const char **out);
 
 /* For a message that the server sends at a user's or an administrator's request: counts it in the totals, and holds
  * nobody. ERR_THROTTLED: the user is held, or a total is used up. Also fails as backend_call does. */

@@ -47,6 +47,23 @@ bool spool_place_low(const struct spool_place *place)
     return __atomic_load_n(&place->bytes, __ATOMIC_RELAXED) > place->bytes_max / 2;
 }
 
+static void place_release(struct spool_place *place, uint64_t bytes)
+{
+    for (; place != NULL; place = place->whole) {
+        (void)__atomic_sub_fetch(&place->bytes, bytes, __ATOMIC_RELAXED);
+    }
+}
+
+/* Returns whether the bytes fit. They are charged in either case. */
+static bool place_charge(struct spool_place *place, uint64_t bytes)
+{
+    bool fits = true;
+    for (; place != NULL; place = place->whole) {
+        fits = __atomic_add_fetch(&place->bytes, bytes, __ATOMIC_RELAXED) <= place->bytes_max && fits;
+    }
+    return fits;
+}
+
 void spool_init(struct spool *s, struct spool_place *place)
 {
     *s = (struct spool){.place = place, .fd = -1};
@@ -57,7 +74,7 @@ void spool_fini(struct spool *s)
 {
     if (s->fd >= 0) {
         close(s->fd);
-        (void)__atomic_sub_fetch(&s->place->bytes, s->file_bytes, __ATOMIC_RELAXED);
+        place_release(s->place, s->file_bytes);
     }
     buf_fini(&s->memory);
     spool_init(s, s->place);
@@ -95,13 +112,13 @@ static enum err memory_to_file(struct spool *s)
 {
     enum err e = ERR_FULL;
     enum outage_cause cause = OUTAGE_SPOOL_SIZE;
-    if (__atomic_add_fetch(&s->place->bytes, s->memory.len, __ATOMIC_RELAXED) <= s->place->bytes_max) {
+    if (place_charge(s->place, s->memory.len)) {
         cause = OUTAGE_SPOOL;
         e = file_append(s, buf_slice(&s->memory));
     }
     if (e != OK) {
         outage_note(cause);
-        (void)__atomic_sub_fetch(&s->place->bytes, s->memory.len, __ATOMIC_RELAXED);
+        place_release(s->place, s->memory.len);
         return e;
     }
     s->file_bytes += s->memory.len;

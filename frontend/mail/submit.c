@@ -19,6 +19,7 @@
 #include "proto/message/utf8.h"
 
 #define HOLD_BYTES_MAX 400
+#define SPAM_HOLD_REASON "the message is likely spam"
 #define REPORT_LIFETIME_MS (24u * 3600 * 1000) /* RFC 8460, 5.5 */
 #define REDIRECT_KEEPS_FLAGS (QUEUE_FLAG_UTF8 | QUEUE_FLAG_TLS_OPTIONAL | QUEUE_FLAG_REQUIRETLS)
 
@@ -149,7 +150,7 @@ static bool is_returned(const struct submit *s, const struct submit_mail *mail)
 /* Spam, and the bounces of others: those that come to an SRS address, and those of which a mailbox has a copy. */
 static bool is_expendable(const struct submit *s, const struct submit_mail *mail)
 {
-    return s->junk || is_returned(s, mail) || (s->kept && s->reverse_path[0] == '\0');
+    return (s->junk && !s->user_spam) || is_returned(s, mail) || (s->kept && s->reverse_path[0] == '\0');
 }
 
 static enum err row_set_notices(struct submit *s, const struct submit_mail *mail, struct row *row)
@@ -272,16 +273,28 @@ static bool is_own_mail(const struct submit *s, const struct submit_mail *mail)
            (s->kind == SUBMIT_REDIRECT && originator_is_submitter(s, mail));
 }
 
-static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail, struct row *row)
+/* The row waits in the queue of the user who has caused it, if there is one. Other senders must not use up the
+ * allowance of a user who forwards. */
+static enum err row_set_charged(struct submit *s, const struct submit_mail *mail, struct row *row)
 {
     TRY(find_charged(s, mail));
-    if (s->charged.id.v != 0) { /* other senders must not use up the allowance of a user who forwards */
+    if (s->charged.id.v != 0) {
         row->mail.account = s->charged.id.v;
         row->mail.queued_bytes_max = s->cfg->limits.queued_bytes;
         row->message.flags &= ~QUEUE_FLAG_FORWARDED;
     }
+    return OK;
+}
+
+/* A script or a list passes a message on after its reply, so it holds the spam that submission would refuse. */
+static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail, struct row *row)
+{
+    TRY(row_set_charged(s, mail, row));
     row->mail.hold = arena_slice_str(s->arena, submit_hold_reason(s->cfg));
     TRY_ALLOC(row->mail.hold);
+    if (s->user_spam && s->cfg->on_spam != SUBMIT_SPAM_SEND && s->charged.id.v != 0) {
+        row->mail.hold = row_text(SPAM_HOLD_REASON);
+    }
     return OK;
 }
 
@@ -330,6 +343,34 @@ static void row_set_local(const struct submit *s, const struct submit_mail *mail
     if (s->kind == SUBMIT_REDIRECT || originator_is_submitter(s, mail)) {
         row->message.submitter = row_text(s->submitter);
     }
+}
+
+/* A redirect to the mailboxes of other customers counts and waits as one to other servers does. */
+static enum err row_count_local(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
+                                size_t n, struct row *row)
+{
+    uint32_t counted = 0;
+    for (size_t i = 0; i < n; i++) {
+        counted += first[i].counted && submit_rcpts_share_row(first, &first[i]);
+    }
+    if (counted == 0) {
+        return OK;
+    }
+    TRY(row_set_charged(s, mail, row));
+    row->mail.local_recipients = s->charged.id.v != 0 ? counted : 0;
+    return OK;
+}
+
+/* Call this once the row has its final reverse-path. */
+static Pb__QueueKind row_kind(const struct submit *s, const struct row *row)
+{
+    if (s->junk || s->user_spam) {
+        return PB__QUEUE_KIND__KIND_JUNK;
+    }
+    if (is_automatic(s) || row->message.reverse_path[0] == '\0') {
+        return PB__QUEUE_KIND__KIND_NOTICE;
+    }
+    return s->kind == SUBMIT_USER ? PB__QUEUE_KIND__KIND_OWN : PB__QUEUE_KIND__KIND_FORWARDED;
 }
 
 /* --- what goes in front of the message --- */
@@ -480,6 +521,7 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
     row_set_times(s, &row->mail);
     if (first->local) {
         row_set_local(s, mail, row);
+        TRY(row_count_local(s, mail, first, n, row));
     } else {
         TRY(row_set_leaving(s, mail, row));
         TRY(row_set_passed_on(s, mail, first, n, row));
@@ -497,6 +539,9 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
     if (mail->list_origin == NULL) { /* Otherwise the relay signs for each member. */
         TRY(row_set_prefix(s, mail, &row->message));
         TRY(row_set_signing(s, mail, row));
+    }
+    if (backend_has(s->cfg->backend, FEATURE_OUTGOING_SPAM)) {
+        row->message.kind = row_kind(s, row);
     }
     TRY(submit_parcels_fill(first, n, s->arena, &row->mail));
     return tenant_hold_apply(s->cfg->backend, &s->charged, &row->mail);

@@ -6,6 +6,9 @@
 
 struct dkim_signer;
 
+/* The key submission.on_spam: what happens to a user's likely spam that has recipients at other servers. */
+enum submit_on_spam { SUBMIT_SPAM_SEND, SUBMIT_SPAM_HOLD, SUBMIT_SPAM_REJECT };
+
 /* One for a process. It is only read. */
 struct submit_config {
     struct backend *backend;
@@ -16,10 +19,12 @@ struct submit_config {
     struct send_limits_config limits;
     bool of_mx;      /* the process is an MX frontend: it has no signer, and leaves the signatures to a relay */
     bool keeps_junk; /* Mail for a user's Junk folder is neither forwarded nor redirected. */
+    bool files_user_spam; /* As in struct screen_config. */
+    enum submit_on_spam on_spam;
 };
 
 static inline struct screen_config submit_screen_config(const struct submit_config *cfg)
 {
-    const struct screen_config screen = {cfg->backend, cfg->keeps_junk};
+    const struct screen_config screen = {cfg->backend, cfg->keeps_junk, cfg->limits.count_local == SEND_COUNT_LOCAL_ALL, cfg->files_user_spam};
     return screen;
 }

@@ -3,6 +3,7 @@
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/forward_owner.h"
+#include "frontend/mail/local_count.h"
 #include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit_srs.h"
 #include "proto/base/scope.h"
@@ -250,6 +251,19 @@ static enum err rcpt_set_foreign(struct submit_rcpt *rcpt, struct backend *b, co
     return OK;
 }
 
+/* *io_paid: a recipient that another customer has chosen is already counted for this address. */
+static enum err rcpt_set_counted(struct submit_rcpt *rcpt, const Pb__ResolvedTarget *t, const struct submit_address *to,
+                                 const char *domain, bool *io_paid)
+{
+    enum local_count_charge charge = LOCAL_COUNT_FREE;
+    if (to->counts_local != NULL) {
+        TRY(local_count_classify(to->counts_local, to->originator, domain, t, &charge));
+    }
+    rcpt->counted = charge == LOCAL_COUNT_EACH || (charge == LOCAL_COUNT_ONCE && !*io_paid);
+    *io_paid = *io_paid || charge == LOCAL_COUNT_ONCE;
+    return OK;
+}
+
 /* named: the directory's answer without forwards. */
 static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, const Pb__ReadResolveResult *r,
                                   const Pb__ReadResolveResult *named, const struct submit_address *to,
@@ -266,7 +280,11 @@ static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, 
         if (list->n > next && t->account != 0 && backend_has(b, FEATURE_PRIVATE_FORWARDS)) {
             list->all[next].owner = forward_owner_of_mailbox(r, t);
         }
-        if (list->n == next || t->account != 0) {
+        if (list->n == next) {
+            continue;
+        }
+        if (t->account != 0) {
+            TRY(rcpt_set_counted(&list->all[next], t, to, named->domain, &counted));
             continue;
         }
         TRY(rcpt_set_foreign(&list->all[next], b, t, to->originator, named->domain, &counted));

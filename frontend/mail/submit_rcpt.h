@@ -37,6 +37,7 @@ struct submit_rcpt {
     struct submit_owner owner;
     char *foreign_alias; /* The alias that names the recipient, if another customer has chosen it. Otherwise NULL. */
     bool uncounted;      /* The domain of that alias is charged for the recipient, instead of the sender. */
+    bool counted;        /* With `local`: the recipient counts towards the sending limits (local_count.h). */
 };
 
 /* Sets address and domain, and clears the rest. ERR_INVAL: no mail can be sent to such an address. ERR_NOMEM. */
@@ -73,6 +74,7 @@ struct submit_address {
     bool remote_only; /* no mail can go to it if its domain is hosted here */
     bool automatic;   /* a DSN or a reply, which an SRS address passes back, and an alias to those who can get it */
     const struct screen *screen; /* It stops the forwards of users who have blocked the sender. May be NULL. */
+    const struct submit_config *counts_local; /* If it is set, it decides which local recipients are `counted`. */
 };
 
 /* Adds those behind an address, expanded as that of a RCPT is. Nobody is added twice. Blocks the fiber.

@@ -102,7 +102,8 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
                                     .domain = w->parcel->domain,
                                     .flags = w->message->flags,
                                     .attempt = w->ref->attempt,
-                                    .bounce = w->message->reverse_path[0] == '\0'};
+                                    .bounce = w->message->reverse_path[0] == '\0',
+                                    .kind = queue_kind_of(w->message)};
     TRY(router_find(p->relay->config.router, &p->query, &p->arena, &p->route));
     if (p->route.n_hops > 0) {
         TRY(relay_content_sign(p));

@@ -53,6 +53,7 @@ static enum err ascii_domain(const char *domain, struct arena *arena, const char
 static enum err describe_mail(struct search *s)
 {
     struct mail_address originator = mail_address_split_str(s->query->originator);
+    s->mail.kind = s->query->kind;
     s->mail.from_domain = "";
     if (originator.has_at) {
         s->mail.from_user = originator.local;

@@ -9,6 +9,7 @@
 #include "frontend/net/tls_client.h"
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
+#include "proto/mail/queue_kind.h"
 
 struct router;
 
@@ -57,6 +58,7 @@ struct route_query {
     uint32_t flags;         /* QueueMessage.flags */
     uint32_t attempt;
     bool bounce; /* it has the null sender. An outsider may have chosen its domain, so TLS reports leave it out */
+    Pb__QueueKind kind;
 };
 
 /* Limits hold over all relays, since one relay sends all mail of a site. 0: the operator has set none. */

@@ -23,7 +23,7 @@ struct choice {
     const struct route_attempt *attempt;
     bool any_source;
     const struct ip *sources[2]; /* by ip.v6 */
-    const char *helo;
+    const char *helos[2];        /* likewise */
     struct route_refusal refusal;
     size_t n_candidates;
 };
@@ -37,22 +37,24 @@ static uint64_t hash_on(uint64_t so_far, struct slice more)
 static void choose_sources(struct choice *c)
 {
     const struct route_rule *rule = c->attempt->source;
-    c->helo = c->attempt->hostname;
+    c->helos[0] = c->helos[1] = c->attempt->hostname;
     c->any_source = rule == NULL || rule->route->n_sources == 0;
     if (rule == NULL) {
         return;
     }
     if (rule->route->helo[0] != '\0') {
-        c->helo = rule->route->helo;
+        c->helos[0] = c->helos[1] = rule->route->helo;
     }
+    const char *common_helo = c->helos[0];
     const char *originator = c->attempt->query->originator;
     struct rng of_sender;
     rng_seeded_init(&of_sender, hash_stable(originator, strlen(originator)));
     size_t seen[2] = {0, 0};
     for (size_t i = 0; i < rule->n_sources; i++) {
-        const struct ip *ip = &rule->sources[i];
+        const struct ip *ip = &rule->sources[i].ip;
         if (rng_below(&of_sender, ++seen[ip->v6]) == 0) {
             c->sources[ip->v6] = ip;
+            c->helos[ip->v6] = rule->sources[i].helo[0] != '\0' ? rule->sources[i].helo : common_helo;
         }
     }
 }
@@ -231,21 +233,22 @@ static enum err write_hops(const struct choice *c, const struct candidate *candi
                            const struct route_servers *servers, struct arena *arena, struct route *route)
 {
     struct route_hop *hop = arena_alloc(arena, route->n_hops * sizeof(*hop));
-    const char *helo = arena_strdup(arena, c->helo);
-    if (hop == NULL || helo == NULL) {
+    const char *helos[2] = {arena_strdup(arena, c->helos[0]), arena_strdup(arena, c->helos[1])};
+    if (hop == NULL || helos[0] == NULL || helos[1] == NULL) {
         return ERR_NOMEM;
     }
     route->hops = hop;
-    uint64_t reuse = hash_on(c->attempt->transport->smarthosts_id, slice_str(helo));
+    uint64_t reuse = c->attempt->transport->smarthosts_id;
     uint64_t transport =
         hash_on(c->attempt->transport->smarthosts_id, slice_str(c->any_source ? "" : c->attempt->source->name));
     for (size_t i = 0; i < c->n_candidates && candidates[i].n_hops > 0; i++) {
-        struct route_hop common = {
-            .helo = helo, .peer.other_name = c->attempt->domain, .reuse = reuse, .server = transport};
+        struct route_hop common = {.peer.other_name = c->attempt->domain, .reuse = reuse, .server = transport};
         TRY(hop_set_server(&common, &candidates[i], arena));
         TRY(hop_set_reports(&common, servers, candidates[i].server, arena));
         for (size_t k = 0; k < candidates[i].n_hops; k++, hop++) {
             *hop = common;
+            hop->helo = helos[candidates[i].addresses[k]->v6];
+            hop->reuse = hash_on(hop->reuse, slice_str(hop->helo));
             hop_set_address(hop, c, candidates[i].addresses[k], candidates[i].port);
         }
     }

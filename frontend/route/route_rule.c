@@ -20,6 +20,11 @@ static uint64_t smarthosts_id(const Pb__Route *route)
     return id;
 }
 
+const char *route_source_helo(const Pb__Route *route, size_t source)
+{
+    return source < route->n_source_helos ? route->source_helos[source] : "";
+}
+
 enum err route_rule_make(const char *name, const Pb__Route *route, struct arena *arena, struct route_rule *out)
 {
     struct route_rule rule = {.name = name,
@@ -28,8 +33,8 @@ enum err route_rule_make(const char *name, const Pb__Route *route, struct arena 
                               .sources = arena_calloc(arena, route->n_sources, sizeof(*rule.sources))};
     TRY_ALLOC(rule.sources);
     for (size_t i = 0; i < route->n_sources; i++) {
-        if (ip_parse(slice_str(route->sources[i]), &rule.sources[rule.n_sources]) == OK) {
-            rule.n_sources++;
+        if (ip_parse(slice_str(route->sources[i]), &rule.sources[rule.n_sources].ip) == OK) {
+            rule.sources[rule.n_sources++].helo = route_source_helo(route, i);
         }
     }
     *out = rule;
@@ -90,7 +95,7 @@ bool route_fits_sender(const Pb__Route *route, const struct route_mail *mail)
 
 bool route_fits_mail(const Pb__Route *route, const struct route_mail *mail)
 {
-    return route_fits_sender(route, mail) && (route->n_to == 0 || any_fits(route->to, route->n_to, mail->to_domain));
+    return queue_kinds_match(route->kinds, mail->kind) && route_fits_sender(route, mail) && (route->n_to == 0 || any_fits(route->to, route->n_to, mail->to_domain));
 }
 
 bool route_fits_site(const Pb__Route *route, const struct route_mx *mx)

@@ -26,7 +26,7 @@ static void keep_own_sources(struct route_rule *rule)
 {
     size_t kept = 0;
     for (size_t i = 0; i < rule->n_sources; i++) {
-        if (machine_has(&rule->sources[i])) {
+        if (machine_has(&rule->sources[i].ip)) {
             rule->sources[kept++] = rule->sources[i];
         }
     }
@@ -59,6 +59,7 @@ static enum err table_read(struct backend *backend, struct arena *arena, struct 
 {
     Pb__ReadSettings read = PB__READ_SETTINGS__INIT;
     read.kind = PB__SETTING_KIND__SETTING_ROUTE;
+    read.knows_kinds = true;
     const Pb__ReadSettingsResult *page = NULL;
     const struct backend_request request = {.call = rpc_settings(&read, &page)};
     for (bool more = true; more;) {

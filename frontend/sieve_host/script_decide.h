@@ -21,6 +21,7 @@ struct script_mail {
     const char *remote_host;
     const char *remote_ip;
     bool vouched;                    /* the sender is proven, and may be sent notices */
+    bool user_spam;                  /* As in struct submit. */
     uint32_t flags;                  /* QUEUE_FLAG_*; a redirect keeps those about TLS and UTF-8 */
     const char *signing_domain;      /* of a user's own message; NULL: a redirect is not signed */
     const struct verdicts *verdicts; /* NULL: it was not verified, and a redirect is not sealed */

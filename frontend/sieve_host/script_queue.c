@@ -1,5 +1,6 @@
 #include "frontend/sieve_host/script_queue.h"
 
+#include "frontend/mail/local_count.h"
 #include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit.h"
 #include "proto/base/piece.h"
@@ -30,6 +31,9 @@ enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, co
                             .from = {address.originator, slice_str(""), NULL}};
     if (kind == SUBMIT_REDIRECT) {
         screen.from = (struct sender_claims){p->mail->reverse_path, p->job->message->header, NULL};
+    }
+    if (kind == SUBMIT_REDIRECT && slice_str(p->mail->submitter).n > 0 && local_count_enabled(p->mail->cfg->submit)) {
+        address.counts_local = p->mail->cfg->submit;
     }
     address.screen = &screen;
     address.automatic = kind == SUBMIT_REPLY;
@@ -117,6 +121,7 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     s.keeps_sender = submit_redirect_is_logins(&redirect, &mail);
     s.kept = kept;
     s.junk = p->recipient->junk;
+    s.user_spam = m->user_spam;
     s.flags = m->flags;
     s.local_flags = v->author_flags;
     if (kept) {

@@ -140,6 +140,15 @@ static void stored_text(const struct smtp_envelope *e, const struct smtp_rcpt *r
                    waits ? WAITS_TEXT : "");
 }
 
+static void make_printable(char *text)
+{
+    for (char *c = text; *c != '\0'; c++) {
+        if (*c < ' ' || *c > '~') {
+            *c = '?';
+        }
+    }
+}
+
 /* Only a user hears what the queue does with the message. */
 static void accepted_text(const struct smtp_session *s, const struct smtp_rcpt *r, char out[REPLY_TEXT_BYTES])
 {
@@ -152,11 +161,17 @@ static void accepted_text(const struct smtp_session *s, const struct smtp_rcpt *
     } else {
         (void)snprintf(out, REPLY_TEXT_BYTES, "queued, id %s but held: %s", e->id, e->held);
     }
-    for (char *c = out; *c != '\0'; c++) {
-        if (*c < ' ' || *c > '~') {
-            *c = '?';
-        }
+    make_printable(out);
+}
+
+static struct smtp_status status_of_hold(const struct smtp_envelope *e)
+{
+    char *text = arena_printf(e->arena, "your mail to other users is on hold: %.400s", e->held);
+    if (text == NULL) {
+        return smtp_status_of(ERR_NOMEM, false);
     }
+    make_printable(text);
+    return (struct smtp_status){450, "4.7.1", text};
 }
 
 static enum err reply_one(struct smtp_data *d, const struct smtp_rcpt *r, struct smtp_status st)
@@ -191,13 +206,16 @@ static struct smtp_status status_for(const struct smtp_data *d, const struct smt
     if (err == ERR_QUOTA && e->options.release_ms > (uint64_t)(smtp_session_wall_s(d->s) + 1) * 1000) {
         return (struct smtp_status){552, "5.7.16", "you have too much mail scheduled for later"}; /* RFC 4865 */
     }
+    if (e->refused_for_hold) {
+        return status_of_hold(e);
+    }
     if (err == ERR_THROTTLED && d->s->cfg->submit.of_mx) {
         return (struct smtp_status){451, "4.7.0", "too much mail is being passed on, try again later"};
     }
     if (err == ERR_PERM) { /* storage denies this process a right, which is not the sender's fault */
         err = ERR_UNSUPPORTED;
     }
-    if (err == ERR_THROTTLED && e->n_remotes > 0) {
+    if (err == ERR_THROTTLED && e->n_remotes + e->n_counted > 0) {
         return (struct smtp_status){452, "4.3.1", "too much of your mail is waiting to leave, try again later"};
     }
     return smtp_status_of(err, d->s->cfg->quota_permanent);

@@ -38,6 +38,7 @@
     X(SCRIPT_DELETE, script_delete, 28, OpScriptDelete, NONE)                                                          \
     X(QUOTA_WARN, quota_warn, 29, OpQuotaWarn, NONE)                                                                   \
     X(PLACEMENT_SET, placement_set, 30, OpPlacementSet, NONE)                                                          \
+    X(SPAM_COUNT, spam_count, 31, OpSpamCount, RESULT(spam_count, OpSpamCountResult))                                  \
     X(MAILBOX_CREATE, mailbox_create, 32, OpMailboxCreate, RESULT(mailbox_create, OpMailboxCreateResult))              \
     X(MAILBOX_DELETE, mailbox_delete, 33, OpMailboxDelete, NONE)                                                       \
     X(MAILBOX_RENAME, mailbox_rename, 34, OpMailboxRename, NONE)                                                       \
@@ -232,6 +233,7 @@
     X(RECENT_CLAIM)                                                                                                    \
     X(DELIVER)                                                                                                         \
     X(QUOTA_WARN)                                                                                                      \
+    X(SPAM_COUNT)                                                                                                      \
     X(APPEND)                                                                                                          \
     X(STORE)                                                                                                           \
     X(EXPUNGE)                                                                                                         \

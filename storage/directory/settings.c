@@ -208,6 +208,14 @@ bool dir_setting_has_value(const Pb__Setting *setting)
     return true;
 }
 
+static bool is_about_outgoing_spam(const Pb__Setting *setting)
+{
+    if (setting->route != NULL && (setting->route->kinds != 0 || setting->route->n_source_helos > 0)) {
+        return true;
+    }
+    return setting->limits != NULL && setting->limits->each != NULL && setting->limits->each->spam_hour != NULL;
+}
+
 uint8_t dir_setting_level(const Pb__Setting *setting)
 {
     uint8_t level = LEVEL_QUEUE;
@@ -226,6 +234,9 @@ uint8_t dir_setting_level(const Pb__Setting *setting)
     }
     if (setting != NULL && setting->recovery != NULL && setting->recovery->invitation != NULL) {
         return LEVEL_INVITATIONS;
+    }
+    if (setting != NULL && is_about_outgoing_spam(setting)) {
+        return LEVEL_OUTGOING_SPAM;
     }
     if (setting != NULL && setting->totp != NULL && setting->totp->n_recovery_codes > 0) {
         return LEVEL_SECOND_FACTOR;

@@ -1,7 +1,7 @@
 /* An account's duplicate records, as in Pigeonhole's duplicate database: what its Sieve scripts remember for a time,
- * such as whom a vacation reply has gone to. Quota warnings use them too, and in account 0 OpSend. A record is found by
- * its key, and an index lists the records by expiry. An expired one counts as missing, also while its rows are still
- * there. Keys have OUTCOME_KEY_BYTES. */
+ * such as whom a vacation reply has gone to. Quota warnings and the spam counter use them too, and in account 0 OpSend.
+ * A record is found by its key, and an index lists the records by expiry. An expired one counts as missing, also while
+ * its rows are still there. Keys have OUTCOME_KEY_BYTES. */
 #pragma once
 
 #include "proto/mail/outcome.h"

@@ -1,6 +1,7 @@
 #include "storage/queue/queue_filter.h"
 
 #include "proto/mail/queue.h"
+#include "proto/mail/queue_kind.h"
 #include "proto/message/mail_address.h"
 
 bool queue_filter_address(struct arena *arena, const char *wanted, const char *address)
@@ -31,7 +32,7 @@ bool queue_filter_from(struct arena *arena, const char *from, const char *addres
 
 bool queue_filter_message(struct arena *arena, const Pb__QueueFilter *f, const Pb__QueueMessage *message)
 {
-    if (f->id[0] != '\0' && strcmp(f->id, message->id) != 0) {
+    if ((f->id[0] != '\0' && strcmp(f->id, message->id) != 0) || !queue_kinds_match(f->kinds, queue_kind_of(message))) {
         return false;
     }
     if (f->from[0] == '\0') {

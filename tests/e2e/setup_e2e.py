@@ -77,7 +77,7 @@ class Setup(ServiceCase):
         key = f"{self.etc}/self-signed-{HOST}.key"
         self.assertEqual(os.stat(key).st_mode & 0o777, 0o600)
         self.assertEqual(self.text(), self.original.replace("key:   #", f'key: "{key}"   #')
-                         + f'hostname: "{HOST}"\ntls.certificate: "{key[:-3]}pem"\nconfine.enabled: "true"\nrspamd.forward_junk: "false"\n')
+                         + f'hostname: "{HOST}"\ntls.certificate: "{key[:-3]}pem"\nconfine.enabled: "true"\nrspamd.forward_junk: "false"\nlimits.count_local: "others"\n')
         self.assertIn("confine.enabled: true", self.text(os.path.join(self.server.data, "running.yaml")))
         self.process.systemd.forget()
         self.assertNotIn("STOPPING=1", self.process.systemd.heard)

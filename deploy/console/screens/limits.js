@@ -14,7 +14,7 @@ import { card, muted, notice, row, stack, usage } from '../lib/ui.js';
 
 /** @typedef {{scope: 'each' | 'total', limit: string, used: number | null, max: number | null, set_by: string}} Limit */
 
-const KINDS = ['recipients_hour', 'recipients_day', 'messages_hour', 'messages_day', 'failed_percent'];
+const KINDS = ['recipients_hour', 'recipients_day', 'messages_hour', 'messages_day', 'failed_percent', 'spam_hour'];
 
 /** @param {Limit} limit */
 function amount({ used, max }) {
@@ -41,14 +41,15 @@ function limitsTable(limits) {
 function limitsDialog(name, limits, total, done) {
   /** @param {string} kind */
   const own = (kind) => String(limits.find((l) => l.limit === kind && l.set_by === name)?.max ?? '');
+  const kinds = KINDS.filter((kind) => !total || kind !== 'spam_hour');
   formDialog({
     title: total ? t('limits.change_totals') : t('limits.change'), submit: t('common.save'), message: t('limits.saved'), done,
     async save(values) {
-      const changed = KINDS.filter((kind) => values.text(kind) !== own(kind)).map((kind) => [kind, values.text(kind) ? values.number(kind) : null]);
+      const changed = kinds.filter((kind) => values.text(kind) !== own(kind)).map((kind) => [kind, values.text(kind) ? values.number(kind) : null]);
       if (changed.length > 0) await api.patch(path`/limits/${name}`, { total, ...Object.fromEntries(changed) });
     },
   }, muted(total ? t('limits.totals_hint') : t('limits.hint')),
-  fieldRow(KINDS.map((kind) => field(kind, t(`limits.kind.${kind}`), { type: 'number', min: 0, max: kind === 'failed_percent' ? 100 : 2 ** 32 - 1, value: own(kind) }))));
+  fieldRow(kinds.map((kind) => field(kind, t(`limits.kind.${kind}`), { type: 'number', min: 0, max: kind === 'failed_percent' ? 100 : 2 ** 32 - 1, value: own(kind) }))));
 }
 
 /** @param {string} address @param {string} reason @param {() => unknown} done */

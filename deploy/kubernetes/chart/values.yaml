@@ -296,6 +296,8 @@ rspamd:
   enabled: false
   # URL of your own Rspamd, such as http://rspamd.filters:11333. If empty, the chart runs Rspamd.
   url: ""
+  # Rspamd also scans the mail that your users submit.
+  submissions: false
   # `image` and the keys below apply only when the chart runs Rspamd.
   image: rspamd/rspamd:3.12
   replicas: 2

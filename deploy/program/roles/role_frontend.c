@@ -253,6 +253,22 @@ static void bare_policy_set(struct smtp_server_config *smtp, const char *value)
     }
 }
 
+static enum submit_on_spam on_spam_of(const char *value)
+{
+    if (strcmp(value, "hold") == 0) {
+        return SUBMIT_SPAM_HOLD;
+    }
+    return strcmp(value, "reject") == 0 ? SUBMIT_SPAM_REJECT : SUBMIT_SPAM_SEND;
+}
+
+static enum send_count_local count_local_of(const char *value)
+{
+    if (strcmp(value, "others") == 0) {
+        return SEND_COUNT_LOCAL_OTHERS;
+    }
+    return strcmp(value, "all") == 0 ? SEND_COUNT_LOCAL_ALL : SEND_COUNT_LOCAL_NONE;
+}
+
 static struct submit_config submit_config_of(const struct frontend *f)
 {
     const struct config *c = f->config;
@@ -261,6 +277,8 @@ static struct submit_config submit_config_of(const struct frontend *f)
                                   .of_mx = f->kind == FRONTEND_MX,
                                   .hold = c->relay_hold,
                                   .keeps_junk = !c->rspamd_forward_junk,
+                                  .files_user_spam = c->rspamd_junk,
+                                  .on_spam = on_spam_of(c->submission_on_spam),
                                   .lifetime_ms = c->relay_lifetime_ms,
                                   .warn_ms = c->relay_warn_after_ms,
                                   .limits = {.messages_hour = (uint32_t)c->limits_messages_hour,
@@ -268,6 +286,8 @@ static struct submit_config submit_config_of(const struct frontend *f)
                                              .recipients_hour = (uint32_t)c->limits_recipients_hour,
                                              .recipients_day = (uint32_t)c->limits_recipients_day,
                                              .failed_percent = (uint32_t)c->limits_failed_percent,
+                                             .spam_hour = (uint32_t)c->limits_spam_hour,
+                                             .count_local = count_local_of(c->limits_count_local),
                                              .list_recipients_day = (uint32_t)c->limits_list_recipients_day,
                                              .queued_bytes = c->limits_queued_bytes}};
 }

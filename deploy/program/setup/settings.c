@@ -425,6 +425,7 @@ enum err settings_write(struct setup *s)
     TRY(console_set(&e));
     TRY(first_run_set(&e, "confine", "confine.enabled", "true"));
     TRY(first_run_set(&e, "forward_junk", "rspamd.forward_junk", "false"));
+    TRY(first_run_set(&e, "count_local", "limits.count_local", "others"));
     TRY(mx_set(&e));
     TRY(mx_acme_set(&e));
     if (slice_eq(buf_slice(&text), buf_slice(&s->before))) {

@@ -2,8 +2,29 @@
 
 #include <stdlib.h>
 
+#include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/screen/dmarc_setting.h"
 #include "proto/base/compare.h"
+
+enum err screen_is_other_customer(struct screen_config cfg, const char *login, const char *user, bool *out)
+{
+    bool same = strcmp(login, user) == 0;
+    if (!same && !cfg.users_are_customers) {
+        TRY(backend_same_customer(cfg.backend, login, user, &same));
+    }
+    *out = !same;
+    return OK;
+}
+
+enum err screen_is_spam_for(const struct screen *s, const char *user, bool *out)
+{
+    const bool submitted = slice_str(s->login).n > 0;
+    if (s->spam && submitted && s->cfg.files_user_spam) {
+        return screen_is_other_customer(s->cfg, s->login, user, out);
+    }
+    *out = s->spam && !submitted;
+    return OK;
+}
 
 enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, struct screen_result *out)
 {
@@ -11,6 +32,8 @@ enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, str
     enum sender_listed listed = SENDER_LISTED_NOT;
     enum dmarc_policy addressed = DMARC_POLICY_NONE;
     enum dmarc_policy own = DMARC_POLICY_NONE;
+    bool spam;
+    TRY(screen_is_spam_for(s, user->name, &spam));
     if (user->has_senders) {
         TRY(sender_lists_check(b, user->name, (struct account_id){user->account}, &s->from, &listed));
     }
@@ -19,7 +42,7 @@ enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, str
         TRY(dmarc_setting_get(b, user->name, &own));
     }
     out->blocked = listed == SENDER_LISTED_BLOCKED;
-    out->junk = out->blocked || (s->spam && listed != SENDER_LISTED_ALLOWED) || addressed != DMARC_POLICY_NONE ||
+    out->junk = out->blocked || (spam && listed != SENDER_LISTED_ALLOWED) || addressed != DMARC_POLICY_NONE ||
                 own != DMARC_POLICY_NONE;
     return OK;
 }

@@ -5,6 +5,7 @@
 
 #include "frontend/backend/folders.h"
 #include "frontend/mail/forward_owner.h"
+#include "frontend/mail/local_count.h"
 #include "frontend/relay/lists/list_expansion.h"
 #include "frontend/relay/sending/relay_scheduler.h"
 #include "proto/base/scope.h"
@@ -28,6 +29,7 @@ struct mailbox_step {
     Pb__Handoff handoffs[STEP_HANDOFFS_MAX];
     Pb__Handoff *handoff_list[STEP_HANDOFFS_MAX];
     size_t n_pending;
+    uint32_t n_counted; /* Members that count towards the sender's limits. */
     uint64_t deadline_ms;
 };
 
@@ -102,7 +104,7 @@ static enum err mailbox_decide(const struct list_expansion *x, struct mailbox_st
         TRY(script_decide(&x->mail, &r, arena, decision));
     }
     io->account = t->account;
-    io->expendable = r.junk;
+    io->expendable = r.blocked || (r.junk && !x->submit.user_spam);
     io->member = io->alias_served = x->answer->n_targets > 1; /* A member who was just removed causes no bounce. */
     script_decision_fill(decision, io);
     s->step.op.outcomes = s->step.op.outcomes || decision->ran;
@@ -130,6 +132,17 @@ static void mailbox_place(const struct list_expansion *x, struct mailbox_step *s
     op->handoffs[op->n_handoffs - 1]->n_recipients++;
 }
 
+/* RCPT has charged the sender once for a list of another customer. */
+static enum err mailbox_is_counted(const struct list_expansion *x, const Pb__ResolvedTarget *t, bool *out)
+{
+    enum local_count_charge charge = LOCAL_COUNT_FREE;
+    if (x->submit.charged.id.v != 0 && local_count_enabled(x->submit.cfg)) {
+        TRY(local_count_classify(x->submit.cfg, x->submit.charged.name, x->domain, t, &charge));
+    }
+    *out = charge == LOCAL_COUNT_EACH;
+    return OK;
+}
+
 /* The row has the list's address, so a DSN does not show who the members are. */
 static enum err mailbox_add(const struct list_expansion *x, struct mailbox_step *s, const struct list_member *m)
 {
@@ -141,7 +154,10 @@ static enum err mailbox_add(const struct list_expansion *x, struct mailbox_step 
     row->notify = queue_notify_without_success(list->notify);
     row->failure = m->failure;
     if (m->failure == NULL) {
+        bool counted;
+        TRY(mailbox_is_counted(x, m->target, &counted));
         TRY(mailbox_decide(x, s, m->target, row));
+        s->n_counted += counted;
     }
     mailbox_place(x, s, m->target->shard, row);
     s->step.bytes += pb__recipient__get_packed_size(row) - row->outcome.len + 2 * sizeof(m->key);
@@ -177,6 +193,18 @@ static void mailbox_step_fill(struct list_expansion *x, struct mailbox_step *s, 
     }
 }
 
+/* Storage counts the members for the account of the step's first mail, and refuses the step while that is held. */
+static void mailbox_step_charge(const struct list_expansion *x, struct mailbox_step *s)
+{
+    Pb__QueueMail *first = s->step.submit.mails[0];
+    if (s->n_counted > 0) {
+        first->account = x->submit.charged.id.v;
+        first->shard = x->submit.charged.shard.v;
+        first->local_recipients = s->n_counted;
+        first->message->flags &= ~QUEUE_FLAG_FORWARDED;
+    }
+}
+
 static enum err mailbox_step_run(struct list_expansion *x, struct mailbox_cursor *at)
 {
     SCOPED_ARENA(arena, LIST_STEP_ARENA_BYTES);
@@ -188,7 +216,12 @@ static enum err mailbox_step_run(struct list_expansion *x, struct mailbox_cursor
     s->step.op.handoffs = s->handoff_list;
     s->deadline_ms = relay_mono_ms(x->parcel->relay) + STEP_MS_MAX;
     mailbox_step_fill(x, s, at);
+    mailbox_step_charge(x, s);
     const enum err e = list_step_commit(x, &s->step);
+    if (e == ERR_THROTTLED && s->n_counted > 0) {
+        x->status = "4.7.1";
+        x->reason = "the sender's account is on hold";
+    }
     for (size_t i = 0; i < s->step.served.n_members; i++) {
         send_limits_end_outcomes(x->backend, s->decisions[i].tickets, e);
     }

@@ -6,6 +6,7 @@
 #include "frontend/mail/queued/list_origin.h"
 #include "frontend/relay/lists/list_expansion.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue_kind.h"
 
 #define EXPANSION_ARENA_BYTES (16 * LIST_ANSWER_BYTES_MAX)
 /* These flags describe the message or its MAIL command, so they also apply to the members' copies. */
@@ -104,7 +105,9 @@ static void list_describe_message(struct list_expansion *x, struct spooled_messa
     const struct relay_config *config = &x->parcel->relay->config;
     const Pb__QueueMessage *m = x->work->message;
     const bool proven = (m->flags & (QUEUE_FLAG_NO_DSN | QUEUE_FLAG_OWNER_TOLD)) == 0;
-    x->screen = (struct screen){.cfg = submit_screen_config(config->submit), .address = x->address};
+    const bool user_spam = queue_kind_is_user_spam(m);
+    x->screen = (struct screen){
+        .cfg = submit_screen_config(config->submit), .spam = user_spam, .login = m->submitter, .address = x->address};
     x->mail = (struct script_mail){.cfg = config->scripts,
                                    .content = mail,
                                    .id = m->id,
@@ -114,6 +117,7 @@ static void list_describe_message(struct list_expansion *x, struct spooled_messa
                                    .remote_host = "",
                                    .remote_ip = "",
                                    .vouched = proven,
+                                   .user_spam = user_spam,
                                    .flags = m->flags};
     x->submit = (struct submit){.cfg = config->submit,
                                 .kind = SUBMIT_FORWARD,
@@ -121,6 +125,7 @@ static void list_describe_message(struct list_expansion *x, struct spooled_messa
                                 .id = m->id,
                                 .reverse_path = m->reverse_path,
                                 .sender_proven = proven,
+                                .user_spam = user_spam,
                                 .flags = m->flags & INHERITED_FLAGS,
                                 .envid = m->envid,
                                 .priority = m->priority,

@@ -15,6 +15,7 @@
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
+#include "proto/mail/queue_kind.h"
 
 #define DELIVERY_ARENA_BYTES (1024 * 1024)
 #define RETURN_PATH_BYTES_MAX 2048
@@ -136,6 +137,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
         .forward_owner = forward_owner_of_parcel(work->parcel),
         .blocked = d->blocked,
+        .user_spam = queue_kind_is_user_spam(work->message),
         .has_sieve = d->target->has_sieve,
         .has_vacation = d->target->has_vacation,
         .mailbox = work->message->mailbox,
@@ -188,8 +190,11 @@ static enum err check_author(struct local_delivery *d, struct spooled_message *c
 
 static enum err check_blocklist(struct local_delivery *d, const struct spooled_message *content)
 {
+    const Pb__QueueMessage *m = d->parcel->work->message;
     const struct screen screen = {.cfg = submit_screen_config(d->parcel->relay->config.submit),
-                                  .from = {d->parcel->work->message->reverse_path, buf_slice(&content->header), NULL}};
+                                  .from = {m->reverse_path, buf_slice(&content->header), NULL},
+                                  .spam = queue_kind_is_user_spam(m),
+                                  .login = m->submitter};
     struct screen_result result;
     /* Older nodes refuse the lists to a restricted relay. */
     if (!backend_has(screen.cfg.backend, FEATURE_LARGE_LISTS)) {

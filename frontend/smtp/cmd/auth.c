@@ -95,6 +95,7 @@ static enum err auth_respond(struct smtp_session *s, enum err decoded, struct sl
         return auth_challenge(s);
     }
     login.request.protocol = LOGIN_SUBMISSION;
+    s->mechanism = login.mechanism;
     return sasl_login(s, &login.request);
 }
 

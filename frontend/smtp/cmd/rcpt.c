@@ -1,3 +1,4 @@
+#include "frontend/mail/local_count.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/checks/smtp_notify.h"
 #include "frontend/smtp/checks/smtp_queue.h"
@@ -6,6 +7,7 @@
 #include "frontend/smtp/envelope/smtp_folder.h"
 #include "frontend/smtp/session/smtp_log.h"
 #include "frontend/smtp/smtp_state.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 static const struct smtp_status accepted = {250, "2.1.5", "recipient ok"};
@@ -25,7 +27,6 @@ static enum err check_targets(struct smtp_session *s, const struct smtp_rcpt_opt
     if (!*out_full) {
         TRY(err);
     }
-    TRY(smtp_lookup_mark_passed_on(s, r));
     return smtp_folder_find_all(s->cfg->backend, &s->envelope, r, arena);
 }
 
@@ -123,6 +124,34 @@ static struct smtp_status rcpt_accept_targets(struct rcpt_attempt *a)
     return accepted;
 }
 
+/* Returns how many local recipients the address costs the user. They are counted in the user's shard, so the message
+ * needs a SEND. */
+static enum err rcpt_count_local(const struct rcpt_attempt *a, uint32_t *out)
+{
+    struct smtp_session *s = a->session;
+    *out = 0;
+    TRY(smtp_lookup_mark_passed_on(s, a->answer));
+    if (s->authenticated && local_count_enabled(&s->cfg->submit)) {
+        TRY(local_count_address(&s->cfg->submit, s->account.name, a->to->mailbox, a->answer, out));
+    }
+    s->envelope.counts_local = s->envelope.counts_local || *out > 0;
+    return OK;
+}
+
+static struct smtp_status rcpt_accept_counted(struct rcpt_attempt *a)
+{
+    struct smtp_envelope *e = &a->session->envelope;
+    const uint32_t reached_before = e->n_targets + e->n_lists;
+    uint32_t counted;
+    const enum err err = rcpt_count_local(a, &counted);
+    if (err != OK) {
+        return smtp_status_of(err, false);
+    }
+    const struct smtp_status st = a->answer->n_targets == 0 ? rcpt_accept_list(a) : rcpt_accept_targets(a);
+    e->n_counted += u32_min(counted, e->n_targets + e->n_lists - reached_before); /* A mailbox counts only once. */
+    return st;
+}
+
 static struct smtp_status rcpt_accept(struct rcpt_attempt *a)
 {
     const Pb__ReadResolveResult *r = a->answer;
@@ -139,10 +168,7 @@ static struct smtp_status rcpt_accept(struct rcpt_attempt *a)
     if (st.code != 250) {
         return st;
     }
-    if (r->n_targets == 0) {
-        return rcpt_accept_list(a);
-    }
-    return rcpt_accept_targets(a);
+    return rcpt_accept_counted(a);
 }
 
 /* For a refusal that was decided without the directory. An empty cluster may have replaced a lost one, so it turns a

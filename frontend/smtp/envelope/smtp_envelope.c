@@ -231,7 +231,7 @@ bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_
     bool dsn = options->notify != 0 || options->orcpt.n > 0 || e->options.envid[0] != '\0' ||
                (e->options.flags & (QUEUE_FLAG_RET_FULL | QUEUE_FLAG_RET_HEADERS)) != 0;
     bool success = (options->notify & QUEUE_NOTIFY_SUCCESS) != 0; /* servers give the other parameters routinely */
-    return success || (dsn && e->submitted) || e->options.release_ms != 0 || e->sent_copy;
+    return success || (dsn && e->submitted) || e->options.release_ms != 0 || e->sent_copy || e->counts_local;
 }
 
 /* Whether the commit shard's request has a row for each target, and for each missing alias member that needs a DSN. An

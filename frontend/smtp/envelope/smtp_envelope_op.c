@@ -7,7 +7,7 @@ static bool is_direct(const struct smtp_envelope *e, const struct smtp_target *t
     return t->shard.v == e->commit_shards[t->commit_shard].shard.v;
 }
 
-static Pb__Recipient *recipient_new(const struct smtp_target *t, struct arena *arena)
+static Pb__Recipient *recipient_new(const struct smtp_envelope *e, const struct smtp_target *t, struct arena *arena)
 {
     Pb__Recipient *r = arena_alloc(arena, sizeof(*r));
     if (r != NULL) {
@@ -18,7 +18,7 @@ static Pb__Recipient *recipient_new(const struct smtp_target *t, struct arena *a
         r->address = t->address;
         r->orcpt = t->dsn.orcpt;
         r->notify = t->dsn.notify;
-        r->expendable = t->junk;
+        r->expendable = t->blocked || (t->junk && !(e->submitted && e->junk)); /* A user's likely spam bounces. */
     }
     return r;
 }
@@ -102,7 +102,7 @@ static enum err fill_shared_member(const struct smtp_envelope *e, const struct s
 static enum err fill_target(const struct smtp_envelope *e, const struct smtp_target *t, struct arena *arena,
                             Pb__OpDeliver *op)
 {
-    Pb__Recipient *r = recipient_new(t, arena);
+    Pb__Recipient *r = recipient_new(e, t, arena);
     TRY_ALLOC(r);
     if (e->adds_fields) {
         recipient_fields_fill(smtp_envelope_fields_of(e, t), e->fields_offset, r);

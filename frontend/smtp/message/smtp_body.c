@@ -96,7 +96,7 @@ enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s)
     b->session = s;
     buf_init(&b->record, 2 * MESSAGE_RECORD_MAX);
     b->spools = smtp_sieve_wanted(s) || s->envelope.sent_copy;
-    spooled_init(&b->spool, s->cfg->spool);
+    spooled_init(&b->spool, smtp_session_spool(s));
     TRY(body_charge(b, IDLE_BYTES));
     return begin_upload(b);
 }
@@ -195,7 +195,7 @@ enum err smtp_body_end_header(struct smtp_body *b)
     }
     TRY(smtp_body_upload_spooled(b));
     spooled_fini(&b->spool);
-    spooled_init(&b->spool, b->session->cfg->spool);
+    spooled_init(&b->spool, smtp_session_spool(b->session));
     b->spools = false;
     return OK;
 }

@@ -6,6 +6,7 @@
 #include "frontend/smtp/checks/smtp_srs.h"
 #include "frontend/smtp/message/smtp_sieve.h"
 #include "frontend/smtp/message/smtp_verdict.h"
+#include "frontend/smtp/syntax/smtp_people_copy.h"
 #include "frontend/smtp/syntax/smtp_repair.h"
 #include "frontend/smtp/syntax/smtp_trace.h"
 #include "proto/base/scope.h"
@@ -95,7 +96,7 @@ static enum err downgrade_begin(struct smtp_content *c)
     const struct smtp_session *s = c->session;
     const struct downgrade_config config = {.write = write_downgraded,
                                             .user = c,
-                                            .place = s->cfg->spool,
+                                            .place = smtp_session_spool(s),
                                             .utf8 = s->envelope.options.utf8,
                                             .keep_signed = true};
     if (config.place == NULL) {
@@ -399,14 +400,49 @@ static enum err write_spooled(struct smtp_content *c)
     return OK;
 }
 
+/* A filter may have changed the fields that name the author, so they must pass the sender checks again. */
+static enum err check_filtered_authors(struct smtp_content *c, const struct smtp_people_copy *before,
+                                       struct smtp_status *out)
+{
+    struct smtp_session *s = c->session;
+    struct identity_authors authors;
+    SCOPED(smtp_people_copy_fini) struct smtp_people_copy now = {0};
+    TRY(smtp_people_copy_init(&now, buf_slice(&c->inspect.mail.header)));
+    if (smtp_people_copy_equal(before, &now)) {
+        return OK;
+    }
+    const struct smtp_head_people people = smtp_people_copy_fields(&now);
+    *out = smtp_sender_check_authors(s, &people, &authors);
+    if (out->code != 250) {
+        return OK;
+    }
+    c->outgoing.flags |= authors.pending ? QUEUE_FLAG_PENDING : 0;
+    return submit_content_set_author(&c->outgoing, s->account.name, authors.domain);
+}
+
+static enum err judge_spooled(struct smtp_content *c, struct smtp_status *out)
+{
+    const bool filters_user = c->session->authenticated && smtp_session_filters(c->session) != NULL;
+    SCOPED(smtp_people_copy_fini) struct smtp_people_copy before = {0};
+    TRY(smtp_inspect_finish(&c->inspect));
+    if (filters_user) {
+        TRY(smtp_people_copy_init(&before, buf_slice(&c->inspect.mail.header)));
+    }
+    *out = smtp_verdict(c->session, &c->inspect.mail, smtp_inspect_verdicts(&c->inspect));
+    if (!filters_user || out->code != 250) {
+        return OK;
+    }
+    return check_filtered_authors(c, &before, out);
+}
+
 static enum err check_spooled(struct smtp_content *c)
 {
-    if (c->session->role == SMTP_ROLE_SUBMISSION && !c->inspect.verifies &&
+    struct smtp_status st;
+    if (c->session->role == SMTP_ROLE_SUBMISSION && !c->inspect.verifies && smtp_session_filters(c->session) == NULL &&
         !smtp_inspect_needs_screening(&c->session->envelope)) {
         return write_spooled(c);
     }
-    TRY(smtp_inspect_finish(&c->inspect));
-    struct smtp_status st = smtp_verdict(c->session, &c->inspect.mail, smtp_inspect_verdicts(&c->inspect));
+    TRY(judge_spooled(c, &st));
     if (st.code != 250 || c->session->envelope.discarded) {
         smtp_content_refuse(c, st);
         return OK;

@@ -18,8 +18,7 @@ bool smtp_inspect_needs_screening(const struct smtp_envelope *e)
 
 bool smtp_inspect_wanted(const struct smtp_session *s)
 {
-    const bool checked = s->role != SMTP_ROLE_SUBMISSION && (s->cfg->verify_dns != NULL || s->cfg->filters != NULL) &&
-                         smtp_session_from_outside(s);
+    const bool checked = smtp_session_filters(s) != NULL || (s->cfg->verify_dns != NULL && smtp_session_from_outside(s));
     return s->cfg->spool != NULL && (checked || smtp_inspect_needs_screening(&s->envelope));
 }
 
@@ -32,7 +31,7 @@ bool smtp_inspect_may_verify_submission(const struct smtp_session *s)
 void smtp_inspect_init(struct smtp_inspect *in, struct smtp_session *s)
 {
     *in = (struct smtp_inspect){.session = s, .verifies = smtp_verify_wanted(s)};
-    spooled_init(&in->mail, s->cfg->spool);
+    spooled_init(&in->mail, smtp_session_spool(s));
     arena_init(&in->arena, CHECKS_BYTES_MAX);
     buf_init(&in->results, RESULTS_FIELD_BYTES_MAX);
 }

@@ -1,5 +1,6 @@
 #include "frontend/smtp/message/smtp_send.h"
 
+#include "frontend/backend/tenant_hold.h"
 #include "frontend/mail/queued/list_origin.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/message/smtp_sent.h"
@@ -46,6 +47,7 @@ static struct submit submit_of_envelope(const struct smtp_session *s, const stru
                        .reverse_path = e->reverse_path,
                        .sender_proven = e->sender_proven,
                        .junk = e->junk,
+                       .user_spam = e->junk && s->authenticated,
                        .flags = e->options.flags,
                        .envid = e->options.envid,
                        .priority = e->options.priority,
@@ -254,19 +256,54 @@ static void send_settle(struct smtp_envelope *e, uint32_t commit_shard, const Pb
     }
 }
 
+/* Returns ERR_THROTTLED, and records the reason for the reply. */
+static enum err refuse_for_hold(struct smtp_envelope *e, const char *reason)
+{
+    if (reason[0] != '\0') {
+        e->held = arena_strdup(e->arena, reason);
+        TRY_ALLOC(e->held);
+        e->refused_for_hold = true;
+    }
+    return ERR_THROTTLED;
+}
+
+/* A hold cannot keep the copies for other customers' mailboxes, so it refuses a message that has some. Storage checks the
+ * account's hold, but does not know the tenant's. */
+static enum err commit_counted(struct smtp_session *s, struct submit *m, Pb__OpSend *op, struct upload *upload,
+                               const Pb__OpSendResult **out)
+{
+    const char *reason;
+    bool tenant_held;
+    TRY(tenant_hold_find(s->cfg->backend, s->account.name, &tenant_held));
+    if (tenant_held) {
+        return refuse_for_hold(&s->envelope, TENANT_HOLD_REASON);
+    }
+    m->mails[0]->local_recipients = s->envelope.n_counted;
+    const enum err e = submit_commit(m, op, upload, 0, out);
+    if (e != ERR_THROTTLED) {
+        return e;
+    }
+    TRY(send_limits_read_hold(s->cfg->backend, s->account, m->arena, &reason));
+    return refuse_for_hold(&s->envelope, reason);
+}
+
 enum err smtp_send_commit(struct smtp_session *s, struct upload *upload, uint32_t commit_shard,
                           const Pb__OpDeliver *delivery, const struct submit_content *content, struct arena *arena)
 {
     struct submit m = submit_of_envelope(s, content, arena);
     Pb__OpSend op = PB__OP_SEND__INIT;
-    const Pb__OpSendResult *result;
+    const Pb__OpSendResult *result = NULL;
     TRY(add_mails(&m, s, commit_shard));
     take_delivery(delivery, &op);
     if (backend_has(s->cfg->backend, FEATURE_TENANT_HOLD)) {
         op.client = (char *)(uintptr_t)conn_peer_ip(s->conn);
     }
     TRY(smtp_sent_add(s, arena, &op));
-    TRY(submit_commit(&m, &op, upload, commit_shard, &result));
+    if (s->envelope.n_counted > 0) { /* A submission has only one commit shard. */
+        TRY(commit_counted(s, &m, &op, upload, &result));
+    } else {
+        TRY(submit_commit(&m, &op, upload, commit_shard, &result));
+    }
     send_settle(&s->envelope, commit_shard, &op, result);
     return OK;
 }

@@ -44,6 +44,7 @@ static struct script_mail mail_of_session(struct smtp_session *s, struct spooled
     if (s->authenticated) { /* where a user sits is not told to recipients */
         m.login = m.submitter = s->account.name;
         m.remote_ip = "";
+        m.user_spam = s->envelope.junk;
     }
     return m;
 }

@@ -1,5 +1,7 @@
 #include "frontend/smtp/message/smtp_verdict.h"
 
+#include <stdio.h>
+
 #include "frontend/filter/filter.h"
 #include "frontend/mail/screen/screen.h"
 #include "frontend/net/peer.h"
@@ -81,7 +83,8 @@ static enum err query_filters(struct decision *j)
 {
     struct smtp_session *s = j->s;
     const struct smtp_envelope *e = &s->envelope;
-    if (s->cfg->filters == NULL || !smtp_session_from_outside(s)) {
+    struct filters *filters = smtp_session_filters(s);
+    if (filters == NULL) {
         return OK;
     }
     const char **recipients = arena_calloc(&s->arena, e->n_rcpts, sizeof(*recipients));
@@ -89,7 +92,7 @@ static enum err query_filters(struct decision *j)
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
         recipients[i] = e->rcpts[i].address;
     }
-    const struct filter_mail mail = {.hostname = smtp_session_authserv_id(s),
+    struct filter_mail mail = {.hostname = smtp_session_authserv_id(s),
                                      .id = e->id,
                                      .ip = conn_peer_ip(s->conn),
                                      .port = peer_port(conn_peer_addr(s->conn)),
@@ -98,12 +101,43 @@ static enum err query_filters(struct decision *j)
                                      .sender = e->reverse_path,
                                      .recipients = recipients,
                                      .n_recipients = e->n_rcpts,
-                                     .account = e->n_targets == 1 ? e->targets[0].name : NULL,
                                      .leaves = e->n_remotes > 0,
-                                     .verdicts = j->verdicts,
                                      .content = j->mail};
-    filters_scan(s->cfg->filters, &mail, &j->filtered);
+    if (s->authenticated) {
+        mail.user = s->account.name;
+        mail.mechanism = s->mechanism;
+    } else {
+        mail.account = e->n_targets == 1 ? e->targets[0].name : NULL;
+        mail.verdicts = j->verdicts;
+    }
+    filters_scan(filters, &mail, &j->filtered);
     return OK;
+}
+
+/* Counts a user's spam, and refuses what must not leave. A user's message is never dropped silently. */
+static void judge_user_spam(struct decision *j)
+{
+    const struct submit_config *cfg = &j->s->cfg->submit;
+    struct filter_outcome *f = &j->filtered;
+    if (f->action == FILTER_ACCEPT || f->action == FILTER_DEFER) {
+        return;
+    }
+    send_limits_count_spam(cfg->backend, &cfg->limits, &j->s->account, j->s->envelope.id);
+    if (f->action == FILTER_DISCARD ||
+        (f->action == FILTER_JUNK && cfg->on_spam == SUBMIT_SPAM_REJECT && j->s->envelope.n_remotes > 0)) {
+        f->action = FILTER_REJECT;
+        f->code = 554;
+        (void)snprintf(f->enhanced, sizeof(f->enhanced), "5.7.1");
+        (void)snprintf(f->text, sizeof(f->text), "message refused as spam");
+    }
+}
+
+static struct screen screen_of(const struct decision *j)
+{
+    return (struct screen){.cfg = submit_screen_config(&j->s->cfg->submit),
+                           .from = {j->s->envelope.reverse_path, buf_slice(&j->mail->header), j->verdicts},
+                           .spam = j->filtered.spam,
+                           .login = j->s->authenticated ? j->s->account.name : NULL};
 }
 
 static enum err stop_forwards_of(struct smtp_session *s, struct screen screen, uint32_t rcpt, bool *io_stopped)
@@ -127,9 +161,7 @@ static enum err stop_forwards_of(struct smtp_session *s, struct screen screen, u
 static enum err stop_forwards(struct decision *j)
 {
     struct smtp_envelope *e = &j->s->envelope;
-    struct screen screen = {.cfg = submit_screen_config(&j->s->cfg->submit),
-                            .from = {e->reverse_path, buf_slice(&j->mail->header), j->verdicts},
-                            .spam = j->filtered.action == FILTER_JUNK};
+    struct screen screen = screen_of(j);
     bool stopped = false;
     if (j->verdicts != NULL) {
         screen.asked = dmarc_disposition_of(j->verdicts, j->s->cfg->trusted_sealers).policy;
@@ -157,16 +189,18 @@ static enum err stop_forwards(struct decision *j)
 static enum err apply_lists(struct decision *j)
 {
     struct smtp_envelope *e = &j->s->envelope;
+    const struct screen screen = screen_of(j);
     j->allowed_by_all = e->n_remotes == 0;
     for (uint32_t i = 0; i < e->n_targets; i++) {
         struct smtp_target *t = &e->targets[i];
         enum sender_listed listed = SENDER_LISTED_NOT;
+        bool spam;
+        TRY(screen_is_spam_for(&screen, t->name, &spam));
         if (t->has_senders) {
             TRY(smtp_sender_lists_check(j->s, t, buf_slice(&j->mail->header), j->verdicts, &listed));
         }
-        bool spam = j->filtered.action == FILTER_JUNK && listed != SENDER_LISTED_ALLOWED;
         t->blocked = listed == SENDER_LISTED_BLOCKED;
-        t->junk = t->junk || spam || t->blocked;
+        t->junk = t->junk || (spam && listed != SENDER_LISTED_ALLOWED) || t->blocked;
         j->allowed_by_all = j->allowed_by_all && listed == SENDER_LISTED_ALLOWED;
     }
     return OK;
@@ -175,6 +209,9 @@ static enum err apply_lists(struct decision *j)
 static enum err find_junk_folders(struct decision *j)
 {
     struct smtp_envelope *e = &j->s->envelope;
+    if (j->filtered.spam && j->s->authenticated) {
+        j->disposition = DISPOSITION_JUNK;
+    }
     for (uint32_t i = 0; i < e->n_targets; i++) {
         if (e->targets[i].junk) {
             TRY(smtp_folder_set_junk(j->s->cfg->backend, e, &e->targets[i]));
@@ -235,6 +272,9 @@ static enum err decide(struct decision *j)
         return OK;
     }
     TRY(query_filters(j));
+    if (j->s->authenticated) {
+        judge_user_spam(j);
+    }
     return follow_filters(j);
 }
 
@@ -288,7 +328,7 @@ static enum smtp_mail_class mail_class_of(const struct decision *j)
     if (j->disposition == DISPOSITION_REFUSED || j->disposition == DISPOSITION_DISCARDED) {
         return SMTP_MAIL_CLASS_REFUSED;
     }
-    if (j->filtered.action == FILTER_JUNK || j->policy.done != DMARC_POLICY_NONE) {
+    if (j->filtered.spam || j->policy.done != DMARC_POLICY_NONE) {
         return SMTP_MAIL_CLASS_JUNK;
     }
     return SMTP_MAIL_CLASS_GOOD;
@@ -318,7 +358,7 @@ struct smtp_status smtp_verdict(struct smtp_session *s, struct spooled_message *
     if (decide(&j) != OK) {
         refuse(&j, smtp_status_of(ERR_UNAVAILABLE, false));
     }
-    s->envelope.junk = j.filtered.action == FILTER_JUNK;
+    s->envelope.junk = j.filtered.spam;
     announce_disposition(&j);
     return j.status;
 }

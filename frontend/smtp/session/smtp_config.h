@@ -67,6 +67,10 @@ struct smtp_server_config {
     struct filters *filters;
     struct smtp_refusals *refusals; /* of all roles */
 
+    /* Mail from our users. Both are NULL if it is not filtered. */
+    struct filters *submission_filters;
+    struct spool_place *submission_spool; /* A share of `spool`, so that users cannot fill all of it. */
+
     /* Mail that leaves. */
     bool relay_accept; /* false: addresses elsewhere are refused */
     struct submit_config submit;

@@ -16,6 +16,22 @@ bool smtp_session_from_outside(const struct smtp_session *s)
     return !networks_have(s->cfg->filter_networks, &client);
 }
 
+struct filters *smtp_session_filters(const struct smtp_session *s)
+{
+    if (s->role == SMTP_ROLE_SUBMISSION) {
+        return s->cfg->submission_filters;
+    }
+    return smtp_session_from_outside(s) ? s->cfg->filters : NULL;
+}
+
+struct spool_place *smtp_session_spool(const struct smtp_session *s)
+{
+    if (s->role == SMTP_ROLE_SUBMISSION && s->cfg->submission_spool != NULL) {
+        return s->cfg->submission_spool;
+    }
+    return s->cfg->spool;
+}
+
 const char *smtp_session_authserv_id(const struct smtp_session *s)
 {
     if (slice_str(s->cfg->authserv_id).n == 0) {

@@ -57,6 +57,7 @@ struct smtp_session {
     char helo[SMTP_HELO_BYTES_MAX + 1];
     struct smtp_xclient_values xclient;
     struct account_ref account; /* when authenticated */
+    const char *mechanism; /* The SASL mechanism of the login. The text is static. */
     uint32_t errors;            /* Replies with 5xx since the last message that was accepted. */
     uint32_t errors_excused;    /* Those of them that slow the client down, but do not end the session. */
     uint32_t auth_failures;
@@ -106,6 +107,11 @@ static inline bool smtp_session_has_address(const struct smtp_session *s)
 
 /* The client is another site's server: it is on the MX, has an address, and is no filter of ours. */
 bool smtp_session_from_outside(const struct smtp_session *s);
+
+/* The filters that check this session's mail. NULL: there are none. */
+struct filters *smtp_session_filters(const struct smtp_session *s);
+/* Where this session's messages are spooled. May be NULL. */
+struct spool_place *smtp_session_spool(const struct smtp_session *s);
 
 /* Our name in Authentication-Results. */
 const char *smtp_session_authserv_id(const struct smtp_session *s);

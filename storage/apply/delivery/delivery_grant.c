@@ -44,7 +44,7 @@ static enum err grant_message(const Pb__QueueMessage *m, bool of_script)
     }
     TRY(grant_flags(m->flags, allowed));
     TRY(grant_if(m->list_origin == NULL || m->list_origin->signing_domain[0] == '\0'));
-    TRY(grant_if(m->submitter[0] == '\0' && m->mailbox[0] == '\0'));
+    TRY(grant_if(m->submitter[0] == '\0' && m->mailbox[0] == '\0' && m->kind != PB__QUEUE_KIND__KIND_OWN));
     if (of_script && (m->flags & QUEUE_FLAG_REDIRECTED) == 0) {
         return grant_if(as_reply && m->prefix.len == 0 && (m->flags & QUEUE_FLAG_FORWARDED) == 0);
     }
@@ -54,7 +54,7 @@ static enum err grant_message(const Pb__QueueMessage *m, bool of_script)
 static enum err grant_mail(struct grant_context *g, const Pb__QueueMail *mail, uint64_t script_owner)
 {
     TRY(grant_if(mail->release_ms == 0 && mail->limits == NULL && mail->hold_account[0] == '\0' &&
-                 mail->queued_bytes_max == 0));
+                 mail->queued_bytes_max == 0 && mail->local_recipients == 0));
     TRY(grant_message(mail->message, script_owner != 0));
     if (mail->n_parcels == 0) {
         return grant_if(mail->account == 0);

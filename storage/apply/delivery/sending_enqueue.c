@@ -42,12 +42,28 @@ static bool is_passed_on(const struct intake *in, const Pb__QueueMail *mail)
     return mail->message->passed_on && in->mail.q->ox->head.level >= LEVEL_PASSED_ON;
 }
 
+/* A local redirect has limits only for the sake of its local_recipients. */
+static bool counts_parcels(const struct intake *in, const Pb__QueueMail *mail)
+{
+    const bool local = sending_local_recipients(in->mail.q->ox, mail) > 0 && sending_has_local_parcels(mail);
+    return is_limited(mail) && !local;
+}
+
+static bool is_counted(const struct intake *in, const Pb__QueueMail *mail)
+{
+    return is_limited(mail) || sending_local_recipients(in->mail.q->ox, mail) > 0;
+}
+
 static uint32_t counted_recipients(const struct intake *in, const Pb__QueueMail *mail)
 {
-    if (is_passed_on(in, mail)) {
-        return (uint32_t)u64_minus(sending_recipients(mail), mail->uncounted);
+    const uint32_t local = sending_local_recipients(in->mail.q->ox, mail);
+    if (!counts_parcels(in, mail)) {
+        return local;
     }
-    return sending_recipients(mail);
+    if (is_passed_on(in, mail)) {
+        return local + (uint32_t)u64_minus(sending_recipients(mail), mail->uncounted);
+    }
+    return local + sending_recipients(mail);
 }
 
 /* The mails of one account in a request are one message. */
@@ -56,7 +72,7 @@ static enum err count_message(struct intake *in, char **out_held)
     struct sending *s = in->s;
     uint32_t recipients = 0;
     for (size_t i = in->position; i < s->req->n_mails; i++) {
-        if (s->locations[i].account == in->location->account && is_limited(s->req->mails[i])) {
+        if (s->locations[i].account == in->location->account && is_counted(in, s->req->mails[i])) {
             recipients += counted_recipients(in, s->req->mails[i]);
             s->locations[i].counted = true;
         }
@@ -74,11 +90,14 @@ static enum err apply_limits(struct intake *in)
     }
     if (in->from->hold_account[0] != '\0') {
         TRY(queue_limits_hold(&in->mail, in->from->hold_account, &held));
-    } else if (is_limited(in->from) && !in->location->counted) {
+    } else if (is_counted(in, in->from) && !in->location->counted) {
         TRY(count_message(in, &held));
     }
-    in->mail.row.counted = in->location->counted && held == NULL && !is_passed_on(in, in->from);
+    in->mail.row.counted = in->location->counted && held == NULL && counts_parcels(in, in->from) && !is_passed_on(in, in->from);
     in->s->answer.limit_reached = in->s->answer.limit_reached || held != NULL;
+    if (held != NULL && in->from->n_parcels == 0) { /* notify_held reports only the holds of parcels. */
+        in->s->answer.held = held;
+    }
     return OK;
 }
 
@@ -401,6 +420,8 @@ static enum err take_mail(struct queue_work *q, struct sending *s, size_t positi
     }
     if (in.location->away == 0 && in.from->n_parcels > 0) {
         TRY(take_remotes(&in));
+    } else if (in.location->away == 0 && sending_local_recipients(q->ox, in.from) > 0) {
+        TRY(apply_limits(&in));
     }
     if (position == 0) {
         TRY(take_locals(&in));

@@ -1,7 +1,9 @@
+#include "proto/base/minmax.h"
 #include "proto/mail/trace_id.h"
 #include "storage/apply/delivery/sending.h"
 
 #define MAILS_MAX 200
+#define LOCAL_RECIPIENTS_MAX 1000000 /* The sum over all mails of a request must not wrap. */
 #define TEXT_BYTES_MAX 1000 /* a line of SMTP */
 #define MESSAGE_BYTES_MAX (QUEUE_PREFIX_BYTES_MAX + 6 * TEXT_BYTES_MAX)
 /* Fields of a newer frontend pass through to relays. Each takes some 100 bytes when unpacked, however short it is, and
@@ -150,4 +152,18 @@ char *sending_client(const struct op_context *ox, const Pb__OpSend *req)
 {
     const size_t bytes = strlen(req->client);
     return ox->head.level >= LEVEL_TENANT_HOLD && bytes > 0 && bytes <= TRACE_CLIENT_BYTES_MAX ? req->client : NULL;
+}
+
+uint32_t sending_local_recipients(const struct op_context *ox, const Pb__QueueMail *mail)
+{
+    if (ox->head.level < LEVEL_OUTGOING_SPAM || mail->limits == NULL ||
+        (mail->message->flags & QUEUE_FLAG_FORWARDED) != 0) {
+        return 0;
+    }
+    return u32_min(mail->local_recipients, LOCAL_RECIPIENTS_MAX);
+}
+
+bool sending_has_local_parcels(const Pb__QueueMail *mail)
+{
+    return mail->n_parcels > 0 && (mail->message->flags & QUEUE_FLAG_LOCAL) != 0;
 }

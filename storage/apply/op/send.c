@@ -3,7 +3,7 @@
  * or the parcel that has brought it to one of our users.
  *
  * If anybody takes the message, the answer is OK, and what local recipients refuse becomes a notice. If nobody does,
- * the answer is their refusal. Also ERR_THROTTLED (too much is queued), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
+ * the answer is their refusal. Also ERR_THROTTLED (too much is queued, or the sender is held), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
  * (reservation, sender), ERR_UNAVAILABLE (an account is moving), ERR_QUOTA (too much is scheduled), ERR_STALE and
  * ERR_MOVED (notices, and steps of a list), ERR_EXPIRED (a pending delivery). */
 #include "proto/base/minmax.h"
@@ -16,6 +16,7 @@
 #include "storage/apply/delivery/sending.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/queue/future_release.h"
+#include "storage/queue/hold.h"
 
 /* A handoff is a little longer than the request that it is cut from, and has to fit into a frame. */
 #define HANDED_BYTES_MAX (RPC_FRAME_BYTES_MAX - 16 * 1024)
@@ -70,6 +71,23 @@ static enum err check_queued_bytes(struct op_context *ox, const struct sending *
         if (mail->n_parcels > 0 && mail->queued_bytes_max != 0 && bytes >= mail->queued_bytes_max) {
             return ERR_THROTTLED;
         }
+    }
+    return OK;
+}
+
+/* Copies for mailboxes are no parcels, so a hold cannot keep them. A held user's message is therefore refused as a whole
+ * if it has copies for other customers. */
+static enum err check_sender_hold(struct op_context *ox, const struct sending *s)
+{
+    struct hold hold;
+    const Pb__OpSend *req = s->req;
+    if (req->handoff || req->n_mails == 0 || s->locations[0].account->id.v == 0 ||
+        sending_local_recipients(ox, req->mails[0]) == 0 || sending_has_local_parcels(req->mails[0])) {
+        return OK;
+    }
+    TRY(hold_get(&ox->store, s->locations[0].account->id, &hold));
+    if (hold.on) {
+        return ERR_THROTTLED;
     }
     return OK;
 }
@@ -205,6 +223,7 @@ static enum err send_plan(struct op_context *ox, struct sending *s)
     s->delivery.submitter = submitter_of(s->req);
     postpone_locals(ox, s);
     TRY(find_locations(ox, s));
+    TRY(check_sender_hold(ox, s));
     return check_queued_bytes(ox, s);
 }
 

@@ -6,6 +6,7 @@
 #include "storage/queue/hold.h"
 #include "storage/queue/future_release.h"
 #include "storage/queue/send_counter.h"
+#include "storage/queue/spam_counter.h"
 
 enum err queue_limits_hold(const struct queue_mail *m, const char *reason, char **out_held)
 {
@@ -64,5 +65,6 @@ enum err queue_limits_reset(struct op_context *ox, struct account_id a)
     TRY(send_counter_get(&ox->store, &k, ox->head.entry_ms, &counter));
     send_counter_reset(&counter);
     TRY(future_release_del(&ox->store, a));
+    TRY(spam_counter_reset(&ox->store, a, ox->head.entry_ms));
     return send_counter_put(&ox->store, &k, &counter);
 }

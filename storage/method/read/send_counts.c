@@ -5,6 +5,7 @@
 #include "storage/method/read.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/send_counter.h"
+#include "storage/queue/spam_counter.h"
 
 static enum err send_counts_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                                 struct buf *attach)
@@ -27,6 +28,9 @@ static enum err send_counts_run(struct read_context *rc, const ProtobufCMessage 
     }
     TRY(send_counter_get(&s, &k, req->now_ms, &counter));
     Pb__QueueLimits used = send_counter_used(&counter);
+    if (a.v != 0) {
+        TRY(spam_counter_get(&s, a, req->now_ms, &used.spam_hour));
+    }
     result.used = &used;
     result.held = hold.reason;
     return pb_pack(&result.base, meta);

@@ -113,6 +113,9 @@ struct settings_page {
 /* ERR_LIMIT: the page is full. */
 static enum err settings_page_add(struct settings_page *p, Pb__Setting *setting)
 {
+    if (setting->route != NULL && setting->route->kinds != 0 && !p->req->knows_kinds) {
+        return OK;
+    }
     if (p->answer->n_settings == PAGE_SETTINGS_MAX || p->bytes > PAGE_BYTES_MAX) {
         p->answer->more = true;
         return ERR_LIMIT;

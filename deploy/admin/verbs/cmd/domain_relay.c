@@ -122,7 +122,9 @@ static enum err route_visit(struct verb *v, const Pb__Setting *setting, void *us
     struct relaying *r = user;
     const Pb__Route *route = setting->route;
     (void)v;
-    for (size_t i = 0; i < route->n_to && route_decides(route, ROUTE_TOPIC_TRANSPORT); i++) {
+    const bool decides =
+        route_decides(route, ROUTE_TOPIC_TRANSPORT) && queue_kinds_match(route->kinds, PB__QUEUE_KIND__KIND_FORWARDED);
+    for (size_t i = 0; i < route->n_to && decides; i++) {
         r->routed = r->routed || route_name_fits(route->to[i], r->dns_domain);
     }
     return OK;

@@ -15,6 +15,7 @@ static const struct verb_cell limit_list_rows[] = {
     {LIMIT_CELL("recipients_day", "Maximum number of recipients of outgoing mail per day.")},
     {LIMIT_CELL("failed_percent",
                 "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail.")},
+    {LIMIT_CELL("spam_hour", "Number of spam messages within an hour at which the account is put on hold.")},
     {NULL},
 };
 

@@ -11,6 +11,7 @@ static const struct verb_param limit_remove_params[] = {
     {"recipients_day", PARAM_FLAG, PARAM_OPTION, "Remove the limit on recipients of outgoing mail per day."},
     {"failed_percent", PARAM_FLAG, PARAM_OPTION,
      "Remove the limit on the percentage of recipients of outgoing mail for which delivery fails."},
+    {"spam_hour", PARAM_FLAG, PARAM_OPTION, "Remove the limit on spam messages per hour."},
     {NULL},
 };
 
@@ -32,7 +33,7 @@ static enum err limit_remove_run(struct verb *v)
 VERB(limit_remove) = {
     .name = "limit remove",
     .group = GROUP_SENDING,
-    .help = "undo `limit set` for the given limits, or for all five if none is given; the inherited limits then apply "
+    .help = "undo `limit set` for the given limits, or for all limits if none is given; the inherited limits then apply "
             "again",
     .params = limit_remove_params,
     .errors = {VERB_SETTING_TOO_LARGE},

@@ -34,6 +34,7 @@ static const struct verb_param limit_set_params[] = {
                  "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail. 0 or "
                  "`none` means unlimited.",
                  100)},
+    {LIMIT_PARAM("spam_hour", "Number of spam messages within an hour at which the account is put on hold. 0 or `none` means unlimited.", UINT32_MAX)},
     {NULL},
 };
 
@@ -49,6 +50,7 @@ static const struct verb_cell limit_set_fields[] = {
     {SET_CELL("recipients_day", "Maximum number of recipients of outgoing mail per day.")},
     {SET_CELL("failed_percent",
               "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail.")},
+    {SET_CELL("spam_hour", "Number of spam messages within an hour at which the account is put on hold.")},
     {NULL},
 };
 

@@ -33,6 +33,10 @@ static const struct verb_param route_add_params[] = {
     {"site", PARAM_TEXT, PARAM_OPTION,
      "Apply the route only to mail for domains that have these MX hosts, given as a comma-separated list.",
      .otherwise = ""},
+    {"kind", PARAM_TEXT, PARAM_OPTION,
+     "Apply the route only to these kinds of mail, given as a comma-separated list of `own` (submitted by users), "
+     "`forwarded`, `notice` (bounces and automatic replies) and `junk` (likely spam).",
+     .check = verb_kinds_check},
     {"direct", PARAM_FLAG, PARAM_OPTION,
      "Send mail that matches the route directly to the MX hosts of the recipient's domain."},
     {"smarthost", PARAM_TEXT, PARAM_OPTION,
@@ -43,7 +47,8 @@ static const struct verb_param route_add_params[] = {
     {"password_file", PARAM_INPUT, PARAM_OPTION, "Password with which to authenticate at the smarthosts.",
      .otherwise = ""},
     {"source", PARAM_TEXT, PARAM_OPTION,
-     "Send mail that matches the route from these local IP addresses, given as a comma-separated list.",
+     "Send mail that matches the route from these local IP addresses, given as a comma-separated list. Write "
+     "ADDRESS=NAME to give an address its own host name for the EHLO command.",
      .otherwise = ""},
     {"helo", PARAM_TEXT, PARAM_OPTION, "Host name to announce in the EHLO command.", .otherwise = ""},
     {"connections", PARAM_NUMBER, PARAM_OPTION, "Maximum number of concurrent connections per destination.", .min = 1,
@@ -99,8 +104,12 @@ static enum err sender_item(struct slice item, struct arena *arena, struct buf *
 static enum err address_item(struct slice item, struct arena *arena, struct buf *out)
 {
     struct ip ip;
+    const size_t equals = slice_find(item, '=');
     (void)arena;
-    TRY(ip_parse(item, &ip));
+    TRY(ip_parse(slice_sub(item, 0, equals), &ip));
+    if (equals < item.n && !domain_name_valid(slice_sub(item, equals + 1, item.n), DOMAIN_DNS)) {
+        return ERR_INVAL;
+    }
     return buf_append_slice(out, item);
 }
 
@@ -142,10 +151,26 @@ static enum err lists_read(struct verb *v, Pb__Route *r)
         {"from", "USER@DOMAIN, DOMAIN or *.DOMAIN", sender_item, &r->from, &r->n_from},
         {"to", "DOMAIN or *.DOMAIN", domain_item, &r->to, &r->n_to},
         {"site", "an MX host or *.DOMAIN", host_item, &r->site, &r->n_site},
-        {"source", "an IP address", address_item, &r->sources, &r->n_sources},
+        {"source", "an IP address or ADDRESS=NAME", address_item, &r->sources, &r->n_sources},
     };
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         TRY(list_read(v, &lists[i]));
+    }
+    return OK;
+}
+
+/* Moves the names of ADDRESS=NAME into their own list. A route without names stays readable at every level. */
+static enum err source_helos_split(struct verb *v, Pb__Route *r)
+{
+    r->source_helos = arena_calloc(&v->arena, r->n_sources + 1, sizeof(char *));
+    TRY_ALLOC(r->source_helos);
+    for (size_t i = 0; i < r->n_sources; i++) {
+        char *helo = strchrnul(r->sources[i], '=');
+        if (helo[0] == '=') {
+            *helo++ = '\0';
+            r->n_source_helos = r->n_sources;
+        }
+        r->source_helos[i] = helo;
     }
     return OK;
 }
@@ -183,7 +208,9 @@ static enum err route_read(struct verb *v, Pb__Route *r)
     r->dkim = (char *)(uintptr_t)verb_text(v, "dkim");
     r->connections_max = (uint32_t)verb_number(v, "connections");
     r->messages_minute = (uint32_t)verb_number(v, "messages_minute");
+    r->kinds = (uint32_t)verb_number(v, "kind");
     TRY(lists_read(v, r));
+    TRY(source_helos_split(v, r));
     return smarthosts_read(v, r);
 }
 
@@ -211,6 +238,10 @@ static const char *route_problem(const char *name, const Pb__Route *r)
         return "a route with --from can set connection or rate limits only if it has its own --source or --smarthost, "
                "because all senders otherwise share the limits of a destination; to limit one sender, see `pillarbox "
                "ctl limit`";
+    }
+    if (limits && r->kinds != 0 && r->n_sources == 0) {
+        return "a route with --kind can set connection or rate limits only if it has its own --source or --smarthost, "
+               "because all kinds of mail otherwise share the limits of a destination";
     }
     if (!limits && !route_decides(r, ROUTE_TOPIC_TRANSPORT) && !route_decides(r, ROUTE_TOPIC_SOURCE) &&
         !route_decides(r, ROUTE_TOPIC_DKIM)) {
@@ -242,6 +273,9 @@ static enum err route_add_run(struct verb *v)
     if (problem != NULL) {
         return verb_fail(v, ERR_INVAL, NULL, "%s", problem);
     }
+    if (route.kinds != 0 || route.n_source_helos > 0) {
+        TRY(verb_require(v, FEATURE_OUTGOING_SPAM));
+    }
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, name, route_put, &route);
     if (e == ERR_LIMIT) {
         return verb_fail(v, e, NULL, "a cluster can have at most 1,000 routes, each of at most 64 KiB");
@@ -252,11 +286,11 @@ static enum err route_add_run(struct verb *v)
 VERB(route_add) = {
     .name = "route add",
     .group = GROUP_SENDING,
-    .help = "add a route for outgoing mail that matches --from, --to and --site; lists are comma-separated, and "
+    .help = "add a route for outgoing mail that matches --from, --to, --site and --kind; lists are comma-separated, and "
             "*.DOMAIN matches all subdomains; routes are evaluated in name order, and the next hop, source address, "
             "limits and DKIM signatures each come from the first matching route that sets them",
     .params = route_add_params,
-    .usage = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
+    .usage = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--kind KINDS] [--direct | --smarthost HOSTS [--tls MODE] "
              "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
              "[--messages-minute N] [--dkim both|rsa|none] [--replace]",
     .run = route_add_run,

@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/sending/route.h"
 #include "deploy/admin/verbs/verb.h"
+#include "proto/mail/queue_kind.h"
 
 static const struct verb_cell smarthost_cells[] = {
     {"server", CELL_TEXT, "Address of the smarthost, in the format of the `smarthost` parameter for adding a route."},
@@ -33,6 +34,12 @@ static const struct verb_cell route_list_rows[] = {
     {"dkim", CELL_TEXT,
      "Which DKIM signatures are added to mail that matches the route: `both` (RSA and Ed25519), `rsa` or `none`.",
      .only = FORM_JSON, .optional = true},
+    {"kinds", CELL_TEXTS, "Kinds of mail that the route matches: " QUEUE_KIND_WORDS ". Empty if it matches all kinds.",
+     .only = FORM_JSON},
+    {"source_helos", CELL_TEXTS,
+     "Host name announced in the EHLO command for each entry of `sources`. An empty name means that `helo` applies. The "
+     "list is empty if no address has its own name.",
+     .only = FORM_JSON},
     {NULL},
 };
 
@@ -48,13 +55,15 @@ static void smarthost_rows(struct verb *v, const void *of)
 static enum err route_row(struct verb *v, const Pb__Setting *setting, void *user)
 {
     const Pb__Route *r = setting->route;
+    const char *kinds[QUEUE_KINDS_MAX];
+    const size_t n_kinds = queue_kinds_names(r->kinds, kinds);
     (void)user;
     VERB_ROW(v, {"name", .text = setting->name}, {"options", .text = verb_route_options(v, r)},
              {"from", .texts = r->from, .n = r->n_from}, {"to", .texts = r->to, .n = r->n_to},
              {"site", .texts = r->site, .n = r->n_site}, {"smarthosts", .rows = smarthost_rows, .of = r},
              {"sources", .texts = r->sources, .n = r->n_sources}, {"helo", .text = r->helo},
              {"direct", .flag = r->direct}, {"connections", .number = r->connections_max},
-             {"messages_minute", .number = r->messages_minute}, {"dkim", .text = r->dkim});
+             {"messages_minute", .number = r->messages_minute}, {"dkim", .text = r->dkim}, {"kinds", .texts = (char *const *)(uintptr_t)kinds, .n = n_kinds}, {"source_helos", .texts = r->source_helos, .n = r->n_source_helos});
     return OK;
 }
 

@@ -59,6 +59,7 @@ static enum err visit_pages(struct verb *v, Pb__ReadSettings req, verb_setting_v
     const bool named = req.n_names > 0;
     struct verb_texts wanted = {req.names, req.n_names};
     req.after = after;
+    req.knows_kinds = req.kind == PB__SETTING_KIND__SETTING_ROUTE;
     while (!named || wanted.n > 0) {
         const Pb__ReadSettingsResult *r;
         if (named && strncmp(after, wanted.list[0], strlen(wanted.list[0]) - 1) < 0) {

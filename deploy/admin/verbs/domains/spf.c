@@ -34,7 +34,7 @@ static bool fits_some(const Pb__Route *route, const char *domain)
 static bool fits_all(const Pb__Route *route, const char *domain)
 {
     const struct route_mail anybody = {.from_domain = domain};
-    return route_fits_sender(route, &anybody) && route->n_to == 0 && route->n_site == 0;
+    return route_fits_sender(route, &anybody) && route->n_to == 0 && route->n_site == 0 && route->kinds == 0;
 }
 
 /* A smarthost on this machine sends from our addresses. */

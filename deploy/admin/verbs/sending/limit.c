@@ -11,6 +11,7 @@ const struct verb_limit_name verb_limit_names[LIMIT_KINDS] = {
     [LIMIT_RECIPIENTS_HOUR] = {"recipients_hour", "limits.user_recipients_hour"},
     [LIMIT_RECIPIENTS_DAY] = {"recipients_day", "limits.user_recipients_day"},
     [LIMIT_FAILED_PERCENT] = {"failed_percent", "limits.user_failed_percent"},
+    [LIMIT_SPAM_HOUR] = {"spam_hour", "limits.user_spam_hour"},
 };
 
 static enum err subject_find(struct verb *v, const char *name, struct verb_limit_subject *out)
@@ -126,6 +127,12 @@ enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit, P
     TRY(verb_limit_subject(v, &subject));
     if (editing.total && subject.user != NULL) {
         return verb_refuse(v, "total", "--total can be used only with a domain or with --all");
+    }
+    if (edit->values[LIMIT_SPAM_HOUR] != NULL && editing.total) {
+        return verb_refuse(v, "spam_hour", "--spam-hour applies to each user, and cannot be used with --total");
+    }
+    if (edit->values[LIMIT_SPAM_HOUR] != NULL) {
+        TRY(verb_require(v, FEATURE_OUTGOING_SPAM));
     }
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_LIMITS, subject.name, limits_edit, &editing);
     *out = editing.now;

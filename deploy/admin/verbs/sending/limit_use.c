@@ -142,6 +142,7 @@ enum err verb_limit_defaults(struct verb *v, uint64_t out[LIMIT_KINDS])
     out[LIMIT_RECIPIENTS_HOUR] = config.limits_recipients_hour;
     out[LIMIT_RECIPIENTS_DAY] = config.limits_recipients_day;
     out[LIMIT_FAILED_PERCENT] = config.limits_failed_percent;
+    out[LIMIT_SPAM_HOUR] = config.limits_spam_hour;
     return OK;
 }
 

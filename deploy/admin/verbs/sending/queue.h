@@ -2,6 +2,7 @@
  * one page: what its visitor gets, and what that allocates in the arena, lasts for the visit. */
 #pragma once
 
+#include "deploy/admin/verbs/sending/route.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
@@ -32,6 +33,9 @@ verb_queue_check verb_queue_id_check, verb_queue_from_check, verb_queue_to_check
      .check = verb_queue_site_check}, \
     {"state", PARAM_CHOICE, PARAM_OPTION, "Select only mail in this queue state.", .label = "STATE", \
      .choices = "ready|waiting|sending|held|notice|handoff|scheduled|quota", .check = verb_queue_state_check}, \
+    {"kind", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, \
+     "Select only these kinds of mail, given as a comma-separated list of `own`, `forwarded`, `notice` and `junk`.", \
+     .label = "KINDS", .check = verb_kinds_check}, \
     {"older", PARAM_TIME, PARAM_OPTION, "Select only mail that was accepted at least this long ago.", .label = "AGE"}, \
     {"accepted_before", PARAM_TIME, PARAM_OPTION, \
      "Select only mail that was accepted before this time.", .label = "TIME"}, \

@@ -143,6 +143,10 @@ enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out)
     out->domain = text_or_empty(v, "domain");
     out->site = verb_number(v, "site");
     out->state = (Pb__QueueItem__State)verb_number(v, "state");
+    if (verb_given(v, "kind")) {
+        TRY(verb_require(v, FEATURE_OUTGOING_SPAM)); /* An older node would ignore the filter, and select all mail. */
+        out->kinds = (uint32_t)verb_number(v, "kind");
+    }
     time_take(v, "older", out);
     time_take(v, "accepted_before", out);
     TRY(verb_queue_scope(v, &out->scope));

@@ -8,6 +8,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/hex.h"
 #include "proto/base/minmax.h"
+#include "proto/mail/queue_kind.h"
 #include "storage/mailbox/pb.h"
 #include "storage/queue/queue_filter.h"
 
@@ -44,6 +45,7 @@ const struct verb_cell verb_queue_item_cells[] = {
     {"reply", CELL_TEXT, "Text of the reply to the last delivery attempt.", .only = FORM_JSON},
     {"held", CELL_TEXT, "Reason why the mail is held. Empty if it is not held.", .only = FORM_JSON},
     {"account_held", CELL_BOOL, "Whether the mail is held because the whole account is on hold.", .only = FORM_JSON},
+    {"kind", CELL_TEXT, "Kind of mail, on which its route can depend: " QUEUE_KIND_WORDS ".", .only = FORM_JSON},
     {NULL},
 };
 
@@ -117,7 +119,7 @@ static enum err item_row(struct verb *v, const Pb__QueueItem *item)
              {"attempts", .number = item->ref != NULL ? item->ref->attempt : 0}, {"due", .number = item->due_ms},
              {"expires", .number = item->expires_ms}, {"host", .text = reply->host}, {"status", .text = reply->status},
              {"reply", .text = reply->text}, {"held", .text = item->held},
-             {"account_held", .flag = item->account_held});
+             {"account_held", .flag = item->account_held}, {"kind", .text = queue_kind_name(queue_kind_of(item->message))});
     return OK;
 }
 

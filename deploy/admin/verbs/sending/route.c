@@ -1,5 +1,7 @@
 #include "deploy/admin/verbs/sending/route.h"
 
+#include "frontend/route/route_rule.h"
+
 static enum err option_append(struct buf *out, const char *option, char *const *values, size_t n)
 {
     if (n == 0 || values[0][0] == '\0') {
@@ -48,6 +50,22 @@ static enum err way_append(struct buf *out, const Pb__Route *r)
     return option_append(out, "--user", &r->smarthosts[0]->user, 1);
 }
 
+static enum err kinds_append(struct buf *out, uint32_t kinds)
+{
+    const char *names[QUEUE_KINDS_MAX];
+    const size_t n = queue_kinds_names(kinds, names);
+    return option_append(out, "--kind", (char *const *)(uintptr_t)names, n);
+}
+
+static enum err sources_append(struct buf *out, const Pb__Route *r)
+{
+    for (size_t i = 0; i < r->n_sources; i++) {
+        const char *helo = route_source_helo(r, i);
+        TRY(buf_printf(out, "%s%s%s%s", i == 0 ? " --source " : ",", r->sources[i], helo[0] != '\0' ? "=" : "", helo));
+    }
+    return OK;
+}
+
 static enum err route_describe(const void *of, struct buf *out)
 {
     const Pb__Route *r = of;
@@ -57,8 +75,9 @@ static enum err route_describe(const void *of, struct buf *out)
     TRY(option_append(out, "--from", r->from, r->n_from));
     TRY(option_append(out, "--to", r->to, r->n_to));
     TRY(option_append(out, "--site", r->site, r->n_site));
+    TRY(kinds_append(out, r->kinds));
     TRY(way_append(out, r));
-    TRY(option_append(out, "--source", r->sources, r->n_sources));
+    TRY(sources_append(out, r));
     TRY(option_append(out, "--helo", &r->helo, 1));
     TRY(option_append(out, "--dkim", &r->dkim, 1));
     TRY(number_append(out, " --connections ", r->connections_max));
@@ -73,4 +92,14 @@ const char *verb_route_options(struct verb *v, const Pb__Route *route)
 const char *verb_route_server(struct verb *v, const Pb__Smarthost *smarthost)
 {
     return verb_text_of(&v->arena, server_describe, smarthost);
+}
+
+enum err verb_kinds_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    uint32_t kinds;
+    if (queue_kinds_parse(slice_str(text), &kinds) != OK) {
+        return verb_refuse(v, p->name, "each entry of --kind must be " QUEUE_KIND_WORDS);
+    }
+    *out = kinds;
+    return OK;
 }

@@ -6,5 +6,7 @@
 
 /* As the options of `route add`, and empty for NULL. In the arena; NULL without memory. */
 const char *verb_route_options(struct verb *v, const Pb__Route *route);
+/* Checks a list of kinds of mail, and returns its bits (proto/mail/queue_kind.h). It fits verb_param.check. */
+MUST_CHECK enum err verb_kinds_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out);
 /* "smtps://[2001:db8::1]:465", likewise. */
 const char *verb_route_server(struct verb *v, const Pb__Smarthost *smarthost);

@@ -159,7 +159,11 @@ acme.hosts: {{ join ", " . | lower }}
 confine.enabled: true
 {{- end }}
 {{- if .Values.rspamd.enabled }}
-rspamd.url: {{ .Values.rspamd.url | default (printf "http://%s-rspamd:11333" (include "pillarbox.name" .)) | quote }}
+{{- $rspamd := .Values.rspamd.url | default (printf "http://%s-rspamd:11333" (include "pillarbox.name" .)) }}
+rspamd.url: {{ $rspamd | quote }}
+{{- if .Values.rspamd.submissions }}
+submission.rspamd_url: {{ $rspamd | quote }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -185,7 +189,11 @@ forward-zone:
 
 {{/* Rspamd's files, by name. */}}
 {{- define "pillarbox.rspamdConfig" -}}
-{{- merge (deepCopy .Values.rspamd.files) (dict
+{{- $signing := dict -}}
+{{- if .Values.rspamd.submissions -}}
+{{- $signing = dict "dkim_signing.conf" "enabled = false;\n" "arc.conf" "sign_authenticated = false;\nsign_inbound = false;\nsign_local = false;\n" -}}
+{{- end -}}
+{{- merge (deepCopy .Values.rspamd.files) $signing (dict
   "greylist.conf" "enabled = false;\n"
   "http_headers.conf" "enabled = true;\n"
   "logging.inc" "type = \"console\";\n"

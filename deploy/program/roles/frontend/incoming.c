@@ -40,10 +40,21 @@ static enum err host_names_check(const struct config *c, struct buf *why)
     return OK;
 }
 
-static struct filter_config filter_config_of(const char *servers, uint64_t timeout_ms, const char *on_failure)
+static struct filter_config filter_config_of(const char *key, const char *servers, uint64_t timeout_ms, const char *on_failure)
 {
     return (struct filter_config){
-        .servers = servers, .timeout_ms = timeout_ms, .fail_open = strcmp(on_failure, "accept") == 0};
+        .key = key, .servers = servers, .timeout_ms = timeout_ms, .fail_open = strcmp(on_failure, "accept") == 0};
+}
+
+/* Submissions have filters of their own, so that a flood on port 25 uses up neither their scans nor their circuit
+ * breakers. */
+static enum err submission_filters_open(const struct config *c, struct incoming *in, struct buf *why)
+{
+    const char *on_failure = c->submission_on_filter_failure;
+    const struct filters_config filters = {
+        .milter = filter_config_of("submission.milters", c->submission_milters, c->milter_timeout_ms, on_failure),
+        .rspamd = filter_config_of("submission.rspamd_url", c->submission_rspamd_url, c->rspamd_timeout_ms, on_failure)};
+    return filters_open(&filters, &in->submission_filters, why);
 }
 
 /* What a configuration can have wrong. */
@@ -51,14 +62,15 @@ static enum err networks_and_filters_open(const struct config *c, struct incomin
 {
     struct filters_config filters = {
         .dns = in->dns,
-        .milter = filter_config_of(c->milter_servers, c->milter_timeout_ms, c->milter_on_failure),
-        .rspamd = filter_config_of(c->rspamd_url, c->rspamd_timeout_ms, c->rspamd_on_failure)};
+        .milter = filter_config_of("milter.servers", c->milter_servers, c->milter_timeout_ms, c->milter_on_failure),
+        .rspamd = filter_config_of("rspamd.url", c->rspamd_url, c->rspamd_timeout_ms, c->rspamd_on_failure)};
     filters.rspamd.marks_only = !c->rspamd_junk;
     TRY(rspamd_learn_url_check(c->rspamd_controller_url, why));
     TRY(host_names_check(c, why));
     TRY(networks_read("smtp.filter_networks", c->smtp_filter_networks, &in->filter_networks, why));
     TRY(networks_read("smtp.xclient_networks", c->smtp_xclient_networks, &in->xclient_networks, why));
     TRY(networks_read("lmtp.networks", c->lmtp_networks, &in->lmtp_networks, why));
+    TRY(submission_filters_open(c, in, why));
     return filters_open(&filters, &in->filters, why);
 }
 
@@ -108,6 +120,13 @@ enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_
     smtp->authserv_id = c->smtp_authserv_id;
     smtp->trusted_sealers = c->smtp_trusted_sealers;
     smtp->filters = in->filters;
+    if (in->submission_filters != NULL) {
+        in->submission_spool = (struct spool_place){.folder = in->spool.folder,
+                                                    .bytes_max = u64_max(in->spool.bytes_max / 2, c->message_bytes_max),
+                                                    .whole = &in->spool};
+        smtp->submission_filters = in->submission_filters;
+        smtp->submission_spool = &in->submission_spool;
+    }
     return OK;
 }
 
@@ -137,5 +156,6 @@ void incoming_close(struct incoming *in)
 {
     rspamd_learn_close(in->rspamd_learn);
     filters_close(in->filters);
+    filters_close(in->submission_filters);
     dns_close(in->dns);
 }

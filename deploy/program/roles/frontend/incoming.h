@@ -1,4 +1,4 @@
-/* What a frontend needs to verify and to filter mail from other servers. */
+/* What a frontend needs to verify mail from other servers, and to filter that mail and submissions. */
 #pragma once
 
 #include "deploy/config/config.h"
@@ -14,6 +14,8 @@ struct incoming {
     struct networks xclient_networks;
     struct networks lmtp_networks;
     struct spool_place spool;
+    struct spool_place submission_spool;
+    struct filters *submission_filters; /* NULL: there is none */
     struct dns *dns;                   /* NULL: mail is neither verified nor filtered */
     struct filters *filters;           /* NULL: there is none */
     struct rspamd_learn *rspamd_learn; /* NULL: Rspamd is not trained */

@@ -256,6 +256,11 @@ inline std::vector<Entry> shard_entries()
     warn.account = kAlice;
     e.push_back({METHOD_QUOTA_WARN, pack(warn), kAlice, ""});
     e.back().full = true;
+    Pb__OpSpamCount spam = PB__OP_SPAM_COUNT__INIT;
+    spam.account = kAlice;
+    spam.spam_hour = 1;
+    e.push_back({METHOD_SPAM_COUNT, pack(spam), kAlice, ""});
+    e.back().level = LEVEL_OUTGOING_SPAM;
     Pb__OpIndexSet index = PB__OP_INDEX_SET__INIT;
     index.account = kAlice;
     index.off = true;
