@@ -3,7 +3,7 @@
 #pragma once
 
 #include "frontend/dns/dns_answer.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 
 #define DNSBL_SET_MAX 16
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "frontend/backend/backend.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 
 struct srs_rate;
 

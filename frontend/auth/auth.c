@@ -202,6 +202,7 @@ static enum err user_check(struct auth_attempt *t)
     }
     TRY(e);
     TRY(attempt_tenant_check(t));
+    TRY(attempt_access_check(t));
     address_remember(t);
     if (t->protocol != LOGIN_CONSOLE && backend_has(t->auth->cfg.backend, FEATURE_LAST_LOGIN)) {
         auth_login_record(t->auth, &t->account);
@@ -344,6 +345,7 @@ enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *r
         *out_account = t->account;
     } else {
         memcpy(out_account->name, t->account.name, sizeof(out_account->name));
+        out_account->restricted = e == ERR_PERM && t->account.restricted;
     }
     attempt_free(t);
     return e;

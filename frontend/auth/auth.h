@@ -54,7 +54,7 @@ struct auth_request {
 };
 
 /* ERR_AUTH (wrong or unknown: indistinguishable), ERR_THROTTLED (too many of those before: nothing was looked at),
- * ERR_PERM (the right password of a disabled account), ERR_AUTHZ (an authzid without a master, or a user that the
+ * ERR_PERM (the right password of a disabled or `restricted` account), ERR_AUTHZ (an authzid without a master, or a user that the
  * master may not be), ERR_OVERLOAD, ERR_UNAVAILABLE, ERR_TIMEOUT. On failure out_account has no id; its name is who a
  * log may name: "" when what was typed is no address, as it may be a password.
  * With LOGIN_CONSOLE c is NULL, the client is `origin`, and ERR_AUTH takes the place of ERR_PERM. */

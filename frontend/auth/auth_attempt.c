@@ -1,7 +1,9 @@
 #include "frontend/auth/auth_attempt.h"
 
+#include "frontend/backend/access_check.h"
 #include "frontend/net/conn.h"
 #include "proto/base/clock.h"
+#include "proto/base/log.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
@@ -132,12 +134,15 @@ enum err attempt_find(struct auth_attempt *t)
         e = find_by_login_name(t);
     }
     TRY(e);
-    if (t->target->suspended && t->mode != RESOLVE_FRESH) { /* the suspension may have ended */
+    const bool refused = t->target->suspended || (t->target->denied_protocols & t->protocol) != 0;
+    if (refused && t->mode != RESOLVE_FRESH) { /* The suspension or the restriction may have ended. */
         return ERR_STALE;
     }
     t->account =
         (struct account_ref){.id = {t->target->account}, .shard = {t->target->shard}, .tenant = t->target->tenant};
     memcpy(t->account.name, t->target->name, strlen(t->target->name) + 1);
+    t->account.grant.protocol = t->protocol;
+    memcpy(t->account.grant.client, t->who.address.b, sizeof(t->account.grant.client));
     return OK;
 }
 
@@ -182,6 +187,23 @@ enum err attempt_tenant_check(const struct auth_attempt *t)
         return ERR_PERM;
     }
     return OK;
+}
+
+enum err attempt_access_check(struct auth_attempt *t)
+{
+    bool allowed = (t->target->denied_protocols & t->protocol) == 0;
+    char ip[INET6_ADDRSTRLEN];
+    if (allowed && t->target->has_networks) {
+        TRY(access_check(t->auth->cfg.backend, t->account.name, &t->account.grant, &allowed));
+    }
+    if (allowed) {
+        return OK;
+    }
+    log_info("auth.restricted", "a login was refused because its protocol or its network is not allowed for the user",
+             LOG_STR("user", t->account.name), LOG_STR("protocol", login_protocol_name(t->protocol)),
+             LOG_STR("ip", network_address_text(&t->who.address, ip)));
+    t->account.restricted = true;
+    return ERR_PERM;
 }
 
 /* --- hashes --- */

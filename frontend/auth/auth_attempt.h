@@ -60,7 +60,7 @@ bool attempt_throttled(const struct auth_attempt *t);
 /* Counts a failure as soon as it is certain, so that attempts that are sent together do not all pass the limits. */
 void attempt_count_failure(struct auth_attempt *t);
 /* Finds the account that has exactly this address, or else this login name: a login is not an alias and has no detail.
- * ERR_NOTFOUND. ERR_STALE: the name leads to others, or is suspended, by an answer that may be out of date. */
+ * ERR_NOTFOUND. ERR_STALE: the name leads to others, or is refused, by an answer that may be out of date. */
 MUST_CHECK enum err attempt_find(struct auth_attempt *t);
 /* Reads the account, and its credentials unless they have this version. ERR_NOTFOUND. ERR_STALE: the account has
  * another name than the cache says. */
@@ -76,6 +76,8 @@ MUST_CHECK enum err attempt_recall(struct auth_attempt *t);
 MUST_CHECK enum err attempt_admit(const struct auth_attempt *t);
 /* After any proof, also a remembered one. ERR_PERM: the user's tenant is suspended. */
 MUST_CHECK enum err attempt_tenant_check(const struct auth_attempt *t);
+/* Likewise. ERR_PERM: the protocol or the client's network is not allowed for the user. */
+MUST_CHECK enum err attempt_access_check(struct auth_attempt *t);
 
 /* --- auth_password.c --- */
 

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "frontend/limits/counters.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 
 struct auth_limits;
 

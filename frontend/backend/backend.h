@@ -65,6 +65,8 @@ struct login_grant {
     uint64_t app_password; /* as app_password_id gives it */
     int64_t expires_s;     /* when the session must end; 0: never */
     char master_name[33];  /* LOGIN_LABEL_BYTES_MAX */
+    uint32_t protocol;     /* The LOGIN_* bit of the login. */
+    uint8_t client[16];    /* The client's address, as in struct network_address. */
 };
 
 /* Where an account lives; filled by backend_resolve. */
@@ -77,6 +79,7 @@ struct account_ref {
     bool local;          /* at that version it was neither remote nor frozen; false: it may be (frontend/proxy) */
     bool by_password;    /* the login gave the user's own password */
     bool last_login_due; /* the login has found the stored time of the last one out of date */
+    bool restricted;     /* After a login that has failed with ERR_PERM: its protocol or its network is not allowed. */
     struct login_grant grant;
     struct folder_namespace names; /* known after a login, and after one of the account's scripts was loaded */
     /* The guest on whose behalf calls are made, with only its rights; NULL: the owner. It outlives this reference. */

@@ -87,7 +87,7 @@ enum err backend_session_begin(struct backend *b, const struct account_ref *a, s
 {
     struct session_registry *r = b->sessions;
     const char *tls = conn_tls_description(c);
-    size_t bytes = strlen(a->name) + strlen(conn_peer_ip(c)) + strlen(tls) + strlen(a->grant.master_name) + 4;
+    size_t bytes = strlen(a->name) + strlen(conn_peer_ip(c)) + strlen(tls) + 3;
     struct session *s = mem_zalloc(sizeof(*s) + bytes);
     TRY_ALLOC(s);
     s->conn = conn_handle_ref(c);
@@ -105,12 +105,8 @@ enum err backend_session_begin(struct backend *b, const struct account_ref *a, s
     s->address = at;
     at = text_put(at, conn_peer_ip(c));
     s->tls = at;
-    at = text_put(at, tls);
-    s->master_name = at;
-    (void)text_put(at, a->grant.master_name);
-    s->master = a->grant.master;
-    s->app_password = a->grant.app_password;
-    s->expires_s = a->grant.expires_s;
+    (void)text_put(at, tls);
+    s->grant = a->grant;
     (void)pthread_mutex_lock(&r->lock);
     list_push_back(&r->fresh, &s->node);
     (void)pthread_mutex_unlock(&r->lock);
@@ -203,6 +199,7 @@ static void registry_update(struct session_registry *r)
     }
     sessions_check_grants(r);
     (void)!sessions_check_suspensions(r);
+    (void)!sessions_check_access(r);
 }
 
 static void reporter_main(void *arg)

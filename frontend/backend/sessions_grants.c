@@ -26,9 +26,9 @@ static enum err master_ask(struct backend *b, const struct session *s, bool *out
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
     const Pb__ReadSettingsResult *r = NULL;
     req.kind = PB__SETTING_KIND__SETTING_MASTER;
-    req.name = (char *)(uintptr_t)s->master_name;
+    req.name = (char *)(uintptr_t)s->grant.master_name;
     TRY(backend_query(b, (struct shard_id){0}, rpc_settings(&req, &r), &arena));
-    *out_removed = r->n_settings == 0 || r->settings[0]->master->id != s->master;
+    *out_removed = r->n_settings == 0 || r->settings[0]->master->id != s->grant.master;
     return OK;
 }
 
@@ -36,13 +36,13 @@ static bool master_is_removed(struct grants_round *round, const struct session *
 {
     bool removed = false;
     for (size_t i = 0; i < round->n; i++) {
-        if (round->masters[i].id == s->master) {
+        if (round->masters[i].id == s->grant.master) {
             return round->masters[i].removed;
         }
     }
     round->unanswered = round->unanswered || master_ask(round->backend, s, &removed) != OK;
     if (round->n < MASTERS_MAX) {
-        round->masters[round->n].id = s->master;
+        round->masters[round->n].id = s->grant.master;
         round->masters[round->n++].removed = removed;
     }
     return removed;
@@ -52,7 +52,7 @@ static void grants_check(struct grants_round *round, struct list *sessions)
 {
     LIST_FOREACH_SAFE (it, sessions) {
         struct session *s = LIST_ENTRY(it, struct session, node);
-        if ((s->expires_s != 0 && round->now_s >= s->expires_s) || (s->master != 0 && master_is_removed(round, s))) {
+        if ((s->grant.expires_s != 0 && round->now_s >= s->grant.expires_s) || (s->grant.master != 0 && master_is_removed(round, s))) {
             session_end(s);
         }
     }

@@ -22,12 +22,10 @@ struct session {
     const char *protocol;
     const char *address; /* in text, like the others below */
     const char *tls;
-    const char *master_name; /* "": none */
-    uint64_t master;         /* these three as in struct login_grant */
-    uint64_t app_password;
-    int64_t expires_s;
+    struct login_grant grant;
     uint64_t suspensions;        /* of the cluster, when its tenant was last found not to be suspended */
     uint64_t suspensions_before; /* those that this frontend knew of at the login */
+    bool access_checked;         /* The restrictions of its user allow it. */
     bool ending;
     char text[]; /* the user's name first */
 };
@@ -53,6 +51,7 @@ struct session_registry {
     struct job job;
     struct hmap shards;
     uint64_t updates;     /* calls with changes so far */
+    uint64_t access_version; /* As ReadAccess.after_version. */
     pthread_mutex_t lock; /* of `fresh` */
     struct list fresh;    /* sessions that are in no shard's lists yet */
 };
@@ -75,6 +74,8 @@ void sessions_count_update(void);
 void sessions_check_grants(struct session_registry *r);
 /* Ends the sessions of suspended tenants. After an error the next round goes on. */
 MUST_CHECK enum err sessions_check_suspensions(struct session_registry *r);
+/* Ends the sessions whose protocol or network is no longer allowed. After an error the next round goes on. */
+MUST_CHECK enum err sessions_check_access(struct session_registry *r);
 /* Tells each node of its shards. Those that cannot be told so are left `doubtful`. */
 void sessions_send_changes(struct session_registry *r);
 /* Tells the shard's leader of all sessions, and ends those that it names. */

@@ -31,8 +31,8 @@ void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms)
     row->protocol = (char *)(uintptr_t)s->protocol;
     row->address = (char *)(uintptr_t)s->address;
     row->tls = (char *)(uintptr_t)s->tls;
-    row->master = (char *)(uintptr_t)s->master_name;
-    row->app_password = s->app_password;
+    row->master = (char *)(uintptr_t)s->grant.master_name;
+    row->app_password = s->grant.app_password;
 }
 
 void sessions_count_update(void)

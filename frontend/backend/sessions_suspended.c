@@ -55,7 +55,7 @@ static enum err suspension_ask(struct suspension_batch *b)
 /* A master may stay, as with a disabled user, but may not send. */
 static bool ends_if_suspended(const struct session *s)
 {
-    return s->master == 0 || strcmp(s->protocol, login_protocol_name(LOGIN_SUBMISSION)) == 0;
+    return s->grant.master == 0 || strcmp(s->protocol, login_protocol_name(LOGIN_SUBMISSION)) == 0;
 }
 
 static enum err suspension_collect(struct suspension_batch *b, struct list *sessions)

@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_login.h"
 
+#include "frontend/backend/access_check.h"
 #include "frontend/imap/imap_capability.h"
 #include "frontend/imap/imap_metrics.h"
 #include "frontend/imap/notify/imap_notify.h"
@@ -98,7 +99,9 @@ enum err imap_login(struct imap_session *s, struct auth_request request, const c
         e = client_login(s->cfg->clients, &s->client, account.id);
     }
     if (e != OK) {
-        return login_refuse(s, request.user, mechanism, e, out_reply);
+        e = login_refuse(s, request.user, mechanism, e, out_reply);
+        out_reply->text = account.restricted ? ACCESS_REFUSAL_TEXT : out_reply->text;
+        return e;
     }
     if (backend_session_begin(s->cfg->backend, &account, s->conn) != OK) {
         client_logout(s->cfg->clients, &s->client);

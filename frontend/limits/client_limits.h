@@ -5,7 +5,7 @@
 #pragma once
 
 #include "frontend/limits/counters.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "proto/base/id.h"
 
 #define CLIENT_EXEMPT_LISTS 4

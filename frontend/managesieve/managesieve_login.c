@@ -1,4 +1,5 @@
 /* The SASL exchange and the login (RFC 5804, 2.1). */
+#include "frontend/backend/access_check.h"
 #include "frontend/managesieve/managesieve_session.h"
 #include "frontend/net/loop.h"
 #include "frontend/proxy/proxy.h"
@@ -37,11 +38,11 @@ static struct managesieve_status status_of_login(enum err why)
     return managesieve_status_of(ERR_UNAVAILABLE);
 }
 
-/* user: as auth_login has left it, since what was typed may be a password. */
-static enum err login_deny(struct managesieve_session *s, const char *user, const char *mechanism, enum err why)
+/* account: as auth_login has left it, since what was typed may be a password. */
+static enum err login_deny(struct managesieve_session *s, const struct account_ref *account, const char *mechanism, enum err why)
 {
     metric_inc(&metric_login_failures);
-    log_info("managesieve.login_failed", "login refused", LOG_STR("user", user), LOG_STR("ip", conn_peer_ip(s->conn)),
+    log_info("managesieve.login_failed", "login refused", LOG_STR("user", account->name), LOG_STR("ip", conn_peer_ip(s->conn)),
              LOG_STR("mechanism", mechanism), LOG_U64("conn", conn_id(s->conn)), LOG_ERR(why));
     if ((why == ERR_AUTH || why == ERR_THROTTLED) && ++s->auth_failures >= s->cfg->auth_failures_max) {
         return managesieve_reply_bye(s, NULL, "Too many failed logins");
@@ -53,7 +54,7 @@ static enum err login_deny(struct managesieve_session *s, const char *user, cons
         return managesieve_reply_bad(s, "Acting for others is not allowed");
     }
     struct managesieve_status status = status_of_login(why);
-    return managesieve_reply_no(s, status.code, status.text);
+    return managesieve_reply_no(s, status.code, account->restricted ? ACCESS_REFUSAL_TEXT : status.text);
 }
 
 static enum err login_admit(struct managesieve_session *s, const struct sasl_login *login, struct account_ref *out,
@@ -79,7 +80,7 @@ static enum err login_conclude(struct managesieve_session *s, const struct sasl_
         sasl_fini(&s->sasl);
     }
     if (e != OK) {
-        return login_deny(s, account.name, login->mechanism, e);
+        return login_deny(s, &account, login->mechanism, e);
     }
     metric_inc(&metric_logins);
     log_info("managesieve.login", "logged in", LOG_STR("user", account.name), LOG_STR("ip", conn_peer_ip(s->conn)),

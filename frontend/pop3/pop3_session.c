@@ -1,5 +1,6 @@
 #include "frontend/pop3/pop3_session.h"
 
+#include "frontend/backend/access_check.h"
 #include "frontend/proxy/proxy.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -79,6 +80,9 @@ static enum err refuse_login(struct pop3_session *s, enum err why)
     }
     if (sasl_refuse(&s->sasl, why)) {
         return OK;
+    }
+    if (why == ERR_PERM && s->account.restricted) {
+        return conn_write_str(s->conn, "-ERR [AUTH] " ACCESS_REFUSAL_TEXT "\r\n");
     }
     if (why == ERR_PERM) {
         return conn_write_str(s->conn, "-ERR [AUTH] this account is disabled\r\n");

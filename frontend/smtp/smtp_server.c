@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/net/net_metrics.h"
 #include "frontend/smtp/message/smtp_verdict.h"
 #include "frontend/smtp/smtp.h"

@@ -3,6 +3,7 @@
 #include <stddef.h>
 
 #include "proto/schema/abuse.pb-c.h"
+#include "proto/schema/access.pb-c.h"
 #include "proto/schema/archive.pb-c.h"
 #include "proto/schema/audit.pb-c.h"
 #include "proto/schema/backup_read.pb-c.h"

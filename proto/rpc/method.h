@@ -145,6 +145,7 @@
     X(TENANTS, tenants, 142, ReadTenants, ReadTenantsResult)                                                           \
     X(DOMAINS, domains, 143, ReadDomains, ReadDomainsResult)                                                           \
     X(SUSPENDED, suspended, 153, ReadSuspended, ReadSuspendedResult)                                                   \
+    X(ACCESS, access, 222, ReadAccess, ReadAccessResult)                                                               \
     X(ACCOUNT, account, 144, ReadAccount, ReadAccountResult)                                                           \
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \
     X(LOGIN, login, 146, ReadLogin, ReadLoginResult)                                                                   \
@@ -267,6 +268,7 @@
     X(SESSIONS)                                                                                                        \
     X(SESSION_CHANGES)                                                                                                 \
     X(SUSPENDED)                                                                                                       \
+    X(ACCESS)                                                                                                          \
     X(PROXY_LEASES)                                                                                                    \
     X(PROCESS_REPORT)                                                                                                  \
     X(SETTINGS)                                                                                                        \
@@ -302,7 +304,7 @@ enum method {
 };
 
 #define METHOD_WRITE_MAX 127
-#define METHOD_MAX 221
+#define METHOD_MAX 222
 
 struct ProtobufCMessageDescriptor;
 

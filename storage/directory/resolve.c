@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "storage/directory/access_settings.h"
 #include "storage/directory/alias_domains.h"
 #include "storage/directory/delimiters.h"
 #include "storage/directory/domain_rename.h"
@@ -200,6 +201,9 @@ static enum err try_name(struct resolver *r, const struct resolve_work *w, const
     TRY(e);
     TRY(find_vacation(r->store, text, &t.has_vacation));
     TRY(find_settings(r->store, n->domain, &t));
+    if (w->parent == NULL) { /* Nobody logs in through an alias. */
+        TRY(dir_access_summary(r->store, text, &t.denied_protocols, &t.has_networks));
+    }
     e = try_forward(r, n, &t, next);
     if (e != ERR_NOTFOUND) {
         return e;

@@ -42,6 +42,8 @@ struct dir_target {
     uint64_t tenant;              /* of the account's domain; 0: none */
     bool has_senders;             /* the account has lists of senders */
     bool has_login_url;           /* another server checks its password */
+    uint32_t denied_protocols;    /* These two are as in ResolvedTarget. */
+    bool has_networks;
     bool has_sieve;               /* the account has had a Sieve script, has global ones, or has_vacation */
     bool has_vacation;            /* the account has a vacation reply that is enabled */
     bool relayed;                 /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */

@@ -74,6 +74,8 @@ const struct dir_setting_kind dir_setting_kinds[] = {
      ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_SOURCE, LEVEL_SOURCES, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, 1000},
     {PB__SETTING_KIND__SETTING_DOMAIN_RENAME, LEVEL_DOMAIN_RENAME, DIR_SETTING_DOMAIN, 1024, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_ACCESS, LEVEL_ACCESS, DIR_SETTING_DOMAIN | DIR_SETTING_USER, 10 * 1024,
+     ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_NONE, 0, 0, 0, 0},
 };
 
@@ -91,7 +93,8 @@ enum err dir_setting_kind_find(Pb__SettingKind id, const struct dir_setting_kind
 bool dir_setting_followed(Pb__SettingKind kind)
 {
     return kind == PB__SETTING_KIND__SETTING_ACME_DOMAIN || kind == PB__SETTING_KIND__SETTING_ACME_HOST ||
-           kind == PB__SETTING_KIND__SETTING_ISSUER || kind == PB__SETTING_KIND__SETTING_API_JOB;
+           kind == PB__SETTING_KIND__SETTING_ISSUER || kind == PB__SETTING_KIND__SETTING_API_JOB ||
+           kind == PB__SETTING_KIND__SETTING_ACCESS;
 }
 
 /* --- names and values --- */

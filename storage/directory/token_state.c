@@ -1,6 +1,7 @@
 #include "storage/directory/token_state.h"
 
 #include "proto/message/mail_address.h"
+#include "storage/directory/access_settings.h"
 #include "storage/directory/tenants.h"
 
 /* What a domain's names belong to. Generations only rise, so their sum changes whenever one of them does. */
@@ -40,7 +41,11 @@ static enum err token_user_get(const struct store *s, const char *address, struc
     }
     TRY(dir_account_get(s, &name, &account));
     TRY(owner_get(s, address, out_owner));
+    uint32_t denied_protocols;
+    bool has_networks;
+    TRY(dir_access_summary(s, stored, &denied_protocols, &has_networks));
     pb__token_account__init(user);
+    user->restricted = has_networks || (denied_protocols & LOGIN_CONSOLE) != 0;
     user->account = account.account.v;
     user->shard = account.shard.v;
     user->suspended = out_owner->tenant.suspended;

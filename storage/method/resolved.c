@@ -53,6 +53,8 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
         out->has_sieve = t->has_sieve;
         out->has_vacation = t->has_vacation;
         out->has_login_url = t->has_login_url;
+        out->denied_protocols = t->denied_protocols;
+        out->has_networks = t->has_networks;
         out->suspended = t->suspended;
         out->tenant = t->tenant;
         out->other_owner = t->other_owner;

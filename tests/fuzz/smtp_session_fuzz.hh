@@ -5,7 +5,7 @@
 
 extern "C" {
 #include "frontend/backend/tenant_hold.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/smtp/smtp.h"
 #include "proto/message/author.h"
 #include "frontend/smtp/message/smtp_binary.h"

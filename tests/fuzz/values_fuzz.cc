@@ -6,7 +6,7 @@ extern "C" {
 #include "frontend/abuse/dnsbl.h"
 #include "frontend/auth/credentials_app.h"
 #include "frontend/imap/content/imap_structure.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/relay/notices/relay_dsn.h"
 #include "proto/base/assert.h"
 #include "proto/base/calendar.h"

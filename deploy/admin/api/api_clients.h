@@ -6,7 +6,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/context/caller.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 
 #define API_BURST_S 10 /* a client may use its rate of so many seconds at once */
 #define API_UPLOADS_MAX 8

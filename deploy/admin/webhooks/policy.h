@@ -2,7 +2,7 @@
 #pragma once
 
 #include "frontend/dns/endpoint.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 
 /* The operator's networks, and with TLS also public addresses. */
 bool webhook_may_reach(const struct networks *allowed, const struct ip *ip, bool tls);

@@ -1,7 +1,7 @@
 /* Posts events to a webhook's URL. It blocks the thread, and follows no redirect. */
 #pragma once
 
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/net/dial.h"
 #include "proto/schema/webhook.pb-c.h"
 

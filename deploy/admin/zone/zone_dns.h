@@ -2,7 +2,7 @@
 #pragma once
 
 #include "frontend/dns/dns_answer.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 
 struct zone_dns {
     /* As dns_lookup. */

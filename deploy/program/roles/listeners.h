@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/config/config.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/net/server.h"
 
 /* The addresses of storage.admin and api.admin_listen, and api.trusted_proxies. ERR_INVAL with the reason. */

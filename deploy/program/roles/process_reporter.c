@@ -9,6 +9,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/cluster/figures.h"
+#include "proto/cluster/level.h"
 #include "storage/mailbox/pb.h"
 #include "proto/base/outage.h"
 
@@ -80,6 +81,7 @@ static enum err report_send(const struct process_reporter *r, bool ready)
     self.ready = ready;
     self.was_ready = r->was_ready;
     self.relay_hold = r->relay_hold;
+    self.level = LEVEL_NOW;
     self.services = &services;
     services.all = r->services.all;
     services.external = r->services.external;

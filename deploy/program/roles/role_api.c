@@ -14,7 +14,7 @@
 #include "frontend/backend/gateway.h"
 #include "frontend/backend/gateways.h"
 #include "frontend/health/admin.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/net/server.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"

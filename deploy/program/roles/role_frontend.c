@@ -27,7 +27,7 @@
 #include "frontend/health/admin.h"
 #include "frontend/imap/imap.h"
 #include "frontend/imap/imap_capability.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/managesieve/managesieve.h"
 #include "frontend/net/server.h"
 #include "frontend/pop3/pop3.h"

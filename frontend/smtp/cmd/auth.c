@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "frontend/backend/access_check.h"
 #include "frontend/smtp/session/smtp_session.h"
 #include "proto/base/assert.h"
 #include "proto/base/b64.h"
@@ -45,6 +46,9 @@ static enum err auth_refuse(struct smtp_session *s, enum err err)
     smtp_metric_add(s->role, SMTP_METRIC_AUTH_FAILURES, 1);
     log_info("smtp.login_failed", "login failed", LOG_STR("role", smtp_role_name(s->role)),
              LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)), LOG_ERR(err));
+    if (s->account.restricted) {
+        st.text = ACCESS_REFUSAL_TEXT;
+    }
     memset(&s->account, 0, sizeof(s->account));
     if ((st.code == 535 || err == ERR_THROTTLED) && ++s->auth_failures >= s->cfg->auth_failures_max) {
         return smtp_reply_close(s, 421, "4.7.0", "too many failed logins");

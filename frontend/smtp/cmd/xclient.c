@@ -1,6 +1,6 @@
 #include <stdio.h>
 
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/smtp/session/smtp_session.h"
 #include "frontend/smtp/smtp_greet.h"
 #include "frontend/smtp/smtp_state.h"

@@ -1,6 +1,6 @@
 #include "frontend/smtp/session/smtp_session.h"
 
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "proto/base/assert.h"
 #include "proto/base/hex.h"
 

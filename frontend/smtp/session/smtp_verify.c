@@ -1,6 +1,6 @@
 #include "frontend/smtp/session/smtp_verify.h"
 
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/verify/spf/spf.h"
 
 bool smtp_verify_wanted(const struct smtp_session *s)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "proto/mail/abuse.h"
 #include "proto/schema/abuse.pb-c.h"
 

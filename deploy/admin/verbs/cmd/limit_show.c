@@ -76,7 +76,7 @@ static enum err defaults_give(struct verb *v)
 
 static enum err limit_show_run(struct verb *v)
 {
-    struct verb_limit_subject subject;
+    struct verb_setting_owner subject;
     struct verb_limit_use use;
     TRY(verb_limit_subject(v, &subject));
     TRY(verb_report(v, verb_limit_use_read(v, &subject, &use), subject.name));

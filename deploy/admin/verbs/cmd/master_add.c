@@ -5,7 +5,7 @@
 #include "deploy/admin/verbs/logins/masters.h"
 #include "deploy/admin/verbs/logins/options.h"
 #include "deploy/admin/verbs/users/credentials.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "proto/base/piece.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"

@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "deploy/admin/verbs/users/rename.h"
+#include "deploy/admin/verbs/users/restrictions.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
 
@@ -60,6 +61,7 @@ static enum err directory_step(struct verb *v, struct user_rename_renaming *r)
     r->account.v = user->account;
     TRY(verb_rename_init(v, user->name, r->names.to, &r->names));
     TRY(verb_rename_check_user(v, r->names.from, r->shard, r->account));
+    TRY(verb_access_move_guard(v, r->names.from, r->names.to));
     struct verb_transfer arrival;
     TRY(verb_transfer_open(v, mail_address_domain(r->names.to), &arrival));
     TRY(verb_transfer_check_rename(v, &arrival, &r->names));

@@ -221,7 +221,7 @@ static enum err sending_show(struct verb *v, const struct showing *s)
     VERB_FIELDS(v, {"identities", .texts = grants.list, .n = grants.n},
                 {"queued_recipients", .number = queued.recipients[PB__QUEUE_ITEM__STATE__ANY]},
                 {"queued_since", .number = queued.oldest_ms});
-    TRY(verb_limit_use_read(v, &(struct verb_limit_subject){s->name, mail_address_domain(s->name), &user}, &use));
+    TRY(verb_limit_use_read(v, &(struct verb_setting_owner){s->name, mail_address_domain(s->name), &user}, &use));
     verb_limit_use_give(v, &use);
     return OK;
 }

@@ -14,6 +14,7 @@
 #include "deploy/admin/verbs/users/properties.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "deploy/admin/verbs/users/rename.h"
+#include "deploy/admin/verbs/users/restrictions.h"
 
 /* The steps after the directory's. What names the old address follows, unless the mailbox is displaced. */
 static enum err rename_finish(struct verb *v, const char *name, struct shard_id shard, struct account_id account)
@@ -40,6 +41,7 @@ static enum err holder_rename(struct verb *v, struct verb_import *job, struct ve
 {
     TRY_ALLOC(to);
     TRY(verb_rename_init(v, h->name, to, names));
+    TRY(verb_access_move_guard(v, names->from, names->to));
     names->keep_old = verb_is_scoped(v); /* a customer could keep the alias, so it needs room under the limit */
     enum err e = verb_rename_in_directory(v, names, h->shard, h->account);
     TRY(verb_tenant_refusal(v, e, names->to, (struct verb_growth){.aliases = 1}));

@@ -1,9 +1,7 @@
 #include "deploy/admin/verbs/sending/limit.h"
 
 #include "deploy/admin/verbs/access/audit.h"
-#include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/verb.h"
-#include "proto/message/mail_address.h"
 
 const struct verb_limit_name verb_limit_names[LIMIT_KINDS] = {
     [LIMIT_MESSAGES_HOUR] = {"messages_hour", "limits.user_messages_hour"},
@@ -14,30 +12,9 @@ const struct verb_limit_name verb_limit_names[LIMIT_KINDS] = {
     [LIMIT_SPAM_HOUR] = {"spam_hour", "limits.user_spam_hour"},
 };
 
-static enum err subject_find(struct verb *v, const char *name, struct verb_limit_subject *out)
+enum err verb_limit_subject(struct verb *v, struct verb_setting_owner *out)
 {
-    *out = (struct verb_limit_subject){.name = LIMIT_CLUSTER};
-    if (mail_address_has_at(slice_str(name))) {
-        TRY(verb_account_find(v, name, &out->user));
-        out->name = out->user->name;
-        out->domain = mail_address_domain(out->name);
-    } else if (strcmp(name, LIMIT_CLUSTER) != 0) {
-        TRY(verb_domain_find(v, name, &out->domain));
-        out->name = out->domain;
-    }
-    return OK;
-}
-
-enum err verb_limit_subject(struct verb *v, struct verb_limit_subject *out)
-{
-    const char *name = verb_text(v, "name");
-    if (verb_given(v, "all")) {
-        name = LIMIT_CLUSTER;
-    }
-    if (name[0] == '-') {
-        return verb_misuse(v, "name", "the name must not begin with a dash");
-    }
-    return verb_missing(v, subject_find(v, name, out), name, "there is no such user or domain");
+    return verb_setting_owner_find(v, "name", verb_given(v, "all") ? LIMIT_CLUSTER : verb_text(v, "name"), out);
 }
 
 void verb_limit_cells_fill(Pb__LimitValues *values, struct verb_value out[LIMIT_KINDS])
@@ -123,7 +100,7 @@ static enum err limits_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit, Pb__LimitValues *out)
 {
     struct editing editing = {.edit = *edit, .total = verb_given(v, "total")};
-    struct verb_limit_subject subject = {.name = NULL};
+    struct verb_setting_owner subject = {.name = NULL};
     TRY(verb_limit_subject(v, &subject));
     if (editing.total && subject.user != NULL) {
         return verb_refuse(v, "total", "--total can be used only with a domain or with --all");

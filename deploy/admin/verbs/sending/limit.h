@@ -1,7 +1,7 @@
 /* What the `limit` verbs share. The functions report their failures. */
 #pragma once
 
-#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/directory/setting_owner.h"
 #include "frontend/mail/limit_values.h"
 
 struct verb_limit_name {
@@ -23,15 +23,8 @@ extern const struct verb_limit_name verb_limit_names[LIMIT_KINDS];
      "Apply the sending limits to all users of the domain or cluster together, instead of to each user separately."}
 // clang-format on
 
-/* A user, a domain or the cluster. */
-struct verb_limit_subject {
-    const char *name;               /* of its setting */
-    const char *domain;             /* NULL for the cluster */
-    const Pb__ResolvedTarget *user; /* NULL for the other two */
-};
-
 /* Looks up what VERB_LIMIT_SUBJECT_PARAMS name. */
-MUST_CHECK enum err verb_limit_subject(struct verb *v, struct verb_limit_subject *out);
+MUST_CHECK enum err verb_limit_subject(struct verb *v, struct verb_setting_owner *out);
 
 /* The cells that are named after the limits. */
 void verb_limit_cells_fill(Pb__LimitValues *values, struct verb_value out[LIMIT_KINDS]);

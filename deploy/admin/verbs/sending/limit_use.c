@@ -64,7 +64,7 @@ static enum err layer_load(struct verb *v, const char *name, const Pb__ResolvedT
     return OK;
 }
 
-static enum err layers_load(struct verb *v, const struct verb_limit_subject *subject, struct layers *all)
+static enum err layers_load(struct verb *v, const struct verb_setting_owner *subject, struct layers *all)
 {
     TRY(layer_load(v, LIMIT_CLUSTER, NULL, &all->list[all->n++]));
     if (subject->domain != NULL) {
@@ -112,7 +112,7 @@ static void total_rows_add(const struct layer *layer, struct verb_limit_use *use
     }
 }
 
-enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *subject, struct verb_limit_use *out)
+enum err verb_limit_use_read(struct verb *v, const struct verb_setting_owner *subject, struct verb_limit_use *out)
 {
     struct layers all = {.n = 0};
     TRY(layers_load(v, subject, &all));
@@ -151,7 +151,7 @@ static enum err own_limit_is_lower(struct verb *v, const struct layer *own, cons
     struct layers above = {.n = 0};
     uint64_t configured[LIMIT_KINDS];
     TRY(verb_limit_defaults(v, configured));
-    TRY(layers_load(v, &(struct verb_limit_subject){domain, domain, NULL}, &above));
+    TRY(layers_load(v, &(struct verb_setting_owner){domain, domain, NULL}, &above));
     *out = false;
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
         const uint32_t *max = value_of(own->limits.each, kind);

@@ -20,7 +20,7 @@ struct verb_limit_use {
 
 extern const struct verb_cell verb_limit_cells[];
 
-MUST_CHECK enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *subject,
+MUST_CHECK enum err verb_limit_use_read(struct verb *v, const struct verb_setting_owner *subject,
                                         struct verb_limit_use *out);
 /* The limits that apply where none is set. The caller's configuration stands for that of the frontends. */
 MUST_CHECK enum err verb_limit_defaults(struct verb *v, uint64_t out[LIMIT_KINDS]);

@@ -2,7 +2,7 @@
 
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/token.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "proto/base/scope.h"
 
 #define WHY_BYTES_MAX 1024

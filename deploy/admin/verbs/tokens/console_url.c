@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "proto/base/piece.h"
 
 int console_url_bytes(const char *url)

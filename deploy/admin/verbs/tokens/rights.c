@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/logins/options.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "proto/base/clock.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"

@@ -5,10 +5,12 @@
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
-#include "frontend/limits/networks.h"
+#include "frontend/backend/access_check.h"
+#include "proto/base/networks.h"
 #include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/login.h"
 #include "storage/directory/token_state.h"
 #include "storage/mailbox/pb.h"
 
@@ -138,6 +140,29 @@ enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state)
     return OK;
 }
 
+/* The restrictions of a user's logins also cover the sessions and the tokens that the user has created. A sign-in link of
+ * an administrator is not the user's login. ERR_AUTH. */
+static enum err token_access_check(struct verb *v, const Pb__TokenState *state, const char *client)
+{
+    const Pb__Token *t = state->token;
+    const bool own_bearer = state->user != NULL && t->maker_account == state->user->account;
+    const Pb__TokenAccount *account = own_bearer ? state->user : state->mailbox;
+    struct login_grant grant = {.protocol = LOGIN_CONSOLE};
+    struct network_address address = {{0}};
+    if (account == NULL || !account->restricted) {
+        return OK;
+    }
+    (void)!network_address_parse(slice_str(client), &address); /* An unknown address is in no network. */
+    memcpy(grant.client, address.b, sizeof(grant.client));
+    Pb__AccessQuestion question = access_question_of(own_bearer ? t->scope : t->mailbox, &grant);
+    Pb__ReadAccess req = PB__READ_ACCESS__INIT;
+    const Pb__ReadAccessResult *r = NULL;
+    req.questions = (Pb__AccessQuestion *[]){&question};
+    req.n_questions = 1;
+    TRY(verb_directory_call(v, rpc_access(&req, &r)));
+    return r->n_allowed == 1 && r->allowed[0] ? OK : ERR_AUTH;
+}
+
 enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,
                            const Pb__TokenState **out)
 {
@@ -151,6 +176,7 @@ enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secr
         return ERR_AUTH;
     }
     TRY(verb_token_users_check(v, state));
+    TRY(token_access_check(v, state, client));
     *out = state;
     return OK;
 }

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/users/restrictions.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/list.h"
@@ -23,6 +24,7 @@ enum err verb_address_free_guard(struct verb *v, const char *param, const char *
     }
     if (user != NULL) {
         TRY(verb_queue_tenant_guard(v, param));
+        TRY(verb_access_removal_guard(v, param, user->name));
         TRY(store_optional(verb_limit_is_restricted(v, user, &restricted)));
     }
     if (!restricted) {
@@ -46,6 +48,7 @@ enum err verb_addresses_free_guard(struct verb *v, const char *domain)
     if (!verb_is_scoped(v)) {
         return OK;
     }
+    TRY(verb_access_removal_guard(v, NULL, domain));
     return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, item_guard, NULL);
 }
 

@@ -5,7 +5,7 @@
 #include "frontend/filter/filter.h"
 #include "frontend/filter/rspamd_learn.h"
 #include "frontend/imap/imap.h"
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "frontend/mail/local_dmarc.h"
 #include "frontend/smtp/smtp.h"
 

@@ -43,6 +43,7 @@ struct SettingOp {
     Pb__Totp totp = PB__TOTP__INIT;
     Pb__DisplayName display_name = PB__DISPLAY_NAME__INIT;
     Pb__DomainClaims claims = PB__DOMAIN_CLAIMS__INIT;
+    Pb__Access access = PB__ACCESS__INIT;
     char *login = const_cast<char *>("Web1");
     Pb__LoginNames logins = PB__LOGIN_NAMES__INIT;
     Pb__Setting setting = PB__SETTING__INIT;

@@ -542,6 +542,9 @@ class MethodFailure : public ::testing::Test
         suspended.domains = &domain;
         suspended.n_domains = 1;
         add(METHOD_SUSPENDED, ask(&directory, METHOD_SUSPENDED, suspended));
+        Pb__ReadAccess access = PB__READ_ACCESS__INIT;
+        access.after_version = 1;
+        add(METHOD_ACCESS, ask(&directory, METHOD_ACCESS, access));
     }
 
     void add_import(Add add)

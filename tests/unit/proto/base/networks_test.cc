@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 }
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "frontend/limits/networks.h"
+#include "proto/base/networks.h"
 #include "proto/base/piece.h"
 
 #include <arpa/inet.h>

@@ -1,0 +1,255 @@
+#include "deploy/admin/verbs/users/restrictions.h"
+
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/context/role.h"
+#include "deploy/admin/verbs/health/older_frontends.h"
+#include "deploy/admin/verbs/logins/options.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+#define ACCESS PB__SETTING_KIND__SETTING_ACCESS
+#define ACCESS_PROTOCOLS_MAX 5
+#define ACCESS_WHY_BYTES 1024
+
+static const char *const party_names[ACCESS_PARTIES] = {[ACCESS_PROVIDER] = "provider", [ACCESS_CUSTOMER] = "customer"};
+
+const struct verb_cell verb_access_rule_cells[] = {
+    {"name", CELL_TEXT, "User or domain for which the restrictions are set."},
+    {"set_by", CELL_TEXT, "Whose restrictions these are: `provider` or `customer`."},
+    {"protocols", CELL_TEXT, "Comma-separated list of the allowed protocols, or `none`. Absent if it is not set here.",
+     .optional = true, .before = "\tprotocols="},
+    {"networks", CELL_TEXT, "Comma-separated list of the allowed networks, or `any`. Absent if it is not set here.",
+     .optional = true, .before = "\tnetworks="},
+    {NULL},
+};
+
+const struct verb_cell verb_access_fields[] = {
+    {"allowed_protocols", CELL_TEXTS, "Protocols that logins may use, after all restrictions have been applied."},
+    {"allowed_networks", CELL_TEXTS,
+     "Up to two comma-separated lists of networks. A client must be in each of them. Empty if any address is allowed.",
+     .between = " and "},
+    {"rules", CELL_LIST, "Restrictions that are set for the domain and for the user.", verb_access_rule_cells},
+    {NULL},
+};
+
+/* --- parameters --- */
+
+static uint32_t access_protocol_bit(struct slice name)
+{
+    for (uint32_t bit = 1; bit <= ACCESS_PROTOCOLS_ALL; bit <<= 1) {
+        if (slice_ieq_str(name, login_protocol_name((enum login_protocol)bit))) {
+            return bit;
+        }
+    }
+    return 0;
+}
+
+enum err verb_access_protocols_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    *out = strcmp(text, "all") == 0 ? ACCESS_PROTOCOLS_ALL : 0;
+    if (*out != 0 || strcmp(text, "none") == 0) {
+        return OK;
+    }
+    for (struct slice rest = slice_str(text); rest.n > 0;) {
+        const uint32_t bit = access_protocol_bit(piece_take(&rest, ','));
+        if (bit == 0) {
+            return verb_refuse(v, p->name,
+                               "--protocols must be `all`, `none`, or a comma-separated list of imap, pop3, managesieve, "
+                               "submission and console");
+        }
+        *out |= bit;
+    }
+    return OK;
+}
+
+enum err verb_access_networks_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    struct networks networks;
+    SCOPED_BUF(why, ACCESS_WHY_BYTES);
+    (void)out;
+    if (strcmp(text, ACCESS_ANY_NETWORK) != 0 &&
+        (strlen(text) > ACCESS_NETWORKS_BYTES_MAX || !verb_printable(text) ||
+         networks_parse(text, &networks, &why) != OK || networks.n == 0)) {
+        return verb_refuse(v, p->name,
+                           "--networks must be `any`, or a comma-separated list of networks such as 192.0.2.0/24, with "
+                           "at most 256 networks and 4,000 characters");
+    }
+    return OK;
+}
+
+/* --- results --- */
+
+static struct verb_texts access_protocol_names(uint32_t protocols, char *room[ACCESS_PROTOCOLS_MAX])
+{
+    struct verb_texts names = verb_protocol_names(protocols, room);
+    if ((protocols & LOGIN_CONSOLE) != 0) {
+        room[names.n++] = (char *)(uintptr_t)login_protocol_name(LOGIN_CONSOLE);
+    }
+    return names;
+}
+
+/* Returns "" if the rule sets no protocols, and NULL without memory. */
+static const char *access_protocol_words(struct verb *v, const Pb__AccessRule *rule)
+{
+    char *room[ACCESS_PROTOCOLS_MAX];
+    if (rule->protocols == 0) {
+        return rule->has_protocols ? "none" : "";
+    }
+    return verb_texts_join(v, access_protocol_names(rule->protocols, room), ",");
+}
+
+void verb_access_rule_rows(struct verb *v, const Pb__Setting *setting)
+{
+    for (enum access_party party = 0; party < ACCESS_PARTIES && setting != NULL; party++) {
+        const Pb__AccessRule *rule = access_rule_of(setting->access, party);
+        if (!access_rule_is_empty(rule)) {
+            VERB_ROW(v, {"name", .text = setting->name}, {"set_by", .text = party_names[party]},
+                     {"protocols", .text = access_protocol_words(v, rule)}, {"networks", .text = rule->networks});
+        }
+    }
+}
+
+static const Pb__Access *access_of(const Pb__Setting *setting)
+{
+    return setting != NULL ? setting->access : NULL;
+}
+
+enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner)
+{
+    Pb__Setting *domain;
+    Pb__Setting *user = NULL;
+    char *room[ACCESS_PROTOCOLS_MAX];
+    char *networks[ACCESS_PARTIES];
+    size_t n_networks = 0;
+    TRY(verb_setting_get(v, ACCESS, owner->domain, &domain));
+    if (owner->user != NULL) {
+        TRY(verb_setting_get(v, ACCESS, owner->name, &user));
+    }
+    const struct access_rules rules = access_rules_combine(access_of(user), access_of(domain));
+    const struct verb_texts protocols = access_protocol_names(~rules.denied_protocols, room);
+    for (enum access_party party = 0; party < ACCESS_PARTIES; party++) {
+        if (rules.networks[party] != NULL) {
+            networks[n_networks++] = (char *)(uintptr_t)rules.networks[party];
+        }
+    }
+    VERB_FIELDS(v, {"allowed_protocols", .texts = protocols.list, .n = protocols.n, .shown = protocols.n == 0 ? "none" : NULL},
+                {"allowed_networks", .texts = networks, .n = n_networks, .shown = n_networks == 0 ? ACCESS_ANY_NETWORK : NULL});
+    verb_list(v, "rules");
+    verb_access_rule_rows(v, domain);
+    verb_access_rule_rows(v, user);
+    return OK;
+}
+
+/* --- changes --- */
+
+/* The setting that is written points into this. */
+struct access_editing {
+    const struct verb_access_edit *edit;
+    enum access_party party;
+    Pb__Access access;
+    Pb__AccessRule rule;
+};
+
+static const char *access_rule_words(struct verb *v, enum access_party party, const Pb__AccessRule *rule)
+{
+    const char *protocols = access_protocol_words(v, rule);
+    if (protocols == NULL) {
+        return NULL;
+    }
+    if (access_rule_is_empty(rule)) {
+        return "";
+    }
+    return arena_printf(&v->arena, "set_by=%s protocols=%s networks=%s", party_names[party], protocols, rule->networks);
+}
+
+/* ERR_EXISTS: nothing changes. */
+static enum err access_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    struct access_editing *e = user;
+    const Pb__AccessRule *old = access_rule_of(op->setting->access, e->party);
+    e->access = op->setting->access != NULL ? *op->setting->access : (Pb__Access)PB__ACCESS__INIT;
+    e->rule = *old;
+    if (e->edit->sets_protocols) {
+        e->rule.has_protocols = e->edit->values.has_protocols;
+        e->rule.protocols = e->edit->values.protocols;
+    }
+    if (e->edit->sets_networks) {
+        e->rule.networks = e->edit->values.networks;
+    }
+    if (access_rule_equal(old, &e->rule)) {
+        return ERR_EXISTS;
+    }
+    if (!access_rule_is_empty(&e->rule)) {
+        TRY(health_require_processes(v, HEALTH_ROLE_BIT(FRONTEND) | HEALTH_ROLE_BIT(API), LEVEL_ACCESS,
+                                     "would ignore the restrictions"));
+    }
+    *(e->party == ACCESS_PROVIDER ? &e->access.provider : &e->access.customer) = &e->rule;
+    op->setting->access = &e->access;
+    verb_audit(v, op->setting->name, access_rule_words(v, e->party, old), access_rule_words(v, e->party, &e->rule));
+    return OK;
+}
+
+enum err verb_access_change(struct verb *v, const struct verb_setting_owner *owner, const struct verb_access_edit *edit)
+{
+    struct access_editing editing = {.edit = edit, .party = ACCESS_PROVIDER};
+    if (verb_is_scoped(v) || verb_given(v, "customer")) {
+        editing.party = ACCESS_CUSTOMER;
+    }
+    if (owner->user != NULL) {
+        TRY(verb_administrator_guard(v, "domain", owner->name));
+    } else if (!verb_has_role(v, ROLE_TENANT)) { /* The default also applies to the mailboxes of stronger administrators. */
+        return verb_fail(v, ERR_PERM, "domain", "only a tenant's administrator can change the default of a domain");
+    }
+    const enum err e = verb_setting_change(v, ACCESS, owner->name, access_edit, &editing);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
+}
+
+/* --- guards --- */
+
+static enum err provider_rule_get(struct verb *v, const char *name, const Pb__AccessRule **out)
+{
+    Pb__Setting *setting;
+    TRY(verb_setting_get(v, ACCESS, name, &setting));
+    *out = access_rule_of(access_of(setting), ACCESS_PROVIDER);
+    return OK;
+}
+
+enum err verb_access_removal_guard(struct verb *v, const char *param, const char *name)
+{
+    const Pb__AccessRule *rule;
+    if (!verb_is_scoped(v)) {
+        return OK;
+    }
+    TRY(provider_rule_get(v, name, &rule));
+    const bool denies_protocols = rule->has_protocols && rule->protocols != ACCESS_PROTOCOLS_ALL;
+    if (!denies_protocols && (rule->networks[0] == '\0' || strcmp(rule->networks, ACCESS_ANY_NETWORK) == 0)) {
+        return OK;
+    }
+    verb_code(v, "access_restricted");
+    return verb_fail(v, ERR_PERM, param,
+                     "your provider has restricted the logins of %s, so only your provider can remove or rename it",
+                     verb_safe(&v->arena, name));
+}
+
+enum err verb_access_move_guard(struct verb *v, const char *from, const char *to)
+{
+    const Pb__AccessRule *before;
+    const Pb__AccessRule *after;
+    if (!verb_is_scoped(v)) {
+        return OK;
+    }
+    TRY(provider_rule_get(v, mail_address_domain(from), &before));
+    TRY(provider_rule_get(v, mail_address_domain(to), &after));
+    if (access_rule_is_empty(before) || access_rule_equal(before, after)) {
+        return OK;
+    }
+    verb_code(v, "access_restricted");
+    return verb_fail(v, ERR_PERM, NULL,
+                     "your provider restricts logins differently in the two domains, so only your provider can move %s",
+                     verb_safe(&v->arena, from));
+}

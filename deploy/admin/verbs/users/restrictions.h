@@ -1,0 +1,42 @@
+/* What the `access` verbs share: the protocols and networks that a user may log in with. The functions report their
+ * failures. */
+#pragma once
+
+#include "deploy/admin/verbs/directory/setting_owner.h"
+#include "proto/mail/access_rules.h"
+
+// clang-format off
+#define VERB_ACCESS_SUBJECT_PARAM \
+    {VERB_SETTING_OWNER_PARAM(PARAM_SUBJECT, "The user, or the domain whose users have the restrictions by default.")}
+#define VERB_ACCESS_CUSTOMER_PARAM \
+    {"customer", PARAM_FLAG, PARAM_OPTION, \
+     "Change the customer's own restrictions instead of the provider's. A customer's administrator always does so."}
+// clang-format on
+
+extern const struct verb_cell verb_access_fields[];
+extern const struct verb_cell verb_access_rule_cells[];
+
+/* Checks for a descriptor. The number of a list of protocols is its bits. */
+MUST_CHECK enum err verb_access_protocols_check(struct verb *v, const struct verb_param *p, const char *text,
+                                                uint64_t *out);
+MUST_CHECK enum err verb_access_networks_check(struct verb *v, const struct verb_param *p, const char *text,
+                                               uint64_t *out);
+
+/* Gives a row for each party that has a rule in the setting. */
+void verb_access_rule_rows(struct verb *v, const Pb__Setting *setting);
+/* Gives verb_access_fields. */
+MUST_CHECK enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner);
+
+struct verb_access_edit {
+    bool sets_protocols, sets_networks;
+    Pb__AccessRule values;
+};
+
+/* Changes the caller's rule for the owner. Nothing is written if the rule stays the same. */
+MUST_CHECK enum err verb_access_change(struct verb *v, const struct verb_setting_owner *owner,
+                                       const struct verb_access_edit *edit);
+
+/* These two keep a customer from shedding the provider's restrictions, and fail with ERR_PERM. The first precedes the
+ * removal or the renaming of a user or a domain. The second precedes a user's move into another domain. */
+MUST_CHECK enum err verb_access_removal_guard(struct verb *v, const char *param, const char *name);
+MUST_CHECK enum err verb_access_move_guard(struct verb *v, const char *from, const char *to);

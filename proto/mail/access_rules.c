@@ -1,0 +1,65 @@
+#include "proto/mail/access_rules.h"
+
+#include "proto/base/scope.h"
+
+#define ACCESS_WHY_BYTES_MAX 256
+
+const Pb__AccessRule *access_rule_of(const Pb__Access *access, enum access_party party)
+{
+    static const Pb__AccessRule empty = PB__ACCESS_RULE__INIT;
+    const Pb__AccessRule *rule = NULL;
+    if (access != NULL) {
+        rule = party == ACCESS_PROVIDER ? access->provider : access->customer;
+    }
+    return rule != NULL ? rule : &empty;
+}
+
+bool access_rule_is_empty(const Pb__AccessRule *rule)
+{
+    return !rule->has_protocols && rule->networks[0] == '\0';
+}
+
+bool access_rule_equal(const Pb__AccessRule *a, const Pb__AccessRule *b)
+{
+    return a->has_protocols == b->has_protocols && a->protocols == b->protocols &&
+           strcmp(a->networks, b->networks) == 0;
+}
+
+struct access_rules access_rules_combine(const Pb__Access *user, const Pb__Access *domain)
+{
+    struct access_rules rules = {.denied_protocols = 0};
+    for (enum access_party party = 0; party < ACCESS_PARTIES; party++) {
+        const Pb__AccessRule *own = access_rule_of(user, party);
+        const Pb__AccessRule *inherited = access_rule_of(domain, party);
+        const Pb__AccessRule *protocols = own->has_protocols ? own : inherited;
+        const char *networks = own->networks[0] != '\0' ? own->networks : inherited->networks;
+        if (protocols->has_protocols) {
+            rules.denied_protocols |= ACCESS_PROTOCOLS_ALL & ~protocols->protocols;
+        }
+        if (networks[0] != '\0' && strcmp(networks, ACCESS_ANY_NETWORK) != 0) {
+            rules.networks[party] = networks;
+        }
+    }
+    return rules;
+}
+
+bool access_rules_have_networks(const struct access_rules *rules)
+{
+    return rules->networks[ACCESS_PROVIDER] != NULL || rules->networks[ACCESS_CUSTOMER] != NULL;
+}
+
+static bool access_list_has(const char *list, const struct network_address *client)
+{
+    struct networks networks;
+    SCOPED_BUF(why, ACCESS_WHY_BYTES_MAX);
+    return list == NULL || (networks_parse(list, &networks, &why) == OK && networks_have(&networks, client));
+}
+
+bool access_rules_allow(const struct access_rules *rules, uint32_t protocol, const struct network_address *client)
+{
+    if ((rules->denied_protocols & protocol) != 0) {
+        return false;
+    }
+    return client == NULL || (access_list_has(rules->networks[ACCESS_PROVIDER], client) &&
+                              access_list_has(rules->networks[ACCESS_CUSTOMER], client));
+}

@@ -1,0 +1,38 @@
+#include "storage/directory/access_settings.h"
+
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "storage/directory/settings.h"
+
+static enum err access_setting_get(const struct store *s, const char *name, struct arena *a, const Pb__Access **out)
+{
+    Pb__Setting *setting = NULL;
+    TRY(store_optional(dir_setting_get(s, PB__SETTING_KIND__SETTING_ACCESS, name, a, &setting)));
+    *out = setting != NULL ? setting->access : NULL;
+    return OK;
+}
+
+enum err dir_access_rules(const struct store *s, const char *user, struct arena *a, struct access_rules *out)
+{
+    const Pb__Access *own = NULL;
+    const Pb__Access *inherited = NULL;
+    uint32_t count;
+    TRY(dir_setting_count(s, PB__SETTING_KIND__SETTING_ACCESS, &count));
+    if (count > 0) {
+        TRY(access_setting_get(s, user, a, &own));
+        TRY(access_setting_get(s, mail_address_domain(user), a, &inherited));
+    }
+    *out = access_rules_combine(own, inherited);
+    return OK;
+}
+
+enum err dir_access_summary(const struct store *s, const char *user, uint32_t *out_denied_protocols,
+                            bool *out_has_networks)
+{
+    struct access_rules rules;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(dir_access_rules(s, user, &arena, &rules));
+    *out_denied_protocols = rules.denied_protocols;
+    *out_has_networks = access_rules_have_networks(&rules);
+    return OK;
+}

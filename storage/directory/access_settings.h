@@ -1,0 +1,13 @@
+/* Reads the restrictions that apply to a user's logins. */
+#pragma once
+
+#include "proto/mail/access_rules.h"
+#include "storage/directory/directory.h"
+
+/* `user` is an address as it is stored. The result points into the arena. A user who does not exist has the rules of
+ * the domain. */
+MUST_CHECK enum err dir_access_rules(const struct store *s, const char *user, struct arena *a,
+                                     struct access_rules *out);
+/* Returns only what the directory's answers say about a user. */
+MUST_CHECK enum err dir_access_summary(const struct store *s, const char *user, uint32_t *out_denied_protocols,
+                                       bool *out_has_networks);
