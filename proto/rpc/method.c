@@ -10,6 +10,7 @@
 #include "proto/schema/backup_transfer.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/damage.pb-c.h"
+#include "proto/schema/expunge.pb-c.h"
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/failover.pb-c.h"
 #include "proto/schema/growth.pb-c.h"

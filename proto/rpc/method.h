@@ -145,6 +145,7 @@
     X(TENANTS, tenants, 142, ReadTenants, ReadTenantsResult)                                                           \
     X(DOMAINS, domains, 143, ReadDomains, ReadDomainsResult)                                                           \
     X(SUSPENDED, suspended, 153, ReadSuspended, ReadSuspendedResult)                                                   \
+    X(MATCHES, matches, 223, ReadMatches, ReadMatchesResult) \
     X(ACCESS, access, 222, ReadAccess, ReadAccessResult)                                                               \
     X(ACCOUNT, account, 144, ReadAccount, ReadAccountResult)                                                           \
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \
@@ -304,7 +305,7 @@ enum method {
 };
 
 #define METHOD_WRITE_MAX 127
-#define METHOD_MAX 222
+#define METHOD_MAX 223
 
 struct ProtobufCMessageDescriptor;
 

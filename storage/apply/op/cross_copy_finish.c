@@ -75,7 +75,9 @@ static enum err cross_copy_finish_commit(struct op_context *ox, const void *requ
     }
     ox->unrecorded = false;
     if (p->rows.n > 0) {
-        TRY(op_rows_expunge(ox, p->from, &p->rows, OP_DISPOSAL_DROP));
+        /* The owner can undelete what a guest has taken away. The owner's own MOVE is no deletion. */
+        const bool keep = ox->head.keep && p->row->actor.len > 0;
+        TRY(op_rows_expunge(ox, p->from, &p->rows, keep ? OP_DISPOSAL_KEEP : OP_DISPOSAL_DROP));
     }
     TRY(pb_pack(&decision->base, result));
     if (decision->copied == NULL) {

@@ -118,10 +118,12 @@ static enum err check_bytes(const struct proposer *p, const struct rpc_request *
 static bool keeps_expunged(const struct proposer *p, unsigned method, struct slice op)
 {
     struct volume_stats v;
+    const unsigned level = node_table_level(p->cluster->table);
     bool expunges = method == METHOD_EXPUNGE || method == METHOD_MAILBOX_DELETE || method == METHOD_PURGE ||
                     method == METHOD_ACCOUNT_REMOVE || method == METHOD_IMPORT_FOLDER ||
+                    (method == METHOD_CROSS_COPY_FINISH && level >= LEVEL_KEEP_MOVED) ||
                     (method == METHOD_APPEND && pb_has_field(op, APPEND_FIELD_REPLACE_UID));
-    if (!expunges || p->node->undelete_retention_ms == 0 || node_table_level(p->cluster->table) < LEVEL_KEEP) {
+    if (!expunges || p->node->undelete_retention_ms == 0 || level < LEVEL_KEEP) {
         return false;
     }
     volume_stats(p->node->volume, &v);

@@ -5,7 +5,7 @@
 #include <pthread.h>
 
 #include "deploy/admin/migration/job/passwords.h"
-#include "deploy/admin/migration/job/selection.h"
+#include "deploy/admin/verbs/accounts/selection.h"
 #include "deploy/admin/readers/mail_reader.h"
 #include "deploy/admin/verbs/directory/source.h"
 #include "proto/pack/encoder.h"

@@ -1,22 +1,15 @@
-/* Reads each mailbox's dates a page at a time, and expunges the old messages in steps of OP_UIDS_MAX, as an IMAP client
- * would: so sessions hear of it, and the node keeps the messages as long as it keeps any. */
-#include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/admin/verbs/access/audit.h"
-#include "deploy/admin/verbs/accounts/account.h"
-#include "deploy/admin/verbs/accounts/mailboxes.h"
+#include "deploy/admin/verbs/accounts/selection.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/users/expunge_many.h"
 #include "deploy/config/config.h"
-#include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
-#include "proto/mail/fetch_columns.h"
-#include "storage/mailbox/pb.h"
+#include "proto/mail/trace_id.h"
+#include "proto/message/mail_address.h"
 
-#define COLUMNS (FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE)
-#define UIDS_BYTES_MAX (16 * OP_UIDS_MAX)
+#define EXPUNGE_VALUE_BYTES_MAX 998 /* of a header line */
 
 /* A slip in the year, or a script's empty sum, must not empty an account. */
 static enum err past_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_ms)
@@ -28,14 +21,46 @@ static enum err past_check(struct verb *v, const struct verb_param *p, const cha
     return OK;
 }
 
+static enum err expunge_id_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (trace_id_bare(slice_str(text)).n == 0 || strlen(text) > EXPUNGE_VALUE_BYTES_MAX || !verb_printable(text)) {
+        return verb_refuse(v, p->name, "--message-id must be the value of a Message-ID field, such as '<a1@example.org>'");
+    }
+    return OK;
+}
+
+static enum err expunge_from_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    const struct mail_address a = mail_address_split_str(text);
+    (void)out;
+    if (a.local.n == 0 || a.domain.n == 0 || strlen(text) > EXPUNGE_VALUE_BYTES_MAX || strpbrk(text, "<>\" ") != NULL ||
+        !verb_printable(text)) {
+        return verb_refuse(v, p->name, "--from must be one address without a name, such as billing@example.org");
+    }
+    return OK;
+}
+
 static const struct verb_param mail_expunge_params[] = {
-    {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
+    {"address", PARAM_USER, PARAM_SUBJECT, "Address of one user, or a domain to select all its users.",
+     .label = "ADDRESS|DOMAIN", .excludes = "all|file"},
+    {"all", PARAM_FLAG, PARAM_OPTION, "Select all users that you administer.", .excludes = "file"},
+    {"file", PARAM_INPUT, PARAM_OPTION, "File that lists the users and domains to select, one per line.",
+     .label = "FILE", .role = ROLE_OPERATOR},
     {"before", PARAM_TIME, PARAM_OPTION | PARAM_REQUIRED, "Remove messages that are older than this time.",
-     .label = "DATE|AGE", .check = past_check},
-    {"mailbox", PARAM_WORD, PARAM_OPTION, "Remove messages only from this mailbox.", .label = "NAME"},
+     .label = "DATE|AGE", .excludes = "message_id|from", .check = past_check, .role = ROLE_OPERATOR},
+    {"message_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Remove messages that have exactly this Message-ID.",
+     .label = "ID", .needs = "since", .check = expunge_id_check},
+    {"from", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Remove messages that have this address in their From field.",
+     .label = "ADDRESS", .needs = "since", .check = expunge_from_check},
+    {"since", PARAM_TIME, PARAM_OPTION, "Remove only messages that arrived at or after this time.", .label = "DATE|AGE",
+     .needs = "message_id|from"},
+    {"mailbox", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Remove messages only from this mailbox.", .label = "NAME"},
     {"saved", PARAM_FLAG, PARAM_OPTION,
      "Determine a message's age from the time it was saved to its current mailbox, instead of the time it arrived."},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "Count the matching messages without removing them."},
+    {"write", PARAM_FLAG, PARAM_OPTION, "Confirm that the messages are to be removed from several accounts.",
+     .excludes = "dry_run"},
     {NULL},
 };
 
@@ -48,151 +73,18 @@ static const struct verb_cell mailbox_cells[] = {
 };
 
 static const struct verb_cell mail_expunge_fields[] = {
-    {"mailboxes", CELL_LIST, "Mailboxes that contained matching messages.", mailbox_cells},
+    {"mailboxes", CELL_LIST, "Mailboxes that contained matching messages. Only for one user with `before`.",
+     mailbox_cells},
+    {"accounts", CELL_LIST, "In all other cases: the accounts that contained matching messages.",
+     verb_expunge_account_cells},
+    {"unreached", CELL_LIST, "With `accounts`: the places that could not be searched or changed.",
+     verb_expunge_unreached_cells},
     {"before", CELL_TIME, "Time before which messages are removed, as computed from the request's `before` parameter."},
     {"total_messages", CELL_NUMBER, "Number of messages removed from all mailboxes."},
     {"total_bytes", CELL_BYTES, "Total size of the messages removed from all mailboxes.", .title = "total size"},
     {"dry_run", CELL_BOOL, "Whether this was a dry run. If true, the messages were counted but not removed."},
     {NULL},
 };
-
-struct count {
-    uint64_t messages;
-    uint64_t bytes;
-};
-
-struct expunge {
-    char user[512];
-    struct shard_id shard;
-    struct account_id account;
-    int64_t before_s;
-    enum fetch_column_id date; /* the one that counts */
-    bool dry_run;
-    struct count total;
-};
-
-/* The work on one mailbox. */
-struct sweep {
-    const struct expunge *asked;
-    const Pb__MailboxInfo *mailbox;
-    struct count gone;
-    size_t n; /* messages of the next step */
-    uint32_t uids[OP_UIDS_MAX];
-    uint32_t sizes[OP_UIDS_MAX];
-};
-
-/* --- one mailbox --- */
-
-static void step_audit(struct verb *v, const struct sweep *s)
-{
-    uint64_t messages = s->mailbox->messages - s->gone.messages;
-    const char *name = s->mailbox->name;
-    verb_audit(v, s->asked->user, arena_printf(&v->arena, "messages=%" PRIu64 " mailbox=%s", messages, name),
-               arena_printf(&v->arena, "messages=%" PRIu64 " mailbox=%s", messages - s->n, name));
-}
-
-/* Leaves those in the set that this step has expunged: a client may have been quicker. */
-static enum err step_send(struct verb *v, const struct sweep *s, struct uidset *io)
-{
-    Pb__OpExpunge op = PB__OP_EXPUNGE__INIT;
-    const Pb__OpExpungeResult *reply = NULL;
-    SCOPED_BUF(uids, UIDS_BYTES_MAX);
-    TRY(uidset_encode(io, &uids));
-    op.account = s->asked->account.v;
-    op.mailbox = s->mailbox->mailbox;
-    op.uids = pb_bytes(buf_slice(&uids));
-    step_audit(v, s);
-    TRY(verb_call(v, s->asked->shard, s->asked->account, rpc_expunge(&op, &reply)));
-    return uidset_decode(io, pb_slice(reply->uids), OP_UIDS_MAX);
-}
-
-static enum err step_run(struct verb *v, struct sweep *s)
-{
-    SCOPED_UIDSET(set);
-    for (size_t i = 0; i < s->n; i++) {
-        TRY(uidset_add(&set, s->uids[i]));
-    }
-    if (s->n > 0 && !s->asked->dry_run) {
-        TRY(step_send(v, s, &set));
-    }
-    for (size_t i = 0; i < s->n; i++) {
-        if (uidset_has(&set, s->uids[i])) {
-            s->gone.messages++;
-            s->gone.bytes += s->sizes[i];
-        }
-    }
-    s->n = 0;
-    return OK;
-}
-
-static enum err page_sweep(struct verb *v, struct sweep *s, const Pb__ReadFetchResult *page)
-{
-    if (!fetch_columns_complete(page, COLUMNS)) {
-        return ERR_HERE(ERR_PROTOCOL);
-    }
-    for (size_t i = 0; i < page->rows; i++) {
-        if ((int64_t)get_le64(fetch_column_value(page, s->asked->date, i)) >= s->asked->before_s) {
-            continue;
-        }
-        s->uids[s->n] = get_le32(fetch_column_value(page, FETCH_UID, i));
-        s->sizes[s->n++] = get_le32(fetch_column_value(page, FETCH_SIZE, i));
-        if (s->n == OP_UIDS_MAX) {
-            TRY(step_run(v, s));
-        }
-    }
-    return OK;
-}
-
-/* Mail that comes meanwhile is left alone, so that the command ends. */
-static enum err pages_sweep(struct verb *v, struct sweep *s)
-{
-    Pb__ReadFetch req = PB__READ_FETCH__INIT;
-    SCOPED_UIDSET(all);
-    SCOPED_BUF(uids, UIDS_BYTES_MAX);
-    TRY(uidset_add_range(&all, 1, s->mailbox->uidnext - 1));
-    TRY(uidset_encode(&all, &uids));
-    req.account = s->asked->account.v;
-    req.mailbox = s->mailbox->mailbox;
-    req.columns = COLUMNS;
-    req.uids = pb_bytes(buf_slice(&uids));
-    for (req.from_uid = 1; req.from_uid != 0; arena_reset(&v->arena)) {
-        const Pb__ReadFetchResult *page = NULL;
-        TRY(verb_call(v, s->asked->shard, s->asked->account, rpc_fetch(&req, &page)));
-        TRY(page_sweep(v, s, page));
-        req.from_uid = page->next_uid;
-    }
-    return step_run(v, s);
-}
-
-/* What is gone is shown also when a later step fails. */
-static enum err mailbox_sweep(struct verb *v, const Pb__MailboxInfo *mailbox, void *user)
-{
-    struct expunge *x = user;
-    struct sweep s = {.asked = x, .mailbox = mailbox};
-    if (mailbox->messages == 0) {
-        return OK;
-    }
-    enum err e = pages_sweep(v, &s);
-    if (s.gone.messages > 0) {
-        VERB_ROW(v, {"mailbox", .text = mailbox->name}, {"messages", .number = s.gone.messages},
-                 {"bytes", .number = s.gone.bytes}, {"left", .number = mailbox->messages - s.gone.messages});
-    }
-    x->total.messages += s.gone.messages;
-    x->total.bytes += s.gone.bytes;
-    return e;
-}
-
-/* --- the verb --- */
-
-static enum err user_find(struct verb *v, const char *address, struct expunge *x)
-{
-    const Pb__ResolvedTarget *t;
-    TRY(verb_account_find(v, address, &t));
-    snprintf(x->user, sizeof(x->user), "%s", t->name);
-    x->shard.v = t->shard;
-    x->account.v = t->account;
-    return OK;
-}
 
 /* Only a node on this machine tells its configuration. */
 static bool keeps_nothing(struct verb *v)
@@ -201,47 +93,98 @@ static bool keeps_nothing(struct verb *v)
     return !v->caller->config_is_remote && verb_config(v, &config) == OK && config.storage_undelete_ms == 0;
 }
 
-static void kept_check(struct verb *v, const struct expunge *x)
+static void expunge_totals_give(struct verb *v, const struct verb_expunge_filter *f, struct verb_expunge_count total)
 {
-    const Pb__ReadAccountResult *r;
-    if (x->dry_run) {
-        if (keeps_nothing(v)) {
-            verb_warn(v, "the messages would be deleted permanently, because storage.undelete_retention is 0");
-        }
-    } else if (verb_account_read(v, x->shard, x->account, &r) == OK && r->kept_messages < x->total.messages) {
+    if (verb_given(v, "before")) {
+        VERB_FIELDS(v, {"before", .seconds = f->before_s});
+    }
+    VERB_FIELDS(v, {"total_messages", .number = total.messages}, {"total_bytes", .number = total.bytes},
+                {"dry_run", .flag = f->dry_run});
+}
+
+static void expunge_loss_warn(struct verb *v, const struct verb_expunge_filter *f, bool permanent)
+{
+    if (f->dry_run && keeps_nothing(v)) {
+        verb_warn(v, "the messages would be deleted permanently, because storage.undelete_retention is 0");
+    } else if (permanent) {
         verb_warn(v, "the messages were deleted permanently, because storage.undelete_retention is 0 or the disk is "
                      "nearly full");
     }
 }
 
+static void expunge_mailbox_give(struct verb *v, const Pb__MailboxInfo *mailbox, struct verb_expunge_count removed)
+{
+    VERB_ROW(v, {"mailbox", .text = mailbox->name}, {"messages", .number = removed.messages},
+             {"bytes", .number = removed.bytes}, {"left", .number = mailbox->messages - removed.messages});
+}
+
+static enum err expunge_one_user(struct verb *v, const struct verb_expunge_filter *filter)
+{
+    const char *address = verb_subject(v);
+    const Pb__ResolvedTarget *t;
+    char user[512];
+    TRY(verb_account_find(v, address, &t));
+    snprintf(user, sizeof(user), "%s", t->name);
+    struct verb_expunge x = {
+        .filter = filter, .user = user, .shard = {t->shard}, .account = {t->account}, .report = expunge_mailbox_give};
+    verb_list(v, "mailboxes");
+    TRY(verb_missing(v, verb_expunge_account(v, &x), address,
+                     "there is no such mailbox, or it has just been removed (see `pillarbox ctl user show`)"));
+    expunge_totals_give(v, filter, x.total);
+    verb_end(v);
+    expunge_loss_warn(v, filter, verb_expunge_was_permanent(v, &x));
+    return OK;
+}
+
+static enum err expunge_selection(struct verb *v, const struct verb_expunge_filter *filter)
+{
+    struct verb_expunge_outcome outcome;
+    TRY(verb_expunge_many(v, filter, &outcome));
+    expunge_totals_give(v, filter, outcome.total);
+    expunge_loss_warn(v, filter, outcome.permanent);
+    if (!outcome.incomplete) {
+        return OK;
+    }
+    verb_warn(v, "matching messages may remain in the places that are listed as unreached");
+    return verb_end_unhealthy(v, ERR_UNAVAILABLE);
+}
+
 static enum err mail_expunge_run(struct verb *v)
 {
-    const char *address = verb_text(v, "address");
-    struct expunge x = {.before_s = (int64_t)((verb_number(v, "before") + 999) / 1000),
-                        .date = verb_given(v, "saved") ? FETCH_SAVED : FETCH_INTERNAL,
-                        .dry_run = verb_given(v, "dry_run")};
-    TRY(user_find(v, address, &x));
-    verb_list(v, "mailboxes");
-    enum err e = verb_mailboxes(v, x.shard, x.account, verb_text(v, "mailbox"), mailbox_sweep, &x);
-    TRY(verb_missing(v, e, address,
-                     "there is no such mailbox, or it has just been removed (see `pillarbox ctl user show`)"));
-    VERB_FIELDS(v, {"before", .seconds = x.before_s}, {"total_messages", .number = x.total.messages},
-                {"total_bytes", .number = x.total.bytes}, {"dry_run", .flag = x.dry_run});
-    verb_end(v);
-    kept_check(v, &x);
-    return OK;
+    const bool one_user = verb_given(v, "address") && mail_address_has_at(slice_str(verb_subject(v)));
+    const struct slice bare_id = trace_id_bare(slice_str(verb_text_or(v, "message_id", "")));
+    char id[EXPUNGE_VALUE_BYTES_MAX + 1];
+    snprintf(id, sizeof(id), "%.*s", (int)bare_id.n, (const char *)bare_id.p);
+    const struct verb_expunge_filter filter = {.mailbox = verb_text(v, "mailbox"),
+    .message_id = id, .since_s = (int64_t)(verb_number(v, "since") / 1000),
+                                         .before_s = (int64_t)((verb_number(v, "before") + 999) / 1000),
+                                         .by_save_date = verb_given(v, "saved"),
+                                         .from = verb_text_or(v, "from", ""),
+                                         .dry_run = verb_given(v, "dry_run")};
+    if (!one_user && !filter.dry_run && !verb_given(v, "write")) {
+        return verb_refuse(v, "write", "for several accounts, --dry-run or --write must be given");
+    }
+    if (!verb_given(v, "before")) {
+        TRY(verb_require(v, FEATURE_MATCHES));
+    } else if (one_user) {
+        return expunge_one_user(v, &filter);
+    }
+    return expunge_selection(v, &filter);
 }
 
 VERB(mail_expunge) = {
     .name = "mail expunge",
     .group = GROUP_RUNNING,
-    .help = "remove messages that arrived before a given time or, with --saved, that were saved to their mailbox "
-            "before that time; `account undelete` can restore them within storage.undelete_retention",
+    .help = "remove old messages, or the messages with a given Message-ID or sender, from one or many accounts; "
+            "`account undelete` can restore them within storage.undelete_retention",
+    .usage = SELECTION_USAGE " (--before DATE|AGE | [--message-id ID] [--from ADDRESS] --since DATE|AGE) "
+                             "[--mailbox NAME] [--saved] [--dry-run | --write] [--json]",
     .params = mail_expunge_params,
     .fields = mail_expunge_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = mail_expunge_run,
-    .route = "POST /v1/users/{address}/expunge",
+    .route = "POST /v1/users/{address}/expunge, POST /v1/messages/expunge",
+    .role = ROLE_DOMAIN,
     .traits = VERB_LONG,
 };

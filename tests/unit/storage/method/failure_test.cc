@@ -6,6 +6,7 @@
 extern "C" {
 #include "proto/cluster/level.h"
 #include "proto/mail/sort_row.h"
+#include "proto/schema/expunge.pb-c.h"
 #include "proto/schema/backup_read.pb-c.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/proxy.pb-c.h"
@@ -715,6 +716,11 @@ class MethodFailure : public ::testing::Test
                 return s.read(METHOD_SEARCH, &q.base);
             });
         }
+        Pb__ReadMatches matches = PB__READ_MATCHES__INIT;
+        matches.account = kAlice;
+        matches.mailbox = inbox;
+        matches.from = const_cast<char *>("sender@example.test");
+        add(METHOD_MATCHES, ask(&s, METHOD_MATCHES, matches));
     }
 
     void add_digests(Add add)

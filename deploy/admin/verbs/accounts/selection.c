@@ -1,7 +1,8 @@
-#include "deploy/admin/migration/job/selection.h"
+#include "deploy/admin/verbs/accounts/selection.h"
 
 #include <stdlib.h>
 
+#include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/accounts/batch.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
@@ -30,7 +31,7 @@ bool selection_is_switched(const Pb__Remote *state)
 
 bool selection_is_given(const struct verb *v)
 {
-    return verb_given(v, "who") || verb_given(v, "all") || verb_given(v, "file");
+    return verb_subject(v) != NULL || verb_given(v, "all") || verb_given(v, "file");
 }
 
 /* --- names --- */
@@ -117,13 +118,13 @@ static enum err file_gather(struct verb *v, struct gathering *g)
 
 static enum err names_gather(struct verb *v, struct gathering *g)
 {
-    if (verb_given(v, "who")) {
-        return subject_gather(v, verb_text(v, "who"), g);
+    if (verb_subject(v) != NULL) {
+        return subject_gather(v, verb_subject(v), g);
     }
     if (verb_given(v, "file")) {
         return file_gather(v, g);
     }
-    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, "", listed_user_gather, g);
+    return verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, listed_user_gather, g);
 }
 
 /* --- states --- */
@@ -170,7 +171,7 @@ static void selection_reduce(struct selection *s, selection_filter filter)
     qsort(s->accounts, s->n, sizeof(*s->accounts), selected_names_compare);
     for (size_t i = 0; i < s->n; i++) {
         const struct selected_account a = s->accounts[i];
-        if ((a.named || filter(&a.state)) && (n == 0 || selected_names_compare(&s->accounts[n - 1], &a) != 0)) {
+        if ((a.named || filter == NULL || filter(&a.state)) && (n == 0 || selected_names_compare(&s->accounts[n - 1], &a) != 0)) {
             s->accounts[n++] = a;
         }
     }
@@ -181,7 +182,9 @@ static enum err selection_fill(struct verb *v, selection_filter filter, struct s
 {
     SCOPED(gathering_fini) struct gathering g = {.selection = s};
     buf_init(&g.accounts, SIZE_MAX / 2);
-    TRY(verb_require(v, FEATURE_MIGRATION));
+    if (filter != NULL) {
+        TRY(verb_require(v, FEATURE_MIGRATION));
+    }
     TRY(names_gather(v, &g));
     if (g.accounts.len == 0) {
         return OK;
@@ -189,7 +192,9 @@ static enum err selection_fill(struct verb *v, selection_filter filter, struct s
     s->accounts = arena_dup(&s->arena, buf_slice(&g.accounts).p, g.accounts.len);
     TRY_ALLOC(s->accounts);
     s->n = g.accounts.len / sizeof(*s->accounts);
-    TRY(states_read(v, s));
+    if (filter != NULL) {
+        TRY(states_read(v, s));
+    }
     selection_reduce(s, filter);
     return OK;
 }
@@ -199,6 +204,11 @@ enum err selection_read(struct verb *v, selection_filter filter, struct selectio
     *out = (struct selection){.n = 0};
     arena_init(&out->arena, SIZE_MAX / 2);
     return verb_report(v, selection_fill(v, filter, out), verb_subject(v));
+}
+
+enum err selection_read_names(struct verb *v, struct selection *out)
+{
+    return selection_read(v, NULL, out);
 }
 
 void selection_fini(struct selection *s)

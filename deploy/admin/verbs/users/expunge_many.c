@@ -1,0 +1,264 @@
+#include "deploy/admin/verbs/users/expunge_many.h"
+
+#include <stdio.h>
+
+#include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/accounts/selection.h"
+#include "deploy/admin/verbs/parallel.h"
+#include "deploy/admin/verbs/sending/queue.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "proto/base/scope.h"
+#include "proto/mail/trace_id.h"
+
+#define SHARD_NAME_BYTES 24
+
+const struct verb_cell verb_expunge_account_cells[] = {
+    {"user", CELL_TEXT, "Address of the user."},
+    {"messages", CELL_NUMBER, "Number of messages removed from the account."},
+    {"bytes", CELL_BYTES, "Total size of the messages removed from the account.", .title = "size"},
+    {NULL},
+};
+
+const struct verb_cell verb_expunge_unreached_cells[] = {
+    {"name", CELL_TEXT, "Address of a user, `shard N`, or the queue ID of a message."},
+    {"reason", CELL_TEXT, "Why matching messages may remain there."},
+    {NULL},
+};
+
+/* The work on one selected account. */
+struct expunge_visit {
+    struct verb_expunge_count removed;
+    const char *unreached; /* The reason, as a static text. NULL: the account was searched completely. */
+    bool traced;           /* The trace names the user as a recipient. */
+    bool permanent;
+};
+
+struct expunge_job {
+    const struct verb_expunge_filter *filter;
+    struct selection selection;
+    struct expunge_visit *visits; /* One for each selected account. */
+    struct verb_queue_read shards; /* Threads access `missing` atomically. */
+    Pb__QueueScope *scope;
+    struct verb_progress progress;
+    bool traced_turn; /* The threads now visit the traced accounts. */
+    struct verb_expunge_outcome outcome;
+};
+
+static void expunge_job_fini(struct expunge_job *job)
+{
+    selection_fini(&job->selection);
+}
+
+/* A shard that has split off since the start is not in the table. */
+static bool *shard_missing_flag(const struct expunge_job *job, struct shard_id shard)
+{
+    return shard.v <= job->shards.shards ? &job->shards.missing[shard.v] : NULL;
+}
+
+/* --- the recipients that the trace knows --- */
+
+static void traced_mark(struct expunge_job *job, const char *name)
+{
+    const struct selected_account *a = selection_find(&job->selection, name);
+    if (a != NULL) {
+        job->visits[a - job->selection.accounts].traced = true;
+    }
+}
+
+static enum err traced_page(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    const Pb__ReadTraceResult *r = page;
+    (void)v;
+    (void)shard;
+    for (size_t i = 0; i < r->n_events; i++) {
+        traced_mark(user, r->events[i]->account);
+        for (size_t k = 0; k < r->events[i]->n_recipients; k++) {
+            traced_mark(user, r->events[i]->recipients[k]);
+        }
+    }
+    return OK;
+}
+
+/* The trace only decides the order, so a shard whose trace cannot be read is no failure. */
+static void traced_find(struct verb *v, struct expunge_job *job)
+{
+    const struct verb_expunge_filter *f = job->filter;
+    Pb__ReadTrace req = PB__READ_TRACE__INIT;
+    req.message_id = (char *)(uintptr_t)f->message_id;
+    req.from = (char *)(uintptr_t)f->from;
+    req.since_ms = (uint64_t)f->since_s * 1000;
+    req.scope = job->scope;
+    for (struct shard_id shard = {1}; shard.v <= job->shards.shards; shard.v++) {
+        if (!job->shards.missing[shard.v]) {
+            (void)!verb_queue_events(v, shard, &req, traced_page, job);
+        }
+    }
+}
+
+/* --- the accounts --- */
+
+static enum err expunge_visit_run(struct verb *v, const struct expunge_job *job, const struct selected_account *a,
+                                  struct expunge_visit *io)
+{
+    struct verb_expunge x = {.filter = job->filter, .user = a->name, .shard = a->shard, .account = a->id};
+    const Pb__ReadAccountResult *row;
+    bool outranks = false;
+    if (verb_is_scoped(v)) {
+        TRY(verb_administrator_outranks(v, a->name, &outranks));
+    }
+    if (outranks) {
+        io->unreached = "the user is an administrator with more rights than you have";
+        return OK;
+    }
+    TRY(verb_account_read(v, a->shard, a->id, &row));
+    if (row->remote != NULL && (row->remote->remote || row->remote->frozen)) {
+        io->unreached = "the account is still served by its old server, or is being switched";
+        return OK;
+    }
+    const enum err e = verb_expunge_account(v, &x);
+    io->removed = x.total;
+    io->permanent = verb_expunge_was_permanent(v, &x);
+    return e;
+}
+
+static enum err expunge_step(struct verb *v, size_t i, void *user)
+{
+    struct expunge_job *job = user;
+    const struct selected_account *a = &job->selection.accounts[i];
+    struct expunge_visit *visit = &job->visits[i];
+    bool *missing = shard_missing_flag(job, a->shard);
+    if (visit->traced != job->traced_turn) {
+        return OK;
+    }
+    verb_progress_add(&job->progress, 1);
+    if (a->id.v == 0) {
+        visit->unreached = "there is no such user";
+        return OK;
+    }
+    if (missing != NULL && __atomic_load_n(missing, __ATOMIC_RELAXED)) {
+        return OK;
+    }
+    const enum err e = expunge_visit_run(v, job, a, visit);
+    if (e == ERR_SHUTDOWN || e == ERR_EXPIRED || e == ERR_NOMEM) {
+        return e;
+    }
+    if (e != OK && v->unanswered && missing != NULL) { /* Each other account of the shard would wait as long. */
+        __atomic_store_n(missing, true, __ATOMIC_RELAXED);
+    } else if (e != OK && e != ERR_NOTFOUND) {
+        visit->unreached = err_text(e);
+    }
+    return OK;
+}
+
+static enum err expunge_visit_all(struct verb *v, struct expunge_job *job)
+{
+    job->progress = verb_progress_begin(v, "accounts", job->selection.n);
+    job->traced_turn = true;
+    enum err e = verb_parallel(v, VERB_CALLERS, job->selection.n, expunge_step, job);
+    if (e == OK) {
+        job->traced_turn = false;
+        e = verb_parallel(v, VERB_CALLERS, job->selection.n, expunge_step, job);
+    }
+    verb_progress_end(&job->progress);
+    return e;
+}
+
+/* --- results --- */
+
+static void unreached_give(struct verb *v, struct expunge_job *job, const char *name, const char *reason)
+{
+    VERB_ROW(v, {"name", .text = name}, {"reason", .text = reason});
+    job->outcome.incomplete = true;
+}
+
+static bool waiting_matches(const struct verb_expunge_filter *f, const Pb__QueueMessage *m)
+{
+    const char *from = m->author != NULL ? m->author->header_from : "";
+    return (f->message_id[0] == '\0' || slice_eq(trace_id_bare(slice_str(m->message_id)), slice_str(f->message_id))) &&
+           (f->from[0] == '\0' || slice_ieq_str(slice_str(from), f->from));
+}
+
+/* A customer's items do not name their accounts, but storage has already restricted them to the customer's mail. */
+static bool waiting_is_selected(const struct expunge_job *job, const Pb__QueueItem *item)
+{
+    for (size_t k = 0; k < item->n_copy_accounts; k++) {
+        for (size_t i = 0; i < job->selection.n; i++) {
+            if (job->selection.accounts[i].id.v == item->copy_accounts[k]) {
+                return true;
+            }
+        }
+    }
+    return item->n_copy_accounts == 0;
+}
+
+static enum err waiting_page(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    const Pb__ReadQueueListResult *r = page;
+    struct expunge_job *job = user;
+    (void)shard;
+    for (size_t i = 0; i < r->n_items; i++) {
+        const Pb__QueueItem *item = r->items[i];
+        if (item->message != NULL && waiting_matches(job->filter, item->message) && waiting_is_selected(job, item)) {
+            unreached_give(v, job, item->message->id,
+                           "copies of this message wait in the queue for room in a mailbox or for their time");
+        }
+    }
+    return OK;
+}
+
+static void shard_unreached_give(struct verb *v, struct expunge_job *job, struct shard_id shard)
+{
+    Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    char name[SHARD_NAME_BYTES];
+    filter.scope = job->scope;
+    req.filter = &filter;
+    snprintf(name, sizeof(name), "shard %u", shard.v);
+    if (job->shards.missing[shard.v]) {
+        unreached_give(v, job, name, "the shard has no leader that answers");
+    } else if (verb_expunge_names_message(job->filter) && verb_queue_handoffs(v, shard, &req, waiting_page, job) != OK) {
+        unreached_give(v, job, name, "the shard's queue could not be read");
+    }
+}
+
+static void expunge_results_give(struct verb *v, struct expunge_job *job)
+{
+    const struct selection *s = &job->selection;
+    verb_list(v, "accounts");
+    for (size_t i = 0; i < s->n; i++) {
+        const struct verb_expunge_count removed = job->visits[i].removed;
+        if (removed.messages > 0) {
+            VERB_ROW(v, {"user", .text = s->accounts[i].name}, {"messages", .number = removed.messages},
+                     {"bytes", .number = removed.bytes});
+        }
+        job->outcome.total.messages += removed.messages;
+        job->outcome.total.bytes += removed.bytes;
+        job->outcome.permanent = job->outcome.permanent || job->visits[i].permanent;
+    }
+    verb_list(v, "unreached");
+    for (size_t i = 0; i < s->n; i++) {
+        if (job->visits[i].unreached != NULL) {
+            unreached_give(v, job, s->accounts[i].name, job->visits[i].unreached);
+        }
+    }
+    for (struct shard_id shard = {1}; shard.v <= job->shards.shards; shard.v++) {
+        shard_unreached_give(v, job, shard);
+    }
+}
+
+enum err verb_expunge_many(struct verb *v, const struct verb_expunge_filter *filter, struct verb_expunge_outcome *out)
+{
+    SCOPED(expunge_job_fini) struct expunge_job job = {.filter = filter};
+    TRY(selection_read_names(v, &job.selection));
+    job.visits = arena_calloc(&job.selection.arena, job.selection.n + 1, sizeof(*job.visits));
+    TRY_ALLOC(job.visits);
+    TRY(verb_queue_read_begin(v, &job.shards));
+    TRY(verb_queue_scope(v, &job.scope));
+    if (verb_expunge_names_message(filter) && job.selection.n > 1) {
+        traced_find(v, &job);
+    }
+    TRY(expunge_visit_all(v, &job));
+    expunge_results_give(v, &job);
+    *out = job.outcome;
+    return OK;
+}

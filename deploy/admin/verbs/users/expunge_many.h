@@ -1,0 +1,17 @@
+/* `mail expunge` for a selection of accounts. An account that fails stops no other one. */
+#pragma once
+
+#include "deploy/admin/verbs/accounts/expunge.h"
+
+extern const struct verb_cell verb_expunge_account_cells[];
+extern const struct verb_cell verb_expunge_unreached_cells[];
+
+struct verb_expunge_outcome {
+    struct verb_expunge_count total;
+    bool permanent;  /* Some messages cannot be undeleted. */
+    bool incomplete; /* The list "unreached" has rows. */
+};
+
+/* Works on the accounts that the verb's parameters select. Gives the lists "accounts" and "unreached". */
+MUST_CHECK enum err verb_expunge_many(struct verb *v, const struct verb_expunge_filter *filter,
+                                      struct verb_expunge_outcome *out);
