@@ -85,6 +85,10 @@ enum plant {
     PLANT_ARCHIVE_NO_DISPUTE,  /* a cluster that finds the heartbeat of a copy writes no dispute */
     PLANT_ARCHIVE_COPY_UNSEEN, /* a node ignores that its data directory was copied */
     PLANT_ARCHIVE_STUB_COPIED, /* a cross copy takes its octets from the stub */
+
+    PLANT_AUTOEXPUNGE_ANY_NAME,  /* A folder counts as Trash although it has been renamed. */
+    PLANT_AUTOEXPUNGE_ANY_CLOCK, /* A grace period continues after the clock has jumped. */
+    PLANT_AUTOEXPUNGE_UNGUARDED, /* Messages are expunged although their folder was renamed after the leader read it. */
 };
 
 #ifdef PB_PLANT

@@ -91,6 +91,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_HOLD:
     case ACCOUNT_INDEX_OFF:
     case ACCOUNT_FENCE_TIMEOUTS:
+    case ACCOUNT_GRACE:
     case ACCOUNT_SEND_COUNTS:
     case ACCOUNT_SOURCE_QUEUE:
     case ACCOUNT_QUEUED:

@@ -2,6 +2,7 @@
 #include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
 #include "storage/mailbox/fence_timeouts.h"
+#include "storage/mailbox/grace.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/subscription.h"
@@ -128,6 +129,25 @@ static enum err check_fence_timeouts(struct check_account *a)
     return check_walk(a->run, &prefix, a, fence_timeouts_row_check);
 }
 
+static enum err grace_row_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    struct mailbox_row mailbox;
+    if (rest.n != sizeof(uint32_t) || value.n != sizeof(struct grace_row)) {
+        check_problem_row(a->run, prefix, rest, "a folder's grace period for autoexpunge cannot be read");
+    } else if (check_is_whole(a) && mailbox_get(&a->run->store, a->id, get_be32(rest.p), &mailbox) == ERR_NOTFOUND) {
+        check_problem_row(a->run, prefix, rest, "a grace period for autoexpunge belongs to no folder");
+    }
+    return OK;
+}
+
+static enum err check_grace(struct check_account *a)
+{
+    struct key prefix;
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_GRACE);
+    return check_walk(a->run, &prefix, a, grace_row_check);
+}
+
 static void check_totals_of(struct check_account *a, const struct key *row_key)
 {
     static const struct counted none;
@@ -162,6 +182,7 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
     TRY(check_queue(a));
     TRY(check_index_switch(a));
     TRY(check_fence_timeouts(a));
+    TRY(check_grace(a));
     if (!parts) {
         TRY(check_cross_copies(a));
         TRY(check_emails(a));

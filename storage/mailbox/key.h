@@ -87,6 +87,7 @@ enum account_table {
     ACCOUNT_IMPORTED_FILES = 'd',   /* key of the entry(12) */
     ACCOUNT_EMAILS = 'e',           /* email(8) [piece(1)] */
     ACCOUNT_CROSS_COPIES = 'f',     /* id(16) piece(2) */
+    ACCOUNT_GRACE = 'g',            /* mailbox(4) */
     ACCOUNT_LIST_STEPS = 'h',       /* email(8) step(4) */
     ACCOUNT_RECEIPTS = 'i',         /* id(16) piece(2) */
     ACCOUNT_RECEIPT_EMAILS = 'j',   /* id(16) uid(4) */

@@ -9,6 +9,7 @@
 #include "storage/mailbox/cut.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/folder_log.h"
+#include "storage/mailbox/grace.h"
 #include "storage/mailbox/imported.h"
 #include "storage/mailbox/imported_file.h"
 #include "storage/mailbox/kept.h"
@@ -232,6 +233,7 @@ static const struct {
     {ACCOUNT_QUEUED_BYTES, 0, 0, 8, 8},
     {ACCOUNT_HOLD, 0, 0, 8, 8 + QUEUE_REPLY_BYTES_MAX},
     {ACCOUNT_INDEX_OFF, 0, 0, 0, 0},
+    {ACCOUNT_GRACE, 4, 4, sizeof(struct grace_row), sizeof(struct grace_row)},
     {ACCOUNT_SEND_COUNTS, 0, 0, 1, KV_CHUNK_BYTES}, /* apply/queue/queue_transit.c looks into these five */
     {ACCOUNT_SCHEDULED, 0, 0, 1, KV_CHUNK_BYTES},
     {ACCOUNT_SOURCE_QUEUE, 0, 0, 1, KV_CHUNK_BYTES},

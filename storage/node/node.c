@@ -16,6 +16,7 @@
 #include "storage/node/archive/node_archive.h"
 #include "storage/node/jobs/account_moves.h"
 #include "storage/node/jobs/archive_job.h"
+#include "storage/node/jobs/autoexpunge_job.h"
 #include "storage/node/jobs/balancer/balancer.h"
 #include "storage/node/jobs/housekeeper/housekeeper.h"
 #include "storage/node/jobs/usage_job.h"
@@ -59,6 +60,7 @@ struct node {
     struct balancer *balancer;
     struct housekeeper *housekeeper;
     struct usage_job *usage;
+    struct autoexpunge_job *autoexpunge;
     struct account_moves *moves;
     struct cross_copies *cross_copies;
     struct archive_job *archive;
@@ -508,6 +510,18 @@ static void usage_end(struct node *n)
     usage_job_close(n->usage);
 }
 
+static enum err autoexpunge_begin(struct node *n)
+{
+    const struct worker w = worker_of(n);
+    const struct autoexpunge_job_config cfg = {n->cfg->autoexpunge_interval_ms, n->cfg->autoexpunge_messages_per_s};
+    return autoexpunge_job_open(&w, cfg, &n->autoexpunge);
+}
+
+static void autoexpunge_end(struct node *n)
+{
+    autoexpunge_job_close(n->autoexpunge);
+}
+
 static enum err cross_copies_make(struct node *n)
 {
     const struct worker w = worker_of(n);
@@ -644,6 +658,7 @@ static const struct component {
     {balancer_begin, balancer_end},
     {housekeeper_begin, housekeeper_end},
     {usage_begin, usage_end},
+    {autoexpunge_begin, autoexpunge_end},
     {moves_run, moves_end},
     {cross_copies_begin, cross_copies_end},
     {archive_begin, archive_end},

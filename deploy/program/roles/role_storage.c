@@ -191,6 +191,8 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .history_ms = c->relay_history_ms,
         .history_bytes = c->relay_history_bytes,
         .usage_interval_ms = c->usage_interval_ms,
+        .autoexpunge_interval_ms = c->storage_autoexpunge_interval_ms,
+        .autoexpunge_messages_per_s = c->storage_autoexpunge_rate,
         .audit_ms = c->audit_retention_ms,
         .audit_bytes = c->audit_bytes,
         .copy_bytes_per_s = c->storage_copy_bytes_per_s,

@@ -35,6 +35,9 @@ static bool is_too_new(const struct op_context *ox, const struct moving_row *row
     if (row->key.p[0] == ACCOUNT_REMOTE || row->key.p[0] == ACCOUNT_IMPORTED || row->key.p[0] == ACCOUNT_POP3) {
         return ox->head.level < LEVEL_MIGRATION;
     }
+    if (row->key.p[0] == ACCOUNT_GRACE) {
+        return ox->head.level < LEVEL_AUTOEXPUNGE;
+    }
     if (row->key.p[0] == ACCOUNT_ESTIMATES) {
         return ox->head.level < LEVEL_SIZE_ESTIMATES;
     }

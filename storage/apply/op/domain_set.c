@@ -188,11 +188,23 @@ static enum err removal_commit(struct op_context *ox, struct domain_set_plan *p)
     return dir_domain_del(&ox->store, d->name);
 }
 
+/* A tenant's rules must not delete the mail of the domain's next owner. */
+static enum err former_tenant_settings_del(struct op_context *ox, struct slice domain)
+{
+    struct dir_domain old = {.tenant = 0};
+    TRY(store_optional(dir_domain_get(&ox->store, domain, &old)));
+    if (old.tenant == 0) {
+        return OK;
+    }
+    return dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_AUTOEXPUNGE, domain);
+}
+
 /* It needs the domains' old rows. */
 static enum err serials_commit(struct op_context *ox, struct domain_set_plan *p)
 {
     for (size_t i = 0; i < p->n; i++) {
         TRY(former_owner_note(ox, p->written[i].name));
+        TRY(former_tenant_settings_del(ox, p->written[i].name));
         TRY(departures_domain_given(&ox->store, p->written[i].name, p->written[i].row.generation));
     }
     p->serials.suspensions += p->suspends;

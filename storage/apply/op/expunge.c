@@ -1,7 +1,11 @@
 /* OpExpunge: removes messages, for good unless the leader keeps what is expunged. pop3_term: the QUIT of a POP3 session
- * counts only under the leadership, and in the shard, that gave the session its lock (else ERR_STALE). */
+ * counts only under the leadership, and in the shard, that gave the session its lock (else ERR_STALE). before_modseq:
+ * autoexpunge has chosen the messages by the name of their mailbox, which must not have changed since (else ERR_STALE). */
 #include "storage/apply/account/remote_op.h"
 #include "storage/apply/account/rows.h"
+#include "storage/mailbox/pb_check.h"
+
+#define EXPUNGE_FIELD_BEFORE_MODSEQ 7
 
 struct expunge_plan {
     struct op_mailbox *mailbox;
@@ -22,6 +26,9 @@ static enum err expunge_prepare(struct op_context *ox, const void *request, void
         return ERR_PERM;
     }
     TRY(op_own_account(ox, req->account, &a));
+    if (ox->head.level >= LEVEL_AUTOEXPUNGE && req->before_modseq != 0 && a->row.modseq >= req->before_modseq) {
+        return ERR_STALE;
+    }
     TRY(remote_op_guard_mail(ox, a));
     TRY(op_mailbox(ox, a, req->mailbox, &p->mailbox));
     TRY(op_uids(ox, req->uids, &uids));
@@ -48,8 +55,14 @@ static enum err expunge_commit(struct op_context *ox, const void *request, void 
     return pb_pack(&answer.base, result);
 }
 
+static uint8_t expunge_level(struct slice request)
+{
+    return pb_has_field(request, EXPUNGE_FIELD_BEFORE_MODSEQ) ? LEVEL_AUTOEXPUNGE : LEVEL_FIRST;
+}
+
 STORAGE_OP(expunge) = {
     .method = METHOD_EXPUNGE,
+    .level_of = expunge_level,
     .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ | RIGHT_EXPUNGE}}},
     .plan_bytes = sizeof(struct expunge_plan),
     .prepare = expunge_prepare,

@@ -7,6 +7,7 @@
 #include "storage/apply/account/folder_op.h"
 #include "storage/apply/account/import_op.h"
 #include "storage/apply/account/special_folder.h"
+#include "storage/mailbox/grace.h"
 #include "storage/mailbox/imported_file.h"
 
 struct import_message_plan {
@@ -165,6 +166,9 @@ static enum err store_message(struct op_context *ox, const Pb__OpImportMessage *
     if (p->special.use != SPECIAL_USE_NONE) {
         TRY(special_folder_open(ox, p->target.account, &p->special));
         p->target.mailbox = p->special.mailbox;
+    }
+    if (ox->head.level >= LEVEL_AUTOEXPUNGE) { /* The message brings its old date, so a new grace period must begin. */
+        TRY(grace_del(&ox->store, p->target.account->id, p->target.mailbox->id));
     }
     TRY(import_op_flags(ox, p->target.mailbox, req->flags, req->keywords, req->n_keywords, &flags, io_left_out));
     TRY(op_mail_email(ox, &p->mail, p->target.account, &row.email, emailid));

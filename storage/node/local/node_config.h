@@ -72,6 +72,9 @@ struct node_config {
     uint64_t history_bytes; /* Maximum size of the mail traces in each shard. */
     /* Interval between updates of the tenants' usage records. 0 means that this node does not update them. */
     uint64_t usage_interval_ms;
+    /* Interval between two applications of the autoexpunge rules to an account. 0 means that this node applies none. */
+    uint64_t autoexpunge_interval_ms;
+    uint64_t autoexpunge_messages_per_s;
     uint64_t audit_ms;    /* How long audit lines are kept. 0 means forever. */
     uint64_t audit_bytes; /* Maximum size of the audit lines kept for each tenant. 0 means unlimited. */
     /* Limit on the total rate at which the node sends full copies of replicas. 0 means unlimited. */

@@ -13,6 +13,7 @@ extern "C" {
 }
 
 #include "../archive/run.h"
+#include "../autoexpunge/expiry.h"
 #include "../cluster/toy.h"
 #include "../directory/names.h"
 #include "../long_time/combined.h"
@@ -139,6 +140,15 @@ void simulate(uint64_t seed, const ArchiveFaults &)
 {
     limit_cpu_time(6 * SECONDS_MAX);
     archiving::run(seed);
+}
+
+struct ExpiryFaults {
+};
+
+void simulate(uint64_t seed, const ExpiryFaults &)
+{
+    expiry::Happened happened;
+    expiry::run(seed, &happened);
 }
 
 /* Runs a seed and returns its output. *found: the seed failed. */
@@ -736,6 +746,21 @@ TEST(PlantedInShares, ASourceThatExpungesAfterARefusalIsFound)
 TEST(PlantedInShares, ACopyThatArrivesAfterARevocationIsFound)
 {
     must_be_the_cause(PLANT_CROSS_RIGHTS_ONCE, LOSSES);
+}
+
+TEST(PlantedInAutoexpunge, ARenamedTrashThatIsStillEmptiedIsFound)
+{
+    must_be_the_cause(PLANT_AUTOEXPUNGE_ANY_NAME, ExpiryFaults());
+}
+
+TEST(PlantedInAutoexpunge, AGracePeriodThatOutlastsAJumpOfTheClockIsFound)
+{
+    must_be_the_cause(PLANT_AUTOEXPUNGE_ANY_CLOCK, ExpiryFaults());
+}
+
+TEST(PlantedInAutoexpunge, ARemovalAfterARenameIsFound)
+{
+    must_be_the_cause(PLANT_AUTOEXPUNGE_UNGUARDED, ExpiryFaults());
 }
 
 } // namespace

@@ -399,7 +399,7 @@ static bool opens_strangers_accounts(const struct renaming *r, Pb__SettingKind k
 /* In a merge, these settings must not spread to the users that the new domain already has. */
 static bool changes_strangers_accounts(const struct renaming *r, Pb__SettingKind kind)
 {
-    return !r->keeps_anyone && kind == PB__SETTING_KIND__SETTING_ACCESS;
+    return !r->keeps_anyone && (kind == PB__SETTING_KIND__SETTING_ACCESS || kind == PB__SETTING_KIND__SETTING_AUTOEXPUNGE);
 }
 
 /* Certificates are for the old domain's names. Masters follow the users, and go ahead of them only into a domain that

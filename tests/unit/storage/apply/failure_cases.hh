@@ -2,6 +2,7 @@
 #pragma once
 
 extern "C" {
+#include "proto/schema/expunge.pb-c.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 }
 
@@ -261,6 +262,15 @@ inline std::vector<Entry> shard_entries()
     spam.spam_hour = 1;
     e.push_back({METHOD_SPAM_COUNT, pack(spam), kAlice, ""});
     e.back().level = LEVEL_OUTGOING_SPAM;
+    Pb__ReadAccount alice = PB__READ_ACCOUNT__INIT;
+    Pb__OpGraceSet grace = PB__OP_GRACE_SET__INIT;
+    grace.account = alice.account = kAlice;
+    const Result account_row = s.read(METHOD_ACCOUNT, &alice.base);
+    grace.modseq = UNPACK(Pb__ReadAccountResult, pb__read_account_result, account_row)->modseq;
+    grace.mailbox = inbox;
+    grace.age_ms = 1000;
+    e.push_back({METHOD_GRACE_SET, pack(grace), kAlice, ""});
+    e.back().level = LEVEL_AUTOEXPUNGE;
     Pb__OpIndexSet index = PB__OP_INDEX_SET__INIT;
     index.account = kAlice;
     index.off = true;

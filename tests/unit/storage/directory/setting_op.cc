@@ -41,6 +41,7 @@ SettingOp::SettingOp(Pb__SettingKind kind, const std::string &named, size_t padd
     setting.api_job = kind == PB__SETTING_KIND__SETTING_API_JOB ? &api_job : nullptr;
     setting.claims = kind == PB__SETTING_KIND__SETTING_CLAIMS ? &claims : nullptr;
     setting.access = kind == PB__SETTING_KIND__SETTING_ACCESS ? &access : nullptr;
+    setting.autoexpunge = kind == PB__SETTING_KIND__SETTING_AUTOEXPUNGE ? &autoexpunge : nullptr;
     logins.names = &login;
     logins.n_names = 1;
     setting.login_names = kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES ? &logins : nullptr;

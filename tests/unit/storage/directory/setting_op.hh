@@ -44,6 +44,7 @@ struct SettingOp {
     Pb__DisplayName display_name = PB__DISPLAY_NAME__INIT;
     Pb__DomainClaims claims = PB__DOMAIN_CLAIMS__INIT;
     Pb__Access access = PB__ACCESS__INIT;
+    Pb__Autoexpunge autoexpunge = PB__AUTOEXPUNGE__INIT;
     char *login = const_cast<char *>("Web1");
     Pb__LoginNames logins = PB__LOGIN_NAMES__INIT;
     Pb__Setting setting = PB__SETTING__INIT;

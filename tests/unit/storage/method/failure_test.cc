@@ -300,6 +300,7 @@ class MethodFailure : public ::testing::Test
         add_import(add);
         add_mailbox(add);
         add_search(add);
+        add_autoexpunge(add);
         add_sort_keys(add);
         add_digests(add);
         add_queue(add);
@@ -721,6 +722,27 @@ class MethodFailure : public ::testing::Test
         matches.mailbox = inbox;
         matches.from = const_cast<char *>("sender@example.test");
         add(METHOD_MATCHES, ask(&s, METHOD_MATCHES, matches));
+    }
+
+    void add_autoexpunge(Add add)
+    {
+        Pb__ReadAutoexpunge user = PB__READ_AUTOEXPUNGE__INIT;
+        user.user = const_cast<char *>("alice@example.test");
+        user.account = 1;
+        add(METHOD_AUTOEXPUNGE, ask(&directory, METHOD_AUTOEXPUNGE, user));
+        static Pb__AutoexpungeRule rule = PB__AUTOEXPUNGE_RULE__INIT;
+        static Pb__AutoexpungeRule *first = &rule;
+        static Pb__Autoexpunge scope = PB__AUTOEXPUNGE__INIT;
+        static Pb__ReadAutoexpungeResult rules = PB__READ_AUTOEXPUNGE_RESULT__INIT;
+        rule.mailbox = const_cast<char *>("INBOX");
+        rule.age_ms = 1000;
+        scope.rules = &first;
+        scope.n_rules = 1;
+        rules.user = &scope;
+        Pb__ReadAutoexpungePlan plan = PB__READ_AUTOEXPUNGE_PLAN__INIT;
+        plan.account = kAlice;
+        plan.rules = &rules;
+        add(METHOD_AUTOEXPUNGE_PLAN, ask(&s, METHOD_AUTOEXPUNGE_PLAN, plan));
     }
 
     void add_digests(Add add)

@@ -1,0 +1,260 @@
+#include "deploy/admin/verbs/users/autoexpunge.h"
+
+#include <inttypes.h>
+
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/context/role.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "proto/base/calendar.h"
+#include "proto/base/clock.h"
+#include "proto/mail/autoexpunge.h"
+#include "proto/mail/flags.h"
+
+#define AUTOEXPUNGE_AGE_MS_MIN 1000
+#define AUTOEXPUNGE_AGE_MS_MAX (36500 * DAY_MS)
+#define AUTOEXPUNGE_EDITS_MAX 3
+
+const struct verb_cell verb_autoexpunge_rule_cells[] = {
+    {"name", CELL_TEXT, "User or domain for which the rule is set, or `*` for all users."},
+    {"folder", CELL_TEXT, "Kind of folder that the rule is for: `trash`, `junk`, or `mailbox` for a named folder."},
+    {"after", CELL_TEXT, "How long a message stays in the folder, such as `30d`, or `never` if it is not removed."},
+    {"mailbox", CELL_TEXT, "Name of the folder. Absent for `trash` and `junk`.", .optional = true},
+    {NULL},
+};
+
+static const struct verb_cell autoexpunge_folder_cells[] = {
+    {"mailbox", CELL_TEXT, "Name of the folder."},
+    {"after", CELL_TEXT, "How long a message stays in this folder, or `never`."},
+    {"set_for", CELL_TEXT, "User or domain whose rule applies, or `*` for the rule for all users."},
+    {"next", CELL_TIME_MS, "Earliest time at which a message will be removed. Null if none will be."},
+    {"messages", CELL_NUMBER, "Number of messages that are due at that time."},
+    {"skipped", CELL_TEXT, "Why the rule is not applied to this folder. Absent if it is applied.", .optional = true},
+    {NULL},
+};
+
+const struct verb_cell verb_autoexpunge_fields[] = {
+    {"rules", CELL_LIST, "Rules of the user, of the domain and for all users. The first rule for a folder applies.",
+     verb_autoexpunge_rule_cells},
+    {"folders", CELL_LIST, "Only for a user: the folders that a rule is for.", autoexpunge_folder_cells},
+    {NULL},
+};
+
+/* --- parameters --- */
+
+enum err verb_autoexpunge_age_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_ms)
+{
+    const struct verb_param duration = {p->name, PARAM_DURATION};
+    *out_ms = 0;
+    if (strcmp(text, VERB_AUTOEXPUNGE_NEVER) == 0) {
+        return OK;
+    }
+    TRY(verb_type_check(v, &duration, text, out_ms));
+    if (*out_ms < AUTOEXPUNGE_AGE_MS_MIN || *out_ms > AUTOEXPUNGE_AGE_MS_MAX) {
+        return verb_refuse(v, p->name, "the age must be `never`, or a duration of up to 100 years such as 30d");
+    }
+    if (*out_ms < DAY_MS && verb_is_scoped(v)) {
+        return verb_refuse(v, p->name, "the age must be at least one day");
+    }
+    return OK;
+}
+
+enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out)
+{
+    if (verb_given(v, "domain")) {
+        return verb_setting_owner(v, out);
+    }
+    if (verb_is_scoped(v)) {
+        return verb_fail(v, ERR_PERM, NULL, "the rules for all users require the provider role");
+    }
+    if (!verb_given(v, "all") && verb_form(v) != FORM_DATA) {
+        return verb_misuse(v, "domain", "name a user or a domain, or give --all");
+    }
+    return verb_setting_owner_find(v, "all", VERB_CLUSTER_NAME, out);
+}
+
+/* --- results --- */
+
+/* Returns NULL without memory. */
+static const char *autoexpunge_age_words(struct verb *v, uint64_t ms)
+{
+    static const struct {
+        uint64_t ms;
+        const char *name;
+    } units[] = {{DAY_MS, "d"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}, {1, "ms"}};
+    size_t i = 0;
+    if (ms == 0) {
+        return VERB_AUTOEXPUNGE_NEVER;
+    }
+    while (ms % units[i].ms != 0) {
+        i++;
+    }
+    return arena_printf(&v->arena, "%" PRIu64 "%s", ms / units[i].ms, units[i].name);
+}
+
+static const char *autoexpunge_folder_kind(const Pb__AutoexpungeRule *rule)
+{
+    if (rule->use == SPECIAL_USE_NONE) {
+        return "mailbox";
+    }
+    return rule->use == SPECIAL_USE_TRASH ? "trash" : "junk";
+}
+
+void verb_autoexpunge_rule_rows(struct verb *v, const Pb__Setting *setting)
+{
+    for (size_t i = 0; setting != NULL && i < setting->autoexpunge->n_rules; i++) {
+        const Pb__AutoexpungeRule *rule = setting->autoexpunge->rules[i];
+        VERB_ROW(v, {"name", .text = setting->name}, {"folder", .text = autoexpunge_folder_kind(rule)},
+                 {"after", .text = autoexpunge_age_words(v, rule->age_ms)}, {"mailbox", .text = rule->mailbox});
+    }
+}
+
+static Pb__Autoexpunge *autoexpunge_of(const Pb__Setting *setting)
+{
+    return setting != NULL ? setting->autoexpunge : NULL;
+}
+
+static enum err autoexpunge_folders_give(struct verb *v, const Pb__ResolvedTarget *user,
+                                         Pb__Setting *const settings[AUTOEXPUNGE_SCOPES])
+{
+    Pb__ReadAutoexpungeResult rules = PB__READ_AUTOEXPUNGE_RESULT__INIT;
+    Pb__ReadAutoexpungePlan req = PB__READ_AUTOEXPUNGE_PLAN__INIT;
+    rules.user = autoexpunge_of(settings[AUTOEXPUNGE_USER]);
+    rules.domain = autoexpunge_of(settings[AUTOEXPUNGE_DOMAIN]);
+    rules.cluster = autoexpunge_of(settings[AUTOEXPUNGE_CLUSTER]);
+    req.account = user->account;
+    req.rules = &rules;
+    verb_list(v, "folders");
+    for (bool more = rules.user != NULL || rules.domain != NULL || rules.cluster != NULL; more;) {
+        const Pb__ReadAutoexpungePlanResult *page = NULL;
+        TRY(verb_call(v, (struct shard_id){user->shard}, (struct account_id){user->account},
+                      rpc_autoexpunge_plan(&req, &page)));
+        for (size_t i = 0; i < page->n_folders; i++) {
+            const Pb__AutoexpungeFolder *f = page->folders[i];
+            if (f->scope >= AUTOEXPUNGE_SCOPES || settings[f->scope] == NULL) {
+                return ERR_HERE(ERR_PROTOCOL);
+            }
+            VERB_ROW(v, {"mailbox", .text = f->mailbox},
+                     {"after", .text = autoexpunge_age_words(v, f->misnamed ? 0 : f->age_ms)},
+                     {"set_for", .text = settings[f->scope]->name}, {"next", .number = f->next_ms},
+                     {"messages", .number = f->next_messages},
+                     {"skipped", .text = f->misnamed ? "its name is not a usual name for Trash or Junk" : ""});
+        }
+        req.from_mailbox = page->next_mailbox;
+        more = page->next_mailbox != 0;
+    }
+    return OK;
+}
+
+enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *owner)
+{
+    const char *names[AUTOEXPUNGE_SCOPES] = {[AUTOEXPUNGE_USER] = owner->user != NULL ? owner->name : NULL,
+                                             [AUTOEXPUNGE_DOMAIN] = owner->domain,
+                                             [AUTOEXPUNGE_CLUSTER] = VERB_CLUSTER_NAME};
+    Pb__Setting *settings[AUTOEXPUNGE_SCOPES] = {NULL};
+    for (size_t i = 0; i < AUTOEXPUNGE_SCOPES; i++) {
+        if (names[i] != NULL) {
+            TRY(verb_setting_get(v, VERB_AUTOEXPUNGE_KIND, names[i], &settings[i]));
+        }
+    }
+    verb_list(v, "rules");
+    for (size_t i = 0; i < AUTOEXPUNGE_SCOPES; i++) {
+        verb_autoexpunge_rule_rows(v, settings[i]);
+    }
+    if (owner->user == NULL) {
+        return OK;
+    }
+    return autoexpunge_folders_give(v, owner->user, settings);
+}
+
+/* --- changes --- */
+
+/* The setting that is written points into this. */
+struct autoexpunge_editing {
+    const struct verb_autoexpunge_edit *edits;
+    size_t n_edits;
+    Pb__Autoexpunge value;
+    Pb__AutoexpungeRule *rules[AUTOEXPUNGE_RULES_MAX + AUTOEXPUNGE_EDITS_MAX];
+    Pb__AutoexpungeRule added[AUTOEXPUNGE_EDITS_MAX];
+};
+
+static const char *autoexpunge_rules_words(struct verb *v, const Pb__Autoexpunge *value)
+{
+    const char *words = "";
+    for (size_t i = 0; value != NULL && i < value->n_rules && words != NULL; i++) {
+        const Pb__AutoexpungeRule *rule = value->rules[i];
+        const char *age = autoexpunge_age_words(v, rule->age_ms);
+        const char *folder = rule->use == SPECIAL_USE_NONE ? rule->mailbox : autoexpunge_folder_kind(rule);
+        words = age == NULL ? NULL : arena_printf(&v->arena, "%s%s%s=%s", words, i > 0 ? " " : "", folder, age);
+    }
+    return words;
+}
+
+/* Returns true if the rules have changed. A rule that stays the same keeps its time, and with it its grace periods. */
+static bool autoexpunge_edit_apply(const struct verb_autoexpunge_edit *edit, Pb__AutoexpungeRule *room,
+                                   Pb__Autoexpunge *io)
+{
+    size_t at = 0;
+    while (at < io->n_rules && (io->rules[at]->use != edit->use || strcmp(io->rules[at]->mailbox, edit->mailbox) != 0)) {
+        at++;
+    }
+    const bool exists = at < io->n_rules;
+    if (edit->remove) {
+        if (exists) {
+            io->n_rules--;
+            memmove(&io->rules[at], &io->rules[at + 1], (io->n_rules - at) * sizeof(io->rules[0]));
+        }
+        return exists;
+    }
+    if (exists && io->rules[at]->age_ms == edit->age_ms) {
+        return false;
+    }
+    pb__autoexpunge_rule__init(room);
+    room->use = edit->use;
+    room->mailbox = (char *)(uintptr_t)edit->mailbox;
+    room->age_ms = edit->age_ms;
+    room->set_ms = clock_wall_ms(clock_system());
+    io->rules[at] = room;
+    io->n_rules += !exists;
+    return true;
+}
+
+/* ERR_EXISTS: nothing changes. */
+static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    struct autoexpunge_editing *e = user;
+    const Pb__Autoexpunge *old = op->setting->autoexpunge;
+    bool changed = e->edits == NULL && old != NULL;
+    pb__autoexpunge__init(&e->value);
+    e->value.rules = e->rules;
+    for (size_t i = 0; e->edits != NULL && old != NULL && i < old->n_rules && i < AUTOEXPUNGE_RULES_MAX; i++) {
+        e->rules[e->value.n_rules++] = old->rules[i];
+    }
+    for (size_t i = 0; e->edits != NULL && i < e->n_edits; i++) {
+        changed = autoexpunge_edit_apply(&e->edits[i], &e->added[i], &e->value) || changed;
+    }
+    if (!changed) {
+        return ERR_EXISTS;
+    }
+    if (e->value.n_rules > AUTOEXPUNGE_RULES_MAX) {
+        return verb_fail(v, ERR_LIMIT, "mailbox", "a user or a domain can have at most %d rules", AUTOEXPUNGE_RULES_MAX);
+    }
+    verb_audit(v, op->setting->name, autoexpunge_rules_words(v, old), autoexpunge_rules_words(v, &e->value));
+    op->setting->autoexpunge = &e->value;
+    op->remove = e->value.n_rules == 0;
+    return OK;
+}
+
+enum err verb_autoexpunge_change(struct verb *v, const struct verb_setting_owner *owner,
+                                 const struct verb_autoexpunge_edit *edits, size_t n)
+{
+    struct autoexpunge_editing editing = {.edits = edits, .n_edits = n};
+    ASSERT(n <= AUTOEXPUNGE_EDITS_MAX);
+    if (owner->user != NULL) {
+        TRY(verb_administrator_guard(v, "domain", owner->name));
+    }
+    const enum err e = verb_setting_change(v, VERB_AUTOEXPUNGE_KIND, owner->name, autoexpunge_edit, &editing);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
+}

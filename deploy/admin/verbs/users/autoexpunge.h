@@ -1,0 +1,45 @@
+/* What the `autoexpunge` verbs share: the rules by which old mail leaves Trash, Junk and other folders. The functions
+ * report their failures. */
+#pragma once
+
+#include "deploy/admin/verbs/directory/setting_owner.h"
+
+#define VERB_AUTOEXPUNGE_KIND PB__SETTING_KIND__SETTING_AUTOEXPUNGE
+#define VERB_AUTOEXPUNGE_NEVER "never"
+#define VERB_AUTOEXPUNGE_USAGE "(USER | DOMAIN | --all)"
+#define VERB_AUTOEXPUNGE_ROUTES(method) \
+    method " /v1/autoexpunge, " method " /v1/domains/{domain}/autoexpunge, " method " /v1/users/{address}/autoexpunge"
+
+// clang-format off
+#define VERB_AUTOEXPUNGE_OWNER_PARAMS \
+    {VERB_SETTING_OWNER_PARAM(PARAM_OPTIONAL_SUBJECT, "The user or the domain that the rules are for."), \
+     .excludes = "all"}, \
+    {"all", PARAM_FLAG, PARAM_OPTION, "Select the rules for all users.", .role = ROLE_PROVIDER, \
+     .summary = "Select the rules for all users. This is the default if no user or domain is named."}
+// clang-format on
+
+extern const struct verb_cell verb_autoexpunge_fields[];
+extern const struct verb_cell verb_autoexpunge_rule_cells[];
+
+/* A descriptor's check of an age. The number is its milliseconds, or 0 for `never`. */
+MUST_CHECK enum err verb_autoexpunge_age_check(struct verb *v, const struct verb_param *p, const char *text,
+                                               uint64_t *out_ms);
+/* Looks up what VERB_AUTOEXPUNGE_OWNER_PARAMS name. */
+MUST_CHECK enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out);
+
+/* Gives a row for each rule of the setting, which may be NULL. */
+void verb_autoexpunge_rule_rows(struct verb *v, const Pb__Setting *setting);
+/* Gives verb_autoexpunge_fields. */
+MUST_CHECK enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *owner);
+
+/* Sets or removes the rule for one use or one mailbox. */
+struct verb_autoexpunge_edit {
+    uint32_t use;
+    const char *mailbox; /* Empty if there is a use. */
+    bool remove;
+    uint64_t age_ms;
+};
+
+/* Applies the edits, or with NULL removes all rules of the owner. Nothing is written if the rules stay the same. */
+MUST_CHECK enum err verb_autoexpunge_change(struct verb *v, const struct verb_setting_owner *owner,
+                                            const struct verb_autoexpunge_edit *edits, size_t n);

@@ -1,0 +1,208 @@
+#include "storage/driver/autoexpunge.h"
+
+#include "proto/base/minmax.h"
+#include "proto/base/plant.h"
+#include "proto/base/scope.h"
+#include "proto/mail/flags.h"
+#include "proto/schema/op.pb-c.h"
+#include "storage/mailbox/account_next.h"
+#include "storage/mailbox/message.h"
+#include "storage/mailbox/moving.h"
+#include "storage/mailbox/pb.h"
+#include "storage/mailbox/remote.h"
+#include "storage/mailbox/secret.h"
+
+#define ROUND_SLOTS 1024
+#define ROUND_OVERLAP_SLOTS 32 /* A new leader repeats these, because the last one may have been behind. */
+#define STEP_MAILBOXES_MAX 500
+#define STEP_ROWS_MAX 20000
+#define STEP_OP_BYTES_MAX (32 * OP_UIDS_MAX)
+
+/* --- the round --- */
+
+static enum err last_account_get(const struct store *s, uint64_t *out)
+{
+    struct key prefix;
+    struct slice rest;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    key_shard(&prefix, s, SHARD_ACCOUNTS);
+    TRY(scan_open(&sc, s, &prefix));
+    TRY(scan_prev(&sc, &rest, &value));
+    if (rest.n < sizeof(*out)) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    *out = get_be64(rest.p);
+    return OK;
+}
+
+/* Returns the highest id that is due by the end of a slot. */
+static uint64_t slot_last_account(uint64_t last_account, uint64_t slot)
+{
+    return last_account / ROUND_SLOTS * (slot + 1) + last_account % ROUND_SLOTS * (slot + 1) / ROUND_SLOTS;
+}
+
+enum err autoexpunge_round_next(const struct store *s, uint64_t now_ms, uint64_t interval_ms,
+                                struct autoexpunge_round *io, struct account_id *out)
+{
+    const uint64_t number = now_ms / interval_ms + 1;
+    const uint64_t slot = now_ms % interval_ms * ROUND_SLOTS / interval_ms;
+    struct account_row row;
+    struct account_id account;
+    uint64_t last;
+    TRY(last_account_get(s, &last));
+    if (io->number == 0) {
+        io->number = number;
+        io->next_account = slot > ROUND_OVERLAP_SLOTS ? slot_last_account(last, slot - ROUND_OVERLAP_SLOTS) : 0;
+    }
+    if (io->number != number && io->next_account > last) { /* A round that is late is finished first. */
+        *io = (struct autoexpunge_round){.number = number};
+    }
+    const enum err e = account_next(s, u64_max(io->next_account, 1), &account, &row);
+    if (e == ERR_NOTFOUND) {
+        io->next_account = last + 1;
+    }
+    TRY(e == ERR_CORRUPT ? OK : e); /* A damaged account must not stop the round. Its visit will fail. */
+    if (io->number == number && account.v > slot_last_account(last, slot)) {
+        return ERR_NOTFOUND;
+    }
+    io->next_account = account.v + 1;
+    *out = account;
+    return OK;
+}
+
+/* --- the account --- */
+
+/* ERR_NOTFOUND: the account is removed, is moving to another shard, or is served by its old server. */
+static enum err visited_account_get(const struct store *s, struct account_id a, uint64_t now_ms, struct arena *arena,
+                                    struct account_row *out)
+{
+    struct move_row move;
+    Pb__Remote *remote;
+    TRY(account_get(s, a, out));
+    if (out->state != ACCOUNT_LIVE) {
+        return ERR_NOTFOUND;
+    }
+    const enum err moving = move_get(s, a, &move);
+    TRY(store_optional(moving));
+    TRY(remote_get(s, a, now_ms, arena, &remote));
+    return moving == OK || !remote_served_here(remote) ? ERR_NOTFOUND : OK;
+}
+
+enum err autoexpunge_user(const struct store *s, struct account_id a, uint64_t now_ms, struct arena *arena, char **out)
+{
+    struct account_row row;
+    struct secret secret;
+    TRY(visited_account_get(s, a, now_ms, arena, &row));
+    TRY(store_required(secret_get(s, a, &secret)));
+    *out = arena_slice_str(arena, secret.name);
+    TRY_ALLOC(*out);
+    return (*out)[0] == '\0' ? ERR_NOTFOUND : OK;
+}
+
+/* --- requests --- */
+
+static enum err request_pack(enum method method, const ProtobufCMessage *op, struct arena *arena,
+                             struct autoexpunge_request *io)
+{
+    SCOPED_BUF(packed, STEP_OP_BYTES_MAX);
+    TRY(pb_pack(op, &packed));
+    io->method = method;
+    io->op = slice_make(arena_dup(arena, buf_slice(&packed).p, packed.len), packed.len);
+    TRY_ALLOC(io->op.p);
+    return OK;
+}
+
+static enum err grace_request_make(const struct autoexpunge_account *a, const struct autoexpunge_folder *f,
+                                   struct arena *arena, struct autoexpunge_request *io)
+{
+    Pb__OpGraceSet op = PB__OP_GRACE_SET__INIT;
+    op.account = a->id.v;
+    op.mailbox = f->id;
+    op.modseq = a->modseq;
+    if (autoexpunge_folder_expires(f)) {
+        op.age_ms = f->grace.age_ms;
+        op.rule_set_ms = f->grace.rule_set_ms;
+        op.since_ms = f->grace.since_ms;
+        op.seen_ms = a->now_ms;
+    }
+    return request_pack(METHOD_GRACE_SET, &op.base, arena, io);
+}
+
+/* Reads all rows, because the dates of imported messages do not rise with their UIDs. */
+static enum err due_uids_collect(const struct autoexpunge_account *a, const struct autoexpunge_folder *f,
+                                 struct autoexpunge_request *io, struct uidset *out)
+{
+    SCOPED(message_walk_close) struct message_walk walk = {.next = 0};
+    TRY(message_walk_open(&walk, a->store, a->id, f->id, NULL, u32_max(io->after.from_uid, 1)));
+    for (size_t rows = 0;; rows++) {
+        uint32_t uid;
+        struct message_row row;
+        const enum err e = message_walk_next(&walk, &uid, &row);
+        if (e != OK) {
+            io->after = (struct autoexpunge_visit){.account = a->id, .mailbox = f->id + 1};
+            return store_optional(e);
+        }
+        if (rows == STEP_ROWS_MAX || io->messages == OP_UIDS_MAX) {
+            io->after.from_uid = uid;
+            return OK;
+        }
+        if (autoexpunge_due_ms(f, row.save_s) <= a->now_ms) {
+            TRY(uidset_add(out, uid));
+            io->messages++;
+        }
+    }
+}
+
+static enum err expunge_request_make(const struct autoexpunge_account *a, const struct autoexpunge_folder *f,
+                                     struct arena *arena, struct autoexpunge_request *io)
+{
+    Pb__OpExpunge op = PB__OP_EXPUNGE__INIT;
+    SCOPED_UIDSET(due);
+    SCOPED_BUF(uids, STEP_OP_BYTES_MAX);
+    TRY(due_uids_collect(a, f, io, &due));
+    if (io->messages == 0) {
+        return OK;
+    }
+    TRY(uidset_encode(&due, &uids));
+    op.account = a->id.v;
+    op.mailbox = f->id;
+    op.uids = pb_bytes(buf_slice(&uids));
+    op.before_modseq = planted(PLANT_AUTOEXPUNGE_UNGUARDED) ? 0 : a->modseq + 1;
+    return request_pack(METHOD_EXPUNGE, &op.base, arena, io);
+}
+
+static bool grace_needs_write(const struct autoexpunge_account *a, const struct autoexpunge_folder *f)
+{
+    if (!autoexpunge_folder_expires(f)) {
+        return f->has_grace_row;
+    }
+    return !f->grace_holds || a->now_ms > f->grace.seen_ms + GRACE_CONFIRM_MS;
+}
+
+enum err autoexpunge_step(const struct store *s, const struct autoexpunge_visit *visit,
+                          const Pb__ReadAutoexpungeResult *rules, uint64_t now_ms, struct arena *arena,
+                          struct autoexpunge_request *out)
+{
+    struct account_row row;
+    TRY(visited_account_get(s, visit->account, now_ms, arena, &row));
+    const struct autoexpunge_account a = {s, visit->account, row.modseq, rules, now_ms};
+    *out = (struct autoexpunge_request){.after = *visit};
+    for (size_t n = 0; n < STEP_MAILBOXES_MAX; n++) {
+        struct autoexpunge_folder f;
+        TRY(autoexpunge_folder_next(&a, out->after.mailbox, arena, &f));
+        if (f.id != out->after.mailbox) {
+            out->after = (struct autoexpunge_visit){.account = a.id, .mailbox = f.id};
+        }
+        if (grace_needs_write(&a, &f)) {
+            out->after.mailbox += !f.grace_holds; /* A new grace period leaves nothing more to do in this mailbox. */
+            out->after.from_uid = 0;
+            return grace_request_make(&a, &f, arena, out);
+        }
+        if (autoexpunge_folder_expires(&f) && autoexpunge_due_ms(&f, 0) <= now_ms) {
+            return expunge_request_make(&a, &f, arena, out);
+        }
+        out->after = (struct autoexpunge_visit){.account = a.id, .mailbox = f.id + 1};
+    }
+    return OK;
+}
