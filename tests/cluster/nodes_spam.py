@@ -6,7 +6,7 @@ import json
 import smtplib
 
 import pillarbox
-from crash_load import address, password
+from crash_load import address
 from nodes_rig import STEP_S, Cluster
 from polling import eventually
 from remote import Remote
@@ -23,7 +23,7 @@ def stories(c: Cluster, remote: Remote, rspamd: RspamdLab) -> None:
 
     def submit(user: str, frontend: int, to: str, fields: str = "", body: str = "Hello.\r\n") -> str:
         with smtplib.SMTP("127.0.0.1", ports[frontend], local_hostname="[192.168.1.20]", timeout=STEP_S) as client:
-            client.login(address(user), password(user))
+            client.login(address(user), "pw")
             return transact(client, address(user), [to], make_message(address(user), fields, body))
 
     def prepare() -> None:

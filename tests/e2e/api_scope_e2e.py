@@ -174,6 +174,8 @@ SAMPLES = {
     r"PUT .*/shares/": lambda s: {"folder": "INBOX", "rights": "lr"},
     r"(PUT|PATCH) .*/vacation": lambda s: {"text": "away"},
     r"POST /queue/(drop|retry)": lambda s: {"id": s.queued},
+    r"POST .*/expunge": lambda s: {"address": s.user, "message_id": "<absent@elsewhere.example>", "since": "2d", "dry_run": True},
+    r" /autoexpunge$": lambda s: {"address": s.user},
     r"POST /apply": lambda s: {".": {"tenant": s.tenant, "users": [{"user": f"applied@{s.domain}"}]}},
 }
 # Routes whose sample ends with this code instead: the site has no ACME or TOTP, and a token is neither a session nor a mailbox.
@@ -185,7 +187,7 @@ MAILED = re.compile(r"POST /users/.*/(invitation|recovery) to$")
 FREE = re.compile("|".join([
     r" (search|after|external_id|password|mailbox|folders?|into|reason|message_id)$",
     r"/(aliases/.*|forward) targets$", r"/senders (allowed|blocked)$", r"/vacation (subject|text)$", r"(/tokens|/app-passwords|/scripts/.*) name$",
-    r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$",
+    r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$", r"/expunge from$",
     r"/(invitation|recovery\S*) language$", MAILED.pattern,
     r"/rules/\S* (name|from|from_is|to|to_is|subject|list|forward|rename)$", r"/activate-rules instead_of$",
     r"/brand name$",

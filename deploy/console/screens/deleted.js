@@ -8,6 +8,7 @@ import { may, me, myAddress } from '../lib/session.js';
 import { pagedTable, table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { card, empty, muted, page, when } from '../lib/ui.js';
+import { autoexpungeCard } from './autoexpunge.js';
 
 /** @typedef {{mailbox: string, since: number, until: number, messages: number, bytes: number}} Group what left one folder at one time */
 /** @typedef {{id: string, deleted_at: number, mailbox: string, received_at: number, from: string, subject: string}} Message */
@@ -63,5 +64,5 @@ export function deletedMail(address) {
 }
 
 export default async function () {
-  return page({ title: t('nav.deleted') }, deletedMail(myAddress()));
+  return page({ title: t('nav.deleted') }, deletedMail(myAddress()), autoexpungeCard(myAddress()));
 }

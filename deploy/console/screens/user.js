@@ -10,12 +10,14 @@ import { rich, t } from '../lib/texts.js';
 import { badge, card, columns, muted, notice, page, row, setting, tabs } from '../lib/ui.js';
 import { signInAs } from './access.js';
 import { passwordDialog } from './add_user.js';
+import { autoexpungeCard } from './autoexpunge.js';
 import { awayCards } from './away.js';
 import { deletedMail } from './deleted.js';
 import { leaveButton } from './leave.js';
 import { addressesCard, foldersCard, settingsCard, userNotices, userStats } from './mail.js';
 import { invitationCard } from './recovery.js';
 import { lastLogin, nameButton, nameOf } from './person.js';
+import { restrictionsCard } from './restrictions.js';
 import { rulesCards } from './rules.js';
 import { scriptsCard } from './scripts.js';
 import { secureButton } from './secure.js';
@@ -106,12 +108,12 @@ export async function userScreen({ params: [name, part = ''], reload }) {
     ['', t('user.overview'), () => [userNotices(user), userStats(user), accountCard(user, reload), invitationCard(address),
       columns(foldersCard(user), addressesCard(user)),
       scriptsCard(address)]],
-    ['programs', t('common.mail_programs'), () => [settingsCard(user), appPasswordsCard(address), sessionsCard(address)]],
+    ['programs', t('common.mail_programs'), () => [settingsCard(user), appPasswordsCard(address), sessionsCard(address), restrictionsCard(address)]],
     ['away', t('nav.away'), () => awayCards(address)],
     ['rules', t('nav.rules'), () => rulesCards(address)],
     ['sharing', t('nav.sharing'), () => sharingCards(address)],
     ['sending', t('nav.sending'), () => sendingCards(address)],
-    ['deleted', t('nav.deleted'), () => deletedMail(address)],
+    ['deleted', t('nav.deleted'), () => [deletedMail(address), autoexpungeCard(address)]],
   ];
   const [current, , content] = parts.find(([key]) => key === part) ?? parts[0];
   /** @param {string} key */

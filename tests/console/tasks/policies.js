@@ -1,0 +1,56 @@
+// Restrictions of logins, autoexpunge, and the removal of a harmful message.
+import assert from 'node:assert/strict';
+
+export const long = {
+  async administratorRestrictsLoginsWithinTheProvidersLimits(tab, world) {
+    const ann = 'ann@restricted.example';
+    const password = await world.customer('restricted', ['ann']);
+    await world.patch('/domains/restricted.example/access', { protocols: 'imap,submission,console' });
+    await tab.go(await world.link('tenant', 'restricted'));
+    await tab.go(`#/users/${ann}/programs`);
+    await tab.sees('Your provider has set some of these restrictions, and only your provider can lift them.');
+    await tab.press('Change restrictions');
+    await tab.check('restrictions-dialog');
+    await tab.submit('Save', { Networks: '192.0.2.0/24' });
+    await tab.sees('192.0.2.0/24');
+    await tab.check('restrictions');
+    await world.wait_login(ann, password, false);
+    await tab.ask('Change restrictions', 'Save', { Networks: '' });
+    await tab.sees('Any');
+    await world.wait_login(ann, password, true);
+    assert.deepEqual((await world.get(`/users/${ann}/access`)).allowed_protocols, ['imap', 'submission', 'console']);
+  },
+
+  async administratorEmptiesTrashAndTheUserSeesIt(tab, world) {
+    const ann = 'ann@tidy.example';
+    await world.customer('tidy', ['ann']);
+    await tab.go(await world.link('domain', 'tidy.example'));
+    await tab.go('#/domains/tidy.example/policies');
+    await tab.sees('No mail is deleted automatically.');
+    await tab.ask('Change periods', 'Save', { Trash: { choose: '30d' } });
+    await tab.sees('30 days');
+    await tab.check('policies');
+    assert.deepEqual((await world.get('/domains/tidy.example/autoexpunge')).rules.map((rule) => [rule.folder, rule.after]), [['trash', '30d']]);
+    await tab.go(await world.link('user', ann));
+    await tab.press('Deleted mail');
+    await tab.sees('30 days');
+    await tab.seesNo('Change periods');
+    await tab.check('autoexpunge');
+  },
+
+  async administratorRemovesAPhishingMessage(tab, world) {
+    const [ann, bob] = ['ann', 'bob'].map((name) => `${name}@phished.example`);
+    await world.customer('phished', ['ann', 'bob']);
+    for (const [from, to] of [['billing@evil.example', ann], ['billing@evil.example', bob], ['friend@elsewhere.example', bob]]) {
+      assert.ok(await world.deliver(from, to));
+    }
+    await tab.go(await world.link('domain', 'phished.example'));
+    await tab.go('#/domains/phished.example/policies');
+    await tab.ask('Find messages', 'Search', { Sender: 'billing@evil.example' });
+    await tab.sees('Remove 2 messages?');
+    await tab.check('phishing-dialog');
+    await tab.submit('Remove');
+    await tab.sees('2 messages were removed.');
+    assert.deepEqual([(await world.get(`/users/${ann}`)).used_messages, (await world.get(`/users/${bob}`)).used_messages], [0, 1]);
+  },
+};
