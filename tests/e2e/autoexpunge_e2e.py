@@ -159,6 +159,18 @@ class Customers(api.ApiCase, Rules):
         self.operator.patch(f"/domains/{self.domain}", {"tenant": f"next-{self.tenant}"})
         self.assertEqual(self.provider.get(self.route)["rules"], [])
 
+    def test_apply_and_tenant_state_carry_the_rules(self):
+        cy, state = f"cy@{self.domain}", f"/tenants/{self.tenant}/state"
+        rules = [{"name": self.domain, "trash": "30d", "junk": None, "mailboxes": ["Lists/News=90d", "Old=never"]},
+                 {"name": cy, "trash": "never", "junk": "7d", "mailboxes": []}]
+        document = {"tenant": self.tenant, "users": [{"user": cy, "password": "a long password"}], "autoexpunge": rules}
+        self.provider.post("/apply", document)
+        self.assertEqual(self.provider.get(state)["autoexpunge"], rules)
+        self.assertEqual(self.provider.post("/apply", document)["changes"], [])
+        self.provider.post("/apply?prune=true", {"tenant": self.tenant, "autoexpunge": [{"name": self.domain, "mailboxes": ["Old=never"]}]})
+        self.assertEqual(self.provider.get(state)["autoexpunge"], [{**rules[0], "mailboxes": ["Old=never"]}])
+        self.provider.post("/apply", {"tenant": self.tenant, "autoexpunge": [{"name": "example.test", "trash": "1d"}]}, 422)
+
     def test_a_scope_has_at_most_20_rules(self):
         for n in range(20):
             self.provider.patch(self.route, {"mailbox": f"{n}".ljust(255, "x"), "after": "30d"})

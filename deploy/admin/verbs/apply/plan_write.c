@@ -25,6 +25,7 @@ static const struct plan_stage {
 } plan_stages[] = {
     {STATE_TENANT, SETS, PART_ALL, 1},
     {STATE_IDENTITY, REMOVALS, PART_ALL, 1},
+    {STATE_AUTOEXPUNGE, REMOVALS, PART_ALL, 1},
     {STATE_DOMAIN, SETS, PART_EARLY, 2},
     {STATE_USER, 1 << STEP_CHANGE, PART_EARLY, 1},
     {STATE_USER, 1 << STEP_ADD, PART_EARLY, 1},
@@ -38,6 +39,7 @@ static const struct plan_stage {
     {STATE_USER, 1 << STEP_ADD, PART_ALL, 1},
     {STATE_ALIAS, SETS, PART_ALL, 1},
     {STATE_IDENTITY, SETS, PART_ALL, 1},
+    {STATE_AUTOEXPUNGE, SETS, PART_ALL, 1},
 };
 
 struct stage_round {

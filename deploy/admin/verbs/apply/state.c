@@ -4,6 +4,7 @@
 #include "deploy/admin/account_files/import.h"
 #include "proto/base/bom.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 extern VERB(tenant_set);
 extern VERB(domain_set);
@@ -13,6 +14,8 @@ extern VERB(user_remove);
 extern VERB(alias_add);
 extern VERB(alias_remove);
 extern VERB(identity_set);
+extern VERB(autoexpunge_set);
+extern VERB(autoexpunge_remove);
 
 const struct state_kind_def verb_state_kinds[STATE_KINDS] = {
     [STATE_TENANT] = {"tenant", NULL, "tenant", &verbs_tenant_set, NULL},
@@ -20,6 +23,7 @@ const struct state_kind_def verb_state_kinds[STATE_KINDS] = {
     [STATE_USER] = {"user", "users", "user", &verbs_user_set, &verbs_user_remove},
     [STATE_ALIAS] = {"alias", "aliases", "alias", &verbs_alias_add, &verbs_alias_remove},
     [STATE_IDENTITY] = {"identity", "identities", "user", &verbs_identity_set, &verbs_identity_set},
+    [STATE_AUTOEXPUNGE] = {"autoexpunge", "autoexpunge", "name", &verbs_autoexpunge_set, &verbs_autoexpunge_remove},
 };
 
 void verb_json_unref(json_t **value)
@@ -55,7 +59,7 @@ enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name,
         *out = name;
         return OK;
     }
-    if (kind != STATE_DOMAIN) {
+    if (kind == STATE_AUTOEXPUNGE ? mail_address_has_at(slice_str(name)) : kind != STATE_DOMAIN) {
         return import_address_fold(&v->arena, slice_str(name), out);
     }
     const char *whole = arena_printf(&v->arena, "@%s", name);

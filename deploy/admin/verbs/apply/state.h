@@ -4,7 +4,7 @@
 
 #include "deploy/admin/verbs/apply/nested.h"
 
-enum state_kind { STATE_TENANT, STATE_DOMAIN, STATE_USER, STATE_ALIAS, STATE_IDENTITY, STATE_KINDS };
+enum state_kind { STATE_TENANT, STATE_DOMAIN, STATE_USER, STATE_ALIAS, STATE_IDENTITY, STATE_AUTOEXPUNGE, STATE_KINDS };
 
 struct state_kind_def {
     const char *name;

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/users/autoexpunge.h"
 #include "deploy/admin/verbs/verb.h"
+#include "proto/mail/flags.h"
 
 static const struct verb_param autoexpunge_remove_params[] = {
     VERB_AUTOEXPUNGE_OWNER_PARAMS,
@@ -8,9 +9,11 @@ static const struct verb_param autoexpunge_remove_params[] = {
 
 static enum err autoexpunge_remove_run(struct verb *v)
 {
+    static const struct verb_autoexpunge_edits all = {
+        .list = {{SPECIAL_USE_TRASH, "", true}, {SPECIAL_USE_JUNK, "", true}}, .n = 2, .replaces_mailboxes = true};
     struct verb_setting_owner owner;
     TRY(verb_autoexpunge_owner(v, &owner));
-    return verb_autoexpunge_change(v, &owner, NULL, 0);
+    return verb_autoexpunge_change(v, &owner, &all);
 }
 
 VERB(autoexpunge_remove) = {

@@ -20,77 +20,110 @@ static const struct verb_param autoexpunge_set_params[] = {
     {"after", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
      "How long a message stays in that folder, such as 90d, or `never`. An empty value removes the rule.",
      .label = "AGE", .needs = "mailbox", .check = verb_autoexpunge_age_check},
+    {"mailboxes", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "Rules that replace all rules for named folders, each written as NAME=AGE, such as Lists/News=90d.",
+     .label = "NAME=AGE"},
     {NULL},
 };
 
-static struct verb_autoexpunge_edit rule_edit_of(struct verb *v, const char *param, uint32_t use, const char *mailbox)
+/* age: NULL removes the rule. */
+static enum err rule_edit_add(struct verb *v, const char *param, struct verb_autoexpunge_edit edit, const char *age,
+                              struct verb_autoexpunge_edits *io)
 {
-    if (verb_number(v, param) != 0 && verb_number(v, param) < DAY_MS) {
-        verb_warn(v, "the age %s is less than a day", verb_text(v, param));
+    edit.remove = age == NULL;
+    if (age != NULL) {
+        TRY(verb_autoexpunge_age_check(v, verb_param_find(v->def, param), age, &edit.age_ms));
     }
-    return (struct verb_autoexpunge_edit){use, mailbox, !verb_given(v, param), verb_number(v, param)};
+    if (edit.age_ms != 0 && edit.age_ms < DAY_MS) {
+        verb_warn(v, "the age %s is less than a day", verb_safe(&v->arena, age));
+    }
+    if (io->n == AUTOEXPUNGE_EDITS_MAX) {
+        return verb_refuse(v, param, "a user or a domain can have at most %d rules", AUTOEXPUNGE_RULES_MAX);
+    }
+    io->list[io->n++] = edit;
+    return OK;
 }
 
-static enum err rule_mailbox_found(struct verb *v, const Pb__MailboxInfo *mailbox, void *user)
+static enum err rule_mailbox_found(struct verb *v, const Pb__MailboxInfo *mailbox, void *name)
 {
-    *(bool *)user = strcmp(mailbox->name, verb_text(v, "mailbox")) == 0 || slice_istarts_with(slice_str(mailbox->name), "INBOX");
-    return OK;
+    (void)v;
+    return strcmp(mailbox->name, name) == 0 ? OK : ERR_NOTFOUND;
 }
 
 /* A misspelt name would leave the folder under another rule. */
-static enum err rule_mailbox_check(struct verb *v, const Pb__ResolvedTarget *user, const char *name)
+static enum err rule_mailbox_check(struct verb *v, const Pb__ResolvedTarget *user, char *name)
 {
-    bool found = false;
-    TRY(store_optional(verb_mailboxes(v, (struct shard_id){user->shard}, (struct account_id){user->account}, name,
-                                      rule_mailbox_found, &found)));
-    if (!found) {
-        verb_warn(v, "the user has no folder with exactly this name at the moment");
+    const enum err e = verb_mailboxes(v, (struct shard_id){user->shard}, (struct account_id){user->account}, name,
+                                      rule_mailbox_found, name);
+    if (e == ERR_NOTFOUND) {
+        verb_warn(v, "the user has no folder named %s at the moment", verb_safe(&v->arena, name));
     }
-    return OK;
+    return store_optional(e);
 }
 
-static enum err rule_mailbox_take(struct verb *v, const struct verb_setting_owner *owner, const char **out)
+/* A rule for a named folder, as a parameter gives it. */
+struct named_rule {
+    const char *param;
+    struct slice mailbox;
+    const char *age;
+};
+
+static enum err named_rule_add(struct verb *v, const struct verb_setting_owner *owner, struct named_rule rule,
+                               struct verb_autoexpunge_edits *io)
 {
-    const struct slice given = slice_str(verb_text(v, "mailbox"));
-    struct slice name;
+    struct slice canonical;
+    if (rule.mailbox.n > RULE_MAILBOX_BYTES_MAX || name_canonical(&v->arena, rule.mailbox, &canonical) != OK) {
+        return verb_refuse(v, rule.param, "a folder's name must have up to 255 bytes, and look like Lists/News");
+    }
+    if (owner->user == NULL && !verb_has_role(v, ROLE_TENANT)) { /* It would also apply to stronger administrators. */
+        return verb_fail(v, ERR_PERM, rule.param, "only a tenant's administrator can name a folder in a domain's rule");
+    }
+    char *name = arena_slice_str(&v->arena, canonical);
+    TRY_ALLOC(name);
+    if (owner->user != NULL && rule.age != NULL) {
+        TRY(rule_mailbox_check(v, owner->user, name));
+    }
+    return rule_edit_add(v, rule.param, (struct verb_autoexpunge_edit){SPECIAL_USE_NONE, name}, rule.age, io);
+}
+
+static enum err named_rules_add(struct verb *v, const struct verb_setting_owner *owner, struct verb_autoexpunge_edits *io)
+{
+    const struct verb_texts listed = verb_texts(v, "mailboxes");
+    io->replaces_mailboxes = verb_sets(v, "mailboxes");
+    for (size_t i = 0; i < listed.n; i++) {
+        const char *equals = strrchr(listed.list[i], '=');
+        if (equals == NULL) {
+            return verb_refuse(v, "mailboxes", "each rule must be written as NAME=AGE, such as Lists/News=90d");
+        }
+        const struct slice name = slice_make(listed.list[i], (size_t)(equals - listed.list[i]));
+        TRY(named_rule_add(v, owner, (struct named_rule){"mailboxes", name, equals + 1}, io));
+    }
+    if (!verb_given(v, "mailbox")) {
+        return OK;
+    }
     if (!verb_given(v, "after") && !verb_cleared(v, "after")) {
         return verb_misuse(v, "after", "--mailbox also requires --after");
     }
-    if (given.n > RULE_MAILBOX_BYTES_MAX || name_canonical(&v->arena, given, &name) != OK) {
-        return verb_refuse(v, "mailbox", "--mailbox must be a folder's name of up to 255 bytes, such as Lists/News");
-    }
-    if (owner->user == NULL && !verb_has_role(v, ROLE_TENANT)) { /* It would also apply to stronger administrators. */
-        return verb_fail(v, ERR_PERM, "mailbox", "only a tenant's administrator can name a folder in a domain's rule");
-    }
-    *out = arena_slice_str(&v->arena, name);
-    TRY_ALLOC(*out);
-    if (owner->user == NULL || !verb_given(v, "after")) {
-        return OK;
-    }
-    return rule_mailbox_check(v, owner->user, *out);
+    const struct named_rule rule = {"mailbox", slice_str(verb_text(v, "mailbox")), verb_text(v, "after")};
+    return named_rule_add(v, owner, rule, io);
 }
 
 static enum err autoexpunge_set_run(struct verb *v)
 {
     struct verb_setting_owner owner;
-    struct verb_autoexpunge_edit edits[3];
-    size_t n = 0;
+    struct verb_autoexpunge_edits edits = {.n = 0};
     TRY(verb_autoexpunge_owner(v, &owner));
     if (verb_sets(v, "trash")) {
-        edits[n++] = rule_edit_of(v, "trash", SPECIAL_USE_TRASH, "");
+        TRY(rule_edit_add(v, "trash", (struct verb_autoexpunge_edit){SPECIAL_USE_TRASH, ""}, verb_text(v, "trash"), &edits));
     }
     if (verb_sets(v, "junk")) {
-        edits[n++] = rule_edit_of(v, "junk", SPECIAL_USE_JUNK, "");
+        TRY(rule_edit_add(v, "junk", (struct verb_autoexpunge_edit){SPECIAL_USE_JUNK, ""}, verb_text(v, "junk"), &edits));
     }
-    if (verb_given(v, "mailbox")) {
-        const char *mailbox = "";
-        TRY(rule_mailbox_take(v, &owner, &mailbox));
-        edits[n++] = rule_edit_of(v, "after", SPECIAL_USE_NONE, mailbox);
-    }
-    if (n == 0 && verb_form(v) != FORM_DATA) {
+    TRY(named_rules_add(v, &owner, &edits));
+    if (edits.n == 0 && !edits.replaces_mailboxes && verb_form(v) != FORM_DATA) {
         return verb_misuse(v, NULL, "--trash, --junk or --mailbox must be given");
     }
-    TRY(verb_autoexpunge_change(v, &owner, edits, n));
+    TRY(verb_autoexpunge_change(v, &owner, &edits));
     return verb_autoexpunge_give(v, &owner);
 }
 
@@ -98,7 +131,8 @@ VERB(autoexpunge_set) = {
     .name = "autoexpunge set",
     .group = GROUP_RUNNING,
     .help = "set how long messages stay in Trash, in Junk or in another folder before they are removed",
-    .usage = VERB_AUTOEXPUNGE_USAGE " [--trash AGE] [--junk AGE] [--mailbox NAME --after AGE] [--json]",
+    .usage = VERB_AUTOEXPUNGE_USAGE " [--trash AGE] [--junk AGE] [--mailbox NAME --after AGE] "
+"[--mailboxes NAME=AGE]... [--json]",
     .params = autoexpunge_set_params,
     .fields = verb_autoexpunge_fields,
     .forms = FORMS_ALL,

@@ -7,12 +7,10 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "proto/base/calendar.h"
 #include "proto/base/clock.h"
-#include "proto/mail/autoexpunge.h"
 #include "proto/mail/flags.h"
 
 #define AUTOEXPUNGE_AGE_MS_MIN 1000
 #define AUTOEXPUNGE_AGE_MS_MAX (36500 * DAY_MS)
-#define AUTOEXPUNGE_EDITS_MAX 3
 
 const struct verb_cell verb_autoexpunge_rule_cells[] = {
     {"name", CELL_TEXT, "User or domain for which the rule is set, or `*` for all users."},
@@ -74,8 +72,7 @@ enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out)
 
 /* --- results --- */
 
-/* Returns NULL without memory. */
-static const char *autoexpunge_age_words(struct verb *v, uint64_t ms)
+const char *verb_autoexpunge_age_words(struct verb *v, uint64_t ms)
 {
     static const struct {
         uint64_t ms;
@@ -91,7 +88,7 @@ static const char *autoexpunge_age_words(struct verb *v, uint64_t ms)
     return arena_printf(&v->arena, "%" PRIu64 "%s", ms / units[i].ms, units[i].name);
 }
 
-static const char *autoexpunge_folder_kind(const Pb__AutoexpungeRule *rule)
+const char *verb_autoexpunge_folder_kind(const Pb__AutoexpungeRule *rule)
 {
     if (rule->use == SPECIAL_USE_NONE) {
         return "mailbox";
@@ -103,8 +100,8 @@ void verb_autoexpunge_rule_rows(struct verb *v, const Pb__Setting *setting)
 {
     for (size_t i = 0; setting != NULL && i < setting->autoexpunge->n_rules; i++) {
         const Pb__AutoexpungeRule *rule = setting->autoexpunge->rules[i];
-        VERB_ROW(v, {"name", .text = setting->name}, {"folder", .text = autoexpunge_folder_kind(rule)},
-                 {"after", .text = autoexpunge_age_words(v, rule->age_ms)}, {"mailbox", .text = rule->mailbox});
+        VERB_ROW(v, {"name", .text = setting->name}, {"folder", .text = verb_autoexpunge_folder_kind(rule)},
+                 {"after", .text = verb_autoexpunge_age_words(v, rule->age_ms)}, {"mailbox", .text = rule->mailbox});
     }
 }
 
@@ -134,7 +131,7 @@ static enum err autoexpunge_folders_give(struct verb *v, const Pb__ResolvedTarge
                 return ERR_HERE(ERR_PROTOCOL);
             }
             VERB_ROW(v, {"mailbox", .text = f->mailbox},
-                     {"after", .text = autoexpunge_age_words(v, f->misnamed ? 0 : f->age_ms)},
+                     {"after", .text = verb_autoexpunge_age_words(v, f->misnamed ? 0 : f->age_ms)},
                      {"set_for", .text = settings[f->scope]->name}, {"next", .number = f->next_ms},
                      {"messages", .number = f->next_messages},
                      {"skipped", .text = f->misnamed ? "its name is not a usual name for Trash or Junk" : ""});
@@ -170,8 +167,7 @@ enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *
 
 /* The setting that is written points into this. */
 struct autoexpunge_editing {
-    const struct verb_autoexpunge_edit *edits;
-    size_t n_edits;
+    const struct verb_autoexpunge_edits *edits;
     Pb__Autoexpunge value;
     Pb__AutoexpungeRule *rules[AUTOEXPUNGE_RULES_MAX + AUTOEXPUNGE_EDITS_MAX];
     Pb__AutoexpungeRule added[AUTOEXPUNGE_EDITS_MAX];
@@ -182,8 +178,8 @@ static const char *autoexpunge_rules_words(struct verb *v, const Pb__Autoexpunge
     const char *words = "";
     for (size_t i = 0; value != NULL && i < value->n_rules && words != NULL; i++) {
         const Pb__AutoexpungeRule *rule = value->rules[i];
-        const char *age = autoexpunge_age_words(v, rule->age_ms);
-        const char *folder = rule->use == SPECIAL_USE_NONE ? rule->mailbox : autoexpunge_folder_kind(rule);
+        const char *age = verb_autoexpunge_age_words(v, rule->age_ms);
+        const char *folder = rule->use == SPECIAL_USE_NONE ? rule->mailbox : verb_autoexpunge_folder_kind(rule);
         words = age == NULL ? NULL : arena_printf(&v->arena, "%s%s%s=%s", words, i > 0 ? " " : "", folder, age);
     }
     return words;
@@ -218,19 +214,33 @@ static bool autoexpunge_edit_apply(const struct verb_autoexpunge_edit *edit, Pb_
     return true;
 }
 
+static bool autoexpunge_rule_is_replaced(const struct verb_autoexpunge_edits *edits, const Pb__AutoexpungeRule *rule)
+{
+    for (size_t i = 0; i < edits->n; i++) {
+        if (strcmp(edits->list[i].mailbox, rule->mailbox) == 0) {
+            return false;
+        }
+    }
+    return edits->replaces_mailboxes && rule->use == SPECIAL_USE_NONE;
+}
+
 /* ERR_EXISTS: nothing changes. */
 static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     struct autoexpunge_editing *e = user;
     const Pb__Autoexpunge *old = op->setting->autoexpunge;
-    bool changed = e->edits == NULL && old != NULL;
+    bool changed = false;
     pb__autoexpunge__init(&e->value);
     e->value.rules = e->rules;
-    for (size_t i = 0; e->edits != NULL && old != NULL && i < old->n_rules && i < AUTOEXPUNGE_RULES_MAX; i++) {
-        e->rules[e->value.n_rules++] = old->rules[i];
+    for (size_t i = 0; old != NULL && i < old->n_rules && i < AUTOEXPUNGE_RULES_MAX; i++) {
+        if (autoexpunge_rule_is_replaced(e->edits, old->rules[i])) {
+            changed = true;
+        } else {
+            e->rules[e->value.n_rules++] = old->rules[i];
+        }
     }
-    for (size_t i = 0; e->edits != NULL && i < e->n_edits; i++) {
-        changed = autoexpunge_edit_apply(&e->edits[i], &e->added[i], &e->value) || changed;
+    for (size_t i = 0; i < e->edits->n; i++) {
+        changed = autoexpunge_edit_apply(&e->edits->list[i], &e->added[i], &e->value) || changed;
     }
     if (!changed) {
         return ERR_EXISTS;
@@ -245,10 +255,9 @@ static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *use
 }
 
 enum err verb_autoexpunge_change(struct verb *v, const struct verb_setting_owner *owner,
-                                 const struct verb_autoexpunge_edit *edits, size_t n)
+                                 const struct verb_autoexpunge_edits *edits)
 {
-    struct autoexpunge_editing editing = {.edits = edits, .n_edits = n};
-    ASSERT(n <= AUTOEXPUNGE_EDITS_MAX);
+    struct autoexpunge_editing editing = {.edits = edits};
     if (owner->user != NULL) {
         TRY(verb_administrator_guard(v, "domain", owner->name));
     }

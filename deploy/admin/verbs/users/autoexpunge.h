@@ -3,6 +3,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/directory/setting_owner.h"
+#include "proto/mail/autoexpunge.h"
 
 #define VERB_AUTOEXPUNGE_KIND PB__SETTING_KIND__SETTING_AUTOEXPUNGE
 #define VERB_AUTOEXPUNGE_NEVER "never"
@@ -27,6 +28,10 @@ MUST_CHECK enum err verb_autoexpunge_age_check(struct verb *v, const struct verb
 /* Looks up what VERB_AUTOEXPUNGE_OWNER_PARAMS name. */
 MUST_CHECK enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out);
 
+/* Returns an age as the parameters take it, in the arena. NULL: there is no memory. */
+const char *verb_autoexpunge_age_words(struct verb *v, uint64_t ms);
+/* Returns "trash", "junk" or "mailbox". */
+const char *verb_autoexpunge_folder_kind(const Pb__AutoexpungeRule *rule);
 /* Gives a row for each rule of the setting, which may be NULL. */
 void verb_autoexpunge_rule_rows(struct verb *v, const Pb__Setting *setting);
 /* Gives verb_autoexpunge_fields. */
@@ -40,6 +45,14 @@ struct verb_autoexpunge_edit {
     uint64_t age_ms;
 };
 
-/* Applies the edits, or with NULL removes all rules of the owner. Nothing is written if the rules stay the same. */
+#define AUTOEXPUNGE_EDITS_MAX (AUTOEXPUNGE_RULES_MAX + 3)
+
+struct verb_autoexpunge_edits {
+    struct verb_autoexpunge_edit list[AUTOEXPUNGE_EDITS_MAX];
+    size_t n;
+    bool replaces_mailboxes; /* The rules for all mailboxes that the list does not name are removed. */
+};
+
+/* Nothing is written if the owner's rules stay the same. */
 MUST_CHECK enum err verb_autoexpunge_change(struct verb *v, const struct verb_setting_owner *owner,
-                                            const struct verb_autoexpunge_edit *edits, size_t n);
+                                            const struct verb_autoexpunge_edits *edits);
