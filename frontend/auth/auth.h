@@ -54,10 +54,10 @@ struct auth_request {
 };
 
 /* ERR_AUTH (wrong or unknown: indistinguishable), ERR_THROTTLED (too many of those before: nothing was looked at),
- * ERR_PERM (the right password of a disabled or `restricted` account), ERR_AUTHZ (an authzid without a master, or a user that the
- * master may not be), ERR_OVERLOAD, ERR_UNAVAILABLE, ERR_TIMEOUT. On failure out_account has no id; its name is who a
- * log may name: "" when what was typed is no address, as it may be a password.
- * With LOGIN_CONSOLE c is NULL, the client is `origin`, and ERR_AUTH takes the place of ERR_PERM. */
+ * ERR_PERM (the right password of a disabled or `restricted` account), ERR_AUTHZ (an authzid without a master, or a
+ * user that the master may not be), ERR_OVERLOAD, ERR_UNAVAILABLE, ERR_TIMEOUT. On failure out_account has no id; its
+ * name is who a log may name: "" when what was typed is no address, as it may be a password. With LOGIN_CONSOLE c is
+ * NULL, the client is `origin`, and ERR_AUTH takes the place of ERR_PERM. */
 MUST_CHECK enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *request,
                                struct account_ref *out_account);
 /* Makes it the account's last login. auth_login does so itself, but not for a master, and not for the console, where a

@@ -25,7 +25,8 @@ static enum err app_password_try(struct auth_attempt *t, struct slice password, 
     if (!app_password_counts(p, t->protocol)) {
         return attempt_hash(t, NULL);
     }
-    t->account.grant = (struct login_grant){.app_password = app_password_id(p), .expires_s = p->expires_s};
+    t->account.grant.app_password = app_password_id(p);
+    t->account.grant.expires_s = p->expires_s;
     TRY(attempt_recall(t));
     return attempt_admit(t);
 }

@@ -142,7 +142,10 @@ enum err attempt_find(struct auth_attempt *t)
         (struct account_ref){.id = {t->target->account}, .shard = {t->target->shard}, .tenant = t->target->tenant};
     memcpy(t->account.name, t->target->name, strlen(t->target->name) + 1);
     t->account.grant.protocol = t->protocol;
-    memcpy(t->account.grant.client, t->who.address.b, sizeof(t->account.grant.client));
+    /* IMAP ID does not count here, because any client in a trusted network could claim an allowed address. */
+    const struct network_address client =
+        t->conn != NULL ? network_address_of(conn_peer_addr(t->conn)) : t->who.address;
+    memcpy(t->account.grant.client, client.b, sizeof(t->account.grant.client));
     return OK;
 }
 
@@ -194,7 +197,7 @@ enum err attempt_access_check(struct auth_attempt *t)
     bool allowed = (t->target->denied_protocols & t->protocol) == 0;
     char ip[INET6_ADDRSTRLEN];
     if (allowed && t->target->has_networks) {
-        TRY(access_check(t->auth->cfg.backend, t->account.name, &t->account.grant, &allowed));
+        TRY(backend_access_check(t->auth->cfg.backend, t->account.name, &t->account.grant, &allowed));
     }
     if (allowed) {
         return OK;

@@ -180,7 +180,8 @@ static enum err user_enter(struct auth_attempt *t, const Pb__Setting *master)
     TRY(e);
     t->account.grant.master = master->master->id;
     snprintf(t->account.grant.master_name, sizeof(t->account.grant.master_name), "%s", master->name);
-    if (t->protocol == LOGIN_SUBMISSION) { /* a disabled, suspended or restricted user can be entered, but cannot send */
+    if (t->protocol ==
+        LOGIN_SUBMISSION) { /* a disabled, suspended or restricted user can be entered, but cannot send */
         TRY(attempt_tenant_check(t));
         TRY(attempt_access_check(t));
         return attempt_admit(t);

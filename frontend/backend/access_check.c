@@ -17,7 +17,7 @@ Pb__AccessQuestion access_question_of(const char *user, const struct login_grant
     return q;
 }
 
-enum err access_check(struct backend *b, const char *user, const struct login_grant *grant, bool *out)
+enum err backend_access_check(struct backend *b, const char *user, const struct login_grant *grant, bool *out)
 {
     Pb__AccessQuestion question = access_question_of(user, grant);
     Pb__ReadAccess req = PB__READ_ACCESS__INIT;

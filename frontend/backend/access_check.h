@@ -10,4 +10,5 @@
 /* Returns the question for a login. It points into both arguments. */
 Pb__AccessQuestion access_question_of(const char *user, const struct login_grant *grant);
 /* The answer may be a second old. Blocks the fiber, and fails as backend_call does. */
-MUST_CHECK enum err access_check(struct backend *b, const char *user, const struct login_grant *grant, bool *out);
+MUST_CHECK enum err backend_access_check(struct backend *b, const char *user, const struct login_grant *grant,
+                                         bool *out);

@@ -52,7 +52,8 @@ static void grants_check(struct grants_round *round, struct list *sessions)
 {
     LIST_FOREACH_SAFE (it, sessions) {
         struct session *s = LIST_ENTRY(it, struct session, node);
-        if ((s->grant.expires_s != 0 && round->now_s >= s->grant.expires_s) || (s->grant.master != 0 && master_is_removed(round, s))) {
+        if ((s->grant.expires_s != 0 && round->now_s >= s->grant.expires_s) ||
+            (s->grant.master != 0 && master_is_removed(round, s))) {
             session_end(s);
         }
     }

@@ -50,10 +50,10 @@ struct session_registry {
     char name[300]; /* for operators */
     struct job job;
     struct hmap shards;
-    uint64_t updates;     /* calls with changes so far */
+    uint64_t updates;        /* calls with changes so far */
     uint64_t access_version; /* As ReadAccess.after_version. */
-    pthread_mutex_t lock; /* of `fresh` */
-    struct list fresh;    /* sessions that are in no shard's lists yet */
+    pthread_mutex_t lock;    /* of `fresh` */
+    struct list fresh;       /* sessions that are in no shard's lists yet */
 };
 
 /* --- sessions_shard.c --- */

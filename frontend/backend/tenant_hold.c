@@ -23,8 +23,9 @@ enum err tenant_hold_find(struct backend *b, const char *address, bool *out)
 enum err tenant_hold_apply(struct backend *b, const struct account_ref *charged, Pb__QueueMail *io)
 {
     bool held;
-    if (io->n_parcels == 0 || io->hold[0] != '\0' ||
-        (io->message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_LOCAL)) != 0) {
+    const bool counts =
+        (io->message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_LOCAL)) == 0 || io->local_recipients > 0;
+    if (io->n_parcels == 0 || io->hold[0] != '\0' || !counts) {
         return OK;
     }
     /* After a redirect to a large list, the originator is that list, which may be another customer's. */

@@ -84,9 +84,8 @@ static enum err milters_add(struct filters *f, const struct filter_config *cfg, 
         struct filter_server server;
         enum err e = f->n < MILTERS_MAX ? filter_server_parse(text, &f->arena, &server) : ERR_INVAL;
         if (e != OK) {
-            return EXPLAIN(
-                why, e, "%s: '%.*s' is not host:port or unix:/PATH, or the list has more than %d servers", cfg->key,
-                (int)text.n, (const char *)text.p, MILTERS_MAX);
+            return EXPLAIN(why, e, "%s: '%.*s' is not host:port or unix:/PATH, or the list has more than %d servers",
+                           cfg->key, (int)text.n, (const char *)text.p, MILTERS_MAX);
         }
         filter_add(f, &milter_kind, cfg, &server);
     }

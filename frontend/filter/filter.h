@@ -3,7 +3,7 @@
 #pragma once
 
 #include "frontend/dns/dns.h"
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/verify/verdict.h"
 
 struct filters;
@@ -33,8 +33,8 @@ struct filter_mail {
     const char *ip;
     uint16_t port;
     const char *helo;
-    const char *tls;    /* "TLSv1.3 TLS_AES_128_GCM_SHA256"; "" without */
-    const char *sender; /* "": null */
+    const char *tls;       /* "TLSv1.3 TLS_AES_128_GCM_SHA256"; "" without */
+    const char *sender;    /* "": null */
     const char *user;      /* The login of a submission. NULL: the message comes from another server. */
     const char *mechanism; /* With `user`: the SASL mechanism of the login. */
     const char *const *recipients;

@@ -10,7 +10,7 @@
  * parser would not look into passes as it is. */
 #pragma once
 
-#include "frontend/mail/spool.h"
+#include "frontend/mail/spool/spool.h"
 
 struct downgrade_config {
     enum err (*write)(void *user, struct slice bytes);

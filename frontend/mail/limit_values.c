@@ -2,14 +2,14 @@
 
 uint32_t *limit_number(Pb__QueueLimits *limits, enum limit_kind kind)
 {
-    uint32_t *fields[LIMIT_KINDS] = {&limits->messages_hour, &limits->messages_day, &limits->recipients_hour,
+    uint32_t *fields[LIMIT_KINDS] = {&limits->messages_hour,  &limits->messages_day,   &limits->recipients_hour,
                                      &limits->recipients_day, &limits->failed_percent, &limits->spam_hour};
     return fields[kind];
 }
 
 Pb__LimitValue **limit_value(Pb__LimitValues *values, enum limit_kind kind)
 {
-    Pb__LimitValue **fields[LIMIT_KINDS] = {&values->messages_hour, &values->messages_day, &values->recipients_hour,
+    Pb__LimitValue **fields[LIMIT_KINDS] = {&values->messages_hour,  &values->messages_day,   &values->recipients_hour,
                                             &values->recipients_day, &values->failed_percent, &values->spam_hour};
     return fields[kind];
 }

@@ -4,60 +4,65 @@
 #include "proto/message/mail_address.h"
 
 /* A held user can always write to a postmaster. But a customer's own postmaster alias must not serve as a list. */
-#define POSTMASTER_MAILBOXES_MAX 10
+#define POSTMASTER_MAILBOXES_MAX 1
 
 bool local_count_enabled(const struct submit_config *cfg)
 {
     return cfg->limits.count_local != SEND_COUNT_LOCAL_NONE && backend_has(cfg->backend, FEATURE_OUTGOING_SPAM);
 }
 
-enum err local_count_classify(const struct submit_config *cfg, const char *sender, const char *domain,
-                              const Pb__ResolvedTarget *t, enum local_count_charge *out)
+/* Returns whether the sender's customer controls the address or domain. */
+static enum err is_senders_own(const struct local_count *c, const char *name, bool *out)
 {
-    bool other = false;
-    bool own_domain = true;
-    bool own_alias = true;
-    if (t->account != 0) {
-        TRY(screen_is_other_customer(submit_screen_config(cfg), sender, t->name, &other));
-    }
-    if (!other) {
-        *out = LOCAL_COUNT_FREE;
+    if (c->cfg->limits.count_local == SEND_COUNT_LOCAL_ALL) {
+        *out = strcmp(name, c->sender) == 0;
         return OK;
     }
-    if (t->alias[0] != '\0') {
-        TRY(backend_same_customer(cfg->backend, sender, domain, &own_domain));
-        TRY(backend_same_customer(cfg->backend, sender, t->alias, &own_alias));
-    }
-    *out = own_domain && own_alias ? LOCAL_COUNT_EACH : LOCAL_COUNT_ONCE;
-    return OK;
+    return backend_same_customer(c->cfg->backend, c->sender, name, out);
 }
 
-/* The members of a large list are not known yet. The relay counts them if the list is the sender's customer's. */
-static enum err count_large_list(const struct submit_config *cfg, const char *sender, const char *domain, uint32_t *out)
+enum err local_count_take(struct local_count *c, const Pb__ResolvedTarget *t, bool *out)
 {
-    bool own;
-    TRY(backend_same_customer(cfg->backend, sender, domain, &own));
-    *out = !own;
+    bool own_alias;
+    bool own_domain;
+    *out = false;
+    if (t->account != 0) {
+        TRY(screen_is_other_customer(submit_screen_config(c->cfg), c->sender, t->name, out));
+    }
+    if (!*out || t->alias[0] == '\0') {
+        return OK;
+    }
+    TRY(is_senders_own(c, t->alias, &own_alias));
+    TRY(is_senders_own(c, c->domain, &own_domain));
+    if (own_domain) { /* The sender's customer has chosen each of its own members, and each foreign alias as a whole. */
+        *out = own_alias || c->last_alias == NULL || strcmp(c->last_alias, t->alias) != 0;
+        c->last_alias = t->alias;
+    } else if (!own_alias || c->cfg->limits.count_local != SEND_COUNT_LOCAL_ALL) {
+        *out = !c->paid;
+        c->paid = true;
+    }
     return OK;
 }
 
 enum err local_count_address(const struct submit_config *cfg, const char *sender, const char *address,
                              const Pb__ReadResolveResult *r, uint32_t *out)
 {
+    struct local_count count = {.cfg = cfg, .sender = sender, .domain = r->domain};
     uint32_t n = 0;
-    bool once = false;
-    bool paid_by_remote = false;
-    if (r->n_targets == 0) {
-        return count_large_list(cfg, sender, r->domain, out);
+    if (r->n_targets == 0) { /* The relay counts the members of a large list, if that is the sender's customer's. */
+        bool own;
+        TRY(is_senders_own(&count, r->domain, &own));
+        *out = !own;
+        return OK;
     }
     for (size_t i = 0; i < r->n_targets; i++) {
-        enum local_count_charge charge;
-        TRY(local_count_classify(cfg, sender, r->domain, r->targets[i], &charge));
-        n += charge == LOCAL_COUNT_EACH;
-        once = once || charge == LOCAL_COUNT_ONCE;
-        paid_by_remote = paid_by_remote || (r->targets[i]->account == 0 && r->targets[i]->other_owner);
+        count.paid = count.paid || (r->targets[i]->account == 0 && r->targets[i]->other_owner);
     }
-    n += once && !paid_by_remote;
+    for (size_t i = 0; i < r->n_targets; i++) {
+        bool counted;
+        TRY(local_count_take(&count, r->targets[i], &counted));
+        n += counted;
+    }
     const bool postmaster = slice_ieq_str(mail_address_split_str(address).local, "postmaster");
     *out = postmaster && n <= POSTMASTER_MAILBOXES_MAX ? 0 : n;
     return OK;

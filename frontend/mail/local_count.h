@@ -4,18 +4,20 @@
 
 #include "frontend/mail/submit_config.h"
 
-enum local_count_charge {
-    LOCAL_COUNT_FREE, /* The target is remote, or belongs to the sender's own customer. */
-    LOCAL_COUNT_EACH, /* The sender or the sender's customer has chosen the mailbox. */
-    LOCAL_COUNT_ONCE, /* Another customer's alias or forward has chosen it. All such targets count as one recipient. */
+/* Counts the targets of one address. Another customer's alias or forward counts as one recipient. */
+struct local_count {
+    const struct submit_config *cfg;
+    const char *sender;
+    const char *domain;     /* of the address */
+    bool paid;              /* The address is another customer's, and its one recipient is already counted. */
+    const char *last_alias; /* The alias that led to the previous target. It is NULL at first. */
 };
 
 /* The other functions may be called only if this one returns true. It makes no call. */
 bool local_count_enabled(const struct submit_config *cfg);
 
-/* Classifies one target of an address in `domain`. */
-MUST_CHECK enum err local_count_classify(const struct submit_config *cfg, const char *sender, const char *domain,
-                                         const Pb__ResolvedTarget *t, enum local_count_charge *out);
+/* Returns whether the next target counts as a recipient. The target must outlast `c`. */
+MUST_CHECK enum err local_count_take(struct local_count *c, const Pb__ResolvedTarget *t, bool *out);
 
 /* Returns how many local recipients an address costs. `r` is the directory's answer with forwards followed, in which
  * the remote targets of other customers are marked with `other_owner`. */

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "frontend/backend/backend.h"
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/verify/dmarc/dmarc_disposition.h"
 
 struct dns;

@@ -2,7 +2,7 @@
  * QueueSigning. Storage vouches only for the originator and the account. Only on a fiber. */
 #pragma once
 
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/mail/submit_config.h"
 
 /* Whether queued_signing_finish has anything to do. Fails as settings_get does. */

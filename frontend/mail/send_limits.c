@@ -355,7 +355,8 @@ void send_limits_end_outcomes(struct backend *b, const struct send_ticket *list,
     for (const struct send_ticket *t = list; t != NULL; t = t->next) {
         const char *reason = "";
         SCOPED_ARENA(arena, ARENA_BYTES);
-        bool held = status == OK && !t->was_held && send_limits_read_hold(b, t->user, &arena, &reason) == OK && reason[0] != '\0';
+        bool held = status == OK && !t->was_held && send_limits_read_hold(b, t->user, &arena, &reason) == OK &&
+                    reason[0] != '\0';
         if (held && !logged) {
             send_limits_log_held(&t->message, reason);
             logged = true;

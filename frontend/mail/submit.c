@@ -5,7 +5,8 @@
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/backend/tenant_hold.h"
 #include "frontend/mail/queued_signing.h"
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
+#include "frontend/mail/local_count.h"
 #include "frontend/mail/submit_parcel.h"
 #include "frontend/mail/submit_srs.h"
 #include "frontend/mail/upload_whole.h"
@@ -353,7 +354,10 @@ static enum err row_count_local(struct submit *s, const struct submit_mail *mail
     for (size_t i = 0; i < n; i++) {
         counted += first[i].counted && submit_rcpts_share_row(first, &first[i]);
     }
-    if (counted == 0) {
+    /* The members of a large list are counted in the shard of its row. */
+    const bool counts_later = first->list && s->kind == SUBMIT_REDIRECT && local_count_enabled(s->cfg);
+    if ((counted == 0 && !counts_later) ||
+        (s->cfg->limits.count_local == SEND_COUNT_LOCAL_ALL && !originator_is_submitter(s, mail))) {
         return OK;
     }
     TRY(row_set_charged(s, mail, row));

@@ -17,14 +17,15 @@ struct submit_config {
     uint64_t lifetime_ms;
     uint64_t warn_ms;
     struct send_limits_config limits;
-    bool of_mx;      /* the process is an MX frontend: it has no signer, and leaves the signatures to a relay */
-    bool keeps_junk; /* Mail for a user's Junk folder is neither forwarded nor redirected. */
+    bool of_mx;           /* the process is an MX frontend: it has no signer, and leaves the signatures to a relay */
+    bool keeps_junk;      /* Mail for a user's Junk folder is neither forwarded nor redirected. */
     bool files_user_spam; /* As in struct screen_config. */
     enum submit_on_spam on_spam;
 };
 
 static inline struct screen_config submit_screen_config(const struct submit_config *cfg)
 {
-    const struct screen_config screen = {cfg->backend, cfg->keeps_junk, cfg->limits.count_local == SEND_COUNT_LOCAL_ALL, cfg->files_user_spam};
+    const struct screen_config screen = {cfg->backend, cfg->keeps_junk, cfg->limits.count_local == SEND_COUNT_LOCAL_ALL,
+                                         cfg->files_user_spam};
     return screen;
 }

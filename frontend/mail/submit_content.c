@@ -1,7 +1,7 @@
 #include "frontend/mail/submit_content.h"
 
 #include "frontend/mail/identity.h"
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/net/fiber.h"
 #include "frontend/sign/dkim.h"
 #include "frontend/sign/dkim_canon.h"

@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 
 /* Whether it has 8-bit text or a long line. Fails as spooled_read does. */
 MUST_CHECK enum err submit_downgrade_needed(const struct spooled_message *mail, bool *out);

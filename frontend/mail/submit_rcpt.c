@@ -251,26 +251,13 @@ static enum err rcpt_set_foreign(struct submit_rcpt *rcpt, struct backend *b, co
     return OK;
 }
 
-/* *io_paid: a recipient that another customer has chosen is already counted for this address. */
-static enum err rcpt_set_counted(struct submit_rcpt *rcpt, const Pb__ResolvedTarget *t, const struct submit_address *to,
-                                 const char *domain, bool *io_paid)
-{
-    enum local_count_charge charge = LOCAL_COUNT_FREE;
-    if (to->counts_local != NULL) {
-        TRY(local_count_classify(to->counts_local, to->originator, domain, t, &charge));
-    }
-    rcpt->counted = charge == LOCAL_COUNT_EACH || (charge == LOCAL_COUNT_ONCE && !*io_paid);
-    *io_paid = *io_paid || charge == LOCAL_COUNT_ONCE;
-    return OK;
-}
-
 /* named: the directory's answer without forwards. */
 static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, const Pb__ReadResolveResult *r,
                                   const Pb__ReadResolveResult *named, const struct submit_address *to,
                                   struct arena *arena)
 {
     const bool only_local = to->automatic && !to->may_leave && count_local(r) > 0;
-    bool counted = false;
+    struct local_count count = {.cfg = to->counts_local, .sender = to->originator, .domain = named->domain};
     for (size_t i = 0; i < r->n_targets; i++) {
         const Pb__ResolvedTarget *t = r->targets[i];
         const size_t next = list->n;
@@ -283,11 +270,13 @@ static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, 
         if (list->n == next) {
             continue;
         }
+        if (t->account != 0 && count.cfg != NULL) {
+            TRY(local_count_take(&count, t, &list->all[next].counted));
+        }
         if (t->account != 0) {
-            TRY(rcpt_set_counted(&list->all[next], t, to, named->domain, &counted));
             continue;
         }
-        TRY(rcpt_set_foreign(&list->all[next], b, t, to->originator, named->domain, &counted));
+        TRY(rcpt_set_foreign(&list->all[next], b, t, to->originator, named->domain, &count.paid));
         if (t->forwarder != 0) {
             TRY(rcpt_set_forwarder(&list->all[next], t, named, to->address, to->originator, arena));
             list->all[next].owner = submit_owner_of(t, backend_has(b, FEATURE_PRIVATE_FORWARDS));

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "frontend/backend/upload.h"
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 
 /* All steps of upload.h for a mail that is in memory, and one commit shard. The request's reply is dropped. */
 MUST_CHECK enum err upload_whole(struct backend *b, const struct upload_commit_shard *commit_shard, struct slice text,

@@ -39,11 +39,13 @@ static struct managesieve_status status_of_login(enum err why)
 }
 
 /* account: as auth_login has left it, since what was typed may be a password. */
-static enum err login_deny(struct managesieve_session *s, const struct account_ref *account, const char *mechanism, enum err why)
+static enum err login_deny(struct managesieve_session *s, const struct account_ref *account, const char *mechanism,
+                           enum err why)
 {
     metric_inc(&metric_login_failures);
-    log_info("managesieve.login_failed", "login refused", LOG_STR("user", account->name), LOG_STR("ip", conn_peer_ip(s->conn)),
-             LOG_STR("mechanism", mechanism), LOG_U64("conn", conn_id(s->conn)), LOG_ERR(why));
+    log_info("managesieve.login_failed", "login refused", LOG_STR("user", account->name),
+             LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("mechanism", mechanism), LOG_U64("conn", conn_id(s->conn)),
+             LOG_ERR(why));
     if ((why == ERR_AUTH || why == ERR_THROTTLED) && ++s->auth_failures >= s->cfg->auth_failures_max) {
         return managesieve_reply_bye(s, NULL, "Too many failed logins");
     }

@@ -3,7 +3,7 @@
  * in pieces, and the client's socket gives the back-pressure. RETR takes it from what was read ahead, if it is there.
  */
 #include "frontend/backend/body_step.h"
-#include "frontend/mail/spool.h"
+#include "frontend/mail/spool/spool.h"
 #include "frontend/pop3/pop3_session.h"
 #include "frontend/pop3/pop3_stuff.h"
 #include "proto/base/metrics.h"

@@ -95,7 +95,8 @@ bool route_fits_sender(const Pb__Route *route, const struct route_mail *mail)
 
 bool route_fits_mail(const Pb__Route *route, const struct route_mail *mail)
 {
-    return queue_kinds_match(route->kinds, mail->kind) && route_fits_sender(route, mail) && (route->n_to == 0 || any_fits(route->to, route->n_to, mail->to_domain));
+    return queue_kinds_match(route->kinds, mail->kind) && route_fits_sender(route, mail) &&
+           (route->n_to == 0 || any_fits(route->to, route->n_to, mail->to_domain));
 }
 
 bool route_fits_site(const Pb__Route *route, const struct route_mx *mx)

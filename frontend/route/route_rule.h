@@ -24,8 +24,8 @@ struct route_source {
 struct route_rule {
     const char *name; /* as it stands in the names of sites */
     const Pb__Route *route;
-    uint64_t smarthosts_id; /* differs when any of their hosts, logins or TLS modes does */
-    struct route_source *sources;     /* route_table leaves only those that this machine has */
+    uint64_t smarthosts_id;       /* differs when any of their hosts, logins or TLS modes does */
+    struct route_source *sources; /* route_table leaves only those that this machine has */
     size_t n_sources;
 };
 

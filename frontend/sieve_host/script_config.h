@@ -2,7 +2,7 @@
 #pragma once
 
 #include "frontend/mail/local_dmarc.h"
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/mail/submit_config.h"
 #include "frontend/sieve/sieve.h"
 

@@ -123,8 +123,9 @@ enum err dkim_message_set_domain(struct dkim_message *m, const char *domain)
 {
     const Pb__Setting *setting;
     TRY(settings_get(m->signer->backend, PB__SETTING_KIND__SETTING_DKIM, domain, &m->arena, &setting));
-    if (setting == NULL || dkim_ring_count(setting->dkim, DKIM_SIGNING, cluster_wall_s(m->signer)) == 0) {
-        m->keyless = true;
+    m->ring = NULL;
+    m->keyless = setting == NULL || dkim_ring_count(setting->dkim, DKIM_SIGNING, cluster_wall_s(m->signer)) == 0;
+    if (m->keyless) {
         return OK;
     }
     TRY(idn_to_ascii(&m->arena, slice_str(setting->name), &m->domain));

@@ -28,8 +28,9 @@ MUST_CHECK enum err dkim_message_write(struct dkim_message *m, struct slice byte
 
 /* The memory that the fields to sign and the keys take so far. */
 size_t dkim_message_bytes(const struct dkim_message *m);
-/* Names the domain that signs, in either spelling. Call it once, as early as the domain is known: if it has no keys,
- * later writes cost nothing. Blocks and fails as settings_get does. */
+/* Names the domain that signs, in either spelling. Call it as early as the domain is known: if it has no keys,
+ * later writes cost nothing. Another call may replace the domain only before the first write. Blocks and fails as
+ * settings_get does. */
 MUST_CHECK enum err dkim_message_set_domain(struct dkim_message *m, const char *domain);
 
 /* Ends the message, and appends the DKIM-Signature fields that go in front of it: about 1.3 KiB, each with its CRLF.

@@ -134,8 +134,8 @@
 #define LEVEL_MOVED_DOMAINS 11   /* A proven domain can follow its MX records again. */
 #define LEVEL_KEEP_MOVED 11      /* An owner can undelete the mail that a guest has moved to another account. */
 #define LEVEL_MATCHES 11         /* Storage finds messages by their whole Message-ID or sender. */
-#define LEVEL_AUTOEXPUNGE 11     /* Leaders expunge old mail by rules, and mailboxes have rows for their grace periods. */
-#define LEVEL_ACCESS 11          /* The directory restricts the protocols and networks of logins. */
-#define LEVEL_OUTGOING_SPAM 11   /* Limits count spam and local recipients, and queued mail has a kind. */
-#define LEVEL_WEBHOOK_PAUSE 11   /* A webhook pauses while its receiver is overloaded. */
-#define LEVEL_TENANT_HOLD 11     /* A tenant's mail can be held, and held mail shows its subject and client address. */
+#define LEVEL_AUTOEXPUNGE 11   /* Leaders expunge old mail by rules, and mailboxes have rows for their grace periods. */
+#define LEVEL_ACCESS 11        /* The directory restricts the protocols and networks of logins. */
+#define LEVEL_OUTGOING_SPAM 11 /* Limits count spam and local recipients, and queued mail has a kind. */
+#define LEVEL_WEBHOOK_PAUSE 11 /* A webhook pauses while its receiver is overloaded. */
+#define LEVEL_TENANT_HOLD 11   /* A tenant's mail can be held, and held mail shows its subject and client address. */

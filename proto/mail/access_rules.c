@@ -7,11 +7,13 @@
 const Pb__AccessRule *access_rule_of(const Pb__Access *access, enum access_party party)
 {
     static const Pb__AccessRule empty = PB__ACCESS_RULE__INIT;
-    const Pb__AccessRule *rule = NULL;
-    if (access != NULL) {
-        rule = party == ACCESS_PROVIDER ? access->provider : access->customer;
+    if (access != NULL && party == ACCESS_PROVIDER && access->provider != NULL) {
+        return access->provider;
     }
-    return rule != NULL ? rule : &empty;
+    if (access != NULL && party == ACCESS_CUSTOMER && access->customer != NULL) {
+        return access->customer;
+    }
+    return &empty;
 }
 
 bool access_rule_is_empty(const Pb__AccessRule *rule)
@@ -32,7 +34,10 @@ struct access_rules access_rules_combine(const Pb__Access *user, const Pb__Acces
         const Pb__AccessRule *own = access_rule_of(user, party);
         const Pb__AccessRule *inherited = access_rule_of(domain, party);
         const Pb__AccessRule *protocols = own->has_protocols ? own : inherited;
-        const char *networks = own->networks[0] != '\0' ? own->networks : inherited->networks;
+        const char *networks = own->networks;
+        if (networks[0] == '\0') {
+            networks = inherited->networks;
+        }
         if (protocols->has_protocols) {
             rules.denied_protocols |= ACCESS_PROTOCOLS_ALL & ~protocols->protocols;
         }

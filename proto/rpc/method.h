@@ -39,7 +39,7 @@
     X(QUOTA_WARN, quota_warn, 29, OpQuotaWarn, NONE)                                                                   \
     X(PLACEMENT_SET, placement_set, 30, OpPlacementSet, NONE)                                                          \
     X(SPAM_COUNT, spam_count, 31, OpSpamCount, RESULT(spam_count, OpSpamCountResult))                                  \
-    X(GRACE_SET, grace_set, 47, OpGraceSet, NONE) \
+    X(GRACE_SET, grace_set, 47, OpGraceSet, NONE)                                                                      \
     X(MAILBOX_CREATE, mailbox_create, 32, OpMailboxCreate, RESULT(mailbox_create, OpMailboxCreateResult))              \
     X(MAILBOX_DELETE, mailbox_delete, 33, OpMailboxDelete, NONE)                                                       \
     X(MAILBOX_RENAME, mailbox_rename, 34, OpMailboxRename, NONE)                                                       \
@@ -146,9 +146,9 @@
     X(TENANTS, tenants, 142, ReadTenants, ReadTenantsResult)                                                           \
     X(DOMAINS, domains, 143, ReadDomains, ReadDomainsResult)                                                           \
     X(SUSPENDED, suspended, 153, ReadSuspended, ReadSuspendedResult)                                                   \
-    X(AUTOEXPUNGE, autoexpunge, 224, ReadAutoexpunge, ReadAutoexpungeResult) \
-    X(AUTOEXPUNGE_PLAN, autoexpunge_plan, 225, ReadAutoexpungePlan, ReadAutoexpungePlanResult) \
-    X(MATCHES, matches, 223, ReadMatches, ReadMatchesResult) \
+    X(AUTOEXPUNGE, autoexpunge, 224, ReadAutoexpunge, ReadAutoexpungeResult)                                           \
+    X(AUTOEXPUNGE_PLAN, autoexpunge_plan, 225, ReadAutoexpungePlan, ReadAutoexpungePlanResult)                         \
+    X(MATCHES, matches, 223, ReadMatches, ReadMatchesResult)                                                           \
     X(ACCESS, access, 222, ReadAccess, ReadAccessResult)                                                               \
     X(ACCOUNT, account, 144, ReadAccount, ReadAccountResult)                                                           \
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \

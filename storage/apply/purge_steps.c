@@ -75,7 +75,8 @@ static enum err keep_or_remove(struct op_context *ox, const struct op_account *a
 static enum err remove_tables(struct op_context *ox, struct account_id a, uint32_t mailbox, bool *out_done)
 {
     static const enum account_table tables[] = {ACCOUNT_CHANGES,  ACCOUNT_EXPUNGED,     ACCOUNT_KEYWORDS,
-                                                ACCOUNT_OVERFLOW, ACCOUNT_KEYWORD_USES, ACCOUNT_SUMMARIES, ACCOUNT_GRACE};
+                                                ACCOUNT_OVERFLOW, ACCOUNT_KEYWORD_USES, ACCOUNT_SUMMARIES,
+                                                ACCOUNT_GRACE};
     uint32_t budget = PURGE_ROWS_MAX;
     *out_done = true;
     for (size_t i = 0; *out_done && i < sizeof(tables) / sizeof(tables[0]); i++) {
@@ -407,7 +408,7 @@ enum err purge_cancelled(struct op_context *ox, struct op_account *a)
     static const enum account_table tables[] = {
         ACCOUNT_MAILBOXES, ACCOUNT_NODES,        ACCOUNT_SUBSCRIBED, ACCOUNT_TREE,    ACCOUNT_KEYWORDS,
         ACCOUNT_MESSAGES,  ACCOUNT_OVERFLOW,     ACCOUNT_EMAIL_REFS, ACCOUNT_THREADS, ACCOUNT_CHANGES,
-        ACCOUNT_EXPUNGED,  ACCOUNT_KEYWORD_USES, ACCOUNT_SUMMARIES, ACCOUNT_GRACE};
+        ACCOUNT_EXPUNGED,  ACCOUNT_KEYWORD_USES, ACCOUNT_SUMMARIES,  ACCOUNT_GRACE};
     uint32_t budget = PURGE_ROWS_MAX;
     bool done = false;
     a->dirty = true;

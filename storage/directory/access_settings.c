@@ -8,7 +8,9 @@ static enum err access_setting_get(const struct store *s, const char *name, stru
 {
     Pb__Setting *setting = NULL;
     TRY(store_optional(dir_setting_get(s, PB__SETTING_KIND__SETTING_ACCESS, name, a, &setting)));
-    *out = setting != NULL ? setting->access : NULL;
+    if (setting != NULL) {
+        *out = setting->access;
+    }
     return OK;
 }
 

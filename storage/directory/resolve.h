@@ -44,13 +44,13 @@ struct dir_target {
     bool has_login_url;           /* another server checks its password */
     uint32_t denied_protocols;    /* These two are as in ResolvedTarget. */
     bool has_networks;
-    bool has_sieve;               /* the account has had a Sieve script, has global ones, or has_vacation */
-    bool has_vacation;            /* the account has a vacation reply that is enabled */
-    bool relayed;                 /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */
-    bool suspended;               /* the account's tenant is */
-    bool other_owner;             /* the address is a tenant's, and the account is not that tenant's */
-    const struct dir_via *via;    /* NULL if the address reaches the target without any forward. */
-    Pb__ForwardPrivacy privacy;   /* Set for a remote target that has a forwarder. */
+    bool has_sieve;             /* the account has had a Sieve script, has global ones, or has_vacation */
+    bool has_vacation;          /* the account has a vacation reply that is enabled */
+    bool relayed;               /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */
+    bool suspended;             /* the account's tenant is */
+    bool other_owner;           /* the address is a tenant's, and the account is not that tenant's */
+    const struct dir_via *via;  /* NULL if the address reaches the target without any forward. */
+    Pb__ForwardPrivacy privacy; /* Set for a remote target that has a forwarder. */
 };
 
 struct dir_resolved {

@@ -36,34 +36,66 @@ static enum err last_account_get(const struct store *s, uint64_t *out)
     return OK;
 }
 
-/* Returns the highest id that is due by the end of a slot. */
-static uint64_t slot_last_account(uint64_t last_account, uint64_t slot)
+/* An account that lacks its own row must not stop the round. Its visit will fail. */
+static enum err any_account_next(const struct store *s, uint64_t from, struct account_id *out)
 {
-    return last_account / ROUND_SLOTS * (slot + 1) + last_account % ROUND_SLOTS * (slot + 1) / ROUND_SLOTS;
+    struct account_row row;
+    out->v = 0;
+    const enum err e = account_next(s, from, out, &row);
+    if (e == ERR_CORRUPT && out->v >= from) {
+        return OK;
+    }
+    return e;
+}
+
+/* The ids of a shard's first and last account. */
+struct account_range {
+    uint64_t first;
+    uint64_t last;
+};
+
+static enum err account_range_get(const struct store *s, struct account_range *out)
+{
+    struct account_id first;
+    TRY(any_account_next(s, 1, &first));
+    out->first = first.v;
+    return last_account_get(s, &out->last);
+}
+
+/* Returns the lowest id that is not yet due after so many slots. */
+static uint64_t range_account_after(struct account_range r, uint64_t slots)
+{
+    const uint64_t ids = r.last - r.first + 1;
+    return r.first + ids / ROUND_SLOTS * slots + ids % ROUND_SLOTS * slots / ROUND_SLOTS;
+}
+
+/* Early in an interval, the overlap reaches back into the previous round. */
+static struct autoexpunge_round round_begin(struct account_range r, uint64_t number, uint64_t slot, bool catches_up)
+{
+    if (catches_up) {
+        return (struct autoexpunge_round){.number = number - 1};
+    }
+    return (struct autoexpunge_round){
+        .number = number - (slot < ROUND_OVERLAP_SLOTS),
+        .next_account = range_account_after(r, (slot + ROUND_SLOTS - ROUND_OVERLAP_SLOTS) % ROUND_SLOTS)};
 }
 
 enum err autoexpunge_round_next(const struct store *s, uint64_t now_ms, uint64_t interval_ms,
                                 struct autoexpunge_round *io, struct account_id *out)
 {
-    const uint64_t number = now_ms / interval_ms + 1;
+    const uint64_t number = now_ms / interval_ms + 2;
     const uint64_t slot = now_ms % interval_ms * ROUND_SLOTS / interval_ms;
-    struct account_row row;
+    struct account_range range;
     struct account_id account;
-    uint64_t last;
-    TRY(last_account_get(s, &last));
+    TRY(account_range_get(s, &range));
     if (io->number == 0) {
-        io->number = number;
-        io->next_account = slot > ROUND_OVERLAP_SLOTS ? slot_last_account(last, slot - ROUND_OVERLAP_SLOTS) : 0;
+        *io = round_begin(range, number, slot, io->catches_up);
     }
-    if (io->number != number && io->next_account > last) { /* A round that is late is finished first. */
+    if (io->number != number && io->next_account > range.last) { /* A round that is late is finished first. */
         *io = (struct autoexpunge_round){.number = number};
     }
-    const enum err e = account_next(s, u64_max(io->next_account, 1), &account, &row);
-    if (e == ERR_NOTFOUND) {
-        io->next_account = last + 1;
-    }
-    TRY(e == ERR_CORRUPT ? OK : e); /* A damaged account must not stop the round. Its visit will fail. */
-    if (io->number == number && account.v > slot_last_account(last, slot)) {
+    TRY(any_account_next(s, u64_max(io->next_account, 1), &account));
+    if (io->number == number && account.v >= range_account_after(range, slot + 1)) {
         return ERR_NOTFOUND;
     }
     io->next_account = account.v + 1;
@@ -86,7 +118,10 @@ static enum err visited_account_get(const struct store *s, struct account_id a, 
     const enum err moving = move_get(s, a, &move);
     TRY(store_optional(moving));
     TRY(remote_get(s, a, now_ms, arena, &remote));
-    return moving == OK || !remote_served_here(remote) ? ERR_NOTFOUND : OK;
+    if (moving == OK || !remote_served_here(remote)) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
 }
 
 enum err autoexpunge_user(const struct store *s, struct account_id a, uint64_t now_ms, struct arena *arena, char **out)
@@ -97,7 +132,10 @@ enum err autoexpunge_user(const struct store *s, struct account_id a, uint64_t n
     TRY(store_required(secret_get(s, a, &secret)));
     *out = arena_slice_str(arena, secret.name);
     TRY_ALLOC(*out);
-    return (*out)[0] == '\0' ? ERR_NOTFOUND : OK;
+    if ((*out)[0] == '\0') {
+        return ERR_NOTFOUND;
+    }
+    return OK;
 }
 
 /* --- requests --- */

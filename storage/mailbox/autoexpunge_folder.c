@@ -70,12 +70,14 @@ static bool has_name_of_use(const struct folder_facts *f)
     return special_use_rank(f->use, f->path) != SPECIAL_RANK_UNKNOWN || planted(PLANT_AUTOEXPUNGE_ANY_NAME);
 }
 
-/* A rule that names the mailbox comes first. A mailbox below Trash follows Trash. */
+/* A rule that names the mailbox comes first. A mailbox below Trash follows the rule for the use \Trash, but is spared
+ * if a rule that names Trash spares that. */
 static const Pb__AutoexpungeRule *scope_rule_choose(const Pb__Autoexpunge *scope, const struct folder_facts *f)
 {
     const Pb__AutoexpungeRule *rule = scope_rule_find(scope, SPECIAL_USE_NONE, f->path);
-    if (rule == NULL) {
-        rule = scope_rule_find(scope, SPECIAL_USE_NONE, f->trash);
+    const Pb__AutoexpungeRule *above = scope_rule_find(scope, SPECIAL_USE_NONE, f->trash);
+    if (rule == NULL && above != NULL && above->age_ms == 0) {
+        rule = above;
     }
     if (rule == NULL && f->trash.n > 0) {
         rule = scope_rule_find(scope, SPECIAL_USE_TRASH, slice_str(""));
@@ -109,11 +111,15 @@ static enum err folder_rule_choose(const struct autoexpunge_account *a, struct a
 
 static uint64_t save_ms_of(int64_t save_s)
 {
-    return save_s <= 0 ? 0 : u64_min((uint64_t)save_s, SAVE_S_MAX) * 1000;
+    if (save_s <= 0) {
+        return 0;
+    }
+    return u64_min((uint64_t)save_s, SAVE_S_MAX) * 1000;
 }
 
 /* A message that has arrived since the row was confirmed cannot be older than that, unless a clock was behind. */
-static enum err has_backdated_message(const struct autoexpunge_account *a, const struct autoexpunge_folder *f, bool *out)
+static enum err has_backdated_message(const struct autoexpunge_account *a, const struct autoexpunge_folder *f,
+                                      bool *out)
 {
     struct key prefix;
     struct slice rest;

@@ -39,6 +39,7 @@ struct draft {
     bool submitted_in_scope;
     Pb__QueueItem item;
     Pb__QueueMessage message;
+    Pb__TraceAuthor author;
     Pb__QueueParcel parcel;
     size_t rcpts_max; /* that fit into the parcel */
     Pb__QueueReply reply;
@@ -79,6 +80,12 @@ static void message_fill(struct draft *d)
     d->submitted_in_scope = queue_scope_has_address(d->filter->scope, login_of(d), d->accepted_ms);
     d->message.id = d->copies.id;
     d->message.reverse_path = d->copies.reverse_path;
+    d->message.message_id = d->copies.message_id;
+    if (d->copies.author != NULL) { /* A customer must not learn the author's account or address. */
+        pb__trace_author__init(&d->author);
+        d->author.header_from = d->copies.author->header_from;
+        d->message.author = &d->author;
+    }
     if (d->submitted_in_scope) {
         d->message.originator = login_of(d);
     }

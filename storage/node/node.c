@@ -513,8 +513,7 @@ static void usage_end(struct node *n)
 static enum err autoexpunge_begin(struct node *n)
 {
     const struct worker w = worker_of(n);
-    const struct autoexpunge_job_config cfg = {n->cfg->autoexpunge_interval_ms, n->cfg->autoexpunge_messages_per_s};
-    return autoexpunge_job_open(&w, cfg, &n->autoexpunge);
+    return autoexpunge_job_open(&w, n->cfg->autoexpunge, &n->autoexpunge);
 }
 
 static void autoexpunge_end(struct node *n)

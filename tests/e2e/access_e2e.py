@@ -20,7 +20,8 @@ OFFICE = "192.0.2.0/24"
 
 
 class Logins(Tokens):
-    settings = {**Tokens.settings, "proxy.networks": "127.0.0.1", "imap.proxy_listen": f"127.0.0.1:{PROXY_PORT}"}
+    settings = {**Tokens.settings, "proxy.networks": "127.0.0.1", "auth.trusted_networks": "127.0.0.1",
+                "imap.proxy_listen": f"127.0.0.1:{PROXY_PORT}"}
 
     @classmethod
     def setUpClass(cls):
@@ -80,6 +81,20 @@ class Logins(Tokens):
         self.ctl("access", "set", self.user, "--networks", OFFICE)
         self.assertTrue(imap.closed())
 
+    def test_an_application_password_has_its_protocol_and_address_too(self):
+        phone = self.app_password(self.user, "phone")
+        self.ctl("access", "set", self.user, "--networks", "127.0.0.0/8")
+        self.assertEqual(self.entered(self.user, phone), ALL)
+        session = self.session(self.user, phone)
+        self.ctl("access", "set", self.user, "--protocols", "pop3")
+        self.assertTrue(session.closed())
+
+    def test_a_trusted_client_cannot_claim_an_allowed_address(self):
+        self.ctl("access", "set", self.user, "--networks", OFFICE)
+        c = self.wire_imap()
+        c.must('ID ("x-originating-ip" "192.0.2.7")')
+        self.assertEqual(c.ask(f'LOGIN "{self.user}" "{self.password(self.user)}"')[0], "NO")
+
     def behind_proxy(self, ip):
         sock = wire.Wire(PROXY_PORT)
         sock.send(f"PROXY TCP4 {ip} 10.0.0.1 54321 143\r\n".encode())
@@ -126,9 +141,12 @@ class Customers(api.ApiCase, Ways):
         refusals = [self.customer.post(f"/users/{self.user}/rename", {"to": f"ann@{self.free}"}, 403),
                     self.customer.post(f"/domains/{self.plan}/rename", {"to": self.free}, 403),
                     self.customer.delete(f"/domains/{self.plan}?recursive=true", 403)]
+        gone = self.new_user(f"gone@{self.plan}")
+        self.customer.delete(f"/users/{gone}")
+        refusals.append(self.customer.post(f"/users/{gone}/restore", {"as": f"gone@{self.free}"}, 403))
         self.provider.patch(self.route, {"networks": OFFICE})
         refusals.append(self.customer.delete(f"/users/{self.user}", 403))
-        self.assertEqual([refusal["code"] for refusal in refusals], ["access_restricted"] * 4)
+        self.assertEqual([refusal["code"] for refusal in refusals], ["access_restricted"] * 5)
 
     def test_the_console_and_the_users_own_tokens_are_covered(self):
         login = {"address": self.user, "password": self.password(self.user)}

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Rules empty Trash and Junk (deploy/docs/operating/expunge.md). tests/sim/autoexpunge covers races, imports and restores."""
-# Covers: storage/driver storage/mailbox storage/node/jobs/** storage/apply/op storage/method/read deploy/admin/verbs/users
+# Covers: storage/driver storage/mailbox storage/node/jobs/** storage/apply/op storage/method/read deploy/admin/verbs/expunge
 
 import itertools
 import json
@@ -153,11 +153,20 @@ class Customers(api.ApiCase, Rules):
         user.patch(f"/users/{self.ann}/autoexpunge", {"trash": "never"}, 403)
         self.assertEqual([(f["mailbox"], f["after"]) for f in user.get(f"/users/{self.ann}/autoexpunge")["folders"]], [("Trash", "30d")])
 
+    def test_a_domains_administrator_cannot_drop_a_rule_for_a_named_folder(self):
+        self.provider.put(self.route, {"trash": "30d", "mailboxes": ["Trash/Legal=never"]})
+        self.api.token("domain", self.domain).delete(self.route)
+        self.assertEqual([rule["mailbox"] for rule in self.provider.get(self.route)["rules"]], ["Trash/Legal"])
+
     def test_a_domains_rules_end_when_it_gets_another_tenant(self):
         self.provider.patch(self.route, {"trash": "30d"})
         self.provider.put(f"/tenants/next-{self.tenant}", {})
         self.operator.patch(f"/domains/{self.domain}", {"tenant": f"next-{self.tenant}"})
         self.assertEqual(self.provider.get(self.route)["rules"], [])
+        self.provider.patch(self.route, {"trash": "30d"})
+        self.provider.put(f"/domains/new-{self.domain}", {"tenant": self.tenant, "no_dkim": True})
+        self.ctl("domain", "rename", self.domain, "new-" + self.domain)
+        self.assertEqual(self.provider.get(f"/domains/new-{self.domain}/autoexpunge")["rules"], [])
 
     def test_apply_and_tenant_state_carry_the_rules(self):
         cy, state = f"cy@{self.domain}", f"/tenants/{self.tenant}/state"

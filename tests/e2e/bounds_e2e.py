@@ -24,7 +24,7 @@ ACCEPTED = r"^(250|OK|\+OK|done)"
 
 CONSTANTS = {
     "response to AUTH, without OAuth": ("frontend/smtp/cmd/auth.c", "AUTH_LINE_BYTES_MAX"),
-    "header of mail from other servers": ("frontend/mail/spooled_message.h", "SPOOLED_HEADER_BYTES_MAX"),
+    "header of mail from other servers": ("frontend/mail/spool/spooled_message.h", "SPOOLED_HEADER_BYTES_MAX"),
     "nesting of parts": ("proto/message/parser.c", "depth_max"),
     "parts of a message": ("proto/message/parser.c", "parts_max"),
     "boundary of a multipart": ("proto/message/content.h", "MSG_BOUNDARY_BYTES_MAX"),

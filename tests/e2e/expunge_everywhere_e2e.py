@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`mail expunge` removes one message from many accounts, and an owner undeletes what a guest has moved away."""
-# Covers: deploy/admin/verbs/accounts deploy/admin/verbs/users storage/method/read storage/apply/op storage/node/requests/**
+# Covers: deploy/admin/verbs/accounts deploy/admin/verbs/expunge storage/method/read storage/apply/op storage/node/requests/**
 
 import itertools
 import json

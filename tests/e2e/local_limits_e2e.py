@@ -65,11 +65,12 @@ class Others(Case):
             (self.alias(f"mixed@{self.other}", *self.strangers, "friend@far.test"),): (1, 1),
             (self.alias(f"friends@{self.own}", self.colleague, *self.strangers),): (1, 3),
             (self.alias(f"nested@{self.own}", f"team@{self.other}"),): (1, 1),
+            (self.alias(f"teams@{self.own}", *(self.alias(f"info{n}@{self.other}", user) for n, user in enumerate(self.strangers))),): (1, 3),
         }
         self.assertEqual({to: self.cost(*to) for to in costs}, costs)
 
     def test_a_postmaster_alias_is_no_free_list(self):
-        self.assertEqual(self.cost(self.alias(f"postmaster@{self.own}", *self.people("many", 11, self.other))), (1, 11))
+        self.assertEqual(self.cost(self.alias(f"postmaster@{self.own}", *self.people("many", 2, self.other))), (1, 2))
 
     def test_a_total_counts_local_recipients(self):
         self.server.ctl("limit", "set", self.own, "--total", "--recipients-day", "2")

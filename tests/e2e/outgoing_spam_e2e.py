@@ -113,7 +113,7 @@ class Verdicts(Case):
         for user, folder in ((stranger, "Junk"), (members[0], "Junk"), (self.colleague, "INBOX")):
             self.stored(user, 1, folder)
 
-    def test_misjudged_mail_still_bounces(self):
+    def test_misclassified_mail_still_bounces(self):
         self.assertRegex(self.submit(f"gone{self.n}@far.test", **LIKELY), "^250 ")
         bounce, = self.stored(self.user, 1)
         self.assertEqual(bounce.get_content_type(), "multipart/report")
@@ -134,7 +134,7 @@ class Verdicts(Case):
                 scanning.set()
                 gone.wait(60)
         self.outgoing.script(stall)
-        judged = self.server.logs().count("smtp.judged")
+        checked = self.server.logs().count("smtp.judged")
         client = self.submission(self.user)
         self.assertEqual([client.mail(self.user)[0], client.rcpt(self.far)[0], client.docmd("DATA")[0]], [250, 250, 354])
         client.send(f"From: {self.user}\r\n\r\nFirst try.\r\n.\r\n")
@@ -142,7 +142,7 @@ class Verdicts(Case):
         client.close()
         self.submission(self.colleague).noop()  # The server has noticed the close by the end of this login.
         gone.set()
-        eventually(lambda: self.server.logs().count("smtp.judged") > judged, "the verdict")
+        eventually(lambda: self.server.logs().count("smtp.judged") > checked, "the verdict")
         self.assertRegex(self.submit(self.far, text="Second try.\r\n"), "^250 ")
         self.drain()
         self.assertIn(b"Second try.", self.left_for(self.far).data)

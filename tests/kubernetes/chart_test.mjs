@@ -39,7 +39,8 @@ const SWITCHES = {
   proxy: [{ proxy: { enabled: true, networks: ['10.0.5.0/24', 'fd00:5::/64'] } }, (s) => {
     assert.ok(named(s, 'Service/pillarbox-balancer').spec.ports.length >= 8);
   }],
-  rspamd: [{ rspamd: { enabled: true } }, (s) => {
+  rspamd: [{ rspamd: { enabled: true, submissions: true } }, (s) => {
+    assert.equal(frontend(s, 'submission.rspamd_url'), 'http://pillarbox-rspamd:11333');
     assert.equal(frontend(s, 'rspamd.url'), 'http://pillarbox-rspamd:11333');
     for (const file of fs.readdirSync(path.join(root, 'deploy/integrations/rspamd/local.d'))) {
       assert.equal(named(s, 'ConfigMap/pillarbox-rspamd').data[file], read(`deploy/integrations/rspamd/local.d/${file}`).replace(/^#.*\n/gm, ''));

@@ -26,7 +26,7 @@ BELOW_MIGRATION = ["proto/", "storage/", "frontend/", "deploy/config/", READERS,
 MAILDIR = ["proto/", "storage/mailbox/", "frontend/imap_syntax/", READERS + "maildir/format/"]
 # What the folders of a layered component may include besides each other.
 IMAP = ["proto/", "frontend/net/", "frontend/backend/", "frontend/imap_syntax/", "frontend/limits/client_limits.h", "frontend/auth/",
-        "frontend/mail/spooled_message.h", "frontend/sieve/sieve.h", "frontend/sieve_host/", "frontend/proxy/proxy.h"]
+        "frontend/mail/spool/spooled_message.h", "frontend/sieve/sieve.h", "frontend/sieve_host/", "frontend/proxy/proxy.h"]
 SMTP = ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/", "frontend/auth/auth.h", "frontend/auth/sasl.h", "frontend/verify/",
         "frontend/sign/", "frontend/abuse/", "frontend/filter/", "frontend/report/", "frontend/sieve/calls/generated_call.h",
         "frontend/sieve_host/", "frontend/mail/"]
@@ -134,7 +134,7 @@ EDGES = {
     "frontend/mail/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/verify/", "frontend/sign/", "frontend/sieve/sieve.h",
                        "frontend/mail/"],
     "frontend/abuse/": ["proto/", "frontend/backend/", "frontend/limits/", "frontend/dns/", "frontend/abuse/"],
-    "frontend/filter/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/spooled_message.h", "frontend/dns/",
+    "frontend/filter/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/spool/spooled_message.h", "frontend/dns/",
                          "frontend/http/", "frontend/verify/verdict.h", "frontend/filter/"],
     "frontend/report/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/verify/",
                          "frontend/route/sts_policy.h", "frontend/mail/submit", "frontend/report/"],
@@ -149,7 +149,7 @@ EDGES = {
     **layers("frontend/smtp/", SMTP, "syntax", "envelope", "session", "checks", "message"),
     "frontend/smtp/": SMTP + ["frontend/smtp/"],
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/auth.h", "frontend/auth/sasl.h",
-                       "frontend/proxy/proxy.h", "frontend/mail/spool.h", "frontend/pop3/"],
+                       "frontend/proxy/proxy.h", "frontend/mail/spool/spool.h", "frontend/pop3/"],
     "frontend/health/": ["proto/", "frontend/net/", "frontend/http/http_server.h", "frontend/health/"],
     "frontend/": ["proto/", "frontend/"],
     "deploy/admin/account_files/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
@@ -161,7 +161,7 @@ EDGES = {
     READERS + "maildir/": MAILDIR + [READERS + "mail_reader.h", READERS + "maildir/"],
     **layers(VERBS, BELOW_VERBS, "context", "calls json", "directory", "access"),
     VERBS: RUNNER,
-    **layers(VERBS, RUNNER, "accounts aliases sending health webhooks", "logins sieve cluster archive", "tokens", "users", "domains recovery",
+    **layers(VERBS, RUNNER, "accounts aliases sending health webhooks", "logins sieve cluster archive", "tokens", "users expunge", "domains recovery",
              "tenants", "apply", "import leave", "cmd"),
     # The count looks for the readers' mistakes, so it has none of their code for folders.
     MIGRATION + "count/": ["proto/", MIGRATION + "count/", READERS + "maildir/format/pattern.h", READERS + "maildir/format/octets.h",

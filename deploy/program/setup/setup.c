@@ -20,7 +20,8 @@ const char setup_more[] =
     "otherwise it uses the defaults. A later run adds what is missing and changes no password.\n`--config` FILE: the "
     "configuration of a running server. The default is " INSTALLED_FOLDER "/" INSTALLED_NAME
     ", whose service is started if necessary. The command changes only the keys hostname, tls.*, acme.*, relay.* and, "
-    "on the first run, api.listen, confine.enabled, rspamd.forward_junk and limits.count_local.\nThe server is restarted if a changed key "
+    "on the first run, api.listen, confine.enabled, rspamd.forward_junk and limits.count_local.\nThe server is "
+    "restarted if a changed key "
     "requires it.\n`--hostname` NAME: this server's name in DNS. The default is the configured host name. If there is "
     "none, the default is the machine's name if that is within the domain, and mail.DOMAIN otherwise.\n`--mx` NAME: "
     "runs the SMTP server on port 25 and the relay as separate system users, which cannot read stored mail. NAME is "

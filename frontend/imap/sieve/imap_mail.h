@@ -3,7 +3,7 @@
 #pragma once
 
 #include "frontend/imap/session/imap_session.h"
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/sieve/sieve.h"
 
 struct imap_mail {

@@ -1,7 +1,7 @@
 /* Renews our DKIM signatures or our ARC set after a relay has changed a queued message. Only on a fiber. */
 #pragma once
 
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/mail/submit_config.h"
 
 /* Appends the fields that replace `old`, our signatures of the unchanged message. `mail` is the whole changed message

@@ -7,7 +7,7 @@
 
 struct screen_config {
     struct backend *backend;
-    bool keeps_junk; /* Likely spam stays in Junk, instead of being forwarded or redirected. */
+    bool keeps_junk;          /* Likely spam stays in Junk, instead of being forwarded or redirected. */
     bool users_are_customers; /* Each user counts as a separate customer, even within one domain. */
     bool files_user_spam;     /* Likely spam from our own users goes to the Junk folders of other customers. */
 };

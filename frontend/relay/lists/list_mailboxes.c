@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "frontend/backend/folders.h"
+#include "frontend/backend/tenant_hold.h"
 #include "frontend/mail/forward_owner.h"
 #include "frontend/mail/local_count.h"
 #include "frontend/relay/lists/list_expansion.h"
@@ -29,7 +30,8 @@ struct mailbox_step {
     Pb__Handoff handoffs[STEP_HANDOFFS_MAX];
     Pb__Handoff *handoff_list[STEP_HANDOFFS_MAX];
     size_t n_pending;
-    uint32_t n_counted; /* Members that count towards the sender's limits. */
+    struct local_count count; /* Its `cfg` is NULL if no member counts. */
+    uint32_t n_counted;       /* Members that count towards the sender's limits. */
     uint64_t deadline_ms;
 };
 
@@ -132,15 +134,13 @@ static void mailbox_place(const struct list_expansion *x, struct mailbox_step *s
     op->handoffs[op->n_handoffs - 1]->n_recipients++;
 }
 
-/* RCPT has charged the sender once for a list of another customer. */
-static enum err mailbox_is_counted(const struct list_expansion *x, const Pb__ResolvedTarget *t, bool *out)
+static enum err mailbox_is_counted(struct mailbox_step *s, const Pb__ResolvedTarget *t, bool *out)
 {
-    enum local_count_charge charge = LOCAL_COUNT_FREE;
-    if (x->submit.charged.id.v != 0 && local_count_enabled(x->submit.cfg)) {
-        TRY(local_count_classify(x->submit.cfg, x->submit.charged.name, x->domain, t, &charge));
+    *out = false;
+    if (s->count.cfg == NULL) {
+        return OK;
     }
-    *out = charge == LOCAL_COUNT_EACH;
-    return OK;
+    return local_count_take(&s->count, t, out);
 }
 
 /* The row has the list's address, so a DSN does not show who the members are. */
@@ -155,7 +155,7 @@ static enum err mailbox_add(const struct list_expansion *x, struct mailbox_step 
     row->failure = m->failure;
     if (m->failure == NULL) {
         bool counted;
-        TRY(mailbox_is_counted(x, m->target, &counted));
+        TRY(mailbox_is_counted(s, m->target, &counted));
         TRY(mailbox_decide(x, s, m->target, row));
         s->n_counted += counted;
     }
@@ -193,16 +193,20 @@ static void mailbox_step_fill(struct list_expansion *x, struct mailbox_step *s, 
     }
 }
 
-/* Storage counts the members for the account of the step's first mail, and refuses the step while that is held. */
-static void mailbox_step_charge(const struct list_expansion *x, struct mailbox_step *s)
+/* Storage counts the members for the account of the step's first mail. ERR_THROTTLED: that account or its tenant is on
+ * hold. */
+static enum err mailbox_step_commit(struct list_expansion *x, struct mailbox_step *s)
 {
     Pb__QueueMail *first = s->step.submit.mails[0];
+    bool tenant_held = false;
     if (s->n_counted > 0) {
         first->account = x->submit.charged.id.v;
         first->shard = x->submit.charged.shard.v;
         first->local_recipients = s->n_counted;
         first->message->flags &= ~QUEUE_FLAG_FORWARDED;
+        TRY(tenant_hold_find(x->backend, x->submit.charged.name, &tenant_held));
     }
+    return tenant_held ? ERR_THROTTLED : list_step_commit(x, &s->step);
 }
 
 static enum err mailbox_step_run(struct list_expansion *x, struct mailbox_cursor *at)
@@ -215,9 +219,12 @@ static enum err mailbox_step_run(struct list_expansion *x, struct mailbox_cursor
     s->step.op.wait = s->wait;
     s->step.op.handoffs = s->handoff_list;
     s->deadline_ms = relay_mono_ms(x->parcel->relay) + STEP_MS_MAX;
+    if (x->submit.charged.id.v != 0 && local_count_enabled(x->submit.cfg)) {
+        /* RCPT has charged the sender once for a list of another customer. */
+        s->count = (struct local_count){x->submit.cfg, x->submit.charged.name, x->domain, .paid = true};
+    }
     mailbox_step_fill(x, s, at);
-    mailbox_step_charge(x, s);
-    const enum err e = list_step_commit(x, &s->step);
+    const enum err e = mailbox_step_commit(x, s);
     if (e == ERR_THROTTLED && s->n_counted > 0) {
         x->status = "4.7.1";
         x->reason = "the sender's account is on hold";

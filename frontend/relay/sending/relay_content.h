@@ -2,7 +2,7 @@
  * relay_parcel_read_body does. ERR_SHUTDOWN: the parcel must be released. */
 #pragma once
 
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/relay/state/relay_parcel.h"
 
 /* Appends all that leaves behind the prefix. */

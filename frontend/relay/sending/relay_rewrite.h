@@ -2,7 +2,7 @@
  * message as it is, so each attempt begins with the original. All calls block the fiber. */
 #pragma once
 
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/relay/client/relay_session.h"
 #include "frontend/relay/state/relay_parcel.h"
 

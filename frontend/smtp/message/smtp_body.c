@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "frontend/net/fiber.h"
-#include "frontend/mail/spool.h"
+#include "frontend/mail/spool/spool.h"
 #include "frontend/smtp/checks/smtp_quota.h"
 #include "frontend/smtp/message/smtp_sent.h"
 #include "frontend/smtp/checks/smtp_notify.h"

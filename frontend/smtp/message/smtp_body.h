@@ -6,7 +6,7 @@
  * half of it, so that neither blocks the other. LMTP can take all of it. */
 #pragma once
 
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/smtp/message/smtp_send.h"
 #include "proto/message/message.h"
 

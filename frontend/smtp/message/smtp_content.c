@@ -420,7 +420,7 @@ static enum err check_filtered_authors(struct smtp_content *c, const struct smtp
     return submit_content_set_author(&c->outgoing, s->account.name, authors.domain);
 }
 
-static enum err judge_spooled(struct smtp_content *c, struct smtp_status *out)
+static enum err filter_spooled(struct smtp_content *c, struct smtp_status *out)
 {
     const bool filters_user = c->session->authenticated && smtp_session_filters(c->session) != NULL;
     SCOPED(smtp_people_copy_fini) struct smtp_people_copy before = {0};
@@ -442,7 +442,7 @@ static enum err check_spooled(struct smtp_content *c)
         !smtp_inspect_needs_screening(&c->session->envelope)) {
         return write_spooled(c);
     }
-    TRY(judge_spooled(c, &st));
+    TRY(filter_spooled(c, &st));
     if (st.code != 250 || c->session->envelope.discarded) {
         smtp_content_refuse(c, st);
         return OK;

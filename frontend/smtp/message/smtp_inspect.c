@@ -18,7 +18,8 @@ bool smtp_inspect_needs_screening(const struct smtp_envelope *e)
 
 bool smtp_inspect_wanted(const struct smtp_session *s)
 {
-    const bool checked = smtp_session_filters(s) != NULL || (s->cfg->verify_dns != NULL && smtp_session_from_outside(s));
+    const bool checked =
+        smtp_session_filters(s) != NULL || (s->cfg->verify_dns != NULL && smtp_session_from_outside(s));
     return s->cfg->spool != NULL && (checked || smtp_inspect_needs_screening(&s->envelope));
 }
 

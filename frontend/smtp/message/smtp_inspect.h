@@ -2,7 +2,7 @@
  * Authentication-Results goes at its top, and filters need all of it. */
 #pragma once
 
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/smtp/session/smtp_session.h"
 #include "frontend/verify/dkim/signatures.h"
 

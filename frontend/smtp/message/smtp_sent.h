@@ -2,7 +2,7 @@
  * makes no bounce. Calls block. */
 #pragma once
 
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/smtp/session/smtp_session.h"
 
 /* Before the commit. A copy that has the recipients' bytes becomes one more recipient of the request. */

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "frontend/smtp/message/smtp_send.h"
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 
 /* Whether some recipient may have scripts, so that the message must wait until they have run. */
 bool smtp_sieve_wanted(const struct smtp_session *s);

@@ -93,16 +93,16 @@ static enum err query_filters(struct decision *j)
         recipients[i] = e->rcpts[i].address;
     }
     struct filter_mail mail = {.hostname = smtp_session_authserv_id(s),
-                                     .id = e->id,
-                                     .ip = conn_peer_ip(s->conn),
-                                     .port = peer_port(conn_peer_addr(s->conn)),
-                                     .helo = s->helo,
-                                     .tls = conn_tls_description(s->conn),
-                                     .sender = e->reverse_path,
-                                     .recipients = recipients,
-                                     .n_recipients = e->n_rcpts,
-                                     .leaves = e->n_remotes > 0,
-                                     .content = j->mail};
+                               .id = e->id,
+                               .ip = conn_peer_ip(s->conn),
+                               .port = peer_port(conn_peer_addr(s->conn)),
+                               .helo = s->helo,
+                               .tls = conn_tls_description(s->conn),
+                               .sender = e->reverse_path,
+                               .recipients = recipients,
+                               .n_recipients = e->n_rcpts,
+                               .leaves = e->n_remotes > 0,
+                               .content = j->mail};
     if (s->authenticated) {
         mail.user = s->account.name;
         mail.mechanism = s->mechanism;
@@ -115,7 +115,7 @@ static enum err query_filters(struct decision *j)
 }
 
 /* Counts a user's spam, and refuses what must not leave. A user's message is never dropped silently. */
-static void judge_user_spam(struct decision *j)
+static void handle_user_spam(struct decision *j)
 {
     const struct submit_config *cfg = &j->s->cfg->submit;
     struct filter_outcome *f = &j->filtered;
@@ -273,7 +273,7 @@ static enum err decide(struct decision *j)
     }
     TRY(query_filters(j));
     if (j->s->authenticated) {
-        judge_user_spam(j);
+        handle_user_spam(j);
     }
     return follow_filters(j);
 }

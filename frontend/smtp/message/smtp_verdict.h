@@ -1,7 +1,7 @@
 /* Decides on a message that has arrived whole: by DMARC, then by the filters, then by its recipients' own lists. */
 #pragma once
 
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/smtp/session/smtp_session.h"
 #include "frontend/verify/verdict.h"
 

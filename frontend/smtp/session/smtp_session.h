@@ -57,7 +57,7 @@ struct smtp_session {
     char helo[SMTP_HELO_BYTES_MAX + 1];
     struct smtp_xclient_values xclient;
     struct account_ref account; /* when authenticated */
-    const char *mechanism; /* The SASL mechanism of the login. The text is static. */
+    const char *mechanism;      /* The SASL mechanism of the login. The text is static. */
     uint32_t errors;            /* Replies with 5xx since the last message that was accepted. */
     uint32_t errors_excused;    /* Those of them that slow the client down, but do not end the session. */
     uint32_t auth_failures;

@@ -1,5 +1,5 @@
-/* A copy of the From, Sender and Resent-From fields of a header that is in memory. It shows whether a filter has changed
- * them. Pure. */
+/* A copy of the From, Sender and Resent-From fields of a header that is in memory. It shows whether a filter has
+ * changed them. Pure. */
 #pragma once
 
 #include "frontend/smtp/syntax/smtp_head.h"

@@ -93,7 +93,8 @@ static enum err apply_limits(struct intake *in)
     } else if (is_counted(in, in->from) && !in->location->counted) {
         TRY(count_message(in, &held));
     }
-    in->mail.row.counted = in->location->counted && held == NULL && counts_parcels(in, in->from) && !is_passed_on(in, in->from);
+    in->mail.row.counted =
+        in->location->counted && held == NULL && counts_parcels(in, in->from) && !is_passed_on(in, in->from);
     in->s->answer.limit_reached = in->s->answer.limit_reached || held != NULL;
     if (held != NULL && in->from->n_parcels == 0) { /* notify_held reports only the holds of parcels. */
         in->s->answer.held = held;

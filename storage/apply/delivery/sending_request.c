@@ -4,7 +4,7 @@
 
 #define MAILS_MAX 200
 #define LOCAL_RECIPIENTS_MAX 1000000 /* The sum over all mails of a request must not wrap. */
-#define TEXT_BYTES_MAX 1000 /* a line of SMTP */
+#define TEXT_BYTES_MAX 1000          /* a line of SMTP */
 #define MESSAGE_BYTES_MAX (QUEUE_PREFIX_BYTES_MAX + 6 * TEXT_BYTES_MAX)
 /* Fields of a newer frontend pass through to relays. Each takes some 100 bytes when unpacked, however short it is, and
  * one entry may unpack a message for 1,000 parcels. */

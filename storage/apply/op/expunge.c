@@ -1,6 +1,7 @@
 /* OpExpunge: removes messages, for good unless the leader keeps what is expunged. pop3_term: the QUIT of a POP3 session
  * counts only under the leadership, and in the shard, that gave the session its lock (else ERR_STALE). before_modseq:
- * autoexpunge has chosen the messages by the name of their mailbox, which must not have changed since (else ERR_STALE). */
+ * autoexpunge has chosen the messages by the name of their mailbox, which must not have changed since (else ERR_STALE).
+ */
 #include "storage/apply/account/remote_op.h"
 #include "storage/apply/account/rows.h"
 #include "storage/mailbox/pb_check.h"
@@ -57,7 +58,10 @@ static enum err expunge_commit(struct op_context *ox, const void *request, void 
 
 static uint8_t expunge_level(struct slice request)
 {
-    return pb_has_field(request, EXPUNGE_FIELD_BEFORE_MODSEQ) ? LEVEL_AUTOEXPUNGE : LEVEL_FIRST;
+    if (pb_has_field(request, EXPUNGE_FIELD_BEFORE_MODSEQ)) {
+        return LEVEL_AUTOEXPUNGE;
+    }
+    return LEVEL_FIRST;
 }
 
 STORAGE_OP(expunge) = {

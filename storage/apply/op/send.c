@@ -3,9 +3,9 @@
  * or the parcel that has brought it to one of our users.
  *
  * If anybody takes the message, the answer is OK, and what local recipients refuse becomes a notice. If nobody does,
- * the answer is their refusal. Also ERR_THROTTLED (too much is queued, or the sender is held), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
- * (reservation, sender), ERR_UNAVAILABLE (an account is moving), ERR_QUOTA (too much is scheduled), ERR_STALE and
- * ERR_MOVED (notices, and steps of a list), ERR_EXPIRED (a pending delivery). */
+ * the answer is their refusal. Also ERR_THROTTLED (too much is queued, or the sender is held), ERR_INVAL, ERR_LIMIT,
+ * ERR_NOTFOUND (reservation, sender), ERR_UNAVAILABLE (an account is moving), ERR_QUOTA (too much is scheduled),
+ * ERR_STALE and ERR_MOVED (notices, and steps of a list), ERR_EXPIRED (a pending delivery). */
 #include "proto/base/minmax.h"
 #include "proto/rpc/transport/frame.h"
 #include "proto/base/plant.h"
@@ -75,8 +75,8 @@ static enum err check_queued_bytes(struct op_context *ox, const struct sending *
     return OK;
 }
 
-/* Copies for mailboxes are no parcels, so a hold cannot keep them. A held user's message is therefore refused as a whole
- * if it has copies for other customers. */
+/* Copies for mailboxes are no parcels, so a hold cannot keep them. A held user's message is therefore refused as a
+ * whole if it has copies for other customers. */
 static enum err check_sender_hold(struct op_context *ox, const struct sending *s)
 {
     struct hold hold;

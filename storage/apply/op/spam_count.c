@@ -31,7 +31,8 @@ static enum err spam_hold_account(struct op_context *ox, const Pb__OpSpamCount *
     struct secret secret;
     struct queue_work q;
     TRY(store_required(secret_get(&ox->store, account, &secret)));
-    const char *reason = arena_printf(ox->arena, "the limit of %u spam messages in an hour was reached", req->spam_hour);
+    const char *reason =
+        arena_printf(ox->arena, "the limit of %u spam messages in an hour was reached", req->spam_hour);
     message.id = req->id;
     message.originator = message.reverse_path = arena_slice_str(ox->arena, secret.name);
     TRY_ALLOC(reason);

@@ -30,7 +30,8 @@ static enum err access_list_changes(const struct read_context *rc, const struct 
     io->all_changed = after_version == 0 || after_version > rc->applied;
     while (!io->all_changed) {
         Pb__Setting *next;
-        const enum err e = dir_setting_next_written(s, PB__SETTING_KIND__SETTING_ACCESS, after_version, rc->arena, &next);
+        const enum err e =
+            dir_setting_next_written(s, PB__SETTING_KIND__SETTING_ACCESS, after_version, rc->arena, &next);
         if (e == ERR_NOTFOUND) {
             io->version = after_version;
             return OK;

@@ -7,11 +7,14 @@
 
 #define AUTOEXPUNGE_KIND PB__SETTING_KIND__SETTING_AUTOEXPUNGE
 
-static enum err autoexpunge_rules_get(const struct store *s, const char *name, struct arena *arena, Pb__Autoexpunge **out)
+static enum err autoexpunge_rules_get(const struct store *s, const char *name, struct arena *arena,
+                                      Pb__Autoexpunge **out)
 {
     Pb__Setting *setting = NULL;
     TRY(store_optional(dir_setting_get(s, AUTOEXPUNGE_KIND, name, arena, &setting)));
-    *out = setting != NULL ? setting->autoexpunge : NULL;
+    if (setting != NULL) {
+        *out = setting->autoexpunge;
+    }
     return OK;
 }
 

@@ -1,4 +1,5 @@
-/* ReadAutoexpungePlan: the mailboxes that an account's rules apply to, and what they lose next. ERR_NOTFOUND, ERR_INVAL. */
+/* ReadAutoexpungePlan: the mailboxes that an account's rules apply to, and what they lose next. ERR_NOTFOUND,
+ * ERR_INVAL. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/autoexpunge_folder.h"

@@ -8,6 +8,7 @@
 #include "proto/message/message.h"
 #include "proto/schema/expunge.pb-c.h"
 #include "storage/mailbox/content.h"
+#include "storage/mailbox/remote.h"
 #include "storage/method/read.h"
 
 #define MATCHES_ROWS_MAX 20000 /* These three bound one page. */
@@ -15,6 +16,7 @@
 #define MATCHES_READ_BYTES_MAX (8 * 1024 * 1024)
 #define MATCHES_HEADER_BYTES_FIRST (16 * 1024)
 #define MATCHES_HEADER_BYTES_MAX (4 * 1024 * 1024)
+#define MATCHES_CLOCK_ERROR_S 86400
 #define ADDRESS_PART_BYTES 512 /* A longer part is cut, and then equals no address. */
 
 struct matches_page {
@@ -100,11 +102,44 @@ static enum err matches_add(struct matches_page *p, uint32_t uid, const struct m
     return OK;
 }
 
-static enum err matches_find(struct matches_page *p, uint32_t *out_next_uid)
+/* Saves reading the old rows of a large mailbox. Save dates rise with the UIDs unless mail was imported, and no message
+ * arrives after it was saved. */
+static enum err matches_start_find(const struct matches_page *p, struct arena *arena, uint32_t *out_uid)
+{
+    const struct account_id account = {p->req->account};
+    Pb__Remote *remote;
+    struct key prefix;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    *out_uid = u32_max(p->req->from_uid, 1);
+    TRY(remote_get(&p->store, account, 0, arena, &remote));
+    if (*out_uid > 1 || remote != NULL || p->req->since_s < MATCHES_CLOCK_ERROR_S) {
+        return OK;
+    }
+    key_mailbox(&prefix, &p->store, account, ACCOUNT_MESSAGES, (uint32_t)p->req->mailbox);
+    TRY(scan_open(&sc, &p->store, &prefix));
+    for (size_t rows = 0; rows < MATCHES_ROWS_MAX; rows++) {
+        struct slice rest;
+        struct slice value;
+        uint32_t uid;
+        struct message_row row;
+        const enum err e = scan_prev(&sc, &rest, &value);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        TRY(message_decode(rest, value, &uid, &row));
+        if (row.save_s < p->req->since_s - MATCHES_CLOCK_ERROR_S) {
+            *out_uid = uid;
+            break;
+        }
+    }
+    return OK;
+}
+
+static enum err matches_find(struct matches_page *p, uint32_t from_uid, uint32_t *out_next_uid)
 {
     SCOPED(message_walk_close) struct message_walk walk = {.next = 0};
     TRY(message_walk_open(&walk, &p->store, (struct account_id){p->req->account}, (uint32_t)p->req->mailbox, NULL,
-                          u32_max(p->req->from_uid, 1)));
+                          from_uid));
     for (size_t rows = 0;; rows++) {
         uint32_t uid;
         struct message_row row;
@@ -127,12 +162,14 @@ static enum err matches_run(struct read_context *rc, const ProtobufCMessage *req
     Pb__ReadMatchesResult answer = PB__READ_MATCHES_RESULT__INIT;
     struct account_row account;
     struct mailbox_row mailbox;
+    uint32_t from_uid;
     (void)attach;
     if (page.req->message_id[0] == '\0' && page.req->from[0] == '\0') {
         return ERR_INVAL;
     }
     TRY(method_mailbox(&page.store, page.req->account, page.req->mailbox, &account, &mailbox));
-    TRY(matches_find(&page, &answer.next_uid));
+    TRY(matches_start_find(&page, rc->arena, &from_uid));
+    TRY(matches_find(&page, from_uid, &answer.next_uid));
     answer.uids = page.uids;
     answer.sizes = page.sizes;
     answer.n_uids = answer.n_sizes = page.n;

@@ -13,9 +13,10 @@
 #include "storage/node/jobs/propose_wait.h"
 
 #define TURNS_PER_INTERVAL 128
+#define CATCH_UP_TURNS 3
 #define TURN_MS_MIN 100
-#define TURN_VISITS_MAX 20 /* in one shard, before the next shard has its turn */
-#define VISIT_STALE_MAX 5  /* times in a row that the account may change during a step */
+#define TURN_VISITS_MAX 20   /* in one shard, before the next shard has its turn */
+#define VISIT_FAILURES_MAX 5 /* So many steps in a row may find the account changed or damaged. */
 #define VISIT_ARENA_BYTES (16 * 1024 * 1024)
 
 METRIC_COUNTER(metric_autoexpunged, "pillarbox_autoexpunged_messages_total",
@@ -31,7 +32,8 @@ struct shard_round {
 struct autoexpunge_job {
     struct worker worker;
     struct job job;
-    struct autoexpunge_job_config cfg;
+    struct autoexpunge_limits cfg;
+    uint64_t catch_up_end_ms; /* A term that is first seen before this time begins with a visit to every account. */
     struct shard_round rounds[SHARDS_MAX + 1];
 };
 
@@ -83,16 +85,24 @@ static enum err visit_request_make(const struct autoexpunge_job *j, struct shard
 /* ERR_NOTFOUND: the visit is over. */
 static enum err visit_step(struct autoexpunge_job *j, struct shard_id shard, struct autoexpunge_visit *io)
 {
-    struct autoexpunge_request request;
+    struct autoexpunge_request request = {.after = *io};
     SCOPED_ARENA(arena, VISIT_ARENA_BYTES);
-    TRY(visit_request_make(j, shard, io, &arena, &request));
+    const enum err e = visit_request_make(j, shard, io, &arena, &request);
+    if (e == ERR_CORRUPT) { /* A damaged mailbox must not hide those that follow it. */
+        *io = (struct autoexpunge_visit){.account = io->account, .mailbox = request.after.mailbox + 1};
+    }
+    TRY(e);
     if (request.method != 0) {
-        struct proposal_spec spec = {.shard = shard, .account = io->account, .method = request.method, .op = request.op};
+        struct proposal_spec spec = {
+            .shard = shard, .account = io->account, .method = request.method, .op = request.op};
         TRY(propose_and_wait(&j->worker, &spec, NULL));
     }
     *io = request.after;
     if (request.messages == 0) {
-        return job_stopping(&j->job) ? ERR_SHUTDOWN : OK;
+        if (job_stopping(&j->job)) {
+            return ERR_SHUTDOWN;
+        }
+        return OK;
     }
     metric_add(&metric_autoexpunged, request.messages);
     log_info("autoexpunge.removed", "old messages were expunged because of an autoexpunge rule",
@@ -104,9 +114,9 @@ static enum err visit_run(struct autoexpunge_job *j, struct shard_id shard, stru
 {
     struct autoexpunge_visit visit = {.account = account};
     enum err e = OK;
-    for (unsigned stale = 0; stale < VISIT_STALE_MAX; stale = e == OK ? 0 : stale + 1) {
+    for (unsigned failures = 0; failures < VISIT_FAILURES_MAX; failures = e == OK ? 0 : failures + 1) {
         e = visit_step(j, shard, &visit);
-        if (e != OK && e != ERR_STALE) {
+        if (e != OK && e != ERR_STALE && e != ERR_CORRUPT) {
             break;
         }
     }
@@ -123,7 +133,8 @@ static enum err round_account_take(struct autoexpunge_job *j, struct shard_id sh
     SCOPED_TXN(t);
     TRY(visit_snapshot_begin(j, shard, &t, &s));
     if (r->term != term) {
-        *r = (struct shard_round){.term = term};
+        const bool has_just_started = clock_mono_ms(j->worker.node->clock) < j->catch_up_end_ms;
+        *r = (struct shard_round){.term = term, .round = {.catches_up = has_just_started}};
     }
     return autoexpunge_round_next(&s, clock_wall_ms(j->worker.node->clock), j->cfg.interval_ms, &r->round, out);
 }
@@ -158,20 +169,25 @@ static bool cluster_has_rules(const struct autoexpunge_job *j)
            visit_rules_read(j, &req, &arena, &rules) == OK && rules->any;
 }
 
+static uint64_t turn_ms(const struct autoexpunge_job *j)
+{
+    return u64_max(j->cfg.interval_ms / TURNS_PER_INTERVAL, TURN_MS_MIN);
+}
+
 static void autoexpunge_job_run(void *arg)
 {
     struct autoexpunge_job *j = arg;
     bool more = false;
-    while (job_sleep(&j->job, more ? 0 : u64_max(j->cfg.interval_ms / TURNS_PER_INTERVAL, TURN_MS_MIN)) == OK) {
-        const uint32_t shards = cluster_has_rules(j) ? node_n_shards(j->worker.node) : 0;
+    while (job_sleep(&j->job, more ? 0 : turn_ms(j)) == OK) {
+        const bool has_rules = cluster_has_rules(j);
         more = false;
-        for (struct shard_id shard = {1}; shard.v < shards; shard.v++) {
+        for (struct shard_id shard = {1}; has_rules && shard.v < node_n_shards(j->worker.node); shard.v++) {
             more = shard_turn(j, shard) || more;
         }
     }
 }
 
-enum err autoexpunge_job_open(const struct worker *by, struct autoexpunge_job_config cfg, struct autoexpunge_job **out)
+enum err autoexpunge_job_open(const struct worker *by, struct autoexpunge_limits cfg, struct autoexpunge_job **out)
 {
     if (cfg.interval_ms == 0) {
         return OK;
@@ -180,6 +196,7 @@ enum err autoexpunge_job_open(const struct worker *by, struct autoexpunge_job_co
     TRY_ALLOC(j);
     j->worker = *by;
     j->cfg = cfg;
+    j->catch_up_end_ms = clock_mono_ms(by->node->clock) + CATCH_UP_TURNS * turn_ms(j);
     if (job_start(&j->job, "pb-autoexpunge", autoexpunge_job_run, j) != OK) {
         mem_free(j);
         return ERR_NOMEM;

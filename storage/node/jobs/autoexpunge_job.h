@@ -1,5 +1,5 @@
-/* This module applies the autoexpunge rules to the accounts of the shards that this node leads. The decisions are made by
- * storage/driver/autoexpunge.c.
+/* This module applies the autoexpunge rules to the accounts of the shards that this node leads. The decisions are made
+ * by storage/driver/autoexpunge.c.
  *
  * Guarantees: No account is read while the cluster has no rule. Nothing is proposed while the node doubts its clock, or
  * while a restore is in progress.
@@ -11,16 +11,12 @@
 #pragma once
 
 #include "storage/node/jobs/worker.h"
+#include "storage/node/local/node_config.h"
 
 struct autoexpunge_job;
 
-struct autoexpunge_job_config {
-    uint64_t interval_ms; /* Each account is visited once in this time. */
-    uint64_t messages_per_s;
-};
-
 /* Starts the thread. If the interval is 0, no thread is started and *out is left unchanged. */
-MUST_CHECK enum err autoexpunge_job_open(const struct worker *by, struct autoexpunge_job_config cfg,
+MUST_CHECK enum err autoexpunge_job_open(const struct worker *by, struct autoexpunge_limits cfg,
                                          struct autoexpunge_job **out);
 /* Stops the thread, and frees `j`, which may be NULL. */
 void autoexpunge_job_close(struct autoexpunge_job *j);

@@ -49,6 +49,11 @@ struct busy_limits {
     uint64_t write_bytes_per_s;
 };
 
+struct autoexpunge_limits {
+    uint64_t interval_ms; /* Each account is visited once in this time. 0 means that this node applies no rules. */
+    uint64_t messages_per_s;
+};
+
 struct node_config {
     /* The data directory, which holds node.id, volume.mdb, text.mdb and ctl.sock. It is created with mode 0700 if it
      * is missing. */
@@ -72,9 +77,7 @@ struct node_config {
     uint64_t history_bytes; /* Maximum size of the mail traces in each shard. */
     /* Interval between updates of the tenants' usage records. 0 means that this node does not update them. */
     uint64_t usage_interval_ms;
-    /* Interval between two applications of the autoexpunge rules to an account. 0 means that this node applies none. */
-    uint64_t autoexpunge_interval_ms;
-    uint64_t autoexpunge_messages_per_s;
+    struct autoexpunge_limits autoexpunge;
     uint64_t audit_ms;    /* How long audit lines are kept. 0 means forever. */
     uint64_t audit_bytes; /* Maximum size of the audit lines kept for each tenant. 0 means unlimited. */
     /* Limit on the total rate at which the node sends full copies of replicas. 0 means unlimited. */

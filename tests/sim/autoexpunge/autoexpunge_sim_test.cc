@@ -11,8 +11,8 @@ TEST(AutoexpungeSim, OnlyOldMailUnderARuleIsRemovedAndAllOfItInTheEnd)
         SCOPED_TRACE("seed " + std::to_string(seed));
         expiry::run(seed, &happened);
     }
-    for (const char *what : {"messages expunged", "imported messages expunged", "folders renamed", "restores", "clock jumps",
-                             "account moves", "stale requests", "visits skipped during a rename"}) {
+    for (const char *what : {"messages expunged", "imported messages expunged", "folders renamed", "restores",
+                             "clock jumps", "account moves", "stale requests", "visits skipped during a rename"}) {
         std::cout << what << ": " << happened[what] << "\n";
         EXPECT_GT(happened[what], 0u) << what;
     }

@@ -51,7 +51,8 @@ class World
     {
         rig.directory.level = rig.one.level = rig.two.level = LEVEL_NOW;
         const import_requests::Run importer(kAlice, 77);
-        for (const auto &r : {import_requests::Run(kAlice).set_source("old"), importer.freeze(), importer.make_local()}) {
+        for (const auto &r :
+             {import_requests::Run(kAlice).set_source("old"), importer.freeze(), importer.make_local()}) {
             EXPECT_EQ(OK, send(r));
         }
         observe();
@@ -107,7 +108,7 @@ class World
         }
         for (const Scope &scope : rules) {
             for (const std::string &key : keys) {
-                if (scope.count(key) != 0) {
+                if (scope.count(key) != 0 && (key == f.name || key[0] == '\\' || scope.at(key).age_ms == 0)) {
                     return scope.at(key);
                 }
             }
@@ -166,7 +167,8 @@ class World
         ASSERT_TRUE(f.under_since_ms.count(rule->id)) << f.name << " has only now come under its rule";
         EXPECT_GE(true_ms, f.under_since_ms.at(rule->id) + grace_ms) << f.name << " had no grace period";
         EXPECT_GE(true_ms, f.upset_ms + grace_ms) << f.name << " had no grace period after an import or a restore";
-        EXPECT_GE(true_ms, saved_ms + (has_jumps ? grace_ms : rule->age_ms)) << "a message in " << f.name << " was too young";
+        EXPECT_GE(true_ms, saved_ms + (has_jumps ? grace_ms : rule->age_ms))
+            << "a message in " << f.name << " was too young";
         happened[saved_ms == 0 ? "imported messages expunged" : "messages expunged"]++;
     }
 
@@ -374,7 +376,8 @@ class World
         struct autoexpunge_request request;
         SCOPED_ARENA(arena, 1 << 20);
         q.account = kAlice;
-        TRY(rig.with(leader, [&](const struct store *s) { return autoexpunge_user(s, {kAlice}, at.now_ms, &arena, &q.user); }));
+        TRY(rig.with(leader,
+                     [&](const struct store *s) { return autoexpunge_user(s, {kAlice}, at.now_ms, &arena, &q.user); }));
         interleave(disturbs);
         const Result answer = rig.directory.read(METHOD_AUTOEXPUNGE, &q.base);
         happened["visits skipped during a rename"] += answer.status == ERR_NOTFOUND;
@@ -382,7 +385,9 @@ class World
         const auto rules = UNPACK(Pb__ReadAutoexpungeResult, pb__read_autoexpunge_result, answer);
         const Scopes asked = scopes;
         interleave(disturbs);
-        TRY(rig.with(leader, [&](const struct store *s) { return autoexpunge_step(s, io, rules.m, at.now_ms, &arena, &request); }));
+        TRY(rig.with(leader, [&](const struct store *s) {
+            return autoexpunge_step(s, io, rules.m, at.now_ms, &arena, &request);
+        }));
         if (disturbs && request.method == METHOD_EXPUNGE && below(4) == 0) {
             rename_folder();
             observe();

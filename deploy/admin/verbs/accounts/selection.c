@@ -12,7 +12,7 @@
 #include "proto/message/mail_address.h"
 
 #define FILE_BYTES_MAX ((size_t)1 << 30)
-#define WHY_BYTES_MAX 4096
+#define SELECTION_WHY_BYTES_MAX 4096
 
 bool selection_is_remote(const Pb__Remote *state)
 {
@@ -97,7 +97,7 @@ static enum err line_gather(struct verb *v, const char *line, struct gathering *
 static enum err file_gather(struct verb *v, struct gathering *g)
 {
     SCOPED_BUF(text, FILE_BYTES_MAX);
-    SCOPED_BUF(why, WHY_BYTES_MAX);
+    SCOPED_BUF(why, SELECTION_WHY_BYTES_MAX);
     TRY(verb_fail_why(v, verb_read(v, "file", &text, &why), &why));
     struct slice rest = buf_slice(&text);
     if (slice_find(rest, '\0') < rest.n) {
@@ -171,7 +171,8 @@ static void selection_reduce(struct selection *s, selection_filter filter)
     qsort(s->accounts, s->n, sizeof(*s->accounts), selected_names_compare);
     for (size_t i = 0; i < s->n; i++) {
         const struct selected_account a = s->accounts[i];
-        if ((a.named || filter == NULL || filter(&a.state)) && (n == 0 || selected_names_compare(&s->accounts[n - 1], &a) != 0)) {
+        if ((a.named || filter == NULL || filter(&a.state)) &&
+            (n == 0 || selected_names_compare(&s->accounts[n - 1], &a) != 0)) {
             s->accounts[n++] = a;
         }
     }

@@ -127,7 +127,7 @@ static bool is_settled_before(struct verb *v, const struct verb_plan *p, const s
         return e == ERR_NOTFOUND && is_yet_to_come(v, p, STATE_USER, s->name);
     }
     if (s->kind == STATE_AUTOEXPUNGE) {
-        return e == ERR_NOTFOUND && is_yet_to_come(v, p, strchr(s->name, '@') != NULL ? STATE_USER : STATE_DOMAIN, s->name);
+        return e == ERR_NOTFOUND && is_yet_to_come(v, p, verb_state_owner_kind(s->name), s->name);
     }
     if (s->kind == STATE_ALIAS && e == ERR_LIMIT) { /* verb_plan_check_lists checks that */
         return true;

@@ -53,13 +53,24 @@ bool verb_state_is_only_name(enum state_kind kind, const json_t *present)
     return kind == STATE_USER && json_object_size(present) == 1;
 }
 
+enum state_kind verb_state_owner_kind(const char *name)
+{
+    if (mail_address_has_at(slice_str(name))) {
+        return STATE_USER;
+    }
+    return STATE_DOMAIN;
+}
+
 enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name, const char **out)
 {
     if (kind == STATE_TENANT) {
         *out = name;
         return OK;
     }
-    if (kind == STATE_AUTOEXPUNGE ? mail_address_has_at(slice_str(name)) : kind != STATE_DOMAIN) {
+    if (kind == STATE_AUTOEXPUNGE) {
+        kind = verb_state_owner_kind(name);
+    }
+    if (kind != STATE_DOMAIN) {
         return import_address_fold(&v->arena, slice_str(name), out);
     }
     const char *whole = arena_printf(&v->arena, "@%s", name);

@@ -26,6 +26,8 @@ void verb_state_fini(struct verb_state *s);
 /* For SCOPED. */
 void verb_json_unref(json_t **value);
 
+/* Returns STATE_USER or STATE_DOMAIN for the name of an entry of `autoexpunge`. */
+enum state_kind verb_state_owner_kind(const char *name);
 /* A name of that kind as `entries` have it, in the arena. ERR_INVAL. */
 MUST_CHECK enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name, const char **out);
 /* Only the document's outline is checked. Reports its failure. */

@@ -8,9 +8,8 @@
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/domains/state.h"
 #include "deploy/admin/verbs/json/binding.h"
-#include "deploy/admin/verbs/users/autoexpunge.h"
+#include "deploy/admin/verbs/expunge/autoexpunge.h"
 #include "proto/base/scope.h"
-#include "proto/message/mail_address.h"
 
 #define SHOWN_BYTES_MAX (1024 * 1024)
 #define ACCOUNTS_BYTES_MAX ((size_t)1 << 30)
@@ -209,24 +208,30 @@ static enum err present_identity_add(struct verb *v, const Pb__Setting *setting,
 static enum err present_rule_note(struct verb *v, const Pb__AutoexpungeRule *rule, json_t *entry)
 {
     const char *age = verb_autoexpunge_age_words(v, rule->age_ms);
+    int failed;
     TRY_ALLOC(age);
     if (rule->mailbox[0] == '\0') {
-        return json_object_set_new(entry, verb_autoexpunge_folder_kind(rule), json_string(age)) == 0 ? OK : ERR_NOMEM;
+        failed = json_object_set_new(entry, verb_autoexpunge_folder_kind(rule), json_string(age));
+    } else {
+        failed = json_array_append_new(json_object_get(entry, "mailboxes"), json_pack("s++", rule->mailbox, "=", age));
     }
-    json_t *named = json_pack("s++", rule->mailbox, "=", age);
-    return json_array_append_new(json_object_get(entry, "mailboxes"), named) == 0 ? OK : ERR_NOMEM;
+    if (failed != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 static enum err present_rules_add(struct verb *v, const Pb__Setting *setting, void *user)
 {
     struct verb_state *s = user;
-    const enum state_kind owner = mail_address_has_at(slice_str(setting->name)) ? STATE_USER : STATE_DOMAIN;
+    const enum state_kind owner = verb_state_owner_kind(setting->name);
     const char *name;
     TRY(verb_state_fold(v, owner, setting->name, &name));
     if (json_object_get(s->entries[owner], name) == NULL) {
         return OK;
     }
-    SCOPED(verb_json_unref) json_t *entry = json_pack("{sssnsns[]}", "name", setting->name, "trash", "junk", "mailboxes");
+    SCOPED(verb_json_unref)
+    json_t *entry = json_pack("{sssnsns[]}", "name", setting->name, "trash", "junk", "mailboxes");
     TRY_ALLOC(entry);
     for (size_t i = 0; i < setting->autoexpunge->n_rules; i++) {
         TRY(present_rule_note(v, setting->autoexpunge->rules[i], entry));
@@ -239,15 +244,19 @@ static enum err present_domain_rules_add(struct verb *v, const Pb__HostedDomain 
     Pb__Setting *setting;
     arena_reset(&v->arena);
     TRY(verb_setting_get(v, VERB_AUTOEXPUNGE_KIND, domain->name, &setting));
-    return setting != NULL ? present_rules_add(v, setting, state) : OK;
+    if (setting != NULL) {
+        return present_rules_add(v, setting, state);
+    }
+    return OK;
 }
 
 static enum err present_rules_read(struct verb *v, uint64_t tenant, struct verb_state *s)
 {
     const enum err e = verb_require(v, FEATURE_AUTOEXPUNGE);
-    if (e != OK) {
-        return e == ERR_UNSUPPORTED ? OK : e;
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
     }
+    TRY(e);
     TRY(verb_tenant_domains_visit(v, tenant, present_domain_rules_add, s));
     return verb_users_settings_visit(v, tenant, VERB_AUTOEXPUNGE_KIND, present_rules_add, s);
 }

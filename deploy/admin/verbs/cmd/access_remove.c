@@ -9,7 +9,8 @@ static const struct verb_param access_remove_params[] = {
 
 static enum err access_remove_run(struct verb *v)
 {
-    const struct verb_access_edit edit = {.sets_protocols = true, .sets_networks = true, .values = PB__ACCESS_RULE__INIT};
+    const struct verb_access_edit edit = {
+        .sets_protocols = true, .sets_networks = true, .values = PB__ACCESS_RULE__INIT};
     struct verb_setting_owner owner;
     TRY(verb_setting_owner(v, &owner));
     return verb_access_change(v, &owner, &edit);

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/users/autoexpunge.h"
+#include "deploy/admin/verbs/expunge/autoexpunge.h"
 #include "deploy/admin/verbs/verb.h"
 
 static enum err autoexpunge_list_visit(struct verb *v, const Pb__Setting *setting, void *user)

@@ -1,6 +1,6 @@
 #include "deploy/admin/verbs/accounts/mailboxes.h"
 #include "deploy/admin/verbs/context/resource.h"
-#include "deploy/admin/verbs/users/autoexpunge.h"
+#include "deploy/admin/verbs/expunge/autoexpunge.h"
 #include "proto/base/calendar.h"
 #include "proto/mail/flags.h"
 #include "storage/mailbox/name.h"
@@ -47,7 +47,10 @@ static enum err rule_edit_add(struct verb *v, const char *param, struct verb_aut
 static enum err rule_mailbox_found(struct verb *v, const Pb__MailboxInfo *mailbox, void *name)
 {
     (void)v;
-    return strcmp(mailbox->name, name) == 0 ? OK : ERR_NOTFOUND;
+    if (strcmp(mailbox->name, name) == 0) {
+        return OK;
+    }
+    return ERR_NOTFOUND;
 }
 
 /* A misspelt name would leave the folder under another rule. */
@@ -75,7 +78,7 @@ static enum err named_rule_add(struct verb *v, const struct verb_setting_owner *
     if (rule.mailbox.n > RULE_MAILBOX_BYTES_MAX || name_canonical(&v->arena, rule.mailbox, &canonical) != OK) {
         return verb_refuse(v, rule.param, "a folder's name must have up to 255 bytes, and look like Lists/News");
     }
-    if (owner->user == NULL && !verb_has_role(v, ROLE_TENANT)) { /* It would also apply to stronger administrators. */
+    if (!verb_autoexpunge_may_name_mailboxes(v, owner)) {
         return verb_fail(v, ERR_PERM, rule.param, "only a tenant's administrator can name a folder in a domain's rule");
     }
     char *name = arena_slice_str(&v->arena, canonical);
@@ -86,7 +89,8 @@ static enum err named_rule_add(struct verb *v, const struct verb_setting_owner *
     return rule_edit_add(v, rule.param, (struct verb_autoexpunge_edit){SPECIAL_USE_NONE, name}, rule.age, io);
 }
 
-static enum err named_rules_add(struct verb *v, const struct verb_setting_owner *owner, struct verb_autoexpunge_edits *io)
+static enum err named_rules_add(struct verb *v, const struct verb_setting_owner *owner,
+                                struct verb_autoexpunge_edits *io)
 {
     const struct verb_texts listed = verb_texts(v, "mailboxes");
     io->replaces_mailboxes = verb_sets(v, "mailboxes");
@@ -114,10 +118,12 @@ static enum err autoexpunge_set_run(struct verb *v)
     struct verb_autoexpunge_edits edits = {.n = 0};
     TRY(verb_autoexpunge_owner(v, &owner));
     if (verb_sets(v, "trash")) {
-        TRY(rule_edit_add(v, "trash", (struct verb_autoexpunge_edit){SPECIAL_USE_TRASH, ""}, verb_text(v, "trash"), &edits));
+        TRY(rule_edit_add(v, "trash", (struct verb_autoexpunge_edit){SPECIAL_USE_TRASH, ""}, verb_text(v, "trash"),
+                          &edits));
     }
     if (verb_sets(v, "junk")) {
-        TRY(rule_edit_add(v, "junk", (struct verb_autoexpunge_edit){SPECIAL_USE_JUNK, ""}, verb_text(v, "junk"), &edits));
+        TRY(rule_edit_add(v, "junk", (struct verb_autoexpunge_edit){SPECIAL_USE_JUNK, ""}, verb_text(v, "junk"),
+                          &edits));
     }
     TRY(named_rules_add(v, &owner, &edits));
     if (edits.n == 0 && !edits.replaces_mailboxes && verb_form(v) != FORM_DATA) {
@@ -132,7 +138,7 @@ VERB(autoexpunge_set) = {
     .group = GROUP_RUNNING,
     .help = "set how long messages stay in Trash, in Junk or in another folder before they are removed",
     .usage = VERB_AUTOEXPUNGE_USAGE " [--trash AGE] [--junk AGE] [--mailbox NAME --after AGE] "
-"[--mailboxes NAME=AGE]... [--json]",
+                                    "[--mailboxes NAME=AGE]... [--json]",
     .params = autoexpunge_set_params,
     .fields = verb_autoexpunge_fields,
     .forms = FORMS_ALL,

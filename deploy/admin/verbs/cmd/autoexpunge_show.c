@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/users/autoexpunge.h"
+#include "deploy/admin/verbs/expunge/autoexpunge.h"
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param autoexpunge_show_params[] = {

@@ -396,10 +396,14 @@ static bool opens_strangers_accounts(const struct renaming *r, Pb__SettingKind k
            (kind == PB__SETTING_KIND__SETTING_LOGIN_URL || kind == PB__SETTING_KIND__SETTING_DOMAIN_ISSUER);
 }
 
-/* In a merge, these settings must not spread to the users that the new domain already has. */
+/* In a merge, these settings must not spread to the users that the new domain already has. A tenant's rules must not
+ * delete another tenant's mail either. */
 static bool changes_strangers_accounts(const struct renaming *r, Pb__SettingKind kind)
 {
-    return !r->keeps_anyone && (kind == PB__SETTING_KIND__SETTING_ACCESS || kind == PB__SETTING_KIND__SETTING_AUTOEXPUNGE);
+    if (kind == PB__SETTING_KIND__SETTING_AUTOEXPUNGE) {
+        return !r->keeps_anyone || leaves_tenant(r);
+    }
+    return !r->keeps_anyone && kind == PB__SETTING_KIND__SETTING_ACCESS;
 }
 
 /* Certificates are for the old domain's names. Masters follow the users, and go ahead of them only into a domain that
@@ -425,9 +429,10 @@ static enum err settings_copy(struct verb *v, const struct renaming *r)
                       "authentication) is not copied to it from the old domain %s",
                       r->new_domain, setting->login_url != NULL ? "login URL" : "issuer", r->old_domain);
         } else if (setting != NULL && changes_strangers_accounts(r, k->id)) {
-            verb_warn(v, "the new domain %s already has users of its own, so the `%s` setting of %s is not copied to it",
-                      r->new_domain, protobuf_c_message_descriptor_get_field(&pb__setting__descriptor, k->id)->name,
-                      r->old_domain);
+            verb_warn(
+                v, "the new domain %s has other users or another owner, so the `%s` setting of %s is not copied to it",
+                r->new_domain, protobuf_c_message_descriptor_get_field(&pb__setting__descriptor, k->id)->name,
+                r->old_domain);
         } else if (setting != NULL) {
             TRY(verb_setting_copy(v, setting, r->new_domain));
         }

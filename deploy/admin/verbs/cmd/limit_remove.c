@@ -33,8 +33,9 @@ static enum err limit_remove_run(struct verb *v)
 VERB(limit_remove) = {
     .name = "limit remove",
     .group = GROUP_SENDING,
-    .help = "undo `limit set` for the given limits, or for all limits if none is given; the inherited limits then apply "
-            "again",
+    .help =
+        "undo `limit set` for the given limits, or for all limits if none is given; the inherited limits then apply "
+        "again",
     .params = limit_remove_params,
     .errors = {VERB_SETTING_TOO_LARGE},
     .run = limit_remove_run,

@@ -34,7 +34,10 @@ static const struct verb_param limit_set_params[] = {
                  "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail. 0 or "
                  "`none` means unlimited.",
                  100)},
-    {LIMIT_PARAM("spam_hour", "Number of spam messages within an hour at which the account is put on hold. 0 or `none` means unlimited.", UINT32_MAX)},
+    {LIMIT_PARAM(
+        "spam_hour",
+        "Number of spam messages within an hour at which the account is put on hold. 0 or `none` means unlimited.",
+        UINT32_MAX)},
     {NULL},
 };
 

@@ -2,7 +2,7 @@
 
 #include "deploy/admin/verbs/accounts/selection.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/expunge_many.h"
+#include "deploy/admin/verbs/expunge/expunge_many.h"
 #include "deploy/config/config.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
@@ -25,7 +25,8 @@ static enum err expunge_id_check(struct verb *v, const struct verb_param *p, con
 {
     (void)out;
     if (trace_id_bare(slice_str(text)).n == 0 || strlen(text) > EXPUNGE_VALUE_BYTES_MAX || !verb_printable(text)) {
-        return verb_refuse(v, p->name, "--message-id must be the value of a Message-ID field, such as '<a1@example.org>'");
+        return verb_refuse(v, p->name,
+                           "--message-id must be the value of a Message-ID field, such as '<a1@example.org>'");
     }
     return OK;
 }
@@ -156,11 +157,12 @@ static enum err mail_expunge_run(struct verb *v)
     char id[EXPUNGE_VALUE_BYTES_MAX + 1];
     snprintf(id, sizeof(id), "%.*s", (int)bare_id.n, (const char *)bare_id.p);
     const struct verb_expunge_filter filter = {.mailbox = verb_text(v, "mailbox"),
-    .message_id = id, .since_s = (int64_t)(verb_number(v, "since") / 1000),
-                                         .before_s = (int64_t)((verb_number(v, "before") + 999) / 1000),
-                                         .by_save_date = verb_given(v, "saved"),
-                                         .from = verb_text_or(v, "from", ""),
-                                         .dry_run = verb_given(v, "dry_run")};
+                                               .message_id = id,
+                                               .since_s = (int64_t)(verb_number(v, "since") / 1000),
+                                               .before_s = (int64_t)((verb_number(v, "before") + 999) / 1000),
+                                               .by_save_date = verb_given(v, "saved"),
+                                               .from = verb_text_or(v, "from", ""),
+                                               .dry_run = verb_given(v, "dry_run")};
     if (!one_user && !filter.dry_run && !verb_given(v, "write")) {
         return verb_refuse(v, "write", "for several accounts, --dry-run or --write must be given");
     }

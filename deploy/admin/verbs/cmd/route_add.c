@@ -286,11 +286,13 @@ static enum err route_add_run(struct verb *v)
 VERB(route_add) = {
     .name = "route add",
     .group = GROUP_SENDING,
-    .help = "add a route for outgoing mail that matches --from, --to, --site and --kind; lists are comma-separated, and "
-            "*.DOMAIN matches all subdomains; routes are evaluated in name order, and the next hop, source address, "
-            "limits and DKIM signatures each come from the first matching route that sets them",
+    .help =
+        "add a route for outgoing mail that matches --from, --to, --site and --kind; lists are comma-separated, and "
+        "*.DOMAIN matches all subdomains; routes are evaluated in name order, and the next hop, source address, "
+        "limits and DKIM signatures each come from the first matching route that sets them",
     .params = route_add_params,
-    .usage = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--kind KINDS] [--direct | --smarthost HOSTS [--tls MODE] "
+    .usage = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--kind KINDS] [--direct | --smarthost HOSTS "
+             "[--tls MODE] "
              "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
              "[--messages-minute N] [--dkim both|rsa|none] [--replace]",
     .run = route_add_run,

@@ -37,7 +37,8 @@ static const struct verb_cell route_list_rows[] = {
     {"kinds", CELL_TEXTS, "Kinds of mail that the route matches: " QUEUE_KIND_WORDS ". Empty if it matches all kinds.",
      .only = FORM_JSON},
     {"source_helos", CELL_TEXTS,
-     "Host name announced in the EHLO command for each entry of `sources`. An empty name means that `helo` applies. The "
+     "Host name announced in the EHLO command for each entry of `sources`. An empty name means that `helo` applies. "
+     "The "
      "list is empty if no address has its own name.",
      .only = FORM_JSON},
     {NULL},
@@ -63,7 +64,9 @@ static enum err route_row(struct verb *v, const Pb__Setting *setting, void *user
              {"site", .texts = r->site, .n = r->n_site}, {"smarthosts", .rows = smarthost_rows, .of = r},
              {"sources", .texts = r->sources, .n = r->n_sources}, {"helo", .text = r->helo},
              {"direct", .flag = r->direct}, {"connections", .number = r->connections_max},
-             {"messages_minute", .number = r->messages_minute}, {"dkim", .text = r->dkim}, {"kinds", .texts = (char *const *)(uintptr_t)kinds, .n = n_kinds}, {"source_helos", .texts = r->source_helos, .n = r->n_source_helos});
+             {"messages_minute", .number = r->messages_minute}, {"dkim", .text = r->dkim},
+             {"kinds", .texts = (char *const *)(uintptr_t)kinds, .n = n_kinds},
+             {"source_helos", .texts = r->source_helos, .n = r->n_source_helos});
     return OK;
 }
 

@@ -11,6 +11,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tokens/moves.h"
+#include "deploy/admin/verbs/users/restrictions.h"
 #include "deploy/admin/verbs/users/removed.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
@@ -216,6 +217,7 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
         return ERR_NOTFOUND;
     }
     TRY(kept_owner_check(v, r));
+    TRY(verb_access_move_guard(v, old_name, r->name));
     if (!verb_is_scoped(v)) { /* a customer restores only its own */
         TRY(former_owner_revoke(v, r));
     }

@@ -118,8 +118,8 @@ static enum err item_row(struct verb *v, const Pb__QueueItem *item)
              {"domain", .text = parcel->domain}, {"site", .text = site},
              {"attempts", .number = item->ref != NULL ? item->ref->attempt : 0}, {"due", .number = item->due_ms},
              {"expires", .number = item->expires_ms}, {"host", .text = reply->host}, {"status", .text = reply->status},
-             {"reply", .text = reply->text}, {"held", .text = item->held},
-             {"account_held", .flag = item->account_held}, {"kind", .text = queue_kind_name(queue_kind_of(item->message))});
+             {"reply", .text = reply->text}, {"held", .text = item->held}, {"account_held", .flag = item->account_held},
+             {"kind", .text = queue_kind_name(queue_kind_of(item->message))});
     return OK;
 }
 

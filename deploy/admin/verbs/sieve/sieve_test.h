@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 #include "frontend/sieve_host/script_host.h"
 
 /* --- sieve_message.c --- */

@@ -6,6 +6,7 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/tenants/accounts.h"
 #include "deploy/admin/verbs/tenants/claims.h"
 #include "deploy/admin/verbs/tenants/pending.h"
@@ -228,6 +229,19 @@ static enum err claim_absorb(struct verb *v, const struct verb_transfer *t)
     return store_optional(verb_claim_drop(v, &owner, t->domain));
 }
 
+/* The write ends the domain's rules. If one of them was `never`, the rules for all users then begin to apply. */
+static enum err autoexpunge_end_warn(struct verb *v, const struct verb_transfer *t)
+{
+    Pb__Setting *rules = NULL;
+    if (t->from != 0 && verb_require(v, FEATURE_AUTOEXPUNGE) == OK) {
+        TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_AUTOEXPUNGE, t->domain, &rules));
+    }
+    if (rules != NULL) {
+        verb_warn_on(v, t->domain, "the domain's autoexpunge rules end with its change of owner");
+    }
+    return OK;
+}
+
 /* Identities are cut before the write, so that the new owner never has them, and again when the departure is finished.
  * A domain that has the named owner already may have it from a run that was interrupted. */
 enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
@@ -236,6 +250,7 @@ enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
         if (t->from != 0 || (!t->exists && t->to != 0 && !t->pending)) {
             TRY(verb_ties_cut(v, t->domain, t->to));
         }
+        TRY(autoexpunge_end_warn(v, t));
         TRY(owner_refusal(v, t, owner_write(v, t)));
         TRY(claim_absorb(v, t));
     }

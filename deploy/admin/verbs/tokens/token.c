@@ -140,8 +140,8 @@ enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state)
     return OK;
 }
 
-/* The restrictions of a user's logins also cover the sessions and the tokens that the user has created. A sign-in link of
- * an administrator is not the user's login. ERR_AUTH. */
+/* The restrictions of a user's logins also cover the sessions and the tokens that the user has created. A sign-in link
+ * of an administrator is not the user's login. ERR_AUTH. */
 static enum err token_access_check(struct verb *v, const Pb__TokenState *state, const char *client)
 {
     const Pb__Token *t = state->token;
@@ -160,7 +160,10 @@ static enum err token_access_check(struct verb *v, const Pb__TokenState *state, 
     req.questions = (Pb__AccessQuestion *[]){&question};
     req.n_questions = 1;
     TRY(verb_directory_call(v, rpc_access(&req, &r)));
-    return r->n_allowed == 1 && r->allowed[0] ? OK : ERR_AUTH;
+    if (r->n_allowed == 1 && r->allowed[0]) {
+        return OK;
+    }
+    return ERR_AUTH;
 }
 
 enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,

@@ -48,16 +48,21 @@ static uint32_t access_protocol_bit(struct slice name)
 
 enum err verb_access_protocols_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    *out = strcmp(text, "all") == 0 ? ACCESS_PROTOCOLS_ALL : 0;
-    if (*out != 0 || strcmp(text, "none") == 0) {
+    if (strcmp(text, "all") == 0) {
+        *out = ACCESS_PROTOCOLS_ALL;
+        return OK;
+    }
+    *out = 0;
+    if (strcmp(text, "none") == 0) {
         return OK;
     }
     for (struct slice rest = slice_str(text); rest.n > 0;) {
         const uint32_t bit = access_protocol_bit(piece_take(&rest, ','));
         if (bit == 0) {
-            return verb_refuse(v, p->name,
-                               "--protocols must be `all`, `none`, or a comma-separated list of imap, pop3, managesieve, "
-                               "submission and console");
+            return verb_refuse(
+                v, p->name,
+                "--protocols must be `all`, `none`, or a comma-separated list of imap, pop3, managesieve, "
+                "submission and console");
         }
         *out |= bit;
     }
@@ -69,9 +74,8 @@ enum err verb_access_networks_check(struct verb *v, const struct verb_param *p, 
     struct networks networks;
     SCOPED_BUF(why, ACCESS_WHY_BYTES);
     (void)out;
-    if (strcmp(text, ACCESS_ANY_NETWORK) != 0 &&
-        (strlen(text) > ACCESS_NETWORKS_BYTES_MAX || !verb_printable(text) ||
-         networks_parse(text, &networks, &why) != OK || networks.n == 0)) {
+    if (strcmp(text, ACCESS_ANY_NETWORK) != 0 && (strlen(text) > ACCESS_NETWORKS_BYTES_MAX || !verb_printable(text) ||
+                                                  networks_parse(text, &networks, &why) != OK || networks.n == 0)) {
         return verb_refuse(v, p->name,
                            "--networks must be `any`, or a comma-separated list of networks such as 192.0.2.0/24, with "
                            "at most 256 networks and 4,000 characters");
@@ -94,8 +98,11 @@ static struct verb_texts access_protocol_names(uint32_t protocols, char *room[AC
 static const char *access_protocol_words(struct verb *v, const Pb__AccessRule *rule)
 {
     char *room[ACCESS_PROTOCOLS_MAX];
+    if (!rule->has_protocols) {
+        return "";
+    }
     if (rule->protocols == 0) {
-        return rule->has_protocols ? "none" : "";
+        return "none";
     }
     return verb_texts_join(v, access_protocol_names(rule->protocols, room), ",");
 }
@@ -113,7 +120,10 @@ void verb_access_rule_rows(struct verb *v, const Pb__Setting *setting)
 
 static const Pb__Access *access_of(const Pb__Setting *setting)
 {
-    return setting != NULL ? setting->access : NULL;
+    if (setting != NULL) {
+        return setting->access;
+    }
+    return NULL;
 }
 
 enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner)
@@ -134,8 +144,9 @@ enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner
             networks[n_networks++] = (char *)(uintptr_t)rules.networks[party];
         }
     }
-    VERB_FIELDS(v, {"allowed_protocols", .texts = protocols.list, .n = protocols.n, .shown = protocols.n == 0 ? "none" : NULL},
-                {"allowed_networks", .texts = networks, .n = n_networks, .shown = n_networks == 0 ? ACCESS_ANY_NETWORK : NULL});
+    VERB_FIELDS(
+        v, {"allowed_protocols", .texts = protocols.list, .n = protocols.n, .shown = protocols.n == 0 ? "none" : NULL},
+        {"allowed_networks", .texts = networks, .n = n_networks, .shown = n_networks == 0 ? ACCESS_ANY_NETWORK : NULL});
     verb_list(v, "rules");
     verb_access_rule_rows(v, domain);
     verb_access_rule_rows(v, user);
@@ -199,7 +210,8 @@ enum err verb_access_change(struct verb *v, const struct verb_setting_owner *own
     }
     if (owner->user != NULL) {
         TRY(verb_administrator_guard(v, "domain", owner->name));
-    } else if (!verb_has_role(v, ROLE_TENANT)) { /* The default also applies to the mailboxes of stronger administrators. */
+    } else if (!verb_has_role(
+                   v, ROLE_TENANT)) { /* The default also applies to the mailboxes of stronger administrators. */
         return verb_fail(v, ERR_PERM, "domain", "only a tenant's administrator can change the default of a domain");
     }
     const enum err e = verb_setting_change(v, ACCESS, owner->name, access_edit, &editing);

@@ -40,7 +40,8 @@ static enum err host_names_check(const struct config *c, struct buf *why)
     return OK;
 }
 
-static struct filter_config filter_config_of(const char *key, const char *servers, uint64_t timeout_ms, const char *on_failure)
+static struct filter_config filter_config_of(const char *key, const char *servers, uint64_t timeout_ms,
+                                             const char *on_failure)
 {
     return (struct filter_config){
         .key = key, .servers = servers, .timeout_ms = timeout_ms, .fail_open = strcmp(on_failure, "accept") == 0};
@@ -53,7 +54,8 @@ static enum err submission_filters_open(const struct config *c, struct incoming 
     const char *on_failure = c->submission_on_filter_failure;
     const struct filters_config filters = {
         .milter = filter_config_of("submission.milters", c->submission_milters, c->milter_timeout_ms, on_failure),
-        .rspamd = filter_config_of("submission.rspamd_url", c->submission_rspamd_url, c->rspamd_timeout_ms, on_failure)};
+        .rspamd =
+            filter_config_of("submission.rspamd_url", c->submission_rspamd_url, c->rspamd_timeout_ms, on_failure)};
     return filters_open(&filters, &in->submission_filters, why);
 }
 

@@ -16,9 +16,9 @@ struct incoming {
     struct spool_place spool;
     struct spool_place submission_spool;
     struct filters *submission_filters; /* NULL: there is none */
-    struct dns *dns;                   /* NULL: mail is neither verified nor filtered */
-    struct filters *filters;           /* NULL: there is none */
-    struct rspamd_learn *rspamd_learn; /* NULL: Rspamd is not trained */
+    struct dns *dns;                    /* NULL: mail is neither verified nor filtered */
+    struct filters *filters;            /* NULL: there is none */
+    struct rspamd_learn *rspamd_learn;  /* NULL: Rspamd is not trained */
 };
 
 /* ERR_INVAL with the reason in why. */

@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 }
 
 #include <gtest/gtest.h>

@@ -150,7 +150,7 @@ class Hops : public ::testing::Test
     std::set<uint64_t> connections;
     route_query query = {"alice@example.test", "a.test", 0, 1, false};
     Pb__Route setting = PB__ROUTE__INIT;
-    ip source = {true, {0x20, 0x01, 0x0d, 0xb8, 99}};
+    route_source source = {{true, {0x20, 0x01, 0x0d, 0xb8, 99}}, ""};
     route_rule rule = {"rule", &setting, 0, &source, 0};
     rng random;
 };

@@ -1,4 +1,6 @@
 /* The order of a leader's visits. tests/sim/autoexpunge checks what a visit removes. */
+#include <set>
+
 extern "C" {
 #include "storage/driver/autoexpunge.h"
 }
@@ -43,7 +45,8 @@ class AutoexpungeRound : public testing::Test
 TEST_F(AutoexpungeRound, EachAccountIsVisitedOnceInEachIntervalAndTheVisitsAreSpread)
 {
     std::map<uint64_t, int> visits;
-    for (uint64_t now_ms = kMidnight; now_ms <= kMidnight + 3 * kInterval; now_ms += kInterval / 20) {
+    due(kMidnight);
+    for (uint64_t now_ms = kMidnight + kInterval / 20; now_ms <= kMidnight + 3 * kInterval; now_ms += kInterval / 20) {
         const std::vector<uint64_t> ids = due(now_ms);
         EXPECT_LE(ids.size(), kAccounts / 20 + 1);
         for (uint64_t id : ids) {
@@ -70,6 +73,20 @@ TEST_F(AutoexpungeRound, ARoundThatIsLateIsFinishedBeforeTheNextBegins)
     ASSERT_EQ(kAccounts / 2 + kAccounts / 4, ids.size());
     EXPECT_EQ(kAccounts / 2 + 1, ids.front());
     EXPECT_EQ(kAccounts / 4, ids.back());
+}
+
+TEST_F(AutoexpungeRound, ALeaderThatBeginsAtMidnightVisitsTheLastAccounts)
+{
+    const std::vector<uint64_t> ids = due(kMidnight);
+    ASSERT_FALSE(ids.empty());
+    EXPECT_EQ(kAccounts, ids.back());
+}
+
+TEST_F(AutoexpungeRound, AServerThatHasJustStartedVisitsEveryAccount)
+{
+    round.catches_up = true;
+    const std::vector<uint64_t> ids = due(kMidnight + kInterval / 2);
+    EXPECT_EQ(kAccounts, std::set<uint64_t>(ids.begin(), ids.end()).size());
 }
 
 } // namespace

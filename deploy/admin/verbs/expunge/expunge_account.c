@@ -1,16 +1,17 @@
-#include "deploy/admin/verbs/accounts/expunge.h"
+#include "deploy/admin/verbs/expunge/expunge_account.h"
 
 #include <inttypes.h>
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/fetch_rows.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/schema/expunge.pb-c.h"
 #include "storage/mailbox/pb.h"
 
 #define COLUMNS (FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE)
-#define UIDS_BYTES_MAX (16 * OP_UIDS_MAX)
+#define EXPUNGE_UIDS_BYTES_MAX (16 * OP_UIDS_MAX)
 
 /* The work on one mailbox. */
 struct sweep {
@@ -26,7 +27,7 @@ struct sweep {
 
 static void step_audit(struct verb *v, const struct sweep *s)
 {
-    uint64_t messages = s->mailbox->messages - s->gone.messages;
+    const uint64_t messages = u64_max(u64_minus(s->mailbox->messages, s->gone.messages), s->n);
     const char *name = s->mailbox->name;
     verb_audit(v, s->asked->user, arena_printf(&v->arena, "messages=%" PRIu64 " mailbox=%s", messages, name),
                arena_printf(&v->arena, "messages=%" PRIu64 " mailbox=%s", messages - s->n, name));
@@ -37,7 +38,7 @@ static enum err step_send(struct verb *v, const struct sweep *s, struct uidset *
 {
     Pb__OpExpunge op = PB__OP_EXPUNGE__INIT;
     const Pb__OpExpungeResult *reply = NULL;
-    SCOPED_BUF(uids, UIDS_BYTES_MAX);
+    SCOPED_BUF(uids, EXPUNGE_UIDS_BYTES_MAX);
     TRY(uidset_encode(io, &uids));
     op.account = s->asked->account.v;
     op.mailbox = s->mailbox->mailbox;
@@ -98,7 +99,7 @@ static enum err sweep_old(struct verb *v, struct sweep *s)
 {
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
     SCOPED_UIDSET(all);
-    SCOPED_BUF(uids, UIDS_BYTES_MAX);
+    SCOPED_BUF(uids, EXPUNGE_UIDS_BYTES_MAX);
     TRY(uidset_add_range(&all, 1, s->mailbox->uidnext - 1));
     TRY(uidset_encode(&all, &uids));
     req.account = s->asked->account.v;
@@ -154,12 +155,20 @@ static enum err mailbox_sweep(struct verb *v, const Pb__MailboxInfo *mailbox, vo
     if (e == ERR_NOTFOUND && x->filter->mailbox == NULL) { /* The user has deleted this mailbox meanwhile. */
         return OK;
     }
+    if (e == ERR_CORRUPT) { /* The other mailboxes are still searched. */
+        x->damaged = true;
+        return OK;
+    }
     return e;
 }
 
 enum err verb_expunge_account(struct verb *v, struct verb_expunge *x)
 {
-    return verb_mailboxes(v, x->shard, x->account, x->filter->mailbox, mailbox_sweep, x);
+    TRY(verb_mailboxes(v, x->shard, x->account, x->filter->mailbox, mailbox_sweep, x));
+    if (x->damaged) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    return OK;
 }
 
 bool verb_expunge_was_permanent(struct verb *v, const struct verb_expunge *x)

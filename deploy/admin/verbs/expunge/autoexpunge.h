@@ -8,7 +8,7 @@
 #define VERB_AUTOEXPUNGE_KIND PB__SETTING_KIND__SETTING_AUTOEXPUNGE
 #define VERB_AUTOEXPUNGE_NEVER "never"
 #define VERB_AUTOEXPUNGE_USAGE "(USER | DOMAIN | --all)"
-#define VERB_AUTOEXPUNGE_ROUTES(method) \
+#define VERB_AUTOEXPUNGE_ROUTES(method)                                                                                \
     method " /v1/autoexpunge, " method " /v1/domains/{domain}/autoexpunge, " method " /v1/users/{address}/autoexpunge"
 
 // clang-format off
@@ -27,6 +27,9 @@ MUST_CHECK enum err verb_autoexpunge_age_check(struct verb *v, const struct verb
                                                uint64_t *out_ms);
 /* Looks up what VERB_AUTOEXPUNGE_OWNER_PARAMS name. */
 MUST_CHECK enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out);
+
+/* Returns false if the caller must leave the owner's rules for named folders as they are. */
+bool verb_autoexpunge_may_name_mailboxes(const struct verb *v, const struct verb_setting_owner *owner);
 
 /* Returns an age as the parameters take it, in the arena. NULL: there is no memory. */
 const char *verb_autoexpunge_age_words(struct verb *v, uint64_t ms);

@@ -2,7 +2,7 @@
  * its body is in a spool. Lines of the header end in CRLF. */
 #pragma once
 
-#include "frontend/mail/spool.h"
+#include "frontend/mail/spool/spool.h"
 
 #define SPOOLED_HEADER_BYTES_MAX (1024 * 1024)
 #define SPOOLED_PIECE_BYTES (32 * 1024)

@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/users/autoexpunge.h"
+#include "deploy/admin/verbs/expunge/autoexpunge.h"
 
 #include <inttypes.h>
 
@@ -70,6 +70,12 @@ enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out)
     return verb_setting_owner_find(v, "all", VERB_CLUSTER_NAME, out);
 }
 
+/* A domain's rule would also apply to the mailboxes of stronger administrators. */
+bool verb_autoexpunge_may_name_mailboxes(const struct verb *v, const struct verb_setting_owner *owner)
+{
+    return owner->user != NULL || verb_has_role(v, ROLE_TENANT);
+}
+
 /* --- results --- */
 
 const char *verb_autoexpunge_age_words(struct verb *v, uint64_t ms)
@@ -93,7 +99,10 @@ const char *verb_autoexpunge_folder_kind(const Pb__AutoexpungeRule *rule)
     if (rule->use == SPECIAL_USE_NONE) {
         return "mailbox";
     }
-    return rule->use == SPECIAL_USE_TRASH ? "trash" : "junk";
+    if (rule->use == SPECIAL_USE_TRASH) {
+        return "trash";
+    }
+    return "junk";
 }
 
 void verb_autoexpunge_rule_rows(struct verb *v, const Pb__Setting *setting)
@@ -107,7 +116,10 @@ void verb_autoexpunge_rule_rows(struct verb *v, const Pb__Setting *setting)
 
 static Pb__Autoexpunge *autoexpunge_of(const Pb__Setting *setting)
 {
-    return setting != NULL ? setting->autoexpunge : NULL;
+    if (setting != NULL) {
+        return setting->autoexpunge;
+    }
+    return NULL;
 }
 
 static enum err autoexpunge_folders_give(struct verb *v, const Pb__ResolvedTarget *user,
@@ -168,6 +180,7 @@ enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *
 /* The setting that is written points into this. */
 struct autoexpunge_editing {
     const struct verb_autoexpunge_edits *edits;
+    bool may_name_mailboxes;
     Pb__Autoexpunge value;
     Pb__AutoexpungeRule *rules[AUTOEXPUNGE_RULES_MAX + AUTOEXPUNGE_EDITS_MAX];
     Pb__AutoexpungeRule added[AUTOEXPUNGE_EDITS_MAX];
@@ -190,7 +203,8 @@ static bool autoexpunge_edit_apply(const struct verb_autoexpunge_edit *edit, Pb_
                                    Pb__Autoexpunge *io)
 {
     size_t at = 0;
-    while (at < io->n_rules && (io->rules[at]->use != edit->use || strcmp(io->rules[at]->mailbox, edit->mailbox) != 0)) {
+    while (at < io->n_rules &&
+           (io->rules[at]->use != edit->use || strcmp(io->rules[at]->mailbox, edit->mailbox) != 0)) {
         at++;
     }
     const bool exists = at < io->n_rules;
@@ -233,7 +247,7 @@ static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *use
     pb__autoexpunge__init(&e->value);
     e->value.rules = e->rules;
     for (size_t i = 0; old != NULL && i < old->n_rules && i < AUTOEXPUNGE_RULES_MAX; i++) {
-        if (autoexpunge_rule_is_replaced(e->edits, old->rules[i])) {
+        if (e->may_name_mailboxes && autoexpunge_rule_is_replaced(e->edits, old->rules[i])) {
             changed = true;
         } else {
             e->rules[e->value.n_rules++] = old->rules[i];
@@ -246,7 +260,8 @@ static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *use
         return ERR_EXISTS;
     }
     if (e->value.n_rules > AUTOEXPUNGE_RULES_MAX) {
-        return verb_fail(v, ERR_LIMIT, "mailbox", "a user or a domain can have at most %d rules", AUTOEXPUNGE_RULES_MAX);
+        return verb_fail(v, ERR_LIMIT, "mailbox", "a user or a domain can have at most %d rules",
+                         AUTOEXPUNGE_RULES_MAX);
     }
     verb_audit(v, op->setting->name, autoexpunge_rules_words(v, old), autoexpunge_rules_words(v, &e->value));
     op->setting->autoexpunge = &e->value;
@@ -257,7 +272,8 @@ static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *use
 enum err verb_autoexpunge_change(struct verb *v, const struct verb_setting_owner *owner,
                                  const struct verb_autoexpunge_edits *edits)
 {
-    struct autoexpunge_editing editing = {.edits = edits};
+    struct autoexpunge_editing editing = {.edits = edits,
+                                          .may_name_mailboxes = verb_autoexpunge_may_name_mailboxes(v, owner)};
     if (owner->user != NULL) {
         TRY(verb_administrator_guard(v, "domain", owner->name));
     }

@@ -1,4 +1,4 @@
-#include "frontend/mail/spool.h"
+#include "frontend/mail/spool/spool.h"
 
 #include <errno.h>
 #include <fcntl.h>

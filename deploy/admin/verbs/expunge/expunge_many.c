@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/users/expunge_many.h"
+#include "deploy/admin/verbs/expunge/expunge_many.h"
 
 #include <stdio.h>
 
@@ -7,10 +7,13 @@
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/mail/trace_id.h"
 
 #define SHARD_NAME_BYTES 24
+#define WAITING_BYTES_MAX (1024 * 1024)
+#define NO_ANSWER "the account's shard has no leader that answers"
 
 const struct verb_cell verb_expunge_account_cells[] = {
     {"user", CELL_TEXT, "Address of the user."},
@@ -20,7 +23,7 @@ const struct verb_cell verb_expunge_account_cells[] = {
 };
 
 const struct verb_cell verb_expunge_unreached_cells[] = {
-    {"name", CELL_TEXT, "Address of a user, `shard N`, or the queue ID of a message."},
+    {"name", CELL_TEXT, "Address of a user, the queue ID of a message, `queue`, or `shard N`."},
     {"reason", CELL_TEXT, "Why matching messages may remain there."},
     {NULL},
 };
@@ -36,9 +39,11 @@ struct expunge_visit {
 struct expunge_job {
     const struct verb_expunge_filter *filter;
     struct selection selection;
-    struct expunge_visit *visits; /* One for each selected account. */
+    struct expunge_visit *visits;  /* One for each selected account. */
     struct verb_queue_read shards; /* Threads access `missing` atomically. */
     Pb__QueueScope *scope;
+    struct buf waiting; /* The queue ids of matching messages, each with its NUL. */
+    bool queue_unread;  /* Some shard's waiting copies could not be read. */
     struct verb_progress progress;
     bool traced_turn; /* The threads now visit the traced accounts. */
     struct verb_expunge_outcome outcome;
@@ -47,12 +52,16 @@ struct expunge_job {
 static void expunge_job_fini(struct expunge_job *job)
 {
     selection_fini(&job->selection);
+    buf_fini(&job->waiting);
 }
 
 /* A shard that has split off since the start is not in the table. */
 static bool *shard_missing_flag(const struct expunge_job *job, struct shard_id shard)
 {
-    return shard.v <= job->shards.shards ? &job->shards.missing[shard.v] : NULL;
+    if (shard.v <= job->shards.shards) {
+        return &job->shards.missing[shard.v];
+    }
+    return NULL;
 }
 
 /* --- the recipients that the trace knows --- */
@@ -61,7 +70,7 @@ static void traced_mark(struct expunge_job *job, const char *name)
 {
     const struct selected_account *a = selection_find(&job->selection, name);
     if (a != NULL) {
-        job->visits[a - job->selection.accounts].traced = true;
+        __atomic_store_n(&job->visits[a - job->selection.accounts].traced, true, __ATOMIC_RELAXED);
     }
 }
 
@@ -80,19 +89,19 @@ static enum err traced_page(struct verb *v, struct shard_id shard, const void *p
 }
 
 /* The trace only decides the order, so a shard whose trace cannot be read is no failure. */
-static void traced_find(struct verb *v, struct expunge_job *job)
+static enum err traced_step(struct verb *v, size_t i, void *user)
 {
-    const struct verb_expunge_filter *f = job->filter;
+    struct expunge_job *job = user;
+    const struct shard_id shard = {(uint32_t)i + 1};
     Pb__ReadTrace req = PB__READ_TRACE__INIT;
-    req.message_id = (char *)(uintptr_t)f->message_id;
-    req.from = (char *)(uintptr_t)f->from;
-    req.since_ms = (uint64_t)f->since_s * 1000;
+    req.message_id = (char *)(uintptr_t)job->filter->message_id;
+    req.from = (char *)(uintptr_t)job->filter->from;
+    req.since_ms = (uint64_t)job->filter->since_s * 1000;
     req.scope = job->scope;
-    for (struct shard_id shard = {1}; shard.v <= job->shards.shards; shard.v++) {
-        if (!job->shards.missing[shard.v]) {
-            (void)!verb_queue_events(v, shard, &req, traced_page, job);
-        }
+    if (!job->shards.missing[shard.v]) {
+        (void)!verb_queue_events(v, shard, &req, traced_page, job);
     }
+    return OK;
 }
 
 /* --- the accounts --- */
@@ -103,7 +112,7 @@ static enum err expunge_visit_run(struct verb *v, const struct expunge_job *job,
     struct verb_expunge x = {.filter = job->filter, .user = a->name, .shard = a->shard, .account = a->id};
     const Pb__ReadAccountResult *row;
     bool outranks = false;
-    if (verb_is_scoped(v)) {
+    if (!verb_has_role(v, ROLE_OPERATOR)) {
         TRY(verb_administrator_outranks(v, a->name, &outranks));
     }
     if (outranks) {
@@ -136,6 +145,7 @@ static enum err expunge_step(struct verb *v, size_t i, void *user)
         return OK;
     }
     if (missing != NULL && __atomic_load_n(missing, __ATOMIC_RELAXED)) {
+        visit->unreached = NO_ANSWER;
         return OK;
     }
     const enum err e = expunge_visit_run(v, job, a, visit);
@@ -144,6 +154,9 @@ static enum err expunge_step(struct verb *v, size_t i, void *user)
     }
     if (e != OK && v->unanswered && missing != NULL) { /* Each other account of the shard would wait as long. */
         __atomic_store_n(missing, true, __ATOMIC_RELAXED);
+        visit->unreached = NO_ANSWER;
+    } else if (e == ERR_NOTFOUND && a->named && job->filter->mailbox != NULL) {
+        visit->unreached = "there is no such mailbox";
     } else if (e != OK && e != ERR_NOTFOUND) {
         visit->unreached = err_text(e);
     }
@@ -163,13 +176,7 @@ static enum err expunge_visit_all(struct verb *v, struct expunge_job *job)
     return e;
 }
 
-/* --- results --- */
-
-static void unreached_give(struct verb *v, struct expunge_job *job, const char *name, const char *reason)
-{
-    VERB_ROW(v, {"name", .text = name}, {"reason", .text = reason});
-    job->outcome.incomplete = true;
-}
+/* --- copies that wait --- */
 
 static bool waiting_matches(const struct verb_expunge_filter *f, const Pb__QueueMessage *m)
 {
@@ -197,27 +204,67 @@ static enum err waiting_page(struct verb *v, struct shard_id shard, const void *
     struct expunge_job *job = user;
     (void)shard;
     for (size_t i = 0; i < r->n_items; i++) {
-        const Pb__QueueItem *item = r->items[i];
-        if (item->message != NULL && waiting_matches(job->filter, item->message) && waiting_is_selected(job, item)) {
-            unreached_give(v, job, item->message->id,
-                           "copies of this message wait in the queue for room in a mailbox or for their time");
+        const Pb__QueueMessage *m = r->items[i]->message;
+        if (m != NULL && waiting_matches(job->filter, m) &&
+            (verb_given(v, "all") || waiting_is_selected(job, r->items[i]))) {
+            TRY(buf_append(&job->waiting, m->id, strlen(m->id) + 1));
         }
     }
     return OK;
 }
 
-static void shard_unreached_give(struct verb *v, struct expunge_job *job, struct shard_id shard)
+/* This precedes the visits. Otherwise a copy could be delivered after its account's visit, and not be listed either. */
+static enum err waiting_find(struct verb *v, struct expunge_job *job)
 {
     Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
-    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
-    char name[SHARD_NAME_BYTES];
     filter.scope = job->scope;
-    req.filter = &filter;
-    snprintf(name, sizeof(name), "shard %u", shard.v);
-    if (job->shards.missing[shard.v]) {
-        unreached_give(v, job, name, "the shard has no leader that answers");
-    } else if (verb_expunge_names_message(job->filter) && verb_queue_handoffs(v, shard, &req, waiting_page, job) != OK) {
-        unreached_give(v, job, name, "the shard's queue could not be read");
+    for (struct shard_id shard = {1}; shard.v <= job->shards.shards; shard.v++) {
+        Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+        req.filter = &filter;
+        const enum err e =
+            job->shards.missing[shard.v] ? ERR_UNAVAILABLE : verb_queue_handoffs(v, shard, &req, waiting_page, job);
+        if (e == ERR_SHUTDOWN) {
+            return e;
+        }
+        job->queue_unread = job->queue_unread || e != OK;
+    }
+    return OK;
+}
+
+/* --- results --- */
+
+static void unreached_give(struct verb *v, struct expunge_job *job, const char *name, const char *reason)
+{
+    VERB_ROW(v, {"name", .text = name}, {"reason", .text = reason});
+    job->outcome.incomplete = true;
+}
+
+/* Customers are told of no shards. An operator gets one row for a shard, in place of a row for each of its users. */
+static void unreached_accounts_give(struct verb *v, struct expunge_job *job)
+{
+    for (size_t i = 0; i < job->selection.n; i++) {
+        const struct selected_account *a = &job->selection.accounts[i];
+        const char *reason = job->visits[i].unreached;
+        bool *missing = shard_missing_flag(job, a->shard);
+        char name[SHARD_NAME_BYTES];
+        if (reason != NULL && (verb_is_scoped(v) || strcmp(reason, NO_ANSWER) != 0)) {
+            unreached_give(v, job, a->name, reason);
+        } else if (reason != NULL && *missing) {
+            snprintf(name, sizeof(name), "shard %u", a->shard.v);
+            unreached_give(v, job, name, "the shard has no leader that answers");
+            *missing = false;
+        }
+    }
+}
+
+static void unreached_queue_give(struct verb *v, struct expunge_job *job)
+{
+    for (struct slice rest = buf_slice(&job->waiting); rest.n > 0;) {
+        unreached_give(v, job, (const char *)piece_cut(&rest, '\0').p,
+                       "copies of this message wait in the queue for room in a mailbox or for their time");
+    }
+    if (job->queue_unread) {
+        unreached_give(v, job, "queue", "a part of the queue could not be read");
     }
 }
 
@@ -236,26 +283,24 @@ static void expunge_results_give(struct verb *v, struct expunge_job *job)
         job->outcome.permanent = job->outcome.permanent || job->visits[i].permanent;
     }
     verb_list(v, "unreached");
-    for (size_t i = 0; i < s->n; i++) {
-        if (job->visits[i].unreached != NULL) {
-            unreached_give(v, job, s->accounts[i].name, job->visits[i].unreached);
-        }
-    }
-    for (struct shard_id shard = {1}; shard.v <= job->shards.shards; shard.v++) {
-        shard_unreached_give(v, job, shard);
-    }
+    unreached_accounts_give(v, job);
+    unreached_queue_give(v, job);
 }
 
 enum err verb_expunge_many(struct verb *v, const struct verb_expunge_filter *filter, struct verb_expunge_outcome *out)
 {
     SCOPED(expunge_job_fini) struct expunge_job job = {.filter = filter};
+    buf_init(&job.waiting, WAITING_BYTES_MAX);
     TRY(selection_read_names(v, &job.selection));
     job.visits = arena_calloc(&job.selection.arena, job.selection.n + 1, sizeof(*job.visits));
     TRY_ALLOC(job.visits);
     TRY(verb_queue_read_begin(v, &job.shards));
     TRY(verb_queue_scope(v, &job.scope));
+    if (verb_expunge_names_message(filter)) {
+        TRY(waiting_find(v, &job));
+    }
     if (verb_expunge_names_message(filter) && job.selection.n > 1) {
-        traced_find(v, &job);
+        TRY(verb_parallel(v, VERB_CALLERS, job.shards.shards, traced_step, &job));
     }
     TRY(expunge_visit_all(v, &job));
     expunge_results_give(v, &job);

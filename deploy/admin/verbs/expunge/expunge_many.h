@@ -1,7 +1,7 @@
 /* `mail expunge` for a selection of accounts. An account that fails stops no other one. */
 #pragma once
 
-#include "deploy/admin/verbs/accounts/expunge.h"
+#include "deploy/admin/verbs/expunge/expunge_account.h"
 
 extern const struct verb_cell verb_expunge_account_cells[];
 extern const struct verb_cell verb_expunge_unreached_cells[];

@@ -36,6 +36,7 @@ struct verb_expunge {
     void (*report)(struct verb *v, const Pb__MailboxInfo *mailbox, struct verb_expunge_count removed);
 
     struct verb_expunge_count total; /* It is also valid after a failure. */
+    bool damaged;
 };
 
 /* Resets the arena. ERR_NOTFOUND: the account or the filter's mailbox does not exist. */

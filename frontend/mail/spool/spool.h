@@ -8,9 +8,9 @@
 
 /* Where the spools of a process have their files. Thread-safe. */
 struct spool_place {
-    const char *folder; /* NULL: the files lie in memory */
-    uint64_t bytes_max; /* of all files */
-    uint64_t bytes;     /* atomic */
+    const char *folder;        /* NULL: the files lie in memory */
+    uint64_t bytes_max;        /* of all files */
+    uint64_t bytes;            /* atomic */
     struct spool_place *whole; /* The place of which this one is a share, and whose limit also applies. May be NULL. */
 };
 

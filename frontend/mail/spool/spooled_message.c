@@ -1,4 +1,4 @@
-#include "frontend/mail/spooled_message.h"
+#include "frontend/mail/spool/spooled_message.h"
 
 #include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
