@@ -11,7 +11,6 @@
 #include "proto/message/mail_address.h"
 
 #define ARENA_BYTES (1024 * 1024)
-#define AUTHORS_MAX 20 /* each costs look-ups, and so does each label of its domain */
 #define LABELS_MAX 16
 
 static enum identity identity_by_targets(const Pb__ReadResolveResult *r, struct account_id account)
@@ -263,7 +262,7 @@ enum err identity_check_authors(struct backend *b, const struct account_ref *a, 
 {
     struct msg_authors authors = {.fields = from};
     struct identity_authors found = {.domain = NULL};
-    for (unsigned n = 0; n <= AUTHORS_MAX && from.n < IDENTITY_AUTHORS_BYTES_MAX; n++) {
+    for (unsigned n = 0; n <= IDENTITY_AUTHORS_MAX && from.n < IDENTITY_AUTHORS_BYTES_MAX; n++) {
         enum err e = msg_authors_next(&authors);
         if (e == ERR_NOTFOUND && n == 0 && may_hide_address(from)) {
             return ERR_INVAL;

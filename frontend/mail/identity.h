@@ -22,6 +22,7 @@ MUST_CHECK enum err identity_domain_is_ours(struct backend *b, const char *user,
 MUST_CHECK enum err identity_note_pending(struct backend *b, const struct account_ref *a, const char *address,
                                           bool *io);
 
+#define IDENTITY_AUTHORS_MAX 20 /* each costs look-ups, and so does each label of its domain */
 #define IDENTITY_AUTHORS_BYTES_MAX (64 * 1024)
 
 struct identity_authors {

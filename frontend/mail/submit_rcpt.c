@@ -3,6 +3,7 @@
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/forward_owner.h"
+#include "frontend/mail/journals.h"
 #include "frontend/mail/local_count.h"
 #include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit_srs.h"
@@ -285,6 +286,20 @@ static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, 
     return OK;
 }
 
+/* as_list: a relay adds the journals of the members when it expands the address. */
+static enum err rcpts_add_journals(const struct submit_rcpts *list, const char *address, const Pb__ReadResolveResult *r,
+                                   bool as_list)
+{
+    const struct journal_rcpt to = {.address = address};
+    if (list->journals == NULL) {
+        return OK;
+    }
+    if (as_list) {
+        return journals_add_address(list->journals, to, r);
+    }
+    return journals_add_rcpt(list->journals, to, r);
+}
+
 static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const struct submit_address *to,
                              struct arena *arena)
 {
@@ -303,6 +318,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     }
     bool relayed = r->n_targets == 1 && r->targets[0]->relayed && r->n_aliases == 0;
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL || relayed) {
+        TRY(rcpts_add_journals(list, address, r, false));
         return rcpts_add_remote(list, address, to, arena);
     }
     const Pb__ReadResolveResult *named = r;
@@ -310,6 +326,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     if (needs_expansion(b, named, to)) {
         struct submit_rcpt large;
         TRY(submit_rcpt_list(address, named->domain, arena, &large));
+        TRY(rcpts_add_journals(list, address, named, true));
         return rcpts_append(list, large, to);
     }
     if (r->n_targets == 0) {
@@ -317,6 +334,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     }
     struct submit_address followed = *to;
     followed.address = address;
+    TRY(rcpts_add_journals(list, address, r, false));
     return rcpts_add_targets(list, b, r, named, &followed, arena);
 }
 
@@ -328,11 +346,19 @@ enum err submit_rcpts_add(struct submit_rcpts *list, struct backend *b, const st
     }
     TRY_ALLOC(list->all);
     struct submit_rcpts longer = *list;
+    struct journals journals = {.cfg = NULL};
+    if (list->journals != NULL) {
+        journals = *list->journals;
+        longer.journals = &journals;
+    }
     enum err e = rcpts_expand(&longer, b, to, arena);
     if (e == ERR_INVAL || e == ERR_AUTH) {
         return ERR_NOTFOUND;
     }
     TRY(e);
-    *list = longer;
+    list->n = longer.n;
+    if (list->journals != NULL) {
+        *list->journals = journals;
+    }
     return OK;
 }

@@ -3,6 +3,8 @@
 
 #include "frontend/mail/submit_config.h"
 
+struct journals;
+
 #define SUBMIT_RCPTS_MAX 400 /* of a list: as many as one address can lead to */
 
 /* The user whose forward or redirect has a recipient as its private target. All zero: the recipient is not private. */
@@ -55,6 +57,7 @@ MUST_CHECK enum err submit_target_is_own(struct backend *b, const char *sender, 
 struct submit_rcpts {
     struct submit_rcpt *all;
     size_t n;
+    struct journals *journals; /* If this is set, submit_rcpts_add also adds the journals of the recipients. */
 };
 
 /* Whether one of them is at another server. */

@@ -201,7 +201,8 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     take.leaving = leaving;
     take.local_only = r->config.router == NULL;
     take.known_flags = QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL | QUEUE_FLAG_LIST |
-                       QUEUE_FLAG_WARNING | QUEUE_FLAG_FOR_OWNER | QUEUE_FLAG_REMOTE | QUEUE_FLAG_MX;
+                       QUEUE_FLAG_WARNING | QUEUE_FLAG_FOR_OWNER | QUEUE_FLAG_REMOTE | QUEUE_FLAG_MX |
+                       QUEUE_FLAG_JOURNAL;
     take.lease_ms = r->config.lease_ms;
     TRY(name_dead(r, &arena, &take));
     bool large = false;

@@ -1,11 +1,14 @@
 #include "frontend/sieve_host/script_queue.h"
 
+#include "frontend/mail/journal/journal_rows.h"
 #include "frontend/mail/local_count.h"
 #include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
+
+#define OUTCOME_JOURNAL_COPIES_MAX 20 /* The other mails of an outcome fit beside these. */
 
 static uint32_t notify_bits(const char *notify)
 {
@@ -18,6 +21,24 @@ static uint32_t notify_bits(const char *notify)
         }
     }
     return bits;
+}
+
+/* The script's owner sends the message, so the owner's journals list all its recipients. */
+static enum err script_journals_begin(const struct script_plan *p, struct submit_rcpts *io)
+{
+    const struct script_host *h = p->host;
+    const struct journals empty = {
+        .cfg = p->mail->cfg->submit, .arena = h->arena, .reverse_path = "", .copies_max = OUTCOME_JOURNAL_COPIES_MAX};
+    const Pb__ReadResolveResult *owner;
+    if (io->journals != NULL || !backend_has(h->backend, FEATURE_JOURNAL)) {
+        return OK;
+    }
+    struct journals *journals = arena_dup(h->arena, &empty, sizeof(empty));
+    TRY_ALLOC(journals);
+    TRY(backend_resolve(h->backend, slice_str(h->account->name), h->arena, &owner));
+    TRY(journals_add_sender(journals, owner));
+    io->journals = journals;
+    return OK;
 }
 
 enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, const struct sieve_address *to,
@@ -43,6 +64,7 @@ enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, co
     } else if (strcmp(to->ret, "HDRS") == 0) {
         address.ret = QUEUE_FLAG_RET_HEADERS;
     }
+    TRY(script_journals_begin(p, io));
     return submit_rcpts_add(io, p->host->backend, &address, p->host->arena);
 }
 
@@ -65,6 +87,22 @@ static struct submit submit_of_plan(const struct script_plan *p, enum submit_kin
                            .seal_bytes_max = SIZE_MAX};
 }
 
+static enum err outcome_add_journal_copies(const struct submit *s, struct journals *journals, Pb__Outcome *io)
+{
+    Pb__JournalCopies copies;
+    if (journals == NULL || journals->n_copies == 0) {
+        return OK;
+    }
+    journals->reverse_path = s->reverse_path;
+    TRY(journal_rows_build(journals, (struct journal_message){s->id, s->content->skip, s->flags}, s->arena, &copies));
+    io->mails = arena_calloc(s->arena, s->n_mails + copies.n_mails, sizeof(Pb__QueueMail *));
+    TRY_ALLOC(io->mails);
+    memcpy(io->mails, s->mails, s->n_mails * sizeof(Pb__QueueMail *));
+    memcpy(io->mails + s->n_mails, copies.mails, copies.n_mails * sizeof(Pb__QueueMail *));
+    io->n_mails += copies.n_mails;
+    return OK;
+}
+
 static enum err outcome_take_mails(struct script_plan *p, struct submit *s, const struct submit_rcpts *to,
                                    Pb__Outcome *io)
 {
@@ -76,7 +114,7 @@ static enum err outcome_take_mails(struct script_plan *p, struct submit *s, cons
     TRY(submit_count(s, p->lasting, &p->tickets));
     io->mails = s->mails;
     io->n_mails = s->n_mails;
-    return OK;
+    return outcome_add_journal_copies(s, to->journals, io);
 }
 
 /* The message has reached a mailbox, so a redirect's failure concerns only the script's owner. */

@@ -133,6 +133,7 @@
 #define LEVEL_INVITATIONS 11     /* The directory records the state of each invitation. */
 #define LEVEL_MOVED_DOMAINS 11   /* A proven domain can follow its MX records again. */
 #define LEVEL_KEEP_MOVED 11      /* An owner can undelete the mail that a guest has moved to another account. */
+#define LEVEL_JOURNAL 11         /* The entry that accepts a message also queues its journal copies. */
 #define LEVEL_MATCHES 11         /* Storage finds messages by their whole Message-ID or sender. */
 #define LEVEL_AUTOEXPUNGE 11   /* Leaders expunge old mail by rules, and mailboxes have rows for their grace periods. */
 #define LEVEL_ACCESS 11        /* The directory restricts the protocols and networks of logins. */

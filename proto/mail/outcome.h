@@ -14,7 +14,7 @@
 #define OUTCOME_COPIES_MAX 64
 #define OUTCOME_DUP_RECORDS_MAX 64 /* also of `unless`, and of the keys of one ReadMarks */
 #define OUTCOME_MAILS_MAX 32       /* each has at least one parcel */
-#define OUTCOME_PARCELS_MAX 200    /* of all its mails together */
+#define OUTCOME_PARCELS_MAX 200    /* of all its mails together, except journal copies */
 #define OUTCOME_KEYWORDS_MAX 128   /* of one copy; further ones are left out */
 
 /* Of one request with `outcomes` or `pending`, counting the recipients of its handoffs too. Any single outcome fits

@@ -46,6 +46,7 @@ static inline uint32_t queue_notify_without_success(uint32_t notify)
 #define QUEUE_FLAG_REMOTE (1u << 20)     /* it came for a remote or frozen account, and begins with its Return-Path */
 #define QUEUE_FLAG_MX (1u << 21)         /* an MX frontend has accepted it, or the mail that this DSN is about */
 #define QUEUE_FLAG_LIST (1u << 22)       /* With LOCAL: each recipient is a large list, which a relay expands. */
+#define QUEUE_FLAG_JOURNAL (1u << 23)    /* The message is a copy for a journal (QueueMessage.journal). */
 #define QUEUE_FLAG_WARNING (1u << 24)    /* it has no content: its notice asks for a warning to its account */
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u
@@ -59,6 +60,10 @@ static inline uint32_t queue_notify_without_success(uint32_t notify)
 #define QUEUE_BATCH_MAX 256          /* parcels of one OpQueueBegin, OpQueueReport or answer to ReadQueueTake */
 #define QUEUE_SMALL_BODY_BYTES 16384 /* bodies up to this size come with their parcel */
 #define QUEUE_SITE_CREDIT 8          /* parcels that a relay takes of a site that it does not name */
+
+#define JOURNAL_COPIES_MAX 200 /* One request has at most this many journal copies. */
+/* The limit for the prefix of a journal copy, which lists the envelope's recipients. */
+#define JOURNAL_PREFIX_BYTES_MAX (48u * 1024)
 
 #define LIST_STEP_MEMBERS_MAX 500                /* One step of a list's expansion serves at most this many members. */
 #define LIST_ANSWER_BYTES_MAX (4u * 1024 * 1024) /* The size limit of the whole answer to ReadListMembers. */

@@ -44,8 +44,9 @@ struct dir_target {
     bool has_login_url;           /* another server checks its password */
     uint32_t denied_protocols;    /* These two are as in ResolvedTarget. */
     bool has_networks;
-    bool has_sieve;             /* the account has had a Sieve script, has global ones, or has_vacation */
-    bool has_vacation;          /* the account has a vacation reply that is enabled */
+    bool has_journal, domain_has_journal; /* These two are as in ResolvedTarget. */
+    bool has_sieve;                       /* the account has had a Sieve script, has global ones, or has_vacation */
+    bool has_vacation;                    /* the account has a vacation reply that is enabled */
     bool relayed;               /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */
     bool suspended;             /* the account's tenant is */
     bool other_owner;           /* the address is a tenant's, and the account is not that tenant's */
@@ -63,6 +64,7 @@ struct dir_resolved {
     size_t name_bytes;         /* as in ReadResolveResult */
     struct dir_domain row;     /* of `domain` */
     bool list;                 /* The address leads to too many others, so no targets are returned. */
+    bool has_journal;          /* A journal of `domain` applies. */
     bool personal;             /* A leaver's forward was followed. */
     struct account_id sole;    /* Set by dir_resolve if the address belongs to one account alone. */
 

@@ -18,6 +18,7 @@ static const struct grant readable[] = {
     [PB__SETTING_KIND__SETTING_BRAND] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_SENDERS] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_TENANT_HOLD] = {.mx = true, .relay = true},
+    [PB__SETTING_KIND__SETTING_JOURNAL] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_ACME_HOST] = {.mx = true},
     [PB__SETTING_KIND__SETTING_ACME_CHALLENGES] = {.mx = true},
     [PB__SETTING_KIND__SETTING_DKIM] = {.relay = true},

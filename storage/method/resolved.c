@@ -55,6 +55,8 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
         out->has_login_url = t->has_login_url;
         out->denied_protocols = t->denied_protocols;
         out->has_networks = t->has_networks;
+        out->has_journal = t->has_journal;
+        out->domain_has_journal = t->domain_has_journal;
         out->suspended = t->suspended;
         out->tenant = t->tenant;
         out->other_owner = t->other_owner;
@@ -113,6 +115,7 @@ enum err resolved_fill(struct arena *a, const struct dir_resolved *found, Pb__Re
     out->n_answering = found->n_answering;
     out->list = found->list;
     out->personal = found->personal;
+    out->has_journal = found->has_journal;
     out->kind = kind_of(found->kind);
     out->no_domains = found->no_domains;
     out->name_bytes = (uint32_t)found->name_bytes;

@@ -30,9 +30,15 @@ bool queue_filter_from(struct arena *arena, const char *from, const char *addres
     return parts.has_at && slice_ieq_str(parts.domain, from);
 }
 
+static bool journal_matches(const char *wanted, const Pb__QueueJournal *journal)
+{
+    return wanted[0] == '\0' || (journal != NULL && (strcmp(wanted, "*") == 0 || strcmp(wanted, journal->owner) == 0));
+}
+
 bool queue_filter_message(struct arena *arena, const Pb__QueueFilter *f, const Pb__QueueMessage *message)
 {
-    if ((f->id[0] != '\0' && strcmp(f->id, message->id) != 0) || !queue_kinds_match(f->kinds, queue_kind_of(message))) {
+    if ((f->id[0] != '\0' && strcmp(f->id, message->id) != 0) || !queue_kinds_match(f->kinds, queue_kind_of(message)) ||
+        !journal_matches(f->journal, message->journal)) {
         return false;
     }
     if (f->from[0] == '\0') {

@@ -63,6 +63,32 @@ enum err queued_first(const struct store *s, struct account_id a, uint64_t *out_
     return OK;
 }
 
+enum err queued_find_old(const struct store *s, uint32_t flag, uint64_t before_ms, uint64_t *out_email)
+{
+    struct key prefix;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    key_account(&prefix, s, (struct account_id){0}, ACCOUNT_QUEUED);
+    TRY(scan_open(&sc, s, &prefix));
+    for (unsigned i = 0; i < QUEUED_FIND_ROWS_MAX; i++) {
+        struct slice rest;
+        struct slice value;
+        struct queued_row row;
+        TRY(scan_next(&sc, &rest, &value));
+        if (rest.n != QUEUED_KEY_BYTES || get_be16(rest.p + 8) != 0) { /* Only a row's first piece has the flags. */
+            continue;
+        }
+        TRY(queued_decode(value, &row));
+        if (row.accepted_ms >= before_ms) {
+            break;
+        }
+        if ((row.flags & flag) != 0) {
+            *out_email = get_be64(rest.p);
+            return OK;
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
 enum err queued_put(const struct store *s, struct account_id a, uint64_t email, const struct queued_row *row,
                     const Pb__QueueMessage *message)
 {

@@ -34,6 +34,10 @@ MUST_CHECK enum err queued_get(const struct store *s, struct account_id a, uint6
                                struct queued_row *out, Pb__QueueMessage **out_message);
 /* The account's oldest. ERR_NOTFOUND. */
 MUST_CHECK enum err queued_first(const struct store *s, struct account_id a, uint64_t *out_email);
+#define QUEUED_FIND_ROWS_MAX 10000
+/* Finds the oldest message of account 0 that has the flag and was accepted before that time, among the first
+ * QUEUED_FIND_ROWS_MAX rows. ERR_NOTFOUND, ERR_CORRUPT. */
+MUST_CHECK enum err queued_find_old(const struct store *s, uint32_t flag, uint64_t before_ms, uint64_t *out_email);
 /* The message of a row never changes. */
 MUST_CHECK enum err queued_put(const struct store *s, struct account_id a, uint64_t email, const struct queued_row *row,
                                const Pb__QueueMessage *message);

@@ -6,6 +6,7 @@ import itertools
 
 import api
 import case
+import health
 import older
 import pillarbox
 import ports
@@ -162,7 +163,7 @@ class Customers(api.ApiCase, Ways):
 class OlderFrontend(Ways):
     split = True
 
-    def test_restrictions_are_refused_while_it_reports(self):
+    def test_restrictions_and_journals_are_refused_while_it_reports(self):
         program, why = older.build()
         if program is None:
             self.skipTest(why)
@@ -170,6 +171,7 @@ class OlderFrontend(Ways):
         off = {f"{name}.listen": "" for name in ("smtp", "lmtp", "submission", "pop3", "managesieve")}
         settings = {**off, "hostname": "older.example.test", "frontend.storage": self.server.rpc, "frontend.events": self.server.events,
                     "imap.listen": f"127.0.0.1:{imap}", "admin.listen": f"127.0.0.1:{admin}"}
+        self.server.ctl("journal", "set", user, "--to", "archive@far.test")
         frontend = pillarbox.Process("older", [program, "frontend", *pillarbox.options_for(program, settings)], self.server.folder)
         self.addCleanup(frontend.terminate)
 
@@ -177,6 +179,8 @@ class OlderFrontend(Ways):
             self.server.ctl("access", "remove", user)
             return self.server.ctl("access", "set", user, "--protocols", "imap", check=False).stderr
         eventually(lambda: "runs an older release" in refusal(), frontend.log)
+        self.assertIn("would make no journal copies", self.server.ctl("journal", "set", user, "--junk", "yes", check=False).stderr)
+        health.finds(self.server, "journal_incomplete")
 
 
 if __name__ == "__main__":

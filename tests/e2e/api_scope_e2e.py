@@ -175,6 +175,7 @@ SAMPLES = {
     r"(PUT|PATCH) .*/vacation": lambda s: {"text": "away"},
     r"POST /queue/(drop|retry)": lambda s: {"id": s.queued},
     r"POST .*/expunge": lambda s: {"address": s.user, "message_id": "<absent@elsewhere.example>", "since": "2d", "dry_run": True},
+    r"(PUT|PATCH) .*/journal$": lambda s: {"to": s.user},
     r" /autoexpunge$": lambda s: {"address": s.user},
     r"POST /apply": lambda s: {".": {"tenant": s.tenant, "users": [{"user": f"applied@{s.domain}"}]}},
 }

@@ -138,6 +138,8 @@ STEPS = [
     Step(f"access remove {NEW}", [(NEW, "set_by=provider protocols=imap,console networks=", "")]),
     Step(f"autoexpunge set {NEW} --trash 30d --mailbox News --after never", [(NEW, "", "trash=30d News=never")]),
     Step(f"autoexpunge remove {NEW}", [(NEW, "trash=30d News=never", "")]),
+    Step(f"journal set {NEW} --to all@archiver.test", [(NEW, "", "to=all@archiver.test junk=no set_by=provider")]),
+    Step(f"journal remove {NEW}", [(NEW, "to=all@archiver.test junk=no set_by=provider", "")]),
     Step("client forget 192.0.2.7", [("192.0.2.7", "known_good=no", "known_good=no")]),
     Step(f"identity add {NEW} a@x.test @y.test", [(NEW, "", "a@x.test"), (NEW, "", "@y.test")]),
     Step(f"identity remove {NEW} a@x.test", [(NEW, "a@x.test", "")]),
@@ -232,7 +234,7 @@ STEPS = [
     Step("shard spread --no-wait", [("shard 4", "", "split_to=*")] * 2),
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
-CHANGES_NOTHING = {"access list", "access show", "autoexpunge list", "autoexpunge show",
+CHANGES_NOTHING = {"access list", "access show", "autoexpunge list", "autoexpunge show", "journal list", "journal show",
                    "audit list", "cluster history", "mail compare", "master list", "issuer list", "password list",
                    "webhook list", "webhook show", "webhook events",
                    "token list", "admin list", "console sessions", "alias show", "identity show", "tenant state",

@@ -306,6 +306,16 @@ class Queueing(QueueCase):
         self.assertEqual([self.send(mail) for mail in (*wrong, good, queued_for("ben@far.test", srs, plain))], ["ERR_STALE"] * len(wrong) + ["OK"] * 2)
         self.left_for("target@far.test")
 
+    def test_a_journal_copy_goes_only_to_its_target(self):
+        def copy(to, owner=self.user, **message):
+            mail = queued_for(to, "", flags("JOURNAL", "FORWARDED", "NO_DSN"), **{"reverse_path": "", "journal": {"owner": owner}, **message})
+            return self.delivery(recipients=[{"account": self.id}], journal=pack("JournalCopies", {"mails": [mail]}))
+        self.server.arrange("journal", "set", self.user, "--to", "archive@far.test")
+        self.assertEqual([copy("victim@far.test"), copy("archive@far.test", DOMAIN), copy("archive@far.test", "")], ["ERR_STALE"] * 3)
+        self.assertEqual([copy("archive@far.test", reverse_path=self.user), copy("archive@far.test", signing={})], ["ERR_PERM"] * 2)
+        self.assertEqual([copy("archive@far.test") for _ in range(LIMIT + 2)], ["OK"] * (LIMIT + 2))
+        self.remote.wait_messages(LIMIT + 2, "archive@far.test")
+
     def test_it_speaks_for_no_user_relay_or_shard(self):
         alias = self.alias("t@far.test")
         good = forward(alias, "t@far.test")

@@ -13,6 +13,7 @@ import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, page, row, setting, tabs } from '../lib/ui.js';
 import { autoexpungeCard } from './autoexpunge.js';
 import { dnsRecords } from './dns.js';
+import { journalCard } from './journal.js';
 import { limitsCards } from './limits.js';
 import { routingButton } from './moved_domains.js';
 import { phishingCard } from './phishing.js';
@@ -111,7 +112,7 @@ export async function domainScreen({ params: [name, part], reload }) {
   const href = path`#/domains/${domain.domain}`;
   /** @type {[href: string, title: string, content: () => import('../lib/dom.js').Child][]} */
   const parts = [[href, t('domain.dns'), () => dnsRecords(domain.domain)], [`${href}/limits`, t('limits.title'), () => limitsCards(domain.domain)]];
-  parts.push([`${href}/policies`, t('domain.policies'), () => [autoexpungeCard, restrictionsCard, phishingCard].map((make) => make(domain.domain))]);
+  parts.push([`${href}/policies`, t('domain.policies'), () => [autoexpungeCard, restrictionsCard, journalCard, phishingCard].map((make) => make(domain.domain))]);
   const routing = () => may('provider') &&
     card({}, setting(t('moved.routing'), domain.follow_mx ? t('moved.follows') : t('moved.local'), routingButton(domain, reload)));
   if (may('tenant')) parts.push([`${href}/settings`, t('domain.settings'), () => [settingsCard(domain), keysCard(domain), routing(), removalCard(domain)]]);

@@ -13,6 +13,7 @@ import { passwordDialog } from './add_user.js';
 import { autoexpungeCard } from './autoexpunge.js';
 import { awayCards } from './away.js';
 import { deletedMail } from './deleted.js';
+import { journalCard } from './journal.js';
 import { leaveButton } from './leave.js';
 import { addressesCard, foldersCard, settingsCard, userNotices, userStats } from './mail.js';
 import { invitationCard } from './recovery.js';
@@ -112,7 +113,7 @@ export async function userScreen({ params: [name, part = ''], reload }) {
     ['away', t('nav.away'), () => awayCards(address)],
     ['rules', t('nav.rules'), () => rulesCards(address)],
     ['sharing', t('nav.sharing'), () => sharingCards(address)],
-    ['sending', t('nav.sending'), () => sendingCards(address)],
+    ['sending', t('nav.sending'), () => [sendingCards(address), journalCard(address)]],
     ['deleted', t('nav.deleted'), () => [deletedMail(address), autoexpungeCard(address)]],
   ];
   const [current, , content] = parts.find(([key]) => key === part) ?? parts[0];

@@ -2,6 +2,7 @@
  * as backend_call does. */
 #pragma once
 
+#include "frontend/mail/journals.h"
 #include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit.h"
 #include "frontend/relay/state/relay_parcel.h"
@@ -16,6 +17,7 @@ struct list_member {
     uint64_t key; /* Its value in ListStep.members. */
     const Pb__ResolvedTarget *target;
     Pb__Failure *failure; /* Set if no mail can go to the member. */
+    bool journal_only;    /* The member forwards without a copy, and is served only by its journal copies. */
 
     /* For a member at another server: */
     struct submit_rcpt rcpt;
@@ -52,7 +54,8 @@ struct list_step {
     Pb__OpSend op;
     Pb__ListStep served;
     uint64_t members[LIST_STEP_MEMBERS_MAX];
-    size_t bytes;
+    struct journals journals;
+    size_t bytes; /* This does not include the journal copies. */
 };
 
 /* list_members.c: sets the domain, the answer, both arrays of members and next_step. */

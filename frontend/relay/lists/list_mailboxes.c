@@ -17,6 +17,7 @@
 #define STEP_HANDOFFS_MAX 32          /* This bounds how long other mail waits behind the handoffs of one step. */
 #define STEP_MS_MAX 5000              /* Slow scripts end a step early, long before pending deliveries expire. */
 #define MEMBER_ROOM_BYTES (16 * 1024) /* A step takes another member only while this much room is left. */
+#define MEMBER_JOURNALS_MAX 2         /* A member is covered by its own journal, and by that of its domain. */
 #define ROW_BYTES_MAX 7168            /* The longest row of a recipient, without its outcome. */
 
 struct mailbox_step {
@@ -86,6 +87,14 @@ static enum err mailbox_find_folder(const struct list_expansion *x, const char *
     return OK;
 }
 
+/* A user must not be able to keep a message out of the journal by blocking its sender. */
+static enum err mailbox_journals_add(const struct list_expansion *x, struct mailbox_step *s,
+                                     const Pb__ResolvedTarget *t, const struct script_recipient *r)
+{
+    const struct journal_rcpt to = {.address = x->address, .junk = r->junk && (!r->blocked || x->screen.spam)};
+    return journals_add_user(&s->step.journals, to, x->domain, t);
+}
+
 static enum err mailbox_decide(const struct list_expansion *x, struct mailbox_step *s, const Pb__ResolvedTarget *t,
                                Pb__Recipient *io)
 {
@@ -93,6 +102,7 @@ static enum err mailbox_decide(const struct list_expansion *x, struct mailbox_st
     struct arena *arena = s->step.submit.arena;
     struct script_recipient r;
     TRY(mailbox_describe(x, t, &r));
+    TRY(mailbox_journals_add(x, s, t, &r));
     TRY(mailbox_find_folder(x, t->detail, &r, arena, io));
     TRY(recipient_fields_choose(t, x->address, "", arena, &r.fields));
     recipient_fields_fill(r.fields, delivery_fields_offset(buf_slice(&x->mail.content->header)), io);
@@ -101,7 +111,7 @@ static enum err mailbox_decide(const struct list_expansion *x, struct mailbox_st
         r.forward_owner = forward_owner_of_parcel(x->work->parcel);
     }
     r.mailbox = io->mailbox;
-    r.room_bytes = LIST_STEP_BYTES_MAX - ROW_BYTES_MAX - s->step.bytes;
+    r.room_bytes = LIST_STEP_BYTES_MAX - ROW_BYTES_MAX - s->step.bytes - s->step.journals.bytes;
     if (t->has_sieve) {
         TRY(script_decide(&x->mail, &r, arena, decision));
     }
@@ -165,12 +175,38 @@ static enum err mailbox_add(const struct list_expansion *x, struct mailbox_step 
     return OK;
 }
 
+static enum err mailbox_add_forwarder(const struct list_expansion *x, struct mailbox_step *s,
+                                      const struct list_member *m)
+{
+    TRY(journals_add_user(&s->step.journals, (struct journal_rcpt){.address = x->address}, x->domain, m->target));
+    s->step.bytes += sizeof(m->key);
+    s->step.members[s->step.served.n_members++] = m->key;
+    return OK;
+}
+
+/* A member that is left for the next attempt gets its journal copies then. */
+static enum err mailbox_add_member(const struct list_expansion *x, struct mailbox_step *s, const struct list_member *m)
+{
+    const struct journals before = s->step.journals;
+    enum err e;
+    if (m->journal_only) {
+        e = mailbox_add_forwarder(x, s, m);
+    } else {
+        e = mailbox_add(x, s, m);
+    }
+    if (e != OK) {
+        s->step.journals = before;
+    }
+    return e;
+}
+
 /* --- steps --- */
 
 static bool mailbox_step_is_full(const struct list_expansion *x, const struct mailbox_step *s)
 {
     return s->step.served.n_members == STEP_ROWS_MAX || s->step.op.n_handoffs == STEP_HANDOFFS_MAX ||
-           s->step.bytes + MEMBER_ROOM_BYTES > LIST_STEP_BYTES_MAX ||
+           s->step.bytes + s->step.journals.bytes + MEMBER_ROOM_BYTES > LIST_STEP_BYTES_MAX ||
+           s->step.journals.n_copies + MEMBER_JOURNALS_MAX > JOURNAL_COPIES_MAX ||
            s->n_pending + SCRIPT_PENDING_MAX > OUTCOME_REQUEST_PENDING_MAX ||
            relay_mono_ms(x->parcel->relay) > s->deadline_ms;
 }
@@ -183,7 +219,7 @@ static void mailbox_step_fill(struct list_expansion *x, struct mailbox_step *s, 
         if (at->silent_shard != 0 && m->target->shard == at->silent_shard) {
             continue;
         }
-        const enum err e = mailbox_add(x, s, m);
+        const enum err e = mailbox_add_member(x, s, m);
         if (e != OK) {
             x->deferred = e;
         }

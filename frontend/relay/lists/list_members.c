@@ -154,12 +154,28 @@ static enum err list_member_of_target(const struct list_expansion *x, Pb__Resolv
     return OK;
 }
 
+/* A member who forwards without a copy is no target, but the member's journals must get the message too. */
+static void list_forwarders_collect(struct list_expansion *x, struct slice served)
+{
+    const size_t n_targets = x->n_mailboxes;
+    _Static_assert(offsetof(struct list_member, key) == 0, "compare_u64s compares the keys");
+    qsort(x->mailboxes, n_targets, sizeof(*x->mailboxes), compare_u64s);
+    for (size_t i = 0; i < x->answer->n_forwarders; i++) {
+        const Pb__ResolvedTarget *t = x->answer->forwarders[i];
+        const struct list_member m = {.key = t->account, .target = t, .journal_only = true};
+        if ((t->has_journal || t->domain_has_journal) &&
+            bsearch(&m.key, x->mailboxes, n_targets, sizeof(m), compare_u64s) == NULL) {
+            list_member_add(x, &m, served);
+        }
+    }
+}
+
 static enum err list_members_collect(struct list_expansion *x, struct slice served)
 {
     const Pb__ReadResolveResult *r = x->answer;
     struct list_member m;
     bool failed = false;
-    x->mailboxes = arena_calloc(x->arena, r->n_targets + r->n_nobody, sizeof(m));
+    x->mailboxes = arena_calloc(x->arena, r->n_targets + r->n_nobody + r->n_forwarders, sizeof(m));
     x->remotes = arena_calloc(x->arena, r->n_targets, sizeof(m));
     TRY_ALLOC(x->mailboxes);
     TRY_ALLOC(x->remotes);
@@ -178,6 +194,7 @@ static enum err list_members_collect(struct list_expansion *x, struct slice serv
         m.failure->skipped = r->nobody[i];
         list_member_add(x, &m, served);
     }
+    list_forwarders_collect(x, served);
     return OK;
 }
 

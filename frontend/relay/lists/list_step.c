@@ -1,4 +1,5 @@
 /* Begins and commits one step of an expansion. */
+#include "frontend/mail/journal/journal_rows.h"
 #include "frontend/relay/lists/list_expansion.h"
 #include "frontend/relay/sending/relay_scheduler.h"
 
@@ -15,6 +16,8 @@ enum err list_step_begin(const struct list_expansion *x, struct arena *arena, st
     }
     *out = (struct list_step){.submit = x->submit, .op = PB__OP_SEND__INIT, .served = PB__LIST_STEP__INIT};
     out->submit.arena = arena;
+    out->journals = (struct journals){
+        .cfg = x->submit.cfg, .arena = arena, .reverse_path = m->reverse_path, .copies_max = JOURNAL_COPIES_MAX};
     out->served.ref = x->work->ref;
     out->served.number = x->next_step;
     out->served.members = out->members;
@@ -31,6 +34,8 @@ enum err list_step_commit(struct list_expansion *x, struct list_step *step)
     if (step->served.n_members == 0) {
         return OK;
     }
+    const struct journal_message message = {x->submit.id, step->submit.mails[0]->message->skip, x->submit.flags};
+    TRY(journal_rows_pack(&step->journals, message, step->submit.arena, &step->op.journal));
     TRY(submit_commit_spooled(&step->submit, &step->op, &at, x->mail.content));
     x->next_step++;
     return OK;

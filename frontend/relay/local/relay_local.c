@@ -84,6 +84,36 @@ static enum err find_switched_user(struct local_delivery *d)
     return ERR_UNAVAILABLE; /* it is being renamed or removed */
 }
 
+/* The target is found by its account, so the next holder of its address gets nothing. Neither does another tenant that
+ * has got the account. */
+static enum err find_journal_target(struct local_delivery *d, const Pb__QueueJournal *journal)
+{
+    struct backend *b = d->parcel->relay->config.backend;
+    Pb__AccountPointer pointer = PB__ACCOUNT_POINTER__INIT;
+    Pb__ReadLocate req = PB__READ_LOCATE__INIT;
+    const Pb__ReadLocateResult *located;
+    const Pb__ReadResolveResult *found;
+    SCOPED_REPLY(reply);
+    pointer.account = journal->account;
+    pointer.address = d->parcel->work->parcel->rcpts[0]->address;
+    req.accounts = (Pb__AccountPointer *[]){&pointer};
+    req.n_accounts = 1;
+    TRY(backend_call(b, &(struct backend_request){.call = rpc_locate(&req, &located)}, d->arena, &reply));
+    if (located->n_accounts != 1) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    TRY(backend_resolve_with(b, slice_str(located->accounts[0]->address), RESOLVE_FRESH, d->arena, &found));
+    if (found->n_targets != 1 || found->targets[0]->account != journal->account ||
+        found->targets[0]->tenant != journal->to_tenant) {
+        d->status = "4.1.1";
+        d->reason = "the journal's mailbox was removed, or belongs to another tenant";
+        return ERR_NOTFOUND;
+    }
+    d->target = found->targets[0];
+    d->detail = "";
+    return OK;
+}
+
 static enum err find_detail_folder(const struct local_delivery *d, struct script_delivery *io_delivery)
 {
     const struct script_config *scripts = d->parcel->relay->config.scripts;
@@ -138,7 +168,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .forward_owner = forward_owner_of_parcel(work->parcel),
         .blocked = d->blocked,
         .user_spam = queue_kind_is_user_spam(work->message),
-        .has_sieve = d->target->has_sieve,
+        .has_sieve = d->target->has_sieve && work->message->journal == NULL,
         .has_vacation = d->target->has_vacation,
         .mailbox = work->message->mailbox,
         .commit_shard = {.shard = {work->shard}, .account = {work->ref->account}, .stays = true},
@@ -227,6 +257,11 @@ static enum err try_local_delivery(struct local_delivery *d)
     if (relay_is_list(p->work)) {
         TRY(spool_for_mailbox(d->parcel, &mail));
         return relay_list_expand(d->parcel, &mail, &d->status, &d->reason);
+    }
+    if (p->work->message->journal != NULL) { /* No script, blocklist or DMARC policy applies. */
+        TRY(find_journal_target(d, p->work->message->journal));
+        TRY(spool_for_mailbox(d->parcel, &mail));
+        return deliver_spooled(d, &mail);
     }
     if (relay_is_source_mail(p->work)) {
         TRY(find_switched_user(d));

@@ -131,7 +131,7 @@ enum err relay_rewrite_message_id(struct relay_parcel *p, relay_spool_fn spool)
 {
     const uint32_t flags = p->work->message->flags;
     const bool passed_on = (flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REDIRECTED)) != 0;
-    if (!passed_on || (flags & QUEUE_FLAG_REMOTE) != 0 || !may_have_bad_id(p)) {
+    if (!passed_on || (flags & (QUEUE_FLAG_REMOTE | QUEUE_FLAG_JOURNAL)) != 0 || !may_have_bad_id(p)) {
         return OK;
     }
     const enum err e = message_id_replace(p, spool);

@@ -1,3 +1,4 @@
+#include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_queue.h"
 #include "frontend/smtp/checks/smtp_sender.h"
 #include "frontend/smtp/session/smtp_session.h"
@@ -67,6 +68,10 @@ static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
     s->envelope.reverse_path = reverse_path(s, &from);
     if (s->envelope.reverse_path == NULL) {
         return smtp_status_of(ERR_NOMEM, false);
+    }
+    const enum err err = smtp_journal_begin(s);
+    if (err != OK) {
+        return smtp_status_of(err, false);
     }
     st = smtp_abuse_mail(s);
     if (st.code != 250) {

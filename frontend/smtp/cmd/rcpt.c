@@ -1,4 +1,5 @@
 #include "frontend/mail/local_count.h"
+#include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/checks/smtp_notify.h"
 #include "frontend/smtp/checks/smtp_queue.h"
@@ -62,6 +63,18 @@ struct rcpt_attempt {
     bool gone; /* Storage does not have one of the accounts. */
 };
 
+/* A full arena also means that the transaction is as large as it may be. */
+static struct smtp_status rcpt_status_of_addition(enum err err)
+{
+    if (err == OK) {
+        return accepted;
+    }
+    if (err == ERR_LIMIT || err == ERR_NOMEM || err == ERR_INVAL) {
+        return too_many;
+    }
+    return smtp_status_of(err, false);
+}
+
 /* Leaves the address to a relay, which expands it after the reply. Until the cluster's upgrade no relay can. */
 static struct smtp_status rcpt_accept_list(const struct rcpt_attempt *a)
 {
@@ -78,10 +91,8 @@ static struct smtp_status rcpt_accept_list(const struct rcpt_attempt *a)
     if (err != OK) {
         return smtp_status_of(err, false);
     }
-    if (smtp_envelope_add_list(&s->envelope, a->to->mailbox, name, a->options, a->answer) != OK) {
-        return too_many;
-    }
-    return accepted;
+    return rcpt_status_of_addition(
+        smtp_journal_add_rcpt(&s->envelope, a->to->mailbox, a->srs_sender, name, a->options, a->answer));
 }
 
 /* After a 452 a server sends the other recipients in a new transaction. That cannot help an alias that is too large
@@ -107,7 +118,7 @@ static struct smtp_status rcpt_accept_targets(struct rcpt_attempt *a)
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
     }
-    err = smtp_envelope_add(&s->envelope, a->to->mailbox, a->options, a->answer);
+    err = smtp_journal_add_rcpt(&s->envelope, a->to->mailbox, a->srs_sender, NULL, a->options, a->answer);
     if (err == ERR_NOTFOUND) {
         return (struct smtp_status){550, "5.1.3", "no mail can be sent to such an address"};
     }
@@ -115,7 +126,7 @@ static struct smtp_status rcpt_accept_targets(struct rcpt_attempt *a)
         return rcpt_accept_list(a);
     }
     if (err != OK) {
-        return too_many; /* also when the arena is full: the transaction is as large as it may be */
+        return rcpt_status_of_addition(err);
     }
     s->envelope.rcpts[s->envelope.n_rcpts - 1].full = full;
     if (smtp_lookup_is_relayed(a->answer)) {

@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "frontend/mail/journals.h"
 #include "frontend/mail/submit_rcpt.h"
 #include "frontend/backend/recipient_fields.h"
 #include "frontend/smtp/syntax/smtp_options.h"
@@ -199,6 +200,7 @@ struct smtp_envelope {
     uint32_t n_missed;
     struct smtp_target *answering; /* accounts that forward without a copy, and may have a vacation reply */
     uint32_t n_answering, cap_answering;
+    struct journals journals; /* Its lines have the positions of the RCPTs as their numbers. */
 };
 
 /* Whether a recipient needs the queue even if it is local. */

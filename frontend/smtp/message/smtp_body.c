@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "frontend/net/fiber.h"
+#include "frontend/mail/journal/journal_rows.h"
 #include "frontend/mail/spool/spool.h"
 #include "frontend/smtp/checks/smtp_quota.h"
 #include "frontend/smtp/message/smtp_sent.h"
@@ -158,15 +159,50 @@ static void call_deliver(struct smtp_body *b, uint32_t commit_shard, Pb__OpDeliv
     smtp_envelope_settle(&b->session->envelope, commit_shard, err, result);
 }
 
+/* A user must not be able to keep a message out of the journal by blocking its sender. */
+static bool rcpt_gets_junk(const struct smtp_envelope *e, const struct smtp_rcpt *r)
+{
+    bool junk = r->n_remotes == 0 || e->junk;
+    for (uint32_t i = 0; i < r->n; i++) {
+        const struct smtp_target *t = &e->targets[r->targets[i]];
+        junk = junk && t->junk && (!t->blocked || e->junk);
+    }
+    return junk;
+}
+
+static bool rcpt_is_refused(const struct smtp_envelope *e, const struct smtp_rcpt *r)
+{
+    return e->commit_shards[r->commit_shard].status != OK || smtp_envelope_loops(e, r) ||
+           (e->per_rcpt && smtp_sieve_refusal(e, r) != NULL);
+}
+
+/* LMTP may need several commits. Archivers drop a second message with the same Message-ID, so the first commit that
+ * succeeds queues the copy, with the recipients of all commits. */
+static enum err journal_pack(struct smtp_envelope *e, uint32_t commit_shard, const struct submit_content *outgoing,
+                             struct arena *arena, ProtobufCBinaryData *out)
+{
+    const bool refused = e->journals.n_lines > 0 && smtp_sieve_refusal(e, NULL) != NULL;
+    for (uint32_t i = 0; i < e->journals.n_lines; i++) {
+        struct journal_line *line = &e->journals.lines[i];
+        const struct smtp_rcpt *r = &e->rcpts[line->rcpt];
+        line->junk = rcpt_gets_junk(e, r);
+        line->refused = refused || rcpt_is_refused(e, r);
+        line->elsewhere = r->commit_shard != commit_shard;
+    }
+    return journal_rows_pack(&e->journals, (struct journal_message){e->id, outgoing->skip, e->options.flags}, arena,
+                             out);
+}
+
 static enum err deliver_commit_shard(struct smtp_body *b, uint32_t commit_shard, const struct submit_content *outgoing,
                                      struct arena *arena)
 {
-    const struct smtp_envelope *e = &b->session->envelope;
+    struct smtp_envelope *e = &b->session->envelope;
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     TRY(e->commit_shards[commit_shard].status); /* its scripts could not be run */
     TRY(upload_status(b->upload, commit_shard));
     TRY(smtp_envelope_fill(e, commit_shard, arena, &op));
     TRY(smtp_notify_add_failures(b->session, commit_shard, arena, &op));
+    TRY(journal_pack(e, commit_shard, outgoing, arena, &op.journal));
     if (smtp_send_needed(e, commit_shard)) {
         return smtp_send_commit(b->session, b->upload, commit_shard, &op, outgoing, arena);
     }
@@ -208,6 +244,16 @@ static enum err body_finish(struct smtp_body *b)
     return OK;
 }
 
+/* A DELIVER also succeeds if all its recipients have refused the message, each for another reason. */
+static bool commit_was_accepted(const struct smtp_envelope *e, uint32_t commit_shard)
+{
+    bool accepted = e->commit_shards[commit_shard].queued;
+    for (uint32_t i = 0; i < e->n_targets && !accepted; i++) {
+        accepted = e->targets[i].commit_shard == commit_shard && e->targets[i].status == OK;
+    }
+    return accepted;
+}
+
 void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoing)
 {
     smtp_notify_prove(b->session, outgoing->verdicts);
@@ -223,6 +269,8 @@ void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoin
         }
         if (shard_err != OK) {
             smtp_envelope_settle(&b->session->envelope, i, shard_err, NULL);
+        } else if (commit_was_accepted(&b->session->envelope, i)) {
+            journal_rows_committed(&b->session->envelope.journals);
         }
     }
     smtp_sieve_end(b->session);

@@ -1,6 +1,7 @@
 #include "frontend/smtp/message/smtp_content.h"
 
 #include "frontend/net/fiber.h"
+#include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/checks/smtp_sender.h"
 #include "frontend/smtp/checks/smtp_srs.h"
@@ -221,6 +222,20 @@ static enum err write_trace(struct smtp_content *c)
     return write_bytes(c, slice_sub(fields, c->outgoing.skip, fields.n));
 }
 
+static struct smtp_status check_authors(struct smtp_session *s, const struct smtp_head_people *people,
+                                        struct identity_authors *out)
+{
+    const struct smtp_status st = smtp_sender_check_authors(s, people, out);
+    if (st.code != 250) {
+        return st;
+    }
+    const enum err err = smtp_journal_add_authors(s, people->from);
+    if (err == ERR_LIMIT) {
+        return (struct smtp_status){552, "5.5.3", "too many recipients for a message with this From address"};
+    }
+    return smtp_status_of(err, false);
+}
+
 static enum err check_header(struct smtp_content *c)
 {
     struct smtp_session *s = c->session;
@@ -232,7 +247,7 @@ static enum err check_header(struct smtp_content *c)
     } else if (smtp_envelope_loops(&s->envelope, NULL)) {
         st = smtp_status_of_loop();
     } else if (s->role == SMTP_ROLE_SUBMISSION) {
-        st = smtp_sender_check_authors(s, &people, &authors);
+        st = check_authors(s, &people, &authors);
         c->inspect.verifies = authors.foreign && smtp_inspect_may_verify_submission(s);
         c->inspected = c->inspected || c->inspect.verifies;
         c->outgoing.flags |= authors.pending ? QUEUE_FLAG_PENDING : 0;
@@ -412,7 +427,7 @@ static enum err check_filtered_authors(struct smtp_content *c, const struct smtp
         return OK;
     }
     const struct smtp_head_people people = smtp_people_copy_fields(&now);
-    *out = smtp_sender_check_authors(s, &people, &authors);
+    *out = check_authors(s, &people, &authors);
     if (out->code != 250) {
         return OK;
     }

@@ -239,6 +239,7 @@ static void take_delivery(const Pb__OpDeliver *local, Pb__OpSend *op)
     op->n_wait = local->n_wait;
     op->message_id = local->message_id;
     op->author = local->author;
+    op->journal = local->journal;
 }
 
 static void send_settle(struct smtp_envelope *e, uint32_t commit_shard, const Pb__OpSend *op,

@@ -60,7 +60,7 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
         .junk = t->junk,
         .blocked = t->blocked,
         .commit_shard = {.shard = commit_shard->shard, .account = commit_shard->account, .stays = true},
-        .alone = alone && !commit_shard->queues, /* else Sent or a DSN has it too */
+        .alone = alone && !commit_shard->queues && e->journals.n_copies == 0, /* else Sent, a DSN or a journal has it */
         .refusable = alone,
         .room_bytes = (size_t)u64_minus(SMTP_TARGET_BYTES_MAX, e->bytes),
         .pending_max = *io_pending_left,
@@ -170,7 +170,7 @@ static void withdraw_generated(struct smtp_envelope *e, const struct smtp_rcpt *
 
 static bool has_work(const struct smtp_envelope *e, bool refused)
 {
-    bool work = e->n_mails > 0;
+    bool work = e->n_mails > 0 || (e->journals.n_copies > 0 && !refused);
     for (uint32_t i = 0; i < e->n_targets; i++) {
         const struct smtp_target *t = &e->targets[i];
         const struct script_decision *d = t->sieve;

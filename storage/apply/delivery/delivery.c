@@ -7,6 +7,7 @@
 #include "storage/apply/account/special_folder.h"
 #include "storage/apply/context/quota.h"
 #include "storage/apply/delivery/handoff.h"
+#include "storage/apply/delivery/journal_copies.h"
 #include "storage/apply/delivery/short_notice.h"
 #include "storage/apply/delivery/source_mail.h"
 #include "storage/mailbox/mail_counts.h"
@@ -141,6 +142,17 @@ static enum err take_author(const struct op_context *ox, Pb__TraceAuthor *author
     return OK;
 }
 
+static enum err prepare_journal(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d)
+{
+    if (req->journal.len == 0 || ox->head.level < LEVEL_JOURNAL) {
+        return OK;
+    }
+    if (ox->head.shard.v == 0) {
+        return ERR_INVAL; /* The directory has no queue. */
+    }
+    return journal_copies_unpack(ox->arena, req, &d->journal);
+}
+
 enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d)
 {
     size_t n = req->n_recipients;
@@ -167,6 +179,7 @@ enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struc
         d->mail.message_id = req->message_id;
     }
     TRY(take_author(ox, req->author, &d->mail));
+    TRY(prepare_journal(ox, req, d));
     return prepare_scripted(ox, req, d);
 }
 
@@ -488,9 +501,12 @@ static enum err count_mail(struct op_context *ox, const struct delivery *d)
     return mail_counts_add(&ox->store, slice_str(submitter), MAIL_OUT, ox->head.entry_ms, ox->head.level);
 }
 
-enum err delivery_end(struct op_context *ox, const struct delivery *d)
+enum err delivery_end(struct op_context *ox, struct delivery *d)
 {
     const struct op_body *body = &d->mail.body;
+    if (ox->changed && d->journal != NULL) {
+        TRY(journal_copies_enqueue(ox, &d->mail, d->journal));
+    }
     if (ox->changed && ox->head.level >= LEVEL_USAGE_RECORDS) {
         TRY(count_mail(ox, d));
     }

@@ -24,7 +24,8 @@ struct delivery {
     const Pb__Outcome **outcomes; /* for each recipient; NULL unless the request has `outcomes` */
     const Pb__QueueMessage *told; /* set by the caller: how senders are told of this message; NULL: by `origin` */
     const char *submitter; /* set by the caller, for a request without `origin`: the user who sends it, or NULL */
-    size_t activated;      /* pending deliveries, from delivery_activate_pending on */
+    const Pb__JournalCopies *journal; /* NULL if the request has no journal copies. */
+    size_t activated;                 /* pending deliveries, from delivery_activate_pending on */
 };
 
 /* Programs of lower levels do not know the fields, so entries of those levels ignore them. */
@@ -55,6 +56,6 @@ MUST_CHECK enum err delivery_handoff_to(struct op_context *ox, struct delivery *
 /* Activates the pending deliveries of all recipients that were not refused or queued. release_ms: they are delivered
  * then; 0: at once. */
 MUST_CHECK enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, uint64_t release_ms);
-/* Counts the message, and frees a staged body that was taken, but only to be discarded. Its sender will not give the
- * reservation back. */
-MUST_CHECK enum err delivery_end(struct op_context *ox, const struct delivery *d);
+/* If the message was accepted, queues its journal copies and counts it. Frees a staged body that was taken, but only to
+ * be discarded, because its sender will not give the reservation back. No queue_work may be open. */
+MUST_CHECK enum err delivery_end(struct op_context *ox, struct delivery *d);

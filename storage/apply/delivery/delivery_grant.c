@@ -1,6 +1,7 @@
 #include "storage/apply/delivery/delivery_grant.h"
 
 #include "proto/message/mail_address.h"
+#include "storage/apply/delivery/journal_copies.h"
 #include "storage/apply/delivery/outcome.h"
 #include "storage/apply/delivery/sending.h"
 
@@ -51,11 +52,26 @@ static enum err grant_message(const Pb__QueueMessage *m, bool of_script)
     return grant_if(!as_reply && (m->flags & QUEUE_FLAG_FORWARDED) != 0);
 }
 
+/* No domain vouches for a journal copy, and no notice about it leaves. */
+static enum err grant_journal_copy(const Pb__QueueMail *mail)
+{
+    const Pb__QueueMessage *m = mail->message;
+    TRY(grant_flags(m->flags, MX_FLAGS | QUEUE_FLAG_JOURNAL | QUEUE_FLAG_LOCAL));
+    TRY(grant_if(m->reverse_path[0] == '\0' && m->sender[0] == '\0' && m->originator[0] == '\0'));
+    TRY(grant_if(m->signing == NULL && m->list_origin == NULL && m->submitter[0] == '\0' && m->mailbox[0] == '\0'));
+    return grant_if(mail->account == 0 && sending_recipients(mail) == 1 &&
+                    ((m->flags & QUEUE_FLAG_LOCAL) != 0) == (m->journal->account != 0));
+}
+
 static enum err grant_mail(struct grant_context *g, const Pb__QueueMail *mail, uint64_t script_owner)
 {
     TRY(grant_if(mail->release_ms == 0 && mail->limits == NULL && mail->hold_account[0] == '\0' &&
                  mail->queued_bytes_max == 0 && mail->local_recipients == 0));
-    TRY(grant_message(mail->message, script_owner != 0));
+    if (journal_is_copy(mail)) {
+        TRY(grant_journal_copy(mail));
+    } else {
+        TRY(grant_message(mail->message, script_owner != 0));
+    }
     if (mail->n_parcels == 0) {
         return grant_if(mail->account == 0);
     }
@@ -100,8 +116,22 @@ static enum err grant_recipients(struct grant_context *g, Pb__Recipient *const *
     return OK;
 }
 
+static enum err grant_journal(struct grant_context *g, const Pb__OpDeliver *req)
+{
+    const Pb__JournalCopies *copies;
+    if (req->journal.len == 0) {
+        return OK;
+    }
+    TRY(journal_copies_unpack(g->arena, req, &copies));
+    for (size_t i = 0; i < copies->n_mails; i++) {
+        TRY(grant_mail(g, copies->mails[i], 0));
+    }
+    return OK;
+}
+
 static enum err grant_delivery(struct grant_context *g, const Pb__OpDeliver *req)
 {
+    TRY(grant_journal(g, req));
     TRY(grant_if(req->author == NULL || req->author->account == 0));
     for (size_t i = 0; i < req->n_handoffs; i++) {
         TRY(grant_recipients(g, req->handoffs[i]->recipients, req->handoffs[i]->n_recipients));

@@ -1,3 +1,4 @@
+#include "storage/apply/delivery/journal_copies.h"
 #include "storage/apply/delivery/outcome.h"
 #include "storage/apply/delivery/sending.h"
 
@@ -83,7 +84,7 @@ static enum err check_outcome_mails(const Pb__Outcome *o, uint32_t body_bytes)
             return ERR_INVAL;
         }
         TRY(sending_check_mail(o->mails[i], body_bytes));
-        parcels += o->mails[i]->n_parcels;
+        parcels += o->mails[i]->n_parcels - journal_is_copy(o->mails[i]);
     }
     if (o->n_mails > OUTCOME_MAILS_MAX || parcels > OUTCOME_PARCELS_MAX) {
         return ERR_LIMIT;

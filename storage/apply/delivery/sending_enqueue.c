@@ -2,6 +2,7 @@
 #include "proto/mail/outcome.h"
 #include "storage/apply/delivery/alias_members.h"
 #include "storage/apply/delivery/delivery_trace.h"
+#include "storage/apply/delivery/journal_copies.h"
 #include "storage/apply/delivery/sending.h"
 #include "storage/apply/queue/queue_failure.h"
 #include "storage/apply/queue/queue_lifetime.h"
@@ -476,7 +477,11 @@ enum err sending_forward(struct op_context *ox, struct op_mail *mail, struct op_
     req.n_mails = n_mails;
     for (size_t i = 0; i < n_mails; i++) {
         locations[i] = (struct send_location){.account = a, .owner = a->id.v};
-        if ((mails[i]->message->flags & QUEUE_FLAG_FORWARDED) != 0) { /* a hold stops the account's own messages */
+        if (journal_is_copy(mails[i])) { /* The account's hold or removal must not affect the copy. */
+            locations[i].owner = 0;
+            TRY(op_account_any(ox, 0, &locations[i].account));
+        } else if ((mails[i]->message->flags & QUEUE_FLAG_FORWARDED) !=
+                   0) { /* a hold stops the account's own messages */
             TRY(sending_forwarder(ox, a, &locations[i].account));
         }
     }

@@ -5,7 +5,7 @@
 #define MAILS_MAX 200
 #define LOCAL_RECIPIENTS_MAX 1000000 /* The sum over all mails of a request must not wrap. */
 #define TEXT_BYTES_MAX 1000          /* a line of SMTP */
-#define MESSAGE_BYTES_MAX (QUEUE_PREFIX_BYTES_MAX + 6 * TEXT_BYTES_MAX)
+#define MESSAGE_TEXTS_BYTES_MAX (6 * TEXT_BYTES_MAX)
 /* Fields of a newer frontend pass through to relays. Each takes some 100 bytes when unpacked, however short it is, and
  * one entry may unpack a message for 1,000 parcels. */
 #define UNKNOWN_FIELDS_MAX 32
@@ -63,7 +63,12 @@ static enum err check_new_message(const Pb__QueueMessage *m, uint32_t body_bytes
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         TRY(check_line(texts[i], TEXT_BYTES_MAX));
     }
-    if (m->prefix.len > QUEUE_PREFIX_BYTES_MAX || pb__queue_message__get_packed_size(m) > MESSAGE_BYTES_MAX ||
+    size_t prefix_bytes_max = QUEUE_PREFIX_BYTES_MAX;
+    if ((m->flags & QUEUE_FLAG_JOURNAL) != 0 && m->journal != NULL) {
+        prefix_bytes_max = JOURNAL_PREFIX_BYTES_MAX;
+    }
+    if (m->prefix.len > prefix_bytes_max ||
+        pb__queue_message__get_packed_size(m) > prefix_bytes_max + MESSAGE_TEXTS_BYTES_MAX ||
         m->base.n_unknown_fields > UNKNOWN_FIELDS_MAX) {
         return ERR_LIMIT;
     }
@@ -103,7 +108,7 @@ enum err sending_check(const Pb__OpSend *req)
         TRY(sending_check_mail(req->mails[i], req->body->size));
         parcels += req->mails[i]->n_parcels;
     }
-    if (parcels + req->n_recipients + req->n_handoffs == 0) {
+    if (parcels + req->n_recipients + req->n_handoffs + req->journal.len == 0) {
         return ERR_INVAL;
     }
     /* A first mail without parcels is free: handoffs add one. */
@@ -145,6 +150,7 @@ Pb__OpDeliver sending_local_delivery(const Pb__OpSend *req)
     op.outcomes = req->outcomes;
     op.message_id = req->message_id;
     op.author = req->author;
+    op.journal = req->journal;
     return op;
 }
 

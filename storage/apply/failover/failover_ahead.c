@@ -60,13 +60,16 @@ static enum err parcel_hold(struct queue_work *q, const struct parcel *found)
     return queue_parcel_close(&p);
 }
 
+/* Journal copies are not held, because an archiver prefers a duplicate to a gap. */
 static enum err next_parcel_hold(struct queue_work *q, struct failover_walk *at)
 {
     struct parcel found;
+    struct queued_row mail;
     TRY(parcel_next(q->store, (struct parcel_id){{at->account}, at->email, at->parcel}, &found));
     at->email = found.id.email;
     at->parcel = found.id.number + 1;
-    if (found.row.state == PARCEL_HELD) {
+    TRY(store_required(queued_get_row(q->store, found.id.account, found.id.email, &mail)));
+    if (found.row.state == PARCEL_HELD || (mail.flags & QUEUE_FLAG_JOURNAL) != 0) {
         return OK;
     }
     return store_required(parcel_hold(q, &found));

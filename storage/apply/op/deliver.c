@@ -119,6 +119,9 @@ static enum err deliver_commit(struct op_context *ox, const void *request, void 
 static uint8_t deliver_level(struct slice request)
 {
     uint32_t field = op_highest_field(request);
+    if (field >= 80) { /* journal */
+        return LEVEL_JOURNAL;
+    }
     if (field >= 16) { /* attempt */
         return LEVEL_HANDOFF_RECEIPTS;
     }

@@ -188,10 +188,11 @@ static enum err removal_commit(struct op_context *ox, struct domain_set_plan *p)
     return dir_domain_del(&ox->store, d->name);
 }
 
-/* A tenant's rules must not delete the mail of the domain's next owner. */
+/* The mail of the domain's next owner must not be deleted by a tenant's rules, or be copied to an earlier journal. */
 static enum err former_tenant_settings_del(struct op_context *ox, struct slice domain)
 {
     struct dir_domain old = {.tenant = 0};
+    TRY(dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_JOURNAL, domain));
     TRY(store_optional(dir_domain_get(&ox->store, domain, &old)));
     if (old.tenant == 0) {
         return OK;

@@ -6,6 +6,7 @@
 #include "storage/apply/account/import_op.h"
 #include "storage/apply/account/special_folder.h"
 #include "storage/apply/delivery/handoff.h"
+#include "storage/apply/delivery/journal_copies.h"
 #include "storage/apply/delivery/sending.h"
 #include "storage/mailbox/cut.h"
 
@@ -142,7 +143,7 @@ static enum err parcel_plan(struct op_context *ox, const Pb__QueueParcel *from, 
 static enum err mail_plan(struct op_context *ox, const Pb__QueueMail *mail, struct late_mail_plan *p)
 {
     TRY(sending_check_mail(mail, p->mail.body.ref.bytes));
-    if (mail->hold[0] == '\0' || mail->n_parcels > QUEUE_SEND_PARCELS_MAX) {
+    if ((mail->hold[0] == '\0' && !journal_is_copy(mail)) || mail->n_parcels > QUEUE_SEND_PARCELS_MAX) {
         return ERR_INVAL;
     }
     p->queued = *mail;

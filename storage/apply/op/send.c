@@ -355,7 +355,7 @@ static enum err send_commit(struct op_context *ox, const void *request, void *pl
 static uint8_t send_level(struct slice request)
 {
     uint32_t field = op_highest_field(request);
-    if (field >= 70) { /* list_step */
+    if (field >= 70) { /* list_step, journal */
         return LEVEL_LARGE_LISTS;
     }
     if (field >= 18) { /* attempt, remember_s */

@@ -2,6 +2,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "storage/apply/delivery/handoff_due.h"
+#include "storage/apply/delivery/journal_copies.h"
 #include "storage/apply/delivery/outcome.h"
 #include "storage/apply/delivery/sending.h"
 #include "storage/backup/failover/late_shard.h"
@@ -27,8 +28,10 @@ static enum err mail_give(const struct late_shard *s, const struct late_message 
     mail.n_parcels = from->n_parcels;
     mail.release_ms = from->release_ms;
     mail.lifetime_ms = HELD_MS;
-    mail.hold = arena_printf(s->arena, HOLD_REASON "%s%s", from->hold[0] != '\0' ? ": " : "", from->hold);
-    TRY_ALLOC(mail.hold);
+    if (!journal_is_copy(from)) {
+        mail.hold = arena_printf(s->arena, HOLD_REASON "%s%s", from->hold[0] != '\0' ? ": " : "", from->hold);
+        TRY_ALLOC(mail.hold);
+    }
     item.op.mail = &mail;
     return late_item_give(s, m, 0, &item);
 }

@@ -1,5 +1,6 @@
 /* ReadHealth: what this node knows without any other: its figures, the shards that it leads, and the reports of other
  * processes. */
+#include "proto/base/minmax.h"
 #include "proto/cluster/figures.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/secret.h"
@@ -7,8 +8,10 @@
 #include "storage/method/process_table.h"
 #include "storage/method/read.h"
 #include "storage/queue/hold.h"
+#include "storage/queue/queued.h"
 
 #define HELD_NAMES_MAX 3
+#define JOURNAL_LATE_MS UINT64_C(3600000)
 #define HOLDS_MAX 1000 /* that are counted in a shard */
 
 static enum err held_add(struct read_context *rc, const struct store *s, struct account_id a, Pb__ReadHealthResult *io)
@@ -41,6 +44,28 @@ static enum err holds_count(struct read_context *rc, const struct store *s, Pb__
     return OK;
 }
 
+/* ERR_NOTFOUND: the shard has no journal copy that is later than those found so far. */
+static enum err late_journal_find(struct read_context *rc, const struct store *s, Pb__ReadHealthResult *io)
+{
+    const uint64_t before_ms = u64_minus(io->wall_ms, u64_max(io->late_journal_ms, JOURNAL_LATE_MS));
+    uint64_t email;
+    struct queued_row row;
+    Pb__QueueMessage *message;
+    TRY(queued_find_old(s, QUEUE_FLAG_JOURNAL, before_ms, &email));
+    TRY(queued_get(s, (struct account_id){0}, email, rc->arena, &row, &message));
+    if (message->journal != NULL) {
+        io->late_journal = message->journal->owner;
+        io->late_journal_ms = io->wall_ms - row.accepted_ms;
+    }
+    return OK;
+}
+
+static enum err queue_facts_add(struct read_context *rc, const struct store *s, Pb__ReadHealthResult *io)
+{
+    TRY(store_optional(holds_count(rc, s, io)));
+    return late_journal_find(rc, s, io);
+}
+
 static bool is_without_spare(const struct read_context *rc, struct shard_id shard)
 {
     struct node_group_info group;
@@ -57,9 +82,12 @@ static bool is_without_spare(const struct read_context *rc, struct shard_id shar
 }
 
 /* ERR_NOTFOUND: no service has been recorded. */
-static enum err service_record_add(struct read_context *rc, const struct store *s, Pb__ReadHealthResult *io)
+static enum err directory_facts_add(struct read_context *rc, const struct store *s, Pb__ReadHealthResult *io)
 {
     Pb__Setting *setting;
+    uint32_t journals;
+    TRY(dir_setting_count(s, PB__SETTING_KIND__SETTING_JOURNAL, &journals));
+    io->has_journals = journals > 0;
     TRY(dir_setting_get(s, PB__SETTING_KIND__SETTING_SERVICES, "*", rc->arena, &setting));
     io->services = setting->services;
     return OK;
@@ -79,7 +107,7 @@ static enum err shard_add(struct read_context *rc, struct shard_id shard, Pb__Re
         return OK;
     }
     memcpy(s.prefix, info.prefix, sizeof(s.prefix));
-    enum err e = store_optional(shard.v == 0 ? service_record_add(rc, &s, io) : holds_count(rc, &s, io));
+    enum err e = store_optional(shard.v == 0 ? directory_facts_add(rc, &s, io) : queue_facts_add(rc, &s, io));
     return e == ERR_CORRUPT ? OK : e; /* damage must not hide the figures that tell of it */
 }
 

@@ -134,7 +134,7 @@ static enum err mail_admit(struct mx_mail *x, const struct grant_mail *m, uint64
     SCOPED_ARENA(arena, ARENA_BYTES);
     enum err e = mx_rules_check(x->cluster, m, deadline_ms, &arena, &charge);
     pool_lock(x->threads);
-    if (e == OK) {
+    if (e == OK && !charge.exempt) {
         e = count_mail(x, m->mail, charge);
     }
     note_refusal(x, m->mail->message, e);

@@ -328,10 +328,31 @@ static enum err script_mail_check(const struct check *k, uint64_t owner, struct 
     return ERR_STALE;
 }
 
+/* --- journals --- */
+
+static enum err journal_check(const struct check *k, const Pb__QueueJournal *claimed)
+{
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    const Pb__ReadSettingsResult *found;
+    TRY(asked_if(claimed->owner[0] != '\0'));
+    req.kind = PB__SETTING_KIND__SETTING_JOURNAL;
+    req.name = claimed->owner;
+    TRY(shard_read(k, (struct rpc_head){.shard = {0}}, rpc_settings(&req, &found)));
+    TRY(asked_if(found->n_settings > 0));
+    const Pb__Journal *journal = found->settings[0]->journal;
+    const char *address = k->mail->parcels[0]->rcpts[0]->address;
+    return asked_if(journal->account == claimed->account && journal->to_tenant == claimed->to_tenant &&
+                    mail_address_same(k->arena, slice_str(journal->to), slice_str(address)));
+}
+
 /* --- any mail --- */
 
 static enum err mail_check(const struct check *k, uint64_t script_owner, struct mx_charge *out)
 {
+    if (k->mail->message->journal != NULL && (k->mail->message->flags & QUEUE_FLAG_JOURNAL) != 0) {
+        out->exempt = true;
+        return journal_check(k, k->mail->message->journal);
+    }
     if (script_owner != 0) {
         return script_mail_check(k, script_owner, out);
     }

@@ -1,5 +1,6 @@
-/* This module checks whether a forward, a mailing list, a relayed domain or a user's rule justifies a message that
- * an MX frontend wants to queue. It reads the directory and the user's shard, either locally or from their leaders.
+/* This module checks whether a forward, a mailing list, a relayed domain, a journal or a user's rule justifies a
+ * message that an MX frontend wants to queue. It reads the directory and the user's shard, either locally or from their
+ * leaders.
  *
  * Guarantees: The check only reads. It does not parse Sieve, so a script justifies a message if its text contains
  * the name of a command that could send it.
@@ -17,6 +18,7 @@ struct mx_charge {
     /* The stored name of the user or domain against whose rate limit the message counts. NULL means that the
      * message's recipients are configured in the directory shard, and that each recipient is counted separately. */
     const char *name;
+    bool exempt; /* No limit applies, because the message is a journal copy, and one target gets all of those. */
 };
 
 /* Checks that a configured forward or a user's rule justifies sending the message `m`, which an MX frontend wants to

@@ -1,4 +1,4 @@
-// Restrictions of logins, autoexpunge, and the removal of a harmful message.
+// Restrictions of logins, autoexpunge, journals, and the removal of a harmful message.
 import assert from 'node:assert/strict';
 
 export const long = {
@@ -19,6 +19,19 @@ export const long = {
     await tab.sees('Any');
     await world.wait_login(ann, password, true);
     assert.deepEqual((await world.get(`/users/${ann}/access`)).allowed_protocols, ['imap', 'submission', 'console']);
+  },
+
+  async administratorSetsAJournal(tab, world) {
+    await world.customer('kept', ['ann', 'archive']);
+    await tab.go(await world.link('tenant', 'kept'));
+    await tab.go('#/domains/kept.example/policies');
+    await tab.sees('No journal is set.');
+    await tab.ask('Change journal', 'Save', { 'Copies go to': 'archive@kept.example' });
+    await tab.sees('Waiting copies');
+    await tab.check('journal');
+    assert.equal((await world.get('/domains/kept.example/journal')).to, 'archive@kept.example');
+    await tab.ask('Change journal', 'Save', { 'Copies go to': '' });
+    await tab.sees('No journal is set.');
   },
 
   async administratorEmptiesTrashAndTheUserSeesIt(tab, world) {

@@ -126,8 +126,10 @@ static bool is_settled_before(struct verb *v, const struct verb_plan *p, const s
     if (s->kind == STATE_IDENTITY) {
         return e == ERR_NOTFOUND && is_yet_to_come(v, p, STATE_USER, s->name);
     }
-    if (s->kind == STATE_AUTOEXPUNGE) {
-        return e == ERR_NOTFOUND && is_yet_to_come(v, p, verb_state_owner_kind(s->name), s->name);
+    if (verb_state_is_setting(s->kind)) {
+        const char *target = json_string_value(json_object_get(s->wanted, "to"));
+        return e == ERR_NOTFOUND && (is_yet_to_come(v, p, verb_state_owner_kind(s->name), s->name) ||
+                                     is_yet_to_come(v, p, STATE_USER, target));
     }
     if (s->kind == STATE_ALIAS && e == ERR_LIMIT) { /* verb_plan_check_lists checks that */
         return true;

@@ -84,7 +84,7 @@ static const char *address_conflict(const struct verb_plan *p, const struct appl
         return "this alias forwards the mail of a user who would be pruned, so the alias would be removed together "
                "with that user";
     }
-    if ((s->kind == STATE_IDENTITY || (s->kind == STATE_AUTOEXPUNGE && mail_address_has_at(slice_str(s->name)))) &&
+    if ((s->kind == STATE_IDENTITY || (verb_state_is_setting(s->kind) && mail_address_has_at(slice_str(s->name)))) &&
         !user) {
         return "there is no such user";
     }

@@ -26,6 +26,7 @@ static const struct plan_stage {
     {STATE_TENANT, SETS, PART_ALL, 1},
     {STATE_IDENTITY, REMOVALS, PART_ALL, 1},
     {STATE_AUTOEXPUNGE, REMOVALS, PART_ALL, 1},
+    {STATE_JOURNAL, REMOVALS, PART_ALL, 1},
     {STATE_DOMAIN, SETS, PART_EARLY, 2},
     {STATE_USER, 1 << STEP_CHANGE, PART_EARLY, 1},
     {STATE_USER, 1 << STEP_ADD, PART_EARLY, 1},
@@ -40,6 +41,7 @@ static const struct plan_stage {
     {STATE_ALIAS, SETS, PART_ALL, 1},
     {STATE_IDENTITY, SETS, PART_ALL, 1},
     {STATE_AUTOEXPUNGE, SETS, PART_ALL, 1},
+    {STATE_JOURNAL, SETS, PART_ALL, 1},
 };
 
 struct stage_round {

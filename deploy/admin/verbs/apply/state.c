@@ -16,6 +16,8 @@ extern VERB(alias_remove);
 extern VERB(identity_set);
 extern VERB(autoexpunge_set);
 extern VERB(autoexpunge_remove);
+extern VERB(journal_set);
+extern VERB(journal_remove);
 
 const struct state_kind_def verb_state_kinds[STATE_KINDS] = {
     [STATE_TENANT] = {"tenant", NULL, "tenant", &verbs_tenant_set, NULL},
@@ -24,6 +26,7 @@ const struct state_kind_def verb_state_kinds[STATE_KINDS] = {
     [STATE_ALIAS] = {"alias", "aliases", "alias", &verbs_alias_add, &verbs_alias_remove},
     [STATE_IDENTITY] = {"identity", "identities", "user", &verbs_identity_set, &verbs_identity_set},
     [STATE_AUTOEXPUNGE] = {"autoexpunge", "autoexpunge", "name", &verbs_autoexpunge_set, &verbs_autoexpunge_remove},
+    [STATE_JOURNAL] = {"journal", "journals", "name", &verbs_journal_set, &verbs_journal_remove},
 };
 
 void verb_json_unref(json_t **value)
@@ -67,7 +70,7 @@ enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name,
         *out = name;
         return OK;
     }
-    if (kind == STATE_AUTOEXPUNGE) {
+    if (verb_state_is_setting(kind)) {
         kind = verb_state_owner_kind(name);
     }
     if (kind != STATE_DOMAIN) {

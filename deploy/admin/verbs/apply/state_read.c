@@ -9,6 +9,7 @@
 #include "deploy/admin/verbs/domains/state.h"
 #include "deploy/admin/verbs/json/binding.h"
 #include "deploy/admin/verbs/expunge/autoexpunge.h"
+#include "deploy/admin/verbs/journal/journal.h"
 #include "proto/base/scope.h"
 
 #define SHOWN_BYTES_MAX (1024 * 1024)
@@ -203,7 +204,7 @@ static enum err present_identity_add(struct verb *v, const Pb__Setting *setting,
                        json_pack("{ssso}", "user", setting->name, "grants", array_of_texts(grants.list, grants.n)));
 }
 
-/* --- autoexpunge --- */
+/* --- autoexpunge and journals --- */
 
 static enum err present_rule_note(struct verb *v, const Pb__AutoexpungeRule *rule, json_t *entry)
 {
@@ -221,15 +222,8 @@ static enum err present_rule_note(struct verb *v, const Pb__AutoexpungeRule *rul
     return OK;
 }
 
-static enum err present_rules_add(struct verb *v, const Pb__Setting *setting, void *user)
+static enum err present_rules_add(struct verb *v, const Pb__Setting *setting, const char *name, struct verb_state *s)
 {
-    struct verb_state *s = user;
-    const enum state_kind owner = verb_state_owner_kind(setting->name);
-    const char *name;
-    TRY(verb_state_fold(v, owner, setting->name, &name));
-    if (json_object_get(s->entries[owner], name) == NULL) {
-        return OK;
-    }
     SCOPED(verb_json_unref)
     json_t *entry = json_pack("{sssnsns[]}", "name", setting->name, "trash", "junk", "mailboxes");
     TRY_ALLOC(entry);
@@ -239,26 +233,62 @@ static enum err present_rules_add(struct verb *v, const Pb__Setting *setting, vo
     return present_add(v, s, STATE_AUTOEXPUNGE, name, json_incref(entry));
 }
 
-static enum err present_domain_rules_add(struct verb *v, const Pb__HostedDomain *domain, void *state)
+static enum err present_journal_add(struct verb *v, const Pb__Setting *setting, const char *name, struct verb_state *s)
 {
-    Pb__Setting *setting;
+    const Pb__Journal *journal = setting->journal;
+    bool applies;
+    TRY(verb_journal_refresh(v, setting, &applies));
+    if (!applies) {
+        return OK;
+    }
+    return present_add(v, s, STATE_JOURNAL, name,
+                       json_pack("{sssssb}", "name", setting->name, "to", journal->to, "junk", journal->junk));
+}
+
+static enum err present_setting_add(struct verb *v, const Pb__Setting *setting, void *user)
+{
+    struct verb_state *s = user;
+    const enum state_kind owner = verb_state_owner_kind(setting->name);
+    const char *name;
+    TRY(verb_state_fold(v, owner, setting->name, &name));
+    if (json_object_get(s->entries[owner], name) == NULL) {
+        return OK;
+    }
+    if (setting->kind == VERB_JOURNAL_KIND) {
+        return present_journal_add(v, setting, name, s);
+    }
+    return present_rules_add(v, setting, name, s);
+}
+
+static const Pb__SettingKind present_setting_kinds[] = {VERB_AUTOEXPUNGE_KIND, VERB_JOURNAL_KIND};
+
+#define PRESENT_SETTING_KINDS (sizeof(present_setting_kinds) / sizeof(present_setting_kinds[0]))
+
+static enum err present_domain_settings_add(struct verb *v, const Pb__HostedDomain *domain, void *state)
+{
     arena_reset(&v->arena);
-    TRY(verb_setting_get(v, VERB_AUTOEXPUNGE_KIND, domain->name, &setting));
-    if (setting != NULL) {
-        return present_rules_add(v, setting, state);
+    for (size_t i = 0; i < PRESENT_SETTING_KINDS; i++) {
+        Pb__Setting *setting;
+        TRY(verb_setting_get(v, present_setting_kinds[i], domain->name, &setting));
+        if (setting != NULL) {
+            TRY(present_setting_add(v, setting, state));
+        }
     }
     return OK;
 }
 
-static enum err present_rules_read(struct verb *v, uint64_t tenant, struct verb_state *s)
+static enum err present_settings_read(struct verb *v, uint64_t tenant, struct verb_state *s)
 {
     const enum err e = verb_require(v, FEATURE_AUTOEXPUNGE);
     if (e == ERR_UNSUPPORTED) {
         return OK;
     }
     TRY(e);
-    TRY(verb_tenant_domains_visit(v, tenant, present_domain_rules_add, s));
-    return verb_users_settings_visit(v, tenant, VERB_AUTOEXPUNGE_KIND, present_rules_add, s);
+    TRY(verb_tenant_domains_visit(v, tenant, present_domain_settings_add, s));
+    for (size_t i = 0; i < PRESENT_SETTING_KINDS; i++) {
+        TRY(verb_users_settings_visit(v, tenant, present_setting_kinds[i], present_setting_add, s));
+    }
+    return OK;
 }
 
 enum err verb_state_read(struct verb *v, const char *tenant, struct verb_state *io)
@@ -278,5 +308,5 @@ enum err verb_state_read(struct verb *v, const char *tenant, struct verb_state *
     TRY(present_users_read(v, id, io));
     TRY(verb_tenant_visit(v, id, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, present_alias_add, io));
     TRY(verb_users_settings_visit(v, id, PB__SETTING_KIND__SETTING_IDENTITIES, present_identity_add, io));
-    return present_rules_read(v, id, io);
+    return present_settings_read(v, id, io);
 }

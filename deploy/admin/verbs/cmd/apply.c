@@ -22,7 +22,7 @@ static const struct verb_param apply_params[] = {
 
 static const struct verb_cell change_cells[] = {
     {"action", CELL_TEXT, "Type of change: add, change or remove."},
-    {"kind", CELL_TEXT, "Type of the affected entry: tenant, domain, user, alias, identity or autoexpunge."},
+    {"kind", CELL_TEXT, "Type of the affected entry: tenant, domain, user, alias, identity, autoexpunge or journal."},
     {"name", CELL_TEXT, "Name of the affected tenant, domain, user, alias or identity."},
     {"member", CELL_TEXT,
      "Name of the JSON member that changes. Each changed member of an entry is listed separately."},

@@ -397,10 +397,10 @@ static bool opens_strangers_accounts(const struct renaming *r, Pb__SettingKind k
 }
 
 /* In a merge, these settings must not spread to the users that the new domain already has. A tenant's rules must not
- * delete another tenant's mail either. */
+ * delete or copy another tenant's mail either. */
 static bool changes_strangers_accounts(const struct renaming *r, Pb__SettingKind kind)
 {
-    if (kind == PB__SETTING_KIND__SETTING_AUTOEXPUNGE) {
+    if (kind == PB__SETTING_KIND__SETTING_AUTOEXPUNGE || kind == PB__SETTING_KIND__SETTING_JOURNAL) {
         return !r->keeps_anyone || leaves_tenant(r);
     }
     return !r->keeps_anyone && kind == PB__SETTING_KIND__SETTING_ACCESS;

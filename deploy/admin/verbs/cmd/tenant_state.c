@@ -28,7 +28,7 @@ static enum err entries_append(struct buf *out, enum state_kind kind, json_t *en
     const char *between = "";
     const char *name;
     json_t *entry;
-    if (kind == STATE_AUTOEXPUNGE && json_object_size(entries) == 0) { /* An older release would refuse the member. */
+    if (verb_state_is_setting(kind) && json_object_size(entries) == 0) { /* An older release would refuse the member. */
         return OK;
     }
     TRY(buf_printf(out, ",\n \"%s\": [", verb_state_kinds[kind].list));

@@ -298,6 +298,13 @@ const struct health_check health_checks[CHECKS] = {
          "The account's password may have been stolen. The suggested command shows why the account is held. Run "
          "`pillarbox ctl user secure ADDRESS`, and then `pillarbox ctl queue release --from ADDRESS`.",
          "pillarbox ctl queue status"},
+    [CHECK_JOURNAL_LATE] = {"journal_late", NULL, HEALTH_WARNING, "queue",
+                            "The customer's archive lacks recent mail. The mail itself is delivered as usual.",
+                            "The suggested command shows why the copies are waiting.",
+                            "pillarbox ctl queue list --journal"},
+    [CHECK_JOURNAL_INCOMPLETE] = {"journal_incomplete", NULL, HEALTH_WARNING, "frontends",
+                                  "The mail that passes through this process is missing from the journals.",
+                                  "Upgrade or stop the process.", "pillarbox ctl journal list"},
     [CHECK_WEBHOOK_FAILING] =
         {"webhook_failing", "PillarboxWebhookFailing", HEALTH_WARNING, "queue",
          "The receivers of these webhooks, such as a billing system, miss changes. Mail is not affected.",

@@ -4,6 +4,8 @@
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
+#include "deploy/admin/verbs/health/older_frontends.h"
+#include "proto/cluster/level.h"
 
 #define QUEUE_MESSAGES_MAX 1000
 #define HANDOFF_S_MAX 300
@@ -46,6 +48,27 @@ static void held_mail_evaluate(const struct health_survey *s, struct findings *f
     }
     finding_add(f, CHECK_MAIL_HELD, "Outgoing mail is held in the queue: %s. %s",
                 findings_count(f, parcels, "queue item"), cause);
+}
+
+static void journals_evaluate(const struct health_survey *s, struct findings *f)
+{
+    const char *older = health_older_process(s, HEALTH_JOURNAL_ROLES, LEVEL_JOURNAL);
+    const Pb__ReadHealthResult *latest = NULL;
+    bool used = false;
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        used = used || n->said->has_journals;
+        if (n->said->late_journal_ms > 0 && (latest == NULL || n->said->late_journal_ms > latest->late_journal_ms)) {
+            latest = n->said;
+        }
+    }
+    if (latest != NULL) {
+        finding_add(f, CHECK_JOURNAL_LATE, "A journal copy of %s has been waiting for %s.", latest->late_journal,
+                    findings_duration(f, latest->late_journal_ms / 1000));
+    }
+    if (used && older != NULL) {
+        finding_add(f, CHECK_JOURNAL_INCOMPLETE, "Journals are set, but %s runs an older release that ignores them.",
+                    older);
+    }
 }
 
 static void queue_node_evaluate(const struct health_node *n, struct findings *f)
@@ -101,4 +124,5 @@ void evaluate_queue(const struct health_survey *s, struct findings *f)
     }
     held_evaluate(s, f);
     held_mail_evaluate(s, f);
+    journals_evaluate(s, f);
 }

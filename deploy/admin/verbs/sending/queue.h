@@ -36,6 +36,9 @@ verb_queue_check verb_queue_id_check, verb_queue_from_check, verb_queue_to_check
     {"kind", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, \
      "Select only these kinds of mail, given as a comma-separated list of `own`, `forwarded`, `notice` and `junk`.", \
      .label = "KINDS", .check = verb_kinds_check}, \
+    {"journal", PARAM_FLAG, PARAM_OPTION, \
+     "Select only journal copies. Without this option, they are never held, dropped or bounced.", \
+     .role = ROLE_PROVIDER}, \
     {"older", PARAM_TIME, PARAM_OPTION, "Select only mail that was accepted at least this long ago.", .label = "AGE"}, \
     {"accepted_before", PARAM_TIME, PARAM_OPTION, \
      "Select only mail that was accepted before this time.", .label = "TIME"}, \

@@ -61,12 +61,19 @@ static bool is_protected(const Pb__QueueItem *item)
            (item->account_held || strcmp(item->held, VERB_QUEUE_STOLEN_REASON) != 0);
 }
 
+/* A journal copy may be the only one that will ever be made, so a command must ask for it before it stops it. */
+static bool spares_journal_copy(const struct queue_change *ch, const Pb__QueueItem *item)
+{
+    return item->message->journal != NULL && ch->filter.journal[0] == '\0' &&
+           ch->how != PB__OP_QUEUE_CHANGE__HOW__RELEASE && ch->how != PB__OP_QUEUE_CHANGE__HOW__RETRY;
+}
+
 static bool change_takes(const struct queue_change *ch, const Pb__QueueItem *item)
 {
     if (item->account_held && !ch->whole_tenant && ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE) {
         return false;
     }
-    if (ch->by_customer && is_protected(item)) {
+    if ((ch->by_customer && is_protected(item)) || spares_journal_copy(ch, item)) {
         return false;
     }
     return (unsigned)item->state < VERB_QUEUE_STATES && (actions[ch->how].states & (1u << item->state)) != 0;
@@ -112,6 +119,7 @@ enum err verb_queue_change_parcels(struct verb *v, struct shard_id shard, const 
         char *recipient = item->parcel->rcpts[0]->address;
         bool blocked;
         ch->found = true;
+        ch->met_journal = ch->met_journal || spares_journal_copy(ch, item);
         ch->met_held_account = ch->met_held_account || (item->account_held && !ch->whole_tenant);
         /* The filter knows both spellings of a domain, and an operation only the one that it names. */
         if (ch->filter.to[0] != '\0' && !slice_ieq_str(slice_str(op.recipient), recipient)) {
@@ -313,6 +321,9 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
         verb_warn(v, "some of the selected mail belongs to an account that is on hold, and this command does not lift "
                      "the hold. The account's outgoing mail will not be sent until you run `pillarbox ctl queue "
                      "release --from USER` (`pillarbox ctl queue status` lists the held accounts)");
+    }
+    if (ch->met_journal) {
+        verb_warn(v, "journal copies were not changed; to change them, repeat the command with --journal");
     }
     if (ch->met_held_tenant) {
         verb_warn(

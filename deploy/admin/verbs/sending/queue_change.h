@@ -16,6 +16,7 @@ struct queue_change {
     bool found;
     bool met_held_account;
     bool met_held_tenant;
+    bool met_journal; /* The selection has journal copies, which were left alone. */
     uint64_t accounts;
     uint64_t recipients;
     uint64_t left;    /* recipients of scheduled mail that the selection has passed over */

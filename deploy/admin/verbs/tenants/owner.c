@@ -242,6 +242,18 @@ static enum err autoexpunge_end_warn(struct verb *v, const struct verb_transfer 
     return OK;
 }
 
+static enum err journal_end_warn(struct verb *v, const struct verb_transfer *t)
+{
+    Pb__Setting *journal = NULL;
+    if (t->exists && verb_require(v, FEATURE_JOURNAL) == OK) {
+        TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_JOURNAL, t->domain, &journal));
+    }
+    if (journal != NULL) {
+        verb_warn_on(v, t->domain, "the domain's journal ends with its change of owner");
+    }
+    return OK;
+}
+
 /* Identities are cut before the write, so that the new owner never has them, and again when the departure is finished.
  * A domain that has the named owner already may have it from a run that was interrupted. */
 enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
@@ -251,6 +263,7 @@ enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
             TRY(verb_ties_cut(v, t->domain, t->to));
         }
         TRY(autoexpunge_end_warn(v, t));
+        TRY(journal_end_warn(v, t));
         TRY(owner_refusal(v, t, owner_write(v, t)));
         TRY(claim_absorb(v, t));
     }

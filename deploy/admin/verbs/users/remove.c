@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/sending/limit_use.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
@@ -119,6 +120,7 @@ static enum err user_remove(struct verb *v, const char *address, struct verb_rem
     if (r->account.v != 0 && r->account.v != t->account) {
         return ERR_NOTFOUND;
     }
+    TRY(verb_journal_target_guard(v, t));
     enum err e = mail_remove(v, t, r, &directory);
     if (e == ERR_NOTFOUND) { /* only the name is left */
         op.name_only = true;

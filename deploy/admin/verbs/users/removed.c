@@ -8,7 +8,7 @@
 #include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
 
-#define USER_KINDS_MAX 16
+#define USER_KINDS_MAX 24
 
 /* An older node keeps none. */
 static enum err page_read(struct verb *v, struct shard_id shard, const Pb__ReadRemoved *req,

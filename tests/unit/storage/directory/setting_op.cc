@@ -40,6 +40,8 @@ SettingOp::SettingOp(Pb__SettingKind kind, const std::string &named, size_t padd
     setting.display_name = kind == PB__SETTING_KIND__SETTING_DISPLAY_NAME ? &display_name : nullptr;
     setting.api_job = kind == PB__SETTING_KIND__SETTING_API_JOB ? &api_job : nullptr;
     setting.claims = kind == PB__SETTING_KIND__SETTING_CLAIMS ? &claims : nullptr;
+    setting.journal = kind == PB__SETTING_KIND__SETTING_JOURNAL ? &journal : nullptr;
+    setting.journal_target = kind == PB__SETTING_KIND__SETTING_JOURNAL_TARGET ? &journal : nullptr;
     setting.access = kind == PB__SETTING_KIND__SETTING_ACCESS ? &access : nullptr;
     setting.autoexpunge = kind == PB__SETTING_KIND__SETTING_AUTOEXPUNGE ? &autoexpunge : nullptr;
     logins.names = &login;

@@ -43,6 +43,7 @@ struct SettingOp {
     Pb__Totp totp = PB__TOTP__INIT;
     Pb__DisplayName display_name = PB__DISPLAY_NAME__INIT;
     Pb__DomainClaims claims = PB__DOMAIN_CLAIMS__INIT;
+    Pb__Journal journal = PB__JOURNAL__INIT;
     Pb__Access access = PB__ACCESS__INIT;
     Pb__Autoexpunge autoexpunge = PB__AUTOEXPUNGE__INIT;
     char *login = const_cast<char *>("Web1");

@@ -1,0 +1,43 @@
+#include "deploy/admin/verbs/journal/journal.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/verb.h"
+
+static const struct verb_param journal_set_params[] = {
+    VERB_JOURNAL_OWNER_PARAM,
+    {"to", PARAM_ADDRESS, PARAM_OPTION,
+     "Address that gets the copies: a user, or an address at another server. A customer can name only one of its own "
+     "users.",
+     .label = "ADDRESS"},
+    {"junk", PARAM_BOOL, PARAM_OPTION, "Whether junk mail is copied too. A new journal leaves it out."},
+    {NULL},
+};
+
+static enum err journal_set_run(struct verb *v)
+{
+    struct verb_setting_owner owner;
+    Pb__Setting *setting;
+    const struct verb_journal_edit edit = {
+        .to = verb_text(v, "to"), .sets_junk = verb_given(v, "junk"), .junk = verb_number(v, "junk") != 0};
+    TRY(verb_setting_owner(v, &owner));
+    if (owner.user != NULL) {
+        TRY(verb_administrator_guard(v, "domain", owner.name));
+    }
+    TRY(verb_journal_change(v, &owner, &edit));
+    TRY(verb_journal_get(v, owner.name, &setting));
+    if (setting != NULL) { /* A dry run has stored nothing. */
+        VERB_FIELDS(v, VERB_JOURNAL_VALUES(setting));
+    }
+    return OK;
+}
+
+VERB(journal_set) = {
+    .name = "journal set",
+    .group = GROUP_SENDING,
+    .help = "send a copy of all mail from and to a user or a domain to an archiver",
+    .params = journal_set_params,
+    .fields = verb_journal_cells,
+    .forms = FORMS_ALL,
+    .run = journal_set_run,
+    .route = VERB_JOURNAL_ROUTES("PUT|PATCH"),
+    .role = ROLE_TENANT,
+};
