@@ -228,14 +228,30 @@ enum err journals_add_user(struct journals *j, struct journal_rcpt to, const cha
     return OK;
 }
 
+enum err journals_add_users(struct journals *j, struct journal_rcpt to, const char *domain,
+                            const Pb__ReadResolveResult *r)
+{
+    for (size_t i = 0; i < r->n_targets; i++) {
+        TRY(journals_add_user(j, to, domain, r->targets[i]));
+    }
+    for (size_t i = 0; i < r->n_forwarders; i++) {
+        TRY(journals_add_user(j, to, domain, r->forwarders[i]));
+    }
+    return OK;
+}
+
+enum err journals_add_passed(struct journals *j, struct journal_rcpt passed)
+{
+    return recipient_line_add(j, (struct journal_owner){mail_address_domain(passed.address), 0}, passed, 0);
+}
+
 enum err journals_add_rcpt(struct journals *j, struct journal_rcpt to, const Pb__ReadResolveResult *r)
 {
     TRY(journals_add_address(j, to, r));
-    for (size_t i = 0; i < r->n_targets; i++) {
-        TRY(journals_add_user(j, to, r->domain, r->targets[i]));
-    }
-    for (size_t i = 0; i < r->n_forwarders; i++) {
-        TRY(journals_add_user(j, to, r->domain, r->forwarders[i]));
+    TRY(journals_add_users(j, to, r->domain, r));
+    for (size_t i = 0; i < r->n_journal_addresses; i++) {
+        to.address = r->journal_addresses[i];
+        TRY(journals_add_passed(j, to));
     }
     return OK;
 }

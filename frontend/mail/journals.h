@@ -60,7 +60,12 @@ MUST_CHECK enum err journals_add_address(struct journals *j, struct journal_rcpt
 /* Adds the journals of a user whom the address leads to or through. `domain` is the address's, as it is stored. */
 MUST_CHECK enum err journals_add_user(struct journals *j, struct journal_rcpt to, const char *domain,
                                       const Pb__ResolvedTarget *user);
-/* Adds the address, and all its targets and forwarders. */
+/* Does that for all targets and forwarders of an answer. */
+MUST_CHECK enum err journals_add_users(struct journals *j, struct journal_rcpt to, const char *domain,
+                                       const Pb__ReadResolveResult *r);
+/* Adds the journal of one of ReadResolveResult.journal_addresses. */
+MUST_CHECK enum err journals_add_passed(struct journals *j, struct journal_rcpt passed);
+/* Adds the address, and everything that it leads to or through. */
 MUST_CHECK enum err journals_add_rcpt(struct journals *j, struct journal_rcpt to, const Pb__ReadResolveResult *r);
 
 /* Whether the answer names a journal of the address's domain, or of a user who alone has the address. */

@@ -318,7 +318,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     }
     bool relayed = r->n_targets == 1 && r->targets[0]->relayed && r->n_aliases == 0;
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL || relayed) {
-        TRY(rcpts_add_journals(list, address, r, false));
+        TRY(rcpts_add_journals(list, to->address, r, false));
         return rcpts_add_remote(list, address, to, arena);
     }
     const Pb__ReadResolveResult *named = r;
@@ -326,7 +326,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     if (needs_expansion(b, named, to)) {
         struct submit_rcpt large;
         TRY(submit_rcpt_list(address, named->domain, arena, &large));
-        TRY(rcpts_add_journals(list, address, named, true));
+        TRY(rcpts_add_journals(list, to->address, named, true));
         return rcpts_append(list, large, to);
     }
     if (r->n_targets == 0) {
@@ -334,7 +334,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     }
     struct submit_address followed = *to;
     followed.address = address;
-    TRY(rcpts_add_journals(list, address, r, false));
+    TRY(rcpts_add_journals(list, to->address, r, false));
     return rcpts_add_targets(list, b, r, named, &followed, arena);
 }
 

@@ -24,13 +24,25 @@ static enum err check_work(const struct relay *r, const Pb__QueueWork *work)
     return OK;
 }
 
+/* A journal copy has no originator. Each journal counts as a sender, so that a slow archiver delays no other. */
+static enum err admit_for_sender(struct relay_parcel *p)
+{
+    const Pb__QueueMessage *m = p->work->message;
+    const char *sender = m->originator;
+    if (m->journal != NULL) {
+        sender = arena_printf(&p->arena, "journal@%s", m->journal->owner);
+        TRY_ALLOC(sender);
+    }
+    return relay_sender_add_parcel(&p->relay->senders, sender, &p->sender);
+}
+
 static enum err admit_parcel(struct relay_parcel *p)
 {
     struct relay *r = p->relay;
     const Pb__QueueWork *work = p->work;
     TRY(relay_shard_get(r, work->shard, &p->shard));
     if (!relay_is_local(work) && !relay_is_notice(work)) {
-        TRY(relay_sender_add_parcel(&r->senders, work->message->originator, &p->sender));
+        TRY(admit_for_sender(p));
     }
     TRY(relay_site_get(r, work->parcel->site, &p->queued_site));
     p->queued_site->backlog++;

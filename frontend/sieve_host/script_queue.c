@@ -87,13 +87,17 @@ static struct submit submit_of_plan(const struct script_plan *p, enum submit_kin
                            .seal_bytes_max = SIZE_MAX};
 }
 
-static enum err outcome_add_journal_copies(const struct submit *s, struct journals *journals, Pb__Outcome *io)
+static enum err outcome_add_journal_copies(const struct submit *s, const char *owner, struct journals *journals,
+                                           Pb__Outcome *io)
 {
     Pb__JournalCopies copies;
     if (journals == NULL || journals->n_copies == 0) {
         return OK;
     }
     journals->reverse_path = s->reverse_path;
+    if (s->kind == SUBMIT_REDIRECT) { /* An archiver may keep this copy, and drop that of the message as it came. */
+        TRY(journals_add_sent_to(journals, (struct journal_rcpt){.address = owner}));
+    }
     TRY(journal_rows_build(journals, (struct journal_message){s->id, s->content->skip, s->flags}, s->arena, &copies));
     io->mails = arena_calloc(s->arena, s->n_mails + copies.n_mails, sizeof(Pb__QueueMail *));
     TRY_ALLOC(io->mails);
@@ -114,7 +118,7 @@ static enum err outcome_take_mails(struct script_plan *p, struct submit *s, cons
     TRY(submit_count(s, p->lasting, &p->tickets));
     io->mails = s->mails;
     io->n_mails = s->n_mails;
-    return outcome_add_journal_copies(s, to->journals, io);
+    return outcome_add_journal_copies(s, owner->name, to->journals, io);
 }
 
 /* The message has reached a mailbox, so a redirect's failure concerns only the script's owner. */

@@ -7,6 +7,7 @@
 #include "storage/directory/alias_domains.h"
 #include "storage/directory/delimiters.h"
 #include "storage/directory/domain_rename.h"
+#include "storage/directory/journal_settings.h"
 #include "storage/directory/pending.h"
 #include "storage/directory/personal_forward.h"
 #include "storage/directory/relayed.h"
@@ -170,22 +171,6 @@ static enum err find_vacation(const struct store *s, const char *user, bool *out
     return OK;
 }
 
-/* A user's journal stays stored when the user gets another tenant, but must not send that tenant's mail anywhere. */
-static enum err find_journal(const struct store *s, struct slice owner, uint64_t tenant, bool *out)
-{
-    Pb__Setting *setting = NULL;
-    uint32_t count;
-    SCOPED_ARENA(arena, SIZE_MAX / 2);
-    TRY(dir_setting_count(s, PB__SETTING_KIND__SETTING_JOURNAL, &count));
-    if (count > 0) {
-        const char *name = arena_slice_str(&arena, owner);
-        TRY_ALLOC(name);
-        TRY(store_optional(dir_setting_get(s, PB__SETTING_KIND__SETTING_JOURNAL, name, &arena, &setting)));
-    }
-    *out = setting != NULL && setting->journal->tenant == tenant;
-    return OK;
-}
-
 static enum err find_settings(const struct store *s, struct slice domain, struct dir_target *io)
 {
     TRY(dir_setting_exists(s, PB__SETTING_KIND__SETTING_SENDERS, io->name, &io->has_senders));
@@ -195,8 +180,7 @@ static enum err find_settings(const struct store *s, struct slice domain, struct
     TRY(dir_domain_tenant(s, domain, &tenant));
     io->tenant = tenant.id;
     io->suspended = tenant.suspended;
-    TRY(find_journal(s, io->name, tenant.id, &io->has_journal));
-    TRY(find_journal(s, domain, tenant.id, &io->domain_has_journal));
+    TRY(dir_journals_of_user(s, domain, io));
     return dir_setting_exists(s, PB__SETTING_KIND__SETTING_LOGIN_URL, domain, &io->has_login_url);
 }
 
@@ -574,7 +558,7 @@ static enum err resolve_all(struct resolver *r, struct slice address)
     out->kind = out->n > 0 || out->list ? DIR_LOCAL : DIR_NO_SUCH_USER;
     TRY(store_required(dir_domain_get(r->store, out->domain, &out->row)));
     mark_owners(r);
-    return find_journal(r->store, out->domain, out->row.tenant, &out->has_journal);
+    return dir_journals_of_address(r->store, r->arena, out);
 }
 
 /* The caller has set the resolver's store and arena, and how it treats forwards. */

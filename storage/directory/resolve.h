@@ -79,6 +79,8 @@ struct dir_resolved {
     size_t n_forwarders;
     struct dir_target *answering; /* The forwarders that have has_vacation and are not targets. */
     size_t n_answering;
+    struct slice *journal_addresses; /* As in ReadResolveResult. */
+    size_t n_journal_addresses;
 };
 
 /* Store and memory errors only: an address that is none is DIR_NOT_LOCAL. */

@@ -92,6 +92,9 @@ static void message_fill(struct draft *d)
     if (d->filter->scope == NULL && d->send != NULL) {
         d->item.sender_account = d->send->sender_account;
     }
+    if (d->filter->scope == NULL && d->send != NULL && d->send->n_mails > 0) {
+        d->message.journal = d->send->mails[0]->message->journal;
+    }
 }
 
 static enum err recipients_grow(struct draft *d)

@@ -103,6 +103,8 @@ enum err resolved_fill(struct arena *a, const struct dir_resolved *found, Pb__Re
     TRY(fill_targets(a, found->answering, found->n_answering, &out->answering));
     TRY(copy_texts(a, found->aliases, found->n_aliases, &out->aliases));
     TRY(copy_texts(a, found->nobody, found->n_nobody, &out->nobody));
+    TRY(copy_texts(a, found->journal_addresses, found->n_journal_addresses, &out->journal_addresses));
+    out->n_journal_addresses = found->n_journal_addresses;
     out->domain = arena_slice_str(a, found->domain);
     out->other_domain = arena_slice_str(a, found->other_domain);
     if (out->domain == NULL || out->other_domain == NULL) {
@@ -124,7 +126,7 @@ enum err resolved_fill(struct arena *a, const struct dir_resolved *found, Pb__Re
 
 void resolved_drop_targets(Pb__ReadResolveResult *io)
 {
-    io->n_targets = io->n_nobody = io->n_forwarders = io->n_answering = 0;
+    io->n_targets = io->n_nobody = io->n_forwarders = io->n_answering = io->n_journal_addresses = 0;
     io->n_aliases = size_min(io->n_aliases, 1);
     io->forwarded = NULL;
     io->list = io->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;

@@ -73,6 +73,19 @@ class Copies(Case):
         self.assertEqual(self.copies(), [(self.ann, ["friend@far.test", theirs, self.bob])])
         self.assertEqual(self.copies(sink), [(self.ann, [theirs, other])])
 
+    def test_an_alias_is_copied_when_it_is_reached_through_another_domain(self):
+        inner = self.alias(f"outside@{self.domain}", "member@far.test")
+        self.send("hello", self.alias(f"door{next(numbers)}", inner))
+        self.assertEqual(self.copies(), [(PROVEN, [inner])])
+
+    def test_a_bounce_from_a_private_forward_is_copied_only_for_the_forwards_owner(self):
+        _, sink, (sender, *_) = self.journaled_customer()
+        hidden = f"hidden-{self.sink}"
+        self.server.arrange("forward", "set", self.ann, hidden, "--keep-copy", "yes")
+        self.send("hello", self.ann, sender=sender)
+        self.send("Undelivered", self.left_for(hidden).sender, sender="", author="MAILER-DAEMON@far.test")
+        self.assertEqual((self.copies(), self.copies(sink)), ([("", [self.ann]), (sender, [self.ann])], [(sender, [self.ann])]))
+
     def test_two_tenants_with_one_archiver_get_a_copy_each(self):
         _, _, (other, *_) = self.journaled_customer(self.sink)
         self.send("hello", self.ann, other)
@@ -108,7 +121,7 @@ class Copies(Case):
         theirs = self.alias(f"list@{domain}", other)
         self.send("redirected", self.ann)
         self.send("answered", self.bob)
-        self.assertEqual(self.copies(), [("", [PROVEN]), (PROVEN, [theirs]), (PROVEN, [self.ann]), (PROVEN, [self.bob])])
+        self.assertEqual(self.copies(), [("", [PROVEN]), (PROVEN, [theirs, self.ann]), (PROVEN, [self.ann]), (PROVEN, [self.bob])])
         self.assertEqual(self.copies(sink), [(PROVEN, [theirs, other])])
 
     def test_a_script_cannot_edit_the_copy(self):
@@ -256,8 +269,33 @@ class Outage(api.ApiCase, Case):
         eventually(lambda: len(self.queued("--site", "undeliverable mail")) == 3, self.queued)
         self.remote.rules = []
         self.server.ctl("queue", "release", "--journal")
-        self.assertEqual(self.copies(), [(PROVEN, ["friend@far.test"]), (PROVEN, [self.bob]), (self.ann, ["friend@far.test"])])
+        self.assertEqual(self.copies(), [(PROVEN, ["friend@far.test", self.bob]), (PROVEN, [self.bob]), (self.ann, ["friend@far.test"])])
         self.assertEqual((self.counts([self.ann]), self.remote.messages_to(PROVEN)), ({0: 1}, []))
+
+
+class FullTarget(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.environment = cls.clock.environment
+        super().setUpClass()
+
+    def test_copies_outlast_a_full_mailbox_in_any_shard(self):
+        users = self.people("spread", 12, self.domain)
+        self.server.arrange("user", "quota", self.cy, "--messages", "1")
+        self.send("filling", self.cy)
+        self.drain()
+        self.server.arrange("journal", "set", self.domain, "--to", self.cy)
+        eventually(lambda: self.send("early", self.ann) and self.ask("journal", "show", self.domain)["waiting"], "the new target")
+        for user in users:
+            self.send("hello", user)
+        self.clock.move(2 * 86400)
+        eventually(lambda: self.queued("--site", "undeliverable mail") and not self.queued("--state", "quota"), self.queued)
+        self.server.ctl("user", "quota", self.cy, "--messages", "1000")
+        eventually(lambda: self.server.ctl("queue", "release", "--journal") and self.server.ctl("queue", "retry", "--journal")
+                   and not self.queued(), self.queued)
+        stored = self.stored(self.cy, next(iter(self.counts([self.cy]))))
+        self.assertEqual(sorted(envelope_of(m)[1][0] for m in stored if m["Subject"] == "hello"), sorted(users))
 
 
 if __name__ == "__main__":

@@ -313,6 +313,7 @@ class Queueing(QueueCase):
         self.server.arrange("journal", "set", self.user, "--to", "archive@far.test")
         self.assertEqual([copy("victim@far.test"), copy("archive@far.test", DOMAIN), copy("archive@far.test", "")], ["ERR_STALE"] * 3)
         self.assertEqual([copy("archive@far.test", reverse_path=self.user), copy("archive@far.test", signing={})], ["ERR_PERM"] * 2)
+        self.assertEqual(self.send(forward(self.alias("t@far.test"), "t@far.test", journal={"owner": self.user})), "ERR_PERM")
         self.assertEqual([copy("archive@far.test") for _ in range(LIMIT + 2)], ["OK"] * (LIMIT + 2))
         self.remote.wait_messages(LIMIT + 2, "archive@far.test")
 

@@ -16,8 +16,9 @@
 struct list_member {
     uint64_t key; /* Its value in ListStep.members. */
     const Pb__ResolvedTarget *target;
-    Pb__Failure *failure; /* Set if no mail can go to the member. */
-    bool journal_only;    /* The member forwards without a copy, and is served only by its journal copies. */
+    Pb__Failure *failure;        /* Set if no mail can go to the member. */
+    bool journal_only;           /* The member forwards without a copy, and is served only by its journal copies. */
+    const char *journal_address; /* With `journal_only`: the member is this one of `journal_addresses`, and no user. */
 
     /* For a member at another server: */
     struct submit_rcpt rcpt;

@@ -175,10 +175,16 @@ static enum err mailbox_add(const struct list_expansion *x, struct mailbox_step 
     return OK;
 }
 
-static enum err mailbox_add_forwarder(const struct list_expansion *x, struct mailbox_step *s,
-                                      const struct list_member *m)
+static enum err mailbox_add_journal_only(const struct list_expansion *x, struct mailbox_step *s,
+                                         const struct list_member *m)
 {
-    TRY(journals_add_user(&s->step.journals, (struct journal_rcpt){.address = x->address}, x->domain, m->target));
+    struct journal_rcpt to = {.address = x->address, .junk = x->screen.spam};
+    if (m->journal_address != NULL) {
+        to.address = m->journal_address;
+        TRY(journals_add_passed(&s->step.journals, to));
+    } else {
+        TRY(journals_add_user(&s->step.journals, to, x->domain, m->target));
+    }
     s->step.bytes += sizeof(m->key);
     s->step.members[s->step.served.n_members++] = m->key;
     return OK;
@@ -190,7 +196,7 @@ static enum err mailbox_add_member(const struct list_expansion *x, struct mailbo
     const struct journals before = s->step.journals;
     enum err e;
     if (m->journal_only) {
-        e = mailbox_add_forwarder(x, s, m);
+        e = mailbox_add_journal_only(x, s, m);
     } else {
         e = mailbox_add(x, s, m);
     }

@@ -170,12 +170,25 @@ static void list_forwarders_collect(struct list_expansion *x, struct slice serve
     }
 }
 
+static void list_journal_addresses_collect(struct list_expansion *x, struct slice served)
+{
+    static const Pb__ResolvedTarget no_user = PB__RESOLVED_TARGET__INIT;
+    for (size_t i = 0; i < x->answer->n_journal_addresses; i++) {
+        const char *address = x->answer->journal_addresses[i];
+        /* A relayed address is also a member at another server, so this key must differ from that one. */
+        const struct list_member m = {
+            .key = queue_member_of(address) ^ 1, .target = &no_user, .journal_only = true, .journal_address = address};
+        list_member_add(x, &m, served);
+    }
+}
+
 static enum err list_members_collect(struct list_expansion *x, struct slice served)
 {
     const Pb__ReadResolveResult *r = x->answer;
     struct list_member m;
     bool failed = false;
-    x->mailboxes = arena_calloc(x->arena, r->n_targets + r->n_nobody + r->n_forwarders, sizeof(m));
+    x->mailboxes =
+        arena_calloc(x->arena, r->n_targets + r->n_nobody + r->n_forwarders + r->n_journal_addresses, sizeof(m));
     x->remotes = arena_calloc(x->arena, r->n_targets, sizeof(m));
     TRY_ALLOC(x->mailboxes);
     TRY_ALLOC(x->remotes);
@@ -195,6 +208,7 @@ static enum err list_members_collect(struct list_expansion *x, struct slice serv
         list_member_add(x, &m, served);
     }
     list_forwarders_collect(x, served);
+    list_journal_addresses_collect(x, served);
     return OK;
 }
 

@@ -32,7 +32,12 @@ static void find_usage(struct relay_parcel *p)
     }
     const struct slice name = slice_sub(to.local, 0, detail_find_first(&delimiters, to.local));
     p->recipient_usage = usage_of(all->recipients, name, to.domain);
-    p->sender_usage = usage_of(all->senders, slice_str(p->work->message->originator), slice_str(""));
+    const Pb__QueueMessage *m = p->work->message;
+    struct slice journal = slice_str("");
+    if (m->journal != NULL) {
+        journal = slice_str(m->journal->owner);
+    }
+    p->sender_usage = usage_of(all->senders, slice_str(m->originator), journal);
 }
 
 /* For a large list, the message takes the place of the recipient, and the list's domain that of the sender. */

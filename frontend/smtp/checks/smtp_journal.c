@@ -35,11 +35,13 @@ enum err smtp_journal_begin(struct smtp_session *s)
     return journal_charge(e, 0);
 }
 
-static enum err rcpt_journals_add(struct smtp_envelope *e, struct journal_rcpt rcpt, bool as_list,
+static enum err rcpt_journals_add(struct smtp_envelope *e, struct journal_rcpt rcpt, bool is_srs, bool as_list,
                                   const Pb__ReadResolveResult *to)
 {
     const size_t bytes_before = e->journals.bytes;
-    if (as_list) {
+    if (is_srs) { /* Only the header shows who gets the message. */
+        TRY(journals_add_sent_to(&e->journals, rcpt));
+    } else if (as_list) {
         TRY(journals_add_address(&e->journals, rcpt, to));
     } else {
         TRY(journals_add_rcpt(&e->journals, rcpt, to));
@@ -53,11 +55,8 @@ enum err smtp_journal_add_rcpt(struct smtp_envelope *e, const char *address, con
 {
     const struct journals before = e->journals;
     const size_t bytes_before = e->bytes;
-    struct journal_rcpt rcpt = {.address = address, .number = e->n_rcpts};
-    if (srs_sender != NULL) { /* The SRS address may be in another customer's domain. */
-        rcpt.address = srs_sender;
-    }
-    enum err err = rcpt_journals_add(e, rcpt, list_name != NULL, to);
+    const struct journal_rcpt rcpt = {.address = address, .number = e->n_rcpts};
+    enum err err = rcpt_journals_add(e, rcpt, srs_sender != NULL, list_name != NULL, to);
     if (err == OK) {
         err = smtp_envelope_add_list(e, address, list_name, options, to);
     }
@@ -66,6 +65,14 @@ enum err smtp_journal_add_rcpt(struct smtp_envelope *e, const char *address, con
         e->bytes = bytes_before;
     }
     return err;
+}
+
+/* The SRS address may be in another customer's domain, so it is not listed. */
+enum err smtp_journal_add_returned(struct smtp_envelope *e, uint32_t rcpt, const Pb__ReadResolveResult *to)
+{
+    const size_t bytes_before = e->journals.bytes;
+    TRY(journals_add_users(&e->journals, (struct journal_rcpt){.address = "", .number = rcpt}, "", to));
+    return journal_charge(e, bytes_before);
 }
 
 /* Another customer's journal must not learn the recipients, even if the operator has granted its address. */
@@ -85,7 +92,12 @@ static enum err author_journals_add(struct smtp_session *s, const char *address)
     if (identity == IDENTITY_NONE || !same_customer) {
         return OK;
     }
-    return journals_add_sender(&s->envelope.journals, author);
+    Pb__ReadResolveResult own = *author;
+    if (own.n_targets == 1 && own.targets[0]->account != 0) { /* An alias may lead to another customer's user. */
+        TRY(backend_same_customer(s->cfg->backend, s->account.name, own.targets[0]->name, &same_customer));
+        own.n_targets = (size_t)same_customer;
+    }
+    return journals_add_sender(&s->envelope.journals, &own);
 }
 
 enum err smtp_journal_add_authors(struct smtp_session *s, struct slice from)

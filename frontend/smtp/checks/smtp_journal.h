@@ -11,5 +11,7 @@ MUST_CHECK enum err smtp_journal_begin(struct smtp_session *s);
 MUST_CHECK enum err smtp_journal_add_rcpt(struct smtp_envelope *e, const char *address, const char *srs_sender,
                                           const char *list_name, const struct smtp_rcpt_options *options,
                                           const Pb__ReadResolveResult *to);
+/* Adds the journals of the users who get the message for an SRS address, once the header has shown who they are. */
+MUST_CHECK enum err smtp_journal_add_returned(struct smtp_envelope *e, uint32_t rcpt, const Pb__ReadResolveResult *to);
 /* Adds the journals of a team or a colleague as whom the user sends. `from` has the message's From fields. */
 MUST_CHECK enum err smtp_journal_add_authors(struct smtp_session *s, struct slice from);

@@ -1,6 +1,7 @@
 #include "frontend/smtp/checks/smtp_srs.h"
 
 #include "frontend/abuse/srs_rate.h"
+#include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/envelope/smtp_folder.h"
 #include "frontend/smtp/session/smtp_session.h"
@@ -58,6 +59,7 @@ static enum err rcpt_choose_targets(struct smtp_session *s, uint32_t index)
     }
     TRY(smtp_folder_find_all(s->cfg->backend, &s->envelope, answer, &arena));
     TRY(smtp_lookup_mark_passed_on(s, answer));
+    TRY(smtp_journal_add_returned(&s->envelope, index, answer));
     s->envelope.rcpts[index].forwards = answer->n_forwarders > 0;
     return smtp_envelope_replace(&s->envelope, index, answer);
 }

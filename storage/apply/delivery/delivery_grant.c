@@ -44,6 +44,7 @@ static enum err grant_message(const Pb__QueueMessage *m, bool of_script)
         allowed |= LIST_FLAGS;
     }
     TRY(grant_flags(m->flags, allowed));
+    TRY(grant_if(m->journal == NULL));
     TRY(grant_if(m->list_origin == NULL || m->list_origin->signing_domain[0] == '\0'));
     TRY(grant_if(m->submitter[0] == '\0' && m->mailbox[0] == '\0' && m->kind != PB__QUEUE_KIND__KIND_OWN));
     if (of_script && (m->flags & QUEUE_FLAG_REDIRECTED) == 0) {

@@ -477,7 +477,8 @@ enum err sending_forward(struct op_context *ox, struct op_mail *mail, struct op_
     req.n_mails = n_mails;
     for (size_t i = 0; i < n_mails; i++) {
         locations[i] = (struct send_location){.account = a, .owner = a->id.v};
-        if (journal_is_copy(mails[i])) { /* The account's hold or removal must not affect the copy. */
+        /* The account's hold or removal must not affect a journal copy. */
+        if (journal_is_copy(mails[i]) && ox->head.level >= LEVEL_JOURNAL) {
             locations[i].owner = 0;
             TRY(op_account_any(ox, 0, &locations[i].account));
         } else if ((mails[i]->message->flags & QUEUE_FLAG_FORWARDED) !=

@@ -146,6 +146,10 @@ static enum err mail_plan(struct op_context *ox, const Pb__QueueMail *mail, stru
     if ((mail->hold[0] == '\0' && !journal_is_copy(mail)) || mail->n_parcels > QUEUE_SEND_PARCELS_MAX) {
         return ERR_INVAL;
     }
+    if (journal_is_copy(mail)) { /* One message can have several copies for one address. */
+        p->key = cut_digest_extend(p->key, slice_str(mail->message->journal->owner));
+        p->key = cut_digest_extend(p->key, pb_slice(mail->message->prefix));
+    }
     p->queued = *mail;
     p->queued.n_parcels = 0;
     p->queued.parcels = arena_calloc(ox->arena, mail->n_parcels + 1, sizeof(Pb__QueueParcel *));

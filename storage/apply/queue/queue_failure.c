@@ -45,6 +45,9 @@ static enum failure_step step_for(const struct queue_mail *m, const struct queue
     bool expendable = f->expendable || (m->message->flags & QUEUE_FLAG_EXPENDABLE) != 0;
     bool reachable = (m->message->flags & QUEUE_FLAG_OWNER_TOLD) == 0 &&
                      queue_notice_wanted(m->message, notify, PB__QUEUE_ACTION__ACTION_FAILED);
+    if ((m->message->flags & QUEUE_FLAG_JOURNAL) != 0 && m->q->ox->head.level >= LEVEL_JOURNAL) {
+        return FAILURE_HOLD;
+    }
     if (f->first == FAILURE_NOTIFY_SENDER && reachable && (!expendable || notify != 0)) {
         return FAILURE_NOTIFY_SENDER;
     }

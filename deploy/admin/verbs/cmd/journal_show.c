@@ -25,6 +25,17 @@ struct journal_backlog {
     char why[VERB_QUEUE_REPLY_BYTES];
 };
 
+static void backlog_add(struct journal_backlog *backlog, uint64_t copies, uint64_t oldest_ms, const char *why)
+{
+    backlog->waiting += copies;
+    if (backlog->oldest_ms == 0 || oldest_ms < backlog->oldest_ms) {
+        backlog->oldest_ms = oldest_ms;
+    }
+    if (backlog->why[0] == '\0') {
+        snprintf(backlog->why, sizeof(backlog->why), "%s", why);
+    }
+}
+
 static enum err backlog_page_add(struct verb *v, struct shard_id shard, const void *page, void *user)
 {
     const Pb__ReadQueueListResult *r = page;
@@ -33,13 +44,21 @@ static enum err backlog_page_add(struct verb *v, struct shard_id shard, const vo
     (void)shard;
     for (size_t i = 0; i < r->n_destinations; i++) {
         const Pb__QueueDestination *d = r->destinations[i];
-        backlog->waiting += d->recipients;
-        if (backlog->oldest_ms == 0 || d->oldest_ms < backlog->oldest_ms) {
-            backlog->oldest_ms = d->oldest_ms;
-        }
-        if (backlog->why[0] == '\0') {
-            snprintf(backlog->why, sizeof(backlog->why), "%s", d->reason);
-        }
+        backlog_add(backlog, d->recipients, d->oldest_ms, d->reason);
+    }
+    return OK;
+}
+
+/* These copies are on their way to a local target in another shard, or wait there for room. */
+static enum err backlog_handoffs_add(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    struct journal_backlog *backlog = user;
+    const Pb__ReadQueueListResult *r = page;
+    (void)v;
+    (void)shard;
+    for (size_t i = 0; i < r->n_items; i++) {
+        const Pb__QueueItem *item = r->items[i];
+        backlog_add(backlog, 1, item->accepted_ms, verb_queue_reply_or_empty(item->parcel->reply)->text);
     }
     return OK;
 }
@@ -49,6 +68,8 @@ static enum err backlog_shard_add(struct verb *v, struct shard_id shard, void *u
     struct journal_backlog *backlog = user;
     Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
     req.filter = &backlog->filter;
+    Pb__ReadQueueList handoffs = req;
+    TRY(verb_queue_handoffs(v, shard, &handoffs, backlog_handoffs_add, backlog));
     req.count_only = true;
     req.destinations = true;
     return verb_queue_pages(v, shard, &req, backlog_page_add, backlog);

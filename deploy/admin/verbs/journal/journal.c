@@ -194,7 +194,7 @@ static enum err journal_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     }
     if (e->edit->remove) {
         op->remove = true;
-        if (old == NULL) {
+        if (op->setting->journal == NULL) {
             return ERR_EXISTS;
         }
         verb_audit(v, op->setting->name, journal_words(v, old), "");
