@@ -29,14 +29,18 @@ enum err local_count_take(struct local_count *c, const Pb__ResolvedTarget *t, bo
     if (t->account != 0) {
         TRY(screen_is_other_customer(submit_screen_config(c->cfg), c->sender, t->name, out));
     }
-    if (!*out || t->alias[0] == '\0') {
+    const char *alias = t->alias;
+    if (c->list != NULL) {
+        alias = c->list;
+    }
+    if (!*out || alias[0] == '\0') {
         return OK;
     }
-    TRY(is_senders_own(c, t->alias, &own_alias));
+    TRY(is_senders_own(c, alias, &own_alias));
     TRY(is_senders_own(c, c->domain, &own_domain));
     if (own_domain) { /* The sender's customer has chosen each of its own members, and each foreign alias as a whole. */
-        *out = own_alias || c->last_alias == NULL || strcmp(c->last_alias, t->alias) != 0;
-        c->last_alias = t->alias;
+        *out = own_alias || c->last_alias == NULL || strcmp(c->last_alias, alias) != 0;
+        c->last_alias = alias;
     } else if (!own_alias || c->cfg->limits.count_local != SEND_COUNT_LOCAL_ALL) {
         *out = !c->paid;
         c->paid = true;

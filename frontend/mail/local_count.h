@@ -11,6 +11,7 @@ struct local_count {
     const char *domain;     /* of the address */
     bool paid;              /* The address is another customer's, and its one recipient is already counted. */
     const char *last_alias; /* The alias that led to the previous target. It is NULL at first. */
+    const char *list;       /* The address of a large list, whose members come without their alias. Otherwise NULL. */
 };
 
 /* The other functions may be called only if this one returns true. It makes no call. */

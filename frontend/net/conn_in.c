@@ -254,3 +254,8 @@ enum err conn_read(struct conn *c, uint64_t timeout_ms)
     }
     return e;
 }
+
+bool conn_input_ended(struct conn *c)
+{
+    return conn_peek(c).n == 0 && c->eof && c->raw.len == 0;
+}

@@ -34,6 +34,7 @@ static enum err journal_address_add(const struct store *s, struct arena *a, stru
     const struct mail_address parts = mail_address_split(address);
     struct dir_spellings ours;
     struct dir_domain row;
+    struct dir_account forwarder;
     bool applies;
     SCOPED_ARENA(scratch, SIZE_MAX / 2);
     if (parts.local.n == 0) {
@@ -46,11 +47,16 @@ static enum err journal_address_add(const struct store *s, struct arena *a, stru
     const struct dir_name name = {.local = parts.local, .domain = ours.list[0]};
     TRY(store_required(dir_domain_get(s, name.domain, &row)));
     TRY(journal_applies(s, name.domain, row.tenant, &applies));
-    if (applies) {
-        const char *text = dir_name_text(a, &name);
-        TRY_ALLOC(text);
-        io->journal_addresses[io->n_journal_addresses++] = slice_str(text);
+    if (!applies) {
+        return OK;
     }
+    const enum err e = dir_account_get(s, &name, &forwarder);
+    if (e != ERR_NOTFOUND) { /* The alias is a user's forward, and that user has flags of its own. */
+        return e;
+    }
+    const char *text = dir_name_text(a, &name);
+    TRY_ALLOC(text);
+    io->journal_addresses[io->n_journal_addresses++] = slice_str(text);
     return OK;
 }
 

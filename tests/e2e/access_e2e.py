@@ -144,7 +144,7 @@ class Customers(api.ApiCase, Ways):
                     self.customer.delete(f"/domains/{self.plan}?recursive=true", 403)]
         gone = self.new_user(f"gone@{self.plan}")
         self.customer.delete(f"/users/{gone}")
-        refusals.append(self.customer.post(f"/users/{gone}/restore", {"as": f"gone@{self.free}"}, 403))
+        refusals.append(self.customer.post(f"/users/{gone}/restore", {"to": f"gone@{self.free}"}, 403))
         self.provider.patch(self.route, {"networks": OFFICE})
         refusals.append(self.customer.delete(f"/users/{self.user}", 403))
         self.assertEqual([refusal["code"] for refusal in refusals], ["access_restricted"] * 5)

@@ -4,9 +4,11 @@
 
 import itertools
 import json
+import os
 import re
 import tempfile
 import time
+from unittest import mock
 
 import api
 import case
@@ -99,7 +101,7 @@ class Days(Rules):
     @classmethod
     def setUpClass(cls):
         cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.environment = cls.clock.environment
+        cls.enterClassContext(mock.patch.dict(os.environ, cls.clock.environment))
         super().setUpClass()
 
     def days_until_removal(self):

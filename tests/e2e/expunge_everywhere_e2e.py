@@ -53,8 +53,8 @@ class Everywhere(api.ApiCase):
         self.assertEqual(self.counts(self.expunge("--all", "--message-id", f"<{self.id}>", "--dry-run")), everybody)
         self.assertEqual(self.counts(self.expunge("--all", "--message-id", self.id, "--write")), everybody)
         self.assertEqual([self.subjects(self.ann), self.subjects(self.bob, "Archive"), self.subjects(self.cy, "Archive")], [similar, [], []])
-        lines = [line for line in self.operator.items(f"/audit?tenant={self.tenant}") if line["verb"] == "mail expunge"]
-        self.assertEqual(sorted(line["subject"] for line in lines), [self.ann, self.bob, self.cy])
+        eventually(lambda: sorted(line["subject"] for line in self.operator.items(f"/audit?tenant={self.tenant}") if line["verb"] == "mail expunge")
+                   == [self.ann, self.bob, self.cy], "a line in the audit log for each of the tenant's users")
         self.server.ctl("account", "undelete", self.bob)
         self.assertEqual(self.subjects(self.bob, "Archive"), [self.id])
 

@@ -4,7 +4,10 @@
 
 import email
 import itertools
+import os
 import tempfile
+import time
+from unittest import mock
 
 import api
 import case
@@ -12,8 +15,7 @@ import health
 from list_case import PROVEN, ListCase, far
 from polling import eventually
 from remote import Rule
-from sending import transact
-from wall_clock import WallClock
+from wall_clock import SEEN_S, WallClock
 
 numbers = itertools.count()
 
@@ -102,9 +104,12 @@ class Copies(Case):
         plain, = self.people(f"plain{next(numbers)}x", 1)
         replies = []
         for user in plain, self.ann:
-            self.server.arrange("user", "quota", user, "--bytes", "2000")
-            replies.append(transact(self.smtp(), PROVEN, [user], b"Subject: large\r\n\r\n" + b"large\r\n" * 3_000_000)[:9])
-        self.assertEqual(replies, ["452 4.2.2"] * 2)
+            self.server.arrange("user", "quota", user, "0", "1")
+            client = self.smtp()
+            self.assertEqual([client.ehlo()[0], client.mail(PROVEN)[0], client.rcpt(user)[0]], [250] * 3)
+            self.wire_imap(user).append("INBOX", b"Subject: this fills the mailbox\r\n\r\n")
+            replies.append(client.data(b"Subject: too late\r\n\r\n"))
+        self.assertEqual((replies[1], replies[1][0]), (replies[0], 452))
         self.assertEqual(self.copies(), [])
 
     def test_junk_is_left_out_unless_it_is_asked_for_and_a_blocklist_hides_nothing(self):
@@ -155,9 +160,9 @@ class Copies(Case):
         self.send("hello", self.ann)
         self.drain()
         self.assertEqual((self.counts([renamed]), self.counts([self.cy]), self.ask("journal", "show", self.ann)["to"]), ({1: 1}, {0: 1}, renamed))
-        self.assertIn(f"gets the journal of {self.ann}", self.fails(1, "user", "remove", renamed, "--yes"))
+        self.assertIn(f"gets the journal of {self.ann}", self.fails(1, "user", "remove", renamed))
         self.server.ctl("journal", "remove", self.ann)
-        self.server.ctl("user", "remove", renamed, "--yes")
+        self.server.ctl("user", "remove", renamed)
 
     def test_600_recipients_are_all_listed(self):
         to = far("r", 600)
@@ -240,13 +245,19 @@ class Customers(api.ApiCase, Case):
         self.assertEqual(self.provider.get(state)["journals"], journals[:1])
 
 
-class Outage(api.ApiCase, Case):
+class ClockCase(Case):
     @classmethod
     def setUpClass(cls):
         cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.environment = cls.clock.environment
+        cls.enterClassContext(mock.patch.dict(os.environ, cls.clock.environment))
         super().setUpClass()
 
+    def move_clock(self, ahead_s):
+        self.clock.move(ahead_s)
+        time.sleep(SEEN_S)
+
+
+class Outage(api.ApiCase, ClockCase):
     def test_refused_copies_wait_unseen_survive_commands_and_arrive_later(self):
         self.remote.rules = [Rule("RCPT", "550 5.1.1 no such archive", match="archiver")]
         self.send("hello", "friend@far.test", sender=self.ann)
@@ -257,15 +268,15 @@ class Outage(api.ApiCase, Case):
         tenant = self.api.token("tenant", self.domain.split(".")[0])
         tenant.post("/queue/drop", {"all": True})
         self.assertNotIn("archiver", tenant.call("GET", "/queue").text + tenant.call("GET", f"/trace?from={self.ann}").text)
-        self.server.ctl("user", "secure", self.ann)
-        self.server.ctl("user", "remove", self.bob, "--yes")
+        self.server.ctl("user", "secure", self.ann, stdin="another long password\n")
+        self.server.ctl("user", "remove", self.bob)
         self.assertIn("--journal", self.server.ctl("queue", "drop", "--all").stderr)
         self.assertEqual(self.ask("journal", "show", self.domain)["waiting"], 3)
         health.lacks(self.server, "journal_late")
-        self.clock.move(3700)
+        self.move_clock(3700)
         health.finds(self.server, "journal_late", self.domain)
 
-        self.clock.move(6 * 86400)
+        self.move_clock(6 * 86400)
         eventually(lambda: len(self.queued("--site", "undeliverable mail")) == 3, self.queued)
         self.remote.rules = []
         self.server.ctl("queue", "release", "--journal")
@@ -273,25 +284,19 @@ class Outage(api.ApiCase, Case):
         self.assertEqual((self.counts([self.ann]), self.remote.messages_to(PROVEN)), ({0: 1}, []))
 
 
-class FullTarget(Case):
-    @classmethod
-    def setUpClass(cls):
-        cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.environment = cls.clock.environment
-        super().setUpClass()
-
+class FullTarget(ClockCase):
     def test_copies_outlast_a_full_mailbox_in_any_shard(self):
         users = self.people("spread", 12, self.domain)
-        self.server.arrange("user", "quota", self.cy, "--messages", "1")
+        self.server.arrange("user", "quota", self.cy, "0", "1")
         self.send("filling", self.cy)
         self.drain()
         self.server.arrange("journal", "set", self.domain, "--to", self.cy)
         eventually(lambda: self.send("early", self.ann) and self.ask("journal", "show", self.domain)["waiting"], "the new target")
         for user in users:
             self.send("hello", user)
-        self.clock.move(2 * 86400)
+        self.move_clock(2 * 86400)
         eventually(lambda: self.queued("--site", "undeliverable mail") and not self.queued("--state", "quota"), self.queued)
-        self.server.ctl("user", "quota", self.cy, "--messages", "1000")
+        self.server.ctl("user", "quota", self.cy, "0", "1000")
         eventually(lambda: self.server.ctl("queue", "release", "--journal") and self.server.ctl("queue", "retry", "--journal")
                    and not self.queued(), self.queued)
         stored = self.stored(self.cy, next(iter(self.counts([self.cy]))))

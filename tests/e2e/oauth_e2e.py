@@ -65,7 +65,7 @@ class Tokens(Ways):
             ask("QUIT")  # gives the lock back
         c.close()
         verdict = next((name for name, start in zip(("ok", "refused", "later"), REPLIES[protocol]) if reply.startswith(start)), reply)
-        self.assertEqual(challenged, verdict == "refused", reply)
+        self.assertEqual(challenged, verdict == "refused" and "may not use this protocol" not in reply, reply)
         return verdict
 
     def verdicts(self, user, token):

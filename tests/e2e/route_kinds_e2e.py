@@ -67,11 +67,12 @@ class OlderRelay(SendingCase):
         sockets = os.path.join(self.server.folder, "relay")
         os.mkdir(sockets)
         self.server.settings["storage.relay_sockets"] = sockets
+        self.server.kill9()
         self.server.restart()
         add_routes(self.server)
         self.server.ctl("route", "add", "90-rest", "--source", "127.0.0.5=out5.example.test")
         settings = {**self.remote.settings(), "hostname": OWN[1], "frontend.storage": f"ipc://{sockets}/rpc", "frontend.events": f"ipc://{sockets}/events",
-                    "admin.listen": f"127.0.0.1:{ports.block()[0]}", "dns.servers": self.server.settings["dns.servers"]}
+                    "admin.listen": f"127.0.0.1:{ports.block()[0]}"}
         relay = pillarbox.Process("relay", [program, "relay", *pillarbox.options_for(program, settings)], self.server.folder)
         self.addCleanup(relay.terminate)
         client = self.sender("alice")

@@ -450,6 +450,13 @@ static enum err filter_spooled(struct smtp_content *c, struct smtp_status *out)
     return check_filtered_authors(c, &before, out);
 }
 
+/* A webmail that stops waiting for the filters just closes its socket. A client that only shuts down its sending side
+ * has sent QUIT before. */
+static bool client_has_given_up(const struct smtp_session *s)
+{
+    return conn_gone(s->conn) || (s->authenticated && smtp_session_filters(s) != NULL && conn_input_ended(s->conn));
+}
+
 static enum err check_spooled(struct smtp_content *c)
 {
     struct smtp_status st;
@@ -462,7 +469,7 @@ static enum err check_spooled(struct smtp_content *c)
         smtp_content_refuse(c, st);
         return OK;
     }
-    if (conn_gone(c->session->conn)) { /* the client can hear no reply, and will send the message again */
+    if (client_has_given_up(c->session)) { /* the client can hear no reply, and will send the message again */
         return ERR_CLOSED;
     }
     c->body.spools = c->body.spools || smtp_sieve_wanted(c->session); /* A stopped forward adds a target. */

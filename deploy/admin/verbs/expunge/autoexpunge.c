@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "proto/base/calendar.h"

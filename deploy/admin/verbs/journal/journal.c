@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/verbs/context/note.h"
 #include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/directory/names.h"

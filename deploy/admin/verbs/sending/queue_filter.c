@@ -147,7 +147,7 @@ enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out)
         TRY(verb_require(v, FEATURE_OUTGOING_SPAM)); /* An older node would ignore the filter, and select all mail. */
         out->kinds = (uint32_t)verb_number(v, "kind");
     }
-    if (verb_number(v, "journal") != 0) {
+    if (verb_given(v, "journal")) {
         TRY(verb_require(v, FEATURE_JOURNAL));
         out->journal = "*";
     }
