@@ -200,6 +200,13 @@ class Billing(Customers):
                   "/tenants/r/brand": {"name": "R Mail"},
                   "/webhooks/billing": {"url": "https://billing.test/events", "events": ["account.held"]},
                   "/limits/r.test": {"messages_day": 50, "messages_hour": 0},
+                  "/autoexpunge": {"trash": "30d"},
+                  "/domains/r.test/autoexpunge": {"junk": "never", "mailboxes": ["News=7d"]},
+                  "/domains/r.test/access": {"protocols": "imap,console"},
+                  "/domains/r.test/journal": {"to": "first@r.test", "junk": True},
+                  user + "/autoexpunge": {"trash": "14d", "mailboxes": ["INBOX=900d", "a=b=never"]},
+                  user + "/access": {"networks": "127.0.0.0/8"},
+                  user + "/journal": {"to": "first@r.test"},
                   user + "/limits": {"messages_hour": 5},
                   user + "/forward": {"targets": ["away@example.org"]},
                   "/aliases/first@r.test": None,
@@ -220,12 +227,13 @@ class Billing(Customers):
                 self.provider.put(path, body)
         before = self.writes()
         for path in things:
-            for client in (self.provider,) if any(part in path for part in ("/limits", "/tenants", "/webhooks")) else (self.provider, own):
+            for client in (self.provider,) if path == "/autoexpunge" or any(part in path for part in ("/limits", "/tenants", "/webhooks")) else (self.provider, own):
                 with self.subTest(path=path):
                     read = client.get(path)
                     client.put(path, read, 200)
                     self.assertEqual(client.get(path), read)
         self.assertEqual(self.writes(), before)
+        self.provider.put("/autoexpunge", {})
         self.assertEqual(self.problem(own, "PATCH", "/domains/r.test", {"suspended": True}), (422, "unknown_member", "suspended"))
         self.assertEqual(self.problem(own, "PUT", "/domains/r.test", {"domain": "köln.test"}), (422, "invalid", "domain"))
         self.assertEqual(self.problem(own, "PUT", user, {**own.get(user), "qouta_bytes": 5}), (422, "unknown_member", "qouta_bytes"))

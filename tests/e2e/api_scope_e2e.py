@@ -181,7 +181,9 @@ SAMPLES = {
 }
 # Routes whose sample ends with this code instead: the site has no ACME or TOTP, and a token is neither a session nor a mailbox.
 ENDS = {r"/certificates/renew|DELETE .*/totp|/totp/.* user": "not_found", r"(/deleted/messages|/me/totp.*) (tenant|domain)": "forbidden", r"/logout": "invalid",
-        r"POST /recovery/": "link_invalid", r"/logos/": "not_found"}
+        r"POST /recovery/": "link_invalid", r"/logos/": "not_found",
+        # One route serves users and domains. Only a tenant's administrator changes a domain's access rule, and a user cannot name a domain.
+        r"(PUT|PATCH|DELETE) /domains/\S*/access domain": "forbidden", r"GET /domains/\S*/(access|autoexpunge) user": "not_found"}
 # The recipient of a link may be anybody, and gets mail.
 MAILED = re.compile(r"POST /users/.*/(invitation|recovery) to$")
 # Parameters that may name anybody, or hold any text, by a pattern of "METHOD path parameter".

@@ -255,7 +255,7 @@ class Keys(unittest.TestCase):
         cluster.seeds cluster.statefulset cluster.zone cluster.host cluster.mx_hosts frontend.storage frontend.events acme.directory acme.contact
         acme.names acme.hosts auth.default_domain api.trusted_proxies smtp.authserv_id smtp.trusted_sealers smtp.postmaster
         smtp.recipient_delimiter milter.servers reports.sender reports.organization abuse.dns_lists imap.hide_capabilities imap.shared_prefix
-        submission.priority_users relay.hold relay.smarthost relay.user dns.servers""".split()
+        submission.milters submission.priority_users relay.hold relay.smarthost relay.user dns.servers""".split()
 
     def test_each_key_that_names_a_file_has_a_rule(self):
         keys = re.findall(r'^CFG_STR\(\s*"(.*?)"', pathlib.Path(pillarbox.ROOT, "deploy/config/config_keys.def").read_text(), re.M)

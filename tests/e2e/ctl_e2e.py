@@ -170,6 +170,8 @@ class Users(Ctl):
         self.append(self.imap("alice"), "01-Jan-2020")
         with open(os.path.join(pillarbox.ROOT, "deploy", "docs", "operating", "ctl.md")) as f:
             page = f.read()
+        with open(os.path.join(pillarbox.ROOT, "deploy", "docs", "operating", "expunge.md")) as f:
+            page += f.read().partition("\n## Removing old mail once")[2]
         with open(os.path.join(pillarbox.ROOT, "deploy", "docs", "operating", "sieve.md")) as f:
             page += f.read().partition("\n## ")[0]
         for name, text in ("rules.sieve", "keep;\n"), ("message.eml", "Subject: x\n\nx\n"):

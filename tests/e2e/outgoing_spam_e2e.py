@@ -58,7 +58,7 @@ class Case(ListCase):
         self.outgoing.script(lambda letter, _: b"".join(packets) if letter == "E" else None)
 
     def spam_count(self):
-        return next(row["used"] for row in self.ask("limit", "show", self.user)["limits"] if row["limit"] == "spam_hour")
+        return sum(row["used"] for row in self.ask("limit", "show", self.user)["limits"] if row["limit"] == "spam_hour")
 
 
 class Verdicts(Case):

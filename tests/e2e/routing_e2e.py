@@ -303,7 +303,7 @@ class Routes(RoutingCase):
         self.assertEqual(json.loads(self.server.ctl("route", "list", "--json").stdout)[1], {
             "name": "b", "from": ["a@x.test", "y.test"], "to": ["*.z.test"], "site": [], "direct": False,
             "smarthosts": [{"server": server, "tls": "require", "user": '"me"'} for server in ("[::1]:587", "smtps://s.test:465")],
-            "sources": ["127.0.0.9", "::1"], "helo": "h.test", "connections": 3, "messages_minute": 60})
+            "sources": ["127.0.0.9", "::1"], "helo": "h.test", "connections": 3, "messages_minute": 60, "kinds": [], "source_helos": []})
 
     def test_mistakes_are_refused_with_a_reason(self):
         login = f"--user me --password-file {self.password_file()}"

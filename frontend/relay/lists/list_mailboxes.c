@@ -263,7 +263,8 @@ static enum err mailbox_step_run(struct list_expansion *x, struct mailbox_cursor
     s->deadline_ms = relay_mono_ms(x->parcel->relay) + STEP_MS_MAX;
     if (x->submit.charged.id.v != 0 && local_count_enabled(x->submit.cfg)) {
         /* RCPT has charged the sender once for a list of another customer. */
-        s->count = (struct local_count){x->submit.cfg, x->submit.charged.name, x->domain, .paid = true, .list = x->address};
+        s->count =
+            (struct local_count){x->submit.cfg, x->submit.charged.name, x->domain, .paid = true, .list = x->address};
     }
     mailbox_step_fill(x, s, at);
     const enum err e = mailbox_step_commit(x, s);

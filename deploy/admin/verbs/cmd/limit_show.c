@@ -54,12 +54,23 @@ static void limits_say(struct verb *v, const struct verb_limit_use *use)
     }
 }
 
-/* The members that `limit set` takes. The first rows are those of each user. */
+/* Returns the limit for each user that is set for `name` itself, or NULL. */
+static const uint32_t *own_limit_find(const char *name, const struct verb_limit_use *use, enum limit_kind kind)
+{
+    for (const struct verb_limit_row *r = use->rows; r < use->rows + use->n_rows; r++) {
+        if (r->kind == kind && strcmp(r->scope, "each") == 0 && strcmp(r->set_by, name) == 0) {
+            return r->max;
+        }
+    }
+    return NULL;
+}
+
+/* The members that `limit set` takes. */
 static void own_limits_give(struct verb *v, const char *name, const struct verb_limit_use *use)
 {
-    for (const struct verb_limit_row *r = use->rows; r < use->rows + LIMIT_KINDS; r++) {
-        const bool own = r->max != NULL && strcmp(r->set_by, name) == 0;
-        VERB_FIELDS(v, {verb_limit_names[r->kind].field, .number = own ? *r->max : 0, .none = !own});
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        const uint32_t *max = own_limit_find(name, use, kind);
+        VERB_FIELDS(v, {verb_limit_names[kind].field, .number = max != NULL ? *max : 0, .none = max == NULL});
     }
 }
 

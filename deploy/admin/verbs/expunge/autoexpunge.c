@@ -32,6 +32,10 @@ static const struct verb_cell autoexpunge_folder_cells[] = {
 };
 
 const struct verb_cell verb_autoexpunge_fields[] = {
+    {"trash", CELL_TEXT, "Age that is set here for Trash. Null if none is set here.", .only = FORM_DATA},
+    {"junk", CELL_TEXT, "Age that is set here for Junk. Null if none is set here.", .only = FORM_DATA},
+    {"mailboxes", CELL_TEXTS, "Rules that are set here for named folders, each written as NAME=AGE.",
+     .only = FORM_DATA},
     {"rules", CELL_LIST, "Rules of the user, of the domain and for all users. The first rule for a folder applies.",
      verb_autoexpunge_rule_cells},
     {"folders", CELL_LIST, "Only for a user: the folders that a rule is for.", autoexpunge_folder_cells},
@@ -155,6 +159,31 @@ static enum err autoexpunge_folders_give(struct verb *v, const Pb__ResolvedTarge
     return OK;
 }
 
+/* Gives the members of a PUT, so that a client can send back what it has read. `own` may be NULL. */
+static enum err autoexpunge_own_rules_give(struct verb *v, const Pb__Autoexpunge *own)
+{
+    const char *trash = NULL;
+    const char *junk = NULL;
+    char *mailboxes[AUTOEXPUNGE_RULES_MAX];
+    size_t n = 0;
+    for (size_t i = 0; own != NULL && i < own->n_rules && i < AUTOEXPUNGE_RULES_MAX; i++) {
+        const Pb__AutoexpungeRule *rule = own->rules[i];
+        const char *age = verb_autoexpunge_age_words(v, rule->age_ms);
+        TRY_ALLOC(age);
+        if (rule->use == SPECIAL_USE_NONE) {
+            mailboxes[n] = arena_printf(&v->arena, "%s=%s", rule->mailbox, age);
+            TRY_ALLOC(mailboxes[n]);
+            n++;
+        } else if (rule->use == SPECIAL_USE_TRASH) {
+            trash = age;
+        } else {
+            junk = age;
+        }
+    }
+    VERB_FIELDS(v, {"trash", .text = trash}, {"junk", .text = junk}, {"mailboxes", .texts = mailboxes, .n = n});
+    return OK;
+}
+
 enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *owner)
 {
     const char *names[AUTOEXPUNGE_SCOPES] = {[AUTOEXPUNGE_USER] = owner->user != NULL ? owner->name : NULL,
@@ -166,6 +195,11 @@ enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *
             TRY(verb_setting_get(v, VERB_AUTOEXPUNGE_KIND, names[i], &settings[i]));
         }
     }
+    size_t own = 0;
+    while (names[own] == NULL) {
+        own++;
+    }
+    TRY(autoexpunge_own_rules_give(v, autoexpunge_of(settings[own])));
     verb_list(v, "rules");
     for (size_t i = 0; i < AUTOEXPUNGE_SCOPES; i++) {
         verb_autoexpunge_rule_rows(v, settings[i]);

@@ -178,6 +178,16 @@ static enum err journal_compose(struct verb *v, struct journal_editing *e, const
     return OK;
 }
 
+/* ERR_EXISTS: a customer sends back what it has read of the provider's journal. */
+static enum err journal_refuse_change(struct verb *v, const struct verb_journal_edit *edit, const Pb__Journal *old)
+{
+    if (!edit->remove && edit->to != NULL && strcmp(edit->to, old->to) == 0 &&
+        (!edit->sets_junk || edit->junk == (old->junk != 0))) {
+        return ERR_EXISTS;
+    }
+    return verb_fail(v, ERR_PERM, NULL, "your provider has set this journal, so only your provider can change it");
+}
+
 /* ERR_EXISTS: nothing changes. */
 static enum err journal_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
@@ -191,7 +201,7 @@ static enum err journal_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
         old = op->setting->journal;
     }
     if (old != NULL && old->by_provider && verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, NULL, "your provider has set this journal, so only your provider can change it");
+        return journal_refuse_change(v, e->edit, old);
     }
     if (e->edit->remove) {
         op->remove = true;

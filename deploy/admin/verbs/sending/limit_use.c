@@ -121,7 +121,11 @@ enum err verb_limit_use_read(struct verb *v, const struct verb_setting_owner *su
         out->held = all.list[all.n - 1].counts->held;
     }
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        out->rows[out->n_rows++] = each_row(&all, kind);
+        const struct verb_limit_row row = each_row(&all, kind);
+        /* Where outgoing mail is not scanned, scripts get the same rows as from a release without this limit. */
+        if (kind != LIMIT_SPAM_HOUR || row.max != NULL || (row.used != NULL && *row.used != 0)) {
+            out->rows[out->n_rows++] = row;
+        }
     }
     for (size_t i = all.n; i > 0; i--) {
         bool own; /* a total tells what others send */

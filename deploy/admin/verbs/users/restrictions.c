@@ -30,6 +30,10 @@ const struct verb_cell verb_access_fields[] = {
     {"allowed_networks", CELL_TEXTS,
      "Up to two comma-separated lists of networks. A client must be in each of them. Empty if any address is allowed.",
      .between = " and "},
+    {"protocols", CELL_TEXT,
+     "Protocols that the caller's own rule for this user or domain allows. Null if it sets none.", .only = FORM_DATA},
+    {"networks", CELL_TEXT, "Networks that the caller's own rule for this user or domain allows. Null if it sets none.",
+     .only = FORM_DATA},
     {"rules", CELL_LIST, "Restrictions that are set for the domain and for the user.", verb_access_rule_cells},
     {NULL},
 };
@@ -126,6 +130,25 @@ static const Pb__Access *access_of(const Pb__Setting *setting)
     return NULL;
 }
 
+static enum access_party access_party_of(const struct verb *v)
+{
+    if (verb_is_scoped(v) || (verb_param_find(v->def, "customer") != NULL && verb_given(v, "customer"))) {
+        return ACCESS_CUSTOMER;
+    }
+    return ACCESS_PROVIDER;
+}
+
+/* Gives the members of a PUT, so that a client can send back what it has read. */
+static enum err access_own_rule_give(struct verb *v, const Pb__Setting *setting)
+{
+    const Pb__AccessRule *rule = access_rule_of(access_of(setting), access_party_of(v));
+    const char *protocols = access_protocol_words(v, rule);
+    TRY_ALLOC(protocols);
+    VERB_FIELDS(v, {"protocols", .text = protocols, .none = !rule->has_protocols},
+                {"networks", .text = rule->networks, .none = rule->networks[0] == '\0'});
+    return OK;
+}
+
 enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner)
 {
     Pb__Setting *domain;
@@ -134,8 +157,10 @@ enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner
     char *networks[ACCESS_PARTIES];
     size_t n_networks = 0;
     TRY(verb_setting_get(v, ACCESS, owner->domain, &domain));
+    const Pb__Setting *own = domain;
     if (owner->user != NULL) {
         TRY(verb_setting_get(v, ACCESS, owner->name, &user));
+        own = user;
     }
     const struct access_rules rules = access_rules_combine(access_of(user), access_of(domain));
     const struct verb_texts protocols = access_protocol_names(~rules.denied_protocols, room);
@@ -147,6 +172,7 @@ enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner
     VERB_FIELDS(
         v, {"allowed_protocols", .texts = protocols.list, .n = protocols.n, .shown = protocols.n == 0 ? "none" : NULL},
         {"allowed_networks", .texts = networks, .n = n_networks, .shown = n_networks == 0 ? ACCESS_ANY_NETWORK : NULL});
+    TRY(access_own_rule_give(v, own));
     verb_list(v, "rules");
     verb_access_rule_rows(v, domain);
     verb_access_rule_rows(v, user);
@@ -204,10 +230,7 @@ static enum err access_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 
 enum err verb_access_change(struct verb *v, const struct verb_setting_owner *owner, const struct verb_access_edit *edit)
 {
-    struct access_editing editing = {.edit = edit, .party = ACCESS_PROVIDER};
-    if (verb_is_scoped(v) || verb_given(v, "customer")) {
-        editing.party = ACCESS_CUSTOMER;
-    }
+    struct access_editing editing = {.edit = edit, .party = access_party_of(v)};
     if (owner->user != NULL) {
         TRY(verb_administrator_guard(v, "domain", owner->name));
     } else if (!verb_has_role(
