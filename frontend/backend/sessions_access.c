@@ -1,4 +1,4 @@
-/* Ends the sessions whose protocol or network is no longer allowed. Each round asks the directory which users and
+/* Ends the sessions whose protocol or network is forbidden. Each round asks the directory which users and
  * domains have changed. A session is checked once after its login, which may have used a cached answer, and again after
  * each change that concerns it. While the directory does not answer, sessions go on. */
 #include <stdlib.h>

@@ -74,7 +74,7 @@ void sessions_count_update(void);
 void sessions_check_grants(struct session_registry *r);
 /* Ends the sessions of suspended tenants. After an error the next round goes on. */
 MUST_CHECK enum err sessions_check_suspensions(struct session_registry *r);
-/* Ends the sessions whose protocol or network is no longer allowed. After an error the next round goes on. */
+/* Ends the sessions whose protocol or network is forbidden. After an error, the next round continues. */
 MUST_CHECK enum err sessions_check_access(struct session_registry *r);
 /* Tells each node of its shards. Those that cannot be told so are left `doubtful`. */
 void sessions_send_changes(struct session_registry *r);

@@ -16,7 +16,7 @@
 struct folder_facts {
     struct slice path;
     uint32_t use;
-    struct slice trash; /* The path of the Trash that the mailbox is below. Empty: there is none. */
+    struct slice trash; /* The path of the Trash that contains the mailbox. Empty outside Trash. */
 };
 
 static enum err is_known_trash(const struct autoexpunge_account *a, struct slice path, bool *out)

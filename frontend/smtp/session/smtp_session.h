@@ -108,9 +108,9 @@ static inline bool smtp_session_has_address(const struct smtp_session *s)
 /* The client is another site's server: it is on the MX, has an address, and is no filter of ours. */
 bool smtp_session_from_outside(const struct smtp_session *s);
 
-/* The filters that check this session's mail. NULL: there are none. */
+/* The filters that check the mail of this connection, or NULL if it is not scanned. */
 struct filters *smtp_session_filters(const struct smtp_session *s);
-/* Where this session's messages are spooled. May be NULL. */
+/* The spool for the messages of this connection. May be NULL. */
 struct spool_place *smtp_session_spool(const struct smtp_session *s);
 
 /* Our name in Authentication-Results. */

@@ -37,10 +37,10 @@ const char *verb_autoexpunge_age_words(struct verb *v, uint64_t ms);
 const char *verb_autoexpunge_folder_kind(const Pb__AutoexpungeRule *rule);
 /* Gives a row for each rule of the setting, which may be NULL. */
 void verb_autoexpunge_rule_rows(struct verb *v, const Pb__Setting *setting);
-/* Gives verb_autoexpunge_fields. */
+/* Outputs the rules that apply to the owner, as the fields of verb_autoexpunge_fields. */
 MUST_CHECK enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *owner);
 
-/* Sets or removes the rule for one use or one mailbox. */
+/* Sets or removes the rule for Trash, for Junk or for one named folder. */
 struct verb_autoexpunge_edit {
     uint32_t use;
     const char *mailbox; /* Empty if there is a use. */

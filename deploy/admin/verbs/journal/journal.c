@@ -234,7 +234,7 @@ enum err verb_journal_change(struct verb *v, const struct verb_setting_owner *ow
     return e;
 }
 
-/* --- the guard --- */
+/* --- removal of a journal's target --- */
 
 static enum err journal_target_check(struct verb *v, const Pb__Setting *setting, void *user)
 {

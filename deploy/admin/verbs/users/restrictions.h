@@ -24,7 +24,7 @@ MUST_CHECK enum err verb_access_networks_check(struct verb *v, const struct verb
 
 /* Gives a row for each party that has a rule in the setting. */
 void verb_access_rule_rows(struct verb *v, const Pb__Setting *setting);
-/* Gives verb_access_fields. */
+/* Outputs the restrictions that apply to the owner, as the fields of verb_access_fields. */
 MUST_CHECK enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner);
 
 struct verb_access_edit {

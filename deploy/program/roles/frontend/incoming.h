@@ -15,7 +15,7 @@ struct incoming {
     struct networks lmtp_networks;
     struct spool_place spool;
     struct spool_place submission_spool;
-    struct filters *submission_filters; /* NULL: there is none */
+    struct filters *submission_filters; /* NULL if outgoing mail is not scanned. */
     struct dns *dns;                    /* NULL: mail is neither verified nor filtered */
     struct filters *filters;            /* NULL: there is none */
     struct rspamd_learn *rspamd_learn;  /* NULL: Rspamd is not trained */
