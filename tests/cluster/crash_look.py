@@ -12,11 +12,14 @@ def number(pattern, text):
 
 
 def fetch(c, what):
-    """{uid: response}; what else is told meanwhile (handoffs arrive) is left out. UIDs must ascend."""
+    """Returns {uid: response}, and checks that the UIDs ascend.
+
+    The server may also report new mail and the flags that other clients have changed. Those responses are left out."""
     rows, last = {}, 0
+    wants_body = "BODY.PEEK[" in what
     for row in c.must(f"UID FETCH {what}"):
         m = re.match(rb"\* \d+ FETCH \((?:[^{]*? )?UID (\d+)", row)
-        if m:
+        if m and (b"BODY[" in row or not wants_body):
             uid = int(m.group(1))
             assert uid > last, f"UID {uid} after {last}"
             last = uid
