@@ -37,7 +37,8 @@
 
 #define ARCHIVE_RETRY_MS 30000
 #define FULL_POLL_MS 1000
-#define BUSY_CPUS_MAX 8 /* Several nodes share a larger machine, and each node has only one writer thread. */
+#define BUSY_CPUS_MAX 8         /* Several nodes share a larger machine, and each node has only one writer thread. */
+#define BUSY_PERCENT_DEFAULT 25 /* of the key storage.busy_percent */
 #define BUSY_READ_BYTES_A_CPU (UINT64_C(32) << 20)
 #define BUSY_WRITE_BYTES_A_CPU (UINT64_C(4) << 20)
 #define READERS_A_CPU 4
@@ -112,7 +113,9 @@ static struct busy_limits busy_limits_of(const struct config *c)
     const uint64_t percent = c->storage_busy_percent * u32_min((uint32_t)get_nprocs(), BUSY_CPUS_MAX);
     return (struct busy_limits){.search_us_per_s = percent * 1000000 / 100,
                                 .read_bytes_per_s = percent * BUSY_READ_BYTES_A_CPU / 100,
-                                .write_bytes_per_s = percent * BUSY_WRITE_BYTES_A_CPU / 100};
+                                .write_bytes_per_s = percent * BUSY_WRITE_BYTES_A_CPU / 100,
+                                .reduced_percent =
+                                    (uint32_t)u64_minus(100, c->storage_busy_percent * 100 / BUSY_PERCENT_DEFAULT)};
 }
 
 static enum err storage_archive_open(const struct config *c, struct storage *s, struct buf *why)

@@ -47,6 +47,7 @@ struct busy_limits {
     uint64_t search_us_per_s; /* Time that reader threads spend on searches and sorts. */
     uint64_t read_bytes_per_s;
     uint64_t write_bytes_per_s;
+    uint32_t reduced_percent; /* How far the operator has set the rates below their defaults. */
 };
 
 struct autoexpunge_limits {

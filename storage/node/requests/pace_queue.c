@@ -13,6 +13,7 @@ void pace_queue_init(struct pace_queue *q, const struct busy_limits *limits)
     q->lanes[BUSY_SEARCH].rate = limits->search_us_per_s;
     q->lanes[BUSY_READ].rate = limits->read_bytes_per_s;
     q->lanes[BUSY_WRITE].rate = limits->write_bytes_per_s;
+    q->reduced_percent = limits->reduced_percent;
 }
 
 /* Returns BUSY_WORKS for a request that is never delayed. */
@@ -212,13 +213,15 @@ uint64_t pace_queue_due_ms(const struct pace_queue *q)
 }
 
 /* A client that is limited by its frontend's CPU keeps the node waiting most of the time. So a request counts for at
- * least the time that it takes at the lane's rate. */
+ * least the time that it takes at the lane's rate. If the operator has reduced that rate, the default counts instead,
+ * so that the reduction makes no further accounts busy. */
 void pace_queue_answered(struct pace_queue *q, const struct rpc_request *r, uint64_t now_ms)
 {
     const enum busy_work work = work_of(&r->head);
     struct pace_lane *lane = &q->lanes[work];
     const uint64_t cost = cost_of(r);
-    const uint64_t took_us = u64_max(u64_minus(now_ms, arrival_ms(r)) * 1000, cost * 1000000 / lane->rate);
+    const uint64_t least_us = cost * 1000000 / lane->rate * (100 - q->reduced_percent) / 100;
+    const uint64_t took_us = u64_max(u64_minus(now_ms, arrival_ms(r)) * 1000, least_us);
     if (busy_account_is_busy(busy_accounts_count(&q->accounts, &r->head, work, took_us, now_ms), work)) {
         const uint64_t mean = lane->mean_cost == 0 ? cost : lane->mean_cost;
         lane->mean_cost = (mean * (PACE_MEAN_WEIGHT - 1) + cost) / PACE_MEAN_WEIGHT;

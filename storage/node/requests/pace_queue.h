@@ -38,6 +38,7 @@ struct other_account {
 struct pace_queue {
     struct busy_accounts accounts;
     struct pace_lane lanes[BUSY_WORKS];
+    uint32_t reduced_percent; /* See struct busy_limits. */
     uint32_t waiting;
     uint64_t turns;                           /* The number of requests that have been taken in their account's turn. */
     struct other_account others[PACE_OTHERS]; /* The most recent entry comes first. */

@@ -15,7 +15,7 @@ namespace
 constexpr uint64_t QUIET = 999999;
 constexpr uint32_t BYTES = 100000;
 /* Each second allows 10 searches of 50 ms, 200 reads, and 100 writes. */
-constexpr busy_limits LIMITS = {500000, 200 * BYTES, 100 * BYTES};
+constexpr busy_limits LIMITS = {500000, 200 * BYTES, 100 * BYTES, 0};
 
 struct PaceQueue : testing::Test {
     std::unique_ptr<pace_queue> q = std::make_unique<pace_queue>();
@@ -268,6 +268,22 @@ TEST_F(PaceQueue, AShortDeadlineOrARateOfZeroExemptsARequest)
     const busy_limits none = {};
     pace_queue_init(q.get(), &none);
     EXPECT_EQ(PACE_IGNORE, send(1, METHOD_APPEND));
+}
+
+TEST_F(PaceQueue, ReducedRatesMakeNoFurtherAccountsBusy)
+{
+    const busy_limits quarter = {LIMITS.search_us_per_s / 4, LIMITS.read_bytes_per_s / 4, LIMITS.write_bytes_per_s / 4,
+                                 75};
+    pace_queue_init(q.get(), &quarter);
+    for (int i = 0; i < 1000; i++) { /* 15 reads per second are 7.5 % of the default rate, and 30 % of this one. */
+        now_ms += 67;
+        send(QUIET, METHOD_SELECT);
+        rpc_request *r = request(1, METHOD_FETCH);
+        ASSERT_EQ(PACE_RUN, admit(r));
+        ASSERT_FALSE(r->is_background);
+        pace_queue_answered(q.get(), r, now_ms);
+    }
+    make_waiting(1, METHOD_FETCH);
 }
 
 TEST_F(PaceQueue, ManyOtherAccountsDoNotDisplaceABusyOne)
