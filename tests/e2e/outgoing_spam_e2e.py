@@ -186,7 +186,7 @@ class Holds(Case):
 
 
 class Rejects(Case):
-    settings = {"submission.on_spam": "reject", "submission.on_filter_failure": "defer", "limits.count_local": "all", "smtp.spool_size": "2 MiB",
+    settings = {"submission.on_spam": "reject", "submission.on_filter_failure": "defer", "limits.count_local": "all", "smtp.spool_size": "3 MiB",
                 "message_size_max": "900 KiB"}
 
     def test_likely_spam_for_another_server_is_refused(self):
@@ -198,22 +198,28 @@ class Rejects(Case):
         self.outgoing.script(lambda letter, _: b"" if letter == "E" else None)
         self.assertRegex(self.submit(self.far), "^451 4.7.1 ")
 
-    def test_submissions_leave_half_of_the_spool_to_port_25(self):
+    def test_the_largest_message_fits_into_the_spool_twice(self):
+        self.assertRegex(self.submit(self.far, text=("x" * 78 + "\r\n") * 11000), "^250 ")
+
+    def test_submissions_leave_a_part_of_the_spool_to_port_25(self):
         text = ("x" * 78 + "\r\n") * 10000
-        scanning, done = threading.Event(), threading.Event()
+        scanning, done = threading.Semaphore(0), threading.Event()
 
         def stall(letter, _):
             if letter == "E":
-                scanning.set()
+                scanning.release()
                 done.wait(60)
         self.outgoing.script(stall)
-        first = threading.Thread(target=self.submit, args=(self.far,), kwargs={"text": text})
-        first.start()
-        self.addCleanup(first.join)
-        self.addCleanup(done.set)
-        self.assertTrue(scanning.wait(60))
+        self.outgoing.is_parallel = True
+        for _ in range(2):
+            sender = threading.Thread(target=self.submit, args=(self.far,), kwargs={"text": text})
+            sender.start()
+            self.addCleanup(sender.join)
+            self.addCleanup(done.set)
+            self.assertTrue(scanning.acquire(timeout=60))
         self.assertRegex(self.submit(self.far, text=text), "^452 4.3.1 ")
         self.assertRegex(transact(self.smtp(), "sender@proven.test", [self.colleague], f"From: sender@proven.test\r\n\r\n{text}".encode()), "^250 ")
+        done.set()
 
 
 class RspamdIsDown(Case):

@@ -19,7 +19,7 @@ def packet(letter: str, *parts: object) -> bytes:
 
 
 class Milter:
-    """Serves one connection at a time, until close()."""
+    """Serves one connection at a time until close(), or all at once while `is_parallel` is set."""
 
     def __init__(self, path: str) -> None:
         self.script()
@@ -33,6 +33,7 @@ class Milter:
         """answer: the packets for a step. None continues, and b"" hangs up."""
         self.answer, self.version, self.steps, self.actions = answer, version, steps, actions
         self.heard: list[tuple[str, bytes]] = []
+        self.is_parallel = False
 
     def told(self, letter: str) -> list[bytes]:
         return [data for heard, data in self.heard if heard == letter]
@@ -49,11 +50,13 @@ class Milter:
     def _accept(self) -> None:
         with contextlib.suppress(OSError):
             while True:
-                with self._listener.accept()[0] as connection, contextlib.suppress(OSError):
-                    self._serve(connection)
+                server = threading.Thread(target=self._serve, args=(self._listener.accept()[0],), daemon=True)
+                server.start()
+                if not self.is_parallel:
+                    server.join()
 
     def _serve(self, connection: socket.socket) -> None:
-        with connection.makefile("rb") as stream:
+        with connection, contextlib.suppress(OSError), connection.makefile("rb") as stream:
             while len(length := stream.read(4)) == 4:
                 whole = stream.read(int.from_bytes(length, "big"))
                 letter, data = chr(whole[0]), whole[1:]

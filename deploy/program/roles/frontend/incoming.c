@@ -123,9 +123,10 @@ enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_
     smtp->trusted_sealers = c->smtp_trusted_sealers;
     smtp->filters = in->filters;
     if (in->submission_filters != NULL) {
-        in->submission_spool = (struct spool_place){.folder = in->spool.folder,
-                                                    .bytes_max = u64_max(in->spool.bytes_max / 2, c->message_bytes_max),
-                                                    .whole = &in->spool};
+        /* A message for another server is spooled twice: for the filters, and for its signature. */
+        const uint64_t share = u64_max(in->spool.bytes_max / 2, 2 * c->message_bytes_max);
+        in->submission_spool =
+            (struct spool_place){.folder = in->spool.folder, .bytes_max = share, .whole = &in->spool};
         smtp->submission_filters = in->submission_filters;
         smtp->submission_spool = &in->submission_spool;
     }
