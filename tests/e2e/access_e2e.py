@@ -172,6 +172,7 @@ class OlderFrontend(Ways):
         settings = {**off, "hostname": "older.example.test", "frontend.storage": self.server.rpc, "frontend.events": self.server.events,
                     "imap.listen": f"127.0.0.1:{imap}", "admin.listen": f"127.0.0.1:{admin}"}
         self.server.ctl("journal", "set", user, "--to", "archive@far.test")
+        self.server.ctl("access", "set", self.new_user("bob"), "--protocols", "none")
         frontend = pillarbox.Process("older", [program, "frontend", *pillarbox.options_for(program, settings)], self.server.folder)
         self.addCleanup(frontend.terminate)
 
@@ -181,6 +182,7 @@ class OlderFrontend(Ways):
         eventually(lambda: "runs an older release" in refusal(), frontend.log)
         self.assertIn("would make no journal copies", self.server.ctl("journal", "set", user, "--junk", "yes", check=False).stderr)
         health.finds(self.server, "journal_incomplete")
+        health.finds(self.server, "access_ignored")
 
 
 if __name__ == "__main__":

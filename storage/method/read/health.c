@@ -86,8 +86,11 @@ static enum err directory_facts_add(struct read_context *rc, const struct store 
 {
     Pb__Setting *setting;
     uint32_t journals;
+    uint32_t access_rules;
     TRY(dir_setting_count(s, PB__SETTING_KIND__SETTING_JOURNAL, &journals));
+    TRY(dir_setting_count(s, PB__SETTING_KIND__SETTING_ACCESS, &access_rules));
     io->has_journals = journals > 0;
+    io->has_access_rules = access_rules > 0;
     TRY(dir_setting_get(s, PB__SETTING_KIND__SETTING_SERVICES, "*", rc->arena, &setting));
     io->services = setting->services;
     return OK;

@@ -305,6 +305,10 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_JOURNAL_INCOMPLETE] = {"journal_incomplete", NULL, HEALTH_WARNING, "frontends",
                                   "The mail that passes through this process is missing from the journals.",
                                   "Upgrade or stop the process.", "pillarbox ctl journal list"},
+    [CHECK_ACCESS_IGNORED] =
+        {"access_ignored", NULL, HEALTH_WARNING, "frontends",
+         "Restricted users can log in through this process with any protocol and from any network.",
+         "Upgrade or stop the process.", "pillarbox ctl access list"},
     [CHECK_WEBHOOK_FAILING] =
         {"webhook_failing", "PillarboxWebhookFailing", HEALTH_WARNING, "queue",
          "The receivers of these webhooks, such as a billing system, miss changes. Mail is not affected.",

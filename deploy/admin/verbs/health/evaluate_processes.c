@@ -2,6 +2,8 @@
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
+#include "deploy/admin/verbs/health/older_frontends.h"
+#include "proto/cluster/level.h"
 
 #define STARTING_MS 15000
 #define UNAVAILABLE_S 120
@@ -160,9 +162,23 @@ static void up_evaluate(const struct health_survey *s, const struct health_proce
     }
 }
 
+static void access_rules_evaluate(const struct health_survey *s, struct findings *f)
+{
+    const char *older = health_older_process(s, HEALTH_ACCESS_ROLES, LEVEL_ACCESS);
+    bool used = false;
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        used = used || n->said->has_access_rules;
+    }
+    if (used && older != NULL) {
+        finding_add(f, CHECK_ACCESS_IGNORED,
+                    "Logins are restricted, but %s runs an older release that ignores the restrictions.", older);
+    }
+}
+
 void evaluate_processes(const struct health_survey *s, struct findings *f)
 {
     frontends_evaluate(s, f);
+    access_rules_evaluate(s, f);
     for (const struct health_process *p = s->processes; p < s->processes + s->n_processes; p++) {
         if (p->up) {
             up_evaluate(s, p, f);

@@ -39,7 +39,8 @@ static void held_mail_evaluate(const struct health_survey *s, struct findings *f
     if (parcels == 0) {
         return;
     }
-    const char *cause = "It was held by an earlier relay.hold setting, by an operator or by a failover.";
+    const char *cause =
+        "It was held by an earlier relay.hold setting, by an operator, by a failover or as likely spam.";
     for (const struct health_process *p = s->processes; p < s->processes + s->n_processes; p++) {
         if (p->up && p->report->relay_hold) {
             cause = findings_text(f, "The key relay.hold is set on %s.", p->title);

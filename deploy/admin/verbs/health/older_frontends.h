@@ -8,6 +8,8 @@
 #define HEALTH_ROLE_BIT(role) (1u << PB__PROCESS__ROLE__##role)
 /* The processes that make or deliver journal copies. */
 #define HEALTH_JOURNAL_ROLES (HEALTH_ROLE_BIT(FRONTEND) | HEALTH_ROLE_BIT(MX) | HEALTH_ROLE_BIT(RELAY))
+/* The processes that enforce the restrictions on logins. */
+#define HEALTH_ACCESS_ROLES (HEALTH_ROLE_BIT(FRONTEND) | HEALTH_ROLE_BIT(API))
 
 /* Returns the title of a running process that has one of the roles and does not know the level. NULL: there is none. */
 const char *health_older_process(const struct health_survey *s, unsigned roles, uint32_t level);

@@ -219,8 +219,7 @@ static enum err access_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
         return ERR_EXISTS;
     }
     if (!access_rule_is_empty(&e->rule)) {
-        TRY(health_require_processes(v, HEALTH_ROLE_BIT(FRONTEND) | HEALTH_ROLE_BIT(API), LEVEL_ACCESS,
-                                     "would ignore the restrictions"));
+        TRY(health_require_processes(v, HEALTH_ACCESS_ROLES, LEVEL_ACCESS, "would ignore the restrictions"));
     }
     *(e->party == ACCESS_PROVIDER ? &e->access.provider : &e->access.customer) = &e->rule;
     op->setting->access = &e->access;
