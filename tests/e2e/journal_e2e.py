@@ -161,6 +161,7 @@ class Copies(Case):
         self.drain()
         self.assertEqual((self.counts([renamed]), self.counts([self.cy]), self.ask("journal", "show", self.ann)["to"]), ({1: 1}, {0: 1}, renamed))
         self.assertIn(f"gets the journal of {self.ann}", self.fails(1, "user", "remove", renamed))
+        self.assertIn(f"gets the journal of {self.ann}", self.fails(1, "user", "leave", renamed, "--remove", "--dry-run"))
         self.server.ctl("journal", "remove", self.ann)
         self.server.ctl("user", "remove", renamed)
 
@@ -211,10 +212,23 @@ class Customers(api.ApiCase, Case):
     def test_journals_end_when_the_domain_gets_another_tenant(self):
         self.server.ctl("journal", "set", self.ann, "--to", self.sink)
         self.server.ctl("tenant", "set", f"next-{self.tenant}")
-        self.assertIn("journal ends", self.server.ctl("domain", "set", self.domain, "--tenant", f"next-{self.tenant}").stderr)
-        self.send("hello", self.ann)
-        self.assertEqual((self.copies(), self.ask("journal", "show", self.ann)["to"]), ([], ""))
+        self.send("before", self.ann)
+        self.assertEqual(len(self.copies()), 1)
+        warnings = self.server.ctl("domain", "set", self.domain, "--tenant", f"next-{self.tenant}").stderr
+        self.assertRegex(warnings, "(?s)the domain's journal ends.*the user's journal ends")
+        self.send("after", self.ann)
+        self.assertEqual((len(self.copies()), self.ask("journal", "show", self.ann)["to"]), (1, ""))
+        self.server.ctl("domain", "set", self.domain, "--tenant", self.tenant)
         self.assertNotIn(self.domain, self.server.ctl("journal", "list").stdout)
+
+    def test_a_journal_ends_when_its_user_is_renamed_to_another_tenant(self):
+        moved = f"ann@next-{self.domain}"
+        self.server.ctl("journal", "set", self.ann, "--to", self.sink)
+        self.server.ctl("tenant", "set", f"next-{self.tenant}")
+        self.provider.put(f"/domains/next-{self.domain}", {"tenant": f"next-{self.tenant}", "no_dkim": True})
+        self.assertIn("the user's journal ends", self.server.ctl("user", "rename", self.ann, moved, "--no-alias").stderr)
+        self.server.ctl("user", "rename", moved, self.ann, "--no-alias")
+        self.assertEqual(self.ask("journal", "show", self.ann)["to"], "")
 
     def test_a_target_that_gets_another_tenant_receives_nothing(self):
         domain, _, (target, *_) = self.journaled_customer()

@@ -16,7 +16,7 @@ function journalDialog(route, journal, done) {
   formDialog({
     title: t('journal.change'), submit: t('common.save'), message: t('journal.saved'), done,
     save(values) {
-      const [to] = values.list('to');
+      const to = values.text('to');
       return to ? api.put(route, { to, junk: values.flag('junk') }) : api.delete(route);
     },
   }, field('to', t('journal.to'), { value: journal.to, hint: t('journal.to_hint') }), checkbox('junk', t('journal.junk'), journal.junk));

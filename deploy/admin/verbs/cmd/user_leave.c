@@ -11,6 +11,7 @@
 #include "proto/mail/flags.h"
 #include "proto/mail/special_use.h"
 #include "storage/mailbox/name.h"
+#include "deploy/admin/verbs/journal/journal.h"
 
 /* Mail programs empty Trash and Junk with all that lies below them. */
 static enum err user_leave_folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
@@ -87,6 +88,7 @@ static enum err leaver_find(struct verb *v, struct verb_leave *l)
     l->user = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
     snprintf(l->user.name, sizeof(l->user.name), "%s", user->name);
     if (l->remove) {
+        TRY(verb_journal_target_guard(v, user));
         return verb_address_free_guard(v, "address", l->user.name);
     }
     return verb_administrator_guard(v, "address", l->user.name);

@@ -10,6 +10,7 @@
 #include "deploy/admin/verbs/users/restrictions.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
+#include "deploy/admin/verbs/journal/journal.h"
 
 static const struct verb_param user_rename_params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "Current email address of the user."},
@@ -88,6 +89,9 @@ static enum err user_rename(struct verb *v, struct user_rename_renaming *r)
     TRY(verb_move_warn(v, r->names.from, move, 1));
     TRY(verb_departures_finish(v));
     TRY(verb_rename_references(v, &r->names));
+    if (move.from != move.to) {
+        TRY(verb_journal_end_user(v, r->names.to));
+    }
     if (!r->names.keep_old) {
         TRY(verb_alias_replace(v, r->names.from, &(struct verb_targets){.n = 0}, NULL));
     }

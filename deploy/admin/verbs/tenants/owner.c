@@ -14,6 +14,8 @@
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
 #include "proto/message/mail_address.h"
+#include "deploy/admin/verbs/journal/journal.h"
+#include "frontend/backend/backend_caches.h"
 
 enum err verb_transfer_open(struct verb *v, const char *domain, struct verb_transfer *out)
 {
@@ -237,19 +239,31 @@ static enum err autoexpunge_end_warn(struct verb *v, const struct verb_transfer 
         TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_AUTOEXPUNGE, t->domain, &rules));
     }
     if (rules != NULL) {
-        verb_warn_on(v, t->domain, "the domain's autoexpunge rules end with its change of owner");
+        verb_warn_on(
+            v, t->domain,
+            "the domain's autoexpunge rules end with its change of owner, so the rules for all users begin to apply");
     }
     return OK;
 }
 
-static enum err journal_end_warn(struct verb *v, const struct verb_transfer *t)
+/* The write removes the domain's journal. Frontends cache journals, so the command waits until none can use one. */
+static enum err owner_change(struct verb *v, const struct verb_transfer *t)
 {
+    const bool may_have_journals = t->exists && verb_require(v, FEATURE_JOURNAL) == OK;
     Pb__Setting *journal = NULL;
-    if (t->exists && verb_require(v, FEATURE_JOURNAL) == OK) {
+    size_t ended = 0;
+    if (may_have_journals) {
         TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_JOURNAL, t->domain, &journal));
     }
+    TRY(owner_refusal(v, t, owner_write(v, t)));
     if (journal != NULL) {
         verb_warn_on(v, t->domain, "the domain's journal ends with its change of owner");
+    }
+    if (may_have_journals) {
+        TRY(verb_journal_end_users(v, t->domain, &ended));
+    }
+    if (journal != NULL || ended > 0) {
+        backend_pause(BACKEND_RESOLVED_MS);
     }
     return OK;
 }
@@ -263,8 +277,7 @@ enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
             TRY(verb_ties_cut(v, t->domain, t->to));
         }
         TRY(autoexpunge_end_warn(v, t));
-        TRY(journal_end_warn(v, t));
-        TRY(owner_refusal(v, t, owner_write(v, t)));
+        TRY(owner_change(v, t));
         TRY(claim_absorb(v, t));
     }
     if (!t->exists || !t->planned) {
