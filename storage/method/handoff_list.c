@@ -84,6 +84,7 @@ static void message_fill(struct draft *d)
     if (d->copies.author != NULL) { /* A customer must not learn the author's account or address. */
         pb__trace_author__init(&d->author);
         d->author.header_from = d->copies.author->header_from;
+        d->author.has_others = d->copies.author->has_others;
         d->message.author = &d->author;
     }
     if (d->submitted_in_scope) {

@@ -138,6 +138,14 @@ class Days(Rules):
         self.await_filled(self.ann)
 
 
+class WithoutUndelete(Rules):
+    settings = {"storage.undelete_retention": "0"}
+
+    def test_a_new_rule_warns_that_it_deletes_permanently(self):
+        self.assertIn("deletes messages permanently", self.server.ctl("autoexpunge", "set", self.ann, "--trash", "30d").stderr)
+        self.assertNotIn("permanently", self.server.ctl("autoexpunge", "set", self.ann, "--junk", "never").stderr)
+
+
 class Customers(api.ApiCase, Rules):
     def setUp(self):
         super().setUp()
@@ -159,6 +167,12 @@ class Customers(api.ApiCase, Rules):
         self.provider.put(self.route, {"trash": "30d", "mailboxes": ["Trash/Legal=never"]})
         self.api.token("domain", self.domain).delete(self.route)
         self.assertEqual([rule["mailbox"] for rule in self.provider.get(self.route)["rules"]], ["Trash/Legal"])
+
+    def test_a_domains_administrator_can_send_back_the_rules_for_named_folders(self):
+        self.provider.put(self.route, {"mailboxes": ["Trash/Legal=never"]})
+        admin = self.api.token("domain", self.domain)
+        self.assertEqual(admin.put(self.route, {"junk": "7d", "mailboxes": admin.get(self.route)["mailboxes"]})["junk"], "7d")
+        admin.put(self.route, {"mailboxes": ["Trash/Legal=7d"]}, want=403)
 
     def test_a_domains_rules_end_when_it_gets_another_tenant(self):
         self.provider.patch(self.route, {"trash": "30d"})

@@ -85,6 +85,20 @@ class Everywhere(api.ApiCase):
         self.assertEqual(["wait in the queue" in row["reason"] for row in unreached], [True])
         self.assertEqual(self.expunge(self.bob, "--message-id", self.id)["unreached"], [])
 
+    def test_it_names_a_waiting_copy_with_a_long_id_or_a_second_author(self):
+        long_id, second = "x" * 300 + self.id, f"second@{self.tenant}.example"
+        full = self.fill(self.cy)
+        self.server.arrange("alias", "add", f"team@{self.domain}", full, self.ann)
+        self.smtp().sendmail("x@evil.example", [f"team@{self.domain}"], message(long_id, f"first@evil.example>, <{second}"))
+        for option, value in ("--message-id", long_id), ("--from", second):
+            unreached = self.expunge(self.domain, option, value, "--write", status=1)["unreached"]
+            self.assertEqual(["wait in the queue" in row["reason"] for row in unreached], [True])
+        self.assertEqual(self.expunge(self.domain, "--message-id", "y" + long_id, "--write")["unreached"], [])
+
+    def test_a_future_time_is_refused(self):
+        r = self.server.ctl("mail", "expunge", self.ann, "--message-id", self.id, "--since", "2099-01-01", check=False)
+        self.assertIn("is not a time in the past", r.stderr)
+
     def test_a_customer_reaches_only_its_own_users_and_no_stronger_administrator(self):
         for user in self.ann, self.bob, self.stranger:
             self.deliver(user, message(self.id))

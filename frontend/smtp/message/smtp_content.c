@@ -491,6 +491,8 @@ static void author_note(struct smtp_content *c)
     smtp_head_from(&c->head, c->header_from);
     pb__trace_author__init(&c->author);
     c->author.header_from = c->header_from;
+    c->author.has_others =
+        backend_has(s->cfg->backend, FEATURE_MATCHES) && smtp_head_has_other_authors(&c->head, c->header_from);
     c->author.account = s->authenticated ? s->account.id.v : 0;
     s->envelope.author = &c->author;
 }

@@ -219,7 +219,9 @@ static void field_begin(struct smtp_head *h)
     struct slice name = slice_trim(buf_slice(&h->field));
     h->has_field = true;
     h->kind = SMTP_HEAD_PLAIN;
-    h->in_from = h->first_from_bytes == 0 && slice_ieq_str(name, "From");
+    const bool is_from = slice_ieq_str(name, "From");
+    h->in_from = is_from && h->first_from_bytes == 0;
+    h->has_second_from = h->has_second_from || (is_from && !h->in_from);
     if (slice_ieq_str(name, "Received")) {
         h->received++;
     } else if (slice_ieq_str(name, PROVEN_DOMAIN_FIELD)) {
@@ -515,6 +517,19 @@ void smtp_head_from(const struct smtp_head *h, char out[TRACE_FROM_BYTES_MAX + 1
         memcpy(out + local.n + 1, domain.p, domain.n);
         out[local.n + 1 + domain.n] = '\0';
     }
+}
+
+bool smtp_head_has_other_authors(const struct smtp_head *h, const char *from)
+{
+    uint8_t memory[MSG_ADDRESS_TEXTS * TRACE_FROM_BYTES_MAX];
+    struct msg_address a;
+    struct msg_lex lex = msg_lex_make(from_value(h));
+    size_t authors = 0;
+    msg_address_init(&a, memory, TRACE_FROM_BYTES_MAX);
+    while (msg_address_next(&lex, &a)) {
+        authors += a.has_at;
+    }
+    return authors > (from[0] != '\0' ? 1 : 0) || h->has_second_from || h->first_from_bytes == sizeof(h->first_from);
 }
 
 struct slice smtp_head_bcc(const struct smtp_head *h)

@@ -87,6 +87,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     uint8_t id_bytes;
     uint8_t id[SMTP_HEAD_ID_BYTES]; /* without white space */
     bool in_from;                   /* of the first From: its value goes on */
+    bool has_second_from;
     uint16_t first_from_bytes;
     uint8_t first_from[SMTP_HEAD_VALUE_BYTES];
     struct msg_authres authres;
@@ -113,6 +114,8 @@ struct slice smtp_head_id(const struct smtp_head *h);
 /* The first address of the first From field, read as IMAP reads it. Empty if it is not within SMTP_HEAD_VALUE_BYTES, is
  * too long, or is not printable UTF-8. */
 void smtp_head_from(const struct smtp_head *h, char out[TRACE_FROM_BYTES_MAX + 1]);
+/* Returns true if the header may name an author besides `from`, which is the result of smtp_head_from. */
+bool smtp_head_has_other_authors(const struct smtp_head *h, const char *from);
 /* The whole lines of `bcc`. */
 struct slice smtp_head_bcc(const struct smtp_head *h);
 /* End of the message: a header without a body gets its fields too. */

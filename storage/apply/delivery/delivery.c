@@ -135,7 +135,7 @@ static enum err take_author(const struct op_context *ox, Pb__TraceAuthor *author
     }
     const size_t client_bytes_max = ox->head.level >= LEVEL_TENANT_HOLD ? TRACE_CLIENT_BYTES_MAX : 0;
     if (author->base.n_unknown_fields > 0 || strlen(author->client) > client_bytes_max ||
-        strlen(author->header_from) > TRACE_FROM_BYTES_MAX) {
+        strlen(author->header_from) > TRACE_FROM_BYTES_MAX || (author->has_others && ox->head.level < LEVEL_MATCHES)) {
         return ERR_LIMIT;
     }
     mail->author = author;

@@ -395,6 +395,7 @@ static Pb__TraceAuthor *author_of(const struct intake *in, Pb__TraceAuthor *scra
         return author;
     }
     scratch->header_from = author->header_from;
+    scratch->has_others = author->has_others;
     return (in->from->message->flags & QUEUE_FLAG_REDIRECTED) != 0 ? scratch : NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "proto/base/calendar.h"
 #include "proto/mail/flags.h"
 #include "storage/mailbox/name.h"
+#include "deploy/admin/verbs/expunge/expunge_account.h"
 
 #define RULE_MAILBOX_BYTES_MAX 255
 
@@ -78,9 +79,6 @@ static enum err named_rule_add(struct verb *v, const struct verb_setting_owner *
     if (rule.mailbox.n > RULE_MAILBOX_BYTES_MAX || name_canonical(&v->arena, rule.mailbox, &canonical) != OK) {
         return verb_refuse(v, rule.param, "a folder's name must have up to 255 bytes, and look like Lists/News");
     }
-    if (!verb_autoexpunge_may_name_mailboxes(v, owner)) {
-        return verb_fail(v, ERR_PERM, rule.param, "only a tenant's administrator can name a folder in a domain's rule");
-    }
     char *name = arena_slice_str(&v->arena, canonical);
     TRY_ALLOC(name);
     if (owner->user != NULL && rule.age != NULL) {
@@ -112,6 +110,16 @@ static enum err named_rules_add(struct verb *v, const struct verb_setting_owner 
     return named_rule_add(v, owner, rule, io);
 }
 
+static bool edits_remove_mail(const struct verb_autoexpunge_edits *edits)
+{
+    for (size_t i = 0; i < edits->n; i++) {
+        if (edits->list[i].age_ms != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err autoexpunge_set_run(struct verb *v)
 {
     struct verb_setting_owner owner;
@@ -130,6 +138,9 @@ static enum err autoexpunge_set_run(struct verb *v)
         return verb_misuse(v, NULL, "--trash, --junk or --mailbox must be given");
     }
     TRY(verb_autoexpunge_change(v, &owner, &edits));
+    if (edits_remove_mail(&edits) && verb_expunge_will_be_permanent(v)) {
+        verb_warn(v, "autoexpunge deletes messages permanently, because storage.undelete_retention is 0");
+    }
     return verb_autoexpunge_give(v, &owner);
 }
 

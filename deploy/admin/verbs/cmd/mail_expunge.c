@@ -3,9 +3,7 @@
 #include "deploy/admin/verbs/accounts/selection.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/expunge/expunge_many.h"
-#include "deploy/config/config.h"
 #include "proto/base/clock.h"
-#include "proto/base/scope.h"
 #include "proto/mail/trace_id.h"
 #include "proto/message/mail_address.h"
 
@@ -17,6 +15,16 @@ static enum err past_check(struct verb *v, const struct verb_param *p, const cha
     TRY(verb_type_check(v, p, text, out_ms));
     if (text[strspn(text, "0 ")] == '\0' || *out_ms > clock_wall_ms(clock_system())) {
         return verb_refuse(v, p->name, "'%s' is not a time in the past; use 0d to remove all mail up to now", text);
+    }
+    return OK;
+}
+
+/* A mistyped year must not look as if no message had matched. */
+static enum err since_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_ms)
+{
+    TRY(verb_type_check(v, p, text, out_ms));
+    if (*out_ms > clock_wall_ms(clock_system())) {
+        return verb_refuse(v, p->name, "'%s' is not a time in the past", text);
     }
     return OK;
 }
@@ -55,7 +63,7 @@ static const struct verb_param mail_expunge_params[] = {
     {"from", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Remove messages that have this address in their From field.",
      .label = "ADDRESS", .needs = "since", .check = expunge_from_check},
     {"since", PARAM_TIME, PARAM_OPTION, "Remove only messages that arrived at or after this time.", .label = "DATE|AGE",
-     .needs = "message_id|from"},
+     .needs = "message_id|from", .check = since_check},
     {"mailbox", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "Remove messages only from this mailbox.", .label = "NAME"},
     {"saved", PARAM_FLAG, PARAM_OPTION,
      "Determine a message's age from the time it was saved to its current mailbox, instead of the time it arrived."},
@@ -87,13 +95,6 @@ static const struct verb_cell mail_expunge_fields[] = {
     {NULL},
 };
 
-/* Only a node on this machine tells its configuration. */
-static bool keeps_nothing(struct verb *v)
-{
-    SCOPED(config_fini) struct config config = {0};
-    return !v->caller->config_is_remote && verb_config(v, &config) == OK && config.storage_undelete_ms == 0;
-}
-
 static void expunge_totals_give(struct verb *v, const struct verb_expunge_filter *f, struct verb_expunge_count total)
 {
     if (verb_given(v, "before")) {
@@ -105,7 +106,7 @@ static void expunge_totals_give(struct verb *v, const struct verb_expunge_filter
 
 static void expunge_loss_warn(struct verb *v, const struct verb_expunge_filter *f, bool permanent)
 {
-    if (f->dry_run && keeps_nothing(v)) {
+    if (f->dry_run && verb_expunge_will_be_permanent(v)) {
         verb_warn(v, "the messages would be deleted permanently, because storage.undelete_retention is 0");
     } else if (permanent) {
         verb_warn(v, "the messages were deleted permanently, because storage.undelete_retention is 0 or the disk is "

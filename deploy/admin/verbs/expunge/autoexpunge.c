@@ -75,12 +75,6 @@ enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out)
     return verb_setting_owner_find(v, "all", VERB_CLUSTER_NAME, out);
 }
 
-/* A domain's rule would also apply to the mailboxes of stronger administrators. */
-bool verb_autoexpunge_may_name_mailboxes(const struct verb *v, const struct verb_setting_owner *owner)
-{
-    return owner->user != NULL || verb_has_role(v, ROLE_TENANT);
-}
-
 /* --- results --- */
 
 const char *verb_autoexpunge_age_words(struct verb *v, uint64_t ms)
@@ -215,6 +209,7 @@ enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *
 /* The setting that is written points into this. */
 struct autoexpunge_editing {
     const struct verb_autoexpunge_edits *edits;
+    /* A domain's rule for a named folder would also apply to the mailboxes of stronger administrators. */
     bool may_name_mailboxes;
     Pb__Autoexpunge value;
     Pb__AutoexpungeRule *rules[AUTOEXPUNGE_RULES_MAX + AUTOEXPUNGE_EDITS_MAX];
@@ -289,7 +284,14 @@ static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *use
         }
     }
     for (size_t i = 0; i < e->edits->n; i++) {
-        changed = autoexpunge_edit_apply(&e->edits->list[i], &e->added[i], &e->value) || changed;
+        if (!autoexpunge_edit_apply(&e->edits->list[i], &e->added[i], &e->value)) {
+            continue;
+        }
+        if (e->edits->list[i].use == SPECIAL_USE_NONE && !e->may_name_mailboxes) {
+            return verb_fail(v, ERR_PERM, verb_given(v, "mailbox") ? "mailbox" : "mailboxes",
+                             "only a tenant's administrator can name a folder in a domain's rule");
+        }
+        changed = true;
     }
     if (!changed) {
         return ERR_EXISTS;
@@ -308,7 +310,7 @@ enum err verb_autoexpunge_change(struct verb *v, const struct verb_setting_owner
                                  const struct verb_autoexpunge_edits *edits)
 {
     struct autoexpunge_editing editing = {.edits = edits,
-                                          .may_name_mailboxes = verb_autoexpunge_may_name_mailboxes(v, owner)};
+                                          .may_name_mailboxes = owner->user != NULL || verb_has_role(v, ROLE_TENANT)};
     if (owner->user != NULL) {
         TRY(verb_administrator_guard(v, "domain", owner->name));
     }

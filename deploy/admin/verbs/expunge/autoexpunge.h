@@ -28,9 +28,6 @@ MUST_CHECK enum err verb_autoexpunge_age_check(struct verb *v, const struct verb
 /* Looks up what VERB_AUTOEXPUNGE_OWNER_PARAMS name. */
 MUST_CHECK enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out);
 
-/* Returns false if the caller must leave the owner's rules for named folders as they are. */
-bool verb_autoexpunge_may_name_mailboxes(const struct verb *v, const struct verb_setting_owner *owner);
-
 /* Returns an age as the parameters take it, in the arena. NULL: there is no memory. */
 const char *verb_autoexpunge_age_words(struct verb *v, uint64_t ms);
 /* Returns "trash", "junk" or "mailbox". */

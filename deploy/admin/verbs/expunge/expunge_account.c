@@ -9,6 +9,7 @@
 #include "proto/base/scope.h"
 #include "proto/schema/expunge.pb-c.h"
 #include "storage/mailbox/pb.h"
+#include "deploy/config/config.h"
 
 #define COLUMNS (FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE)
 #define EXPUNGE_UIDS_BYTES_MAX (16 * OP_UIDS_MAX)
@@ -176,4 +177,10 @@ bool verb_expunge_was_permanent(struct verb *v, const struct verb_expunge *x)
     const Pb__ReadAccountResult *r;
     return !x->filter->dry_run && x->total.messages > 0 && verb_account_read(v, x->shard, x->account, &r) == OK &&
            r->kept_messages < x->total.messages;
+}
+
+bool verb_expunge_will_be_permanent(struct verb *v)
+{
+    SCOPED(config_fini) struct config config = {0};
+    return !v->caller->config_is_remote && verb_config(v, &config) == OK && config.storage_undelete_ms == 0;
 }

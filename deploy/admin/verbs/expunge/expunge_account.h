@@ -43,3 +43,6 @@ struct verb_expunge {
 MUST_CHECK enum err verb_expunge_account(struct verb *v, struct verb_expunge *x);
 /* Returns true if storage has not kept what verb_expunge_account has removed. */
 bool verb_expunge_was_permanent(struct verb *v, const struct verb_expunge *x);
+/* Returns true if the configuration on this machine lets storage keep no removed mail. The caller of a remote node gets
+ * false. */
+bool verb_expunge_will_be_permanent(struct verb *v);

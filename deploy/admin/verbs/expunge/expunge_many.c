@@ -7,12 +7,14 @@
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/mail/trace_id.h"
 
 #define SHARD_NAME_BYTES 24
 #define WAITING_BYTES_MAX (1024 * 1024)
+#define WAITING_ID_BYTES_CUT 254 /* A stored Message-ID of this length may have been longer in the header. */
 #define NO_ANSWER "the account's shard has no leader that answers"
 
 const struct verb_cell verb_expunge_account_cells[] = {
@@ -178,11 +180,23 @@ static enum err expunge_visit_all(struct verb *v, struct expunge_job *job)
 
 /* --- copies that wait --- */
 
-static bool waiting_matches(const struct verb_expunge_filter *f, const Pb__QueueMessage *m)
+/* The queue stores only the beginning of a long Message-ID. */
+static bool waiting_id_may_match(const char *wanted, const Pb__QueueMessage *m)
 {
-    const char *from = m->author != NULL ? m->author->header_from : "";
-    return (f->message_id[0] == '\0' || slice_eq(trace_id_bare(slice_str(m->message_id)), slice_str(f->message_id))) &&
-           (f->from[0] == '\0' || slice_ieq_str(slice_str(from), f->from));
+    const struct slice stored = trace_id_bare(slice_str(m->message_id));
+    const size_t compared = stored.n >= WAITING_ID_BYTES_CUT ? stored.n : SIZE_MAX;
+    return slice_eq(stored, slice_make(wanted, size_min(strlen(wanted), compared)));
+}
+
+static bool waiting_author_may_match(const char *wanted, const Pb__QueueMessage *m)
+{
+    return m->author != NULL && (m->author->has_others || slice_ieq_str(slice_str(m->author->header_from), wanted));
+}
+
+static bool waiting_may_match(const struct verb_expunge_filter *f, const Pb__QueueMessage *m)
+{
+    return (f->message_id[0] == '\0' || waiting_id_may_match(f->message_id, m)) &&
+           (f->from[0] == '\0' || waiting_author_may_match(f->from, m));
 }
 
 /* A customer's items do not name their accounts, but storage has already restricted them to the customer's mail. */
@@ -205,7 +219,7 @@ static enum err waiting_page(struct verb *v, struct shard_id shard, const void *
     (void)shard;
     for (size_t i = 0; i < r->n_items; i++) {
         const Pb__QueueMessage *m = r->items[i]->message;
-        if (m != NULL && waiting_matches(job->filter, m) &&
+        if (m != NULL && waiting_may_match(job->filter, m) &&
             (verb_given(v, "all") || waiting_is_selected(job, r->items[i]))) {
             TRY(buf_append(&job->waiting, m->id, strlen(m->id) + 1));
         }
@@ -227,6 +241,9 @@ static enum err waiting_find(struct verb *v, struct expunge_job *job)
             return e;
         }
         job->queue_unread = job->queue_unread || e != OK;
+        if (e != OK && v->unanswered) { /* Each later request to the shard would wait as long. */
+            job->shards.missing[shard.v] = true;
+        }
     }
     return OK;
 }

@@ -252,3 +252,24 @@ TEST(SmtpHead, the_first_from_address_is_kept_whole_or_not_at_all_at_every_split
         }
     }
 }
+
+TEST(SmtpHead, AnyAuthorBesidesTheFirstIsNoticed)
+{
+    const std::pair<std::string, bool> cases[] = {{"From: \"b@x.test\" <a@x.test>\r\n", false},
+                                                  {"Subject: no author\r\n", false},
+                                                  {"From: a@x.test, b@x.test\r\n", true},
+                                                  {"From: a@x.test\r\nFrom: b@x.test\r\n", true},
+                                                  {"From: " + std::string(1100, 'n') + " <a@x.test>\r\n", true}};
+    for (const auto &[in, want] : cases) {
+        char from[TRACE_FROM_BYTES_MAX + 1];
+        smtp_head h;
+        buf out;
+        smtp_head_init(&h);
+        buf_init(&out, 1 << 20);
+        EXPECT_EQ(smtp_head_feed(&h, slice_make(in.data(), in.size()), &out), OK);
+        smtp_head_from(&h, from);
+        EXPECT_EQ(want, smtp_head_has_other_authors(&h, from)) << in;
+        buf_fini(&out);
+        smtp_head_fini(&h);
+    }
+}
