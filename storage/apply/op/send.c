@@ -206,12 +206,24 @@ static const char *submitter_of(const Pb__OpSend *req)
     return NULL;
 }
 
+/* Below LEVEL_JOURNAL, a replica of an older release would refuse the longer prefix that a journal copy may have. */
+static enum err journal_level_check(const struct op_context *ox, const Pb__OpSend *req)
+{
+    for (size_t i = 0; i < req->n_mails && ox->head.level < LEVEL_JOURNAL; i++) {
+        if (req->mails[i]->message->prefix.len > QUEUE_PREFIX_BYTES_MAX) {
+            return ERR_LIMIT;
+        }
+    }
+    return OK;
+}
+
 static enum err send_plan(struct op_context *ox, struct sending *s)
 {
     if (ox->head.shard.v == 0) {
         return ERR_INVAL; /* the directory has no queue */
     }
     TRY(sending_check(s->req));
+    TRY(journal_level_check(ox, s->req));
     TRY(check_settles(ox, s->req));
     TRY(sending_list_check(ox, s->req));
     TRY(delivery_prepare(ox, &s->local, &s->delivery));

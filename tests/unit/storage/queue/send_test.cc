@@ -272,6 +272,19 @@ TEST_F(Sending, a_notice_is_settled_by_exactly_one_dsn)
     EXPECT_EQ("ACCEPTED FAILED NOTIFIED", history());
 }
 
+TEST_F(Sending, a_journal_copy_has_a_long_prefix_only_from_its_level_on)
+{
+    uint8_t empty_journal[] = {0};
+    TestMail copy = make_message();
+    copy.flags = QUEUE_FLAG_JOURNAL;
+    copy.unknown = {{73, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, sizeof(empty_journal), empty_journal}};
+    copy.prefix.assign(QUEUE_PREFIX_BYTES_MAX + 1, 'p');
+    one.level = LEVEL_JOURNAL - 1;
+    EXPECT_EQ(ERR_LIMIT, send({{copy}}));
+    one.level = LEVEL_JOURNAL;
+    EXPECT_EQ(OK, send({{copy}}));
+}
+
 TEST_F(Sending, a_parcel_for_our_own_user_is_settled_by_exactly_one_delivery)
 {
     one.level = LEVEL_SIEVE;
