@@ -13,6 +13,7 @@
 
 #define ITEMS_MAX 1000
 #define LOOK_MAX 2000                    /* handoffs read in one call */
+#define JOURNAL_LOOK_MAX 100             /* The search for an old journal copy reads at most this many handoffs. */
 #define PAGE_BYTES (REPLY_BYTES_MAX / 2) /* the rest is for the last item */
 #define SCRATCH_BYTES (8 * 1024 * 1024)  /* for one handoff */
 #define CURSOR_BYTES 20                  /* index(8), slot(4), and zeros up to the size of the parcels' */
@@ -331,4 +332,30 @@ enum err handoff_list_page(const struct read_context *rc, const Pb__ReadQueueLis
     result.oldest_ms = UINT64_MAX;
     result.oldest_due_ms = p.oldest_due_ms;
     return pb_pack(&result.base, meta);
+}
+
+enum err handoff_find_old_journal(const struct read_context *rc, const struct store *s, uint64_t before_ms,
+                                  char **out_owner, uint64_t *out_accepted_ms)
+{
+    SCOPED_BUF(op, SCRATCH_BYTES);
+    SCOPED_ARENA(scratch, SCRATCH_BYTES);
+    struct handoff_due due = {.index = 0};
+    for (unsigned i = 0; i < JOURNAL_LOOK_MAX; i++) {
+        struct draft d = {.arena = &scratch};
+        buf_reset(&op);
+        arena_reset(&scratch);
+        TRY(handoff_due_next(s->t, s->prefix, due.index, due.slot, &due, &op));
+        if (due.method != METHOD_SEND) {
+            continue;
+        }
+        TRY(request_unpack(&d, &due, buf_slice(&op)));
+        const Pb__QueueMessage *m = d.send->n_mails > 0 ? d.send->mails[0]->message : NULL;
+        if (m != NULL && m->journal != NULL && d.accepted_ms < before_ms) {
+            *out_owner = arena_slice_str(rc->arena, slice_str(m->journal->owner));
+            TRY_ALLOC(*out_owner);
+            *out_accepted_ms = d.accepted_ms;
+            return OK;
+        }
+    }
+    return ERR_NOTFOUND;
 }

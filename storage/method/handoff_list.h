@@ -9,3 +9,8 @@
 
 /* Appends the packed ReadQueueListResult. ERR_INVAL (`after`). */
 MUST_CHECK enum err handoff_list_page(const struct read_context *rc, const Pb__ReadQueueList *req, struct buf *meta);
+
+/* Finds a journal copy that was accepted before `before_ms` and waits in one of the shard's oldest handoffs, for
+ * example because its local target is full. *out_owner is in rc->arena. ERR_NOTFOUND: there is none. */
+MUST_CHECK enum err handoff_find_old_journal(const struct read_context *rc, const struct store *s, uint64_t before_ms,
+                                             char **out_owner, uint64_t *out_accepted_ms);

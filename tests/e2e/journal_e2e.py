@@ -317,5 +317,20 @@ class FullTarget(ClockCase):
         self.assertEqual(sorted(envelope_of(m)[1][0] for m in stored if m["Subject"] == "hello"), sorted(users))
 
 
+class FullTargetInAnotherShard(ClockCase):
+    def test_health_reports_the_copy_that_waits(self):
+        self.server.ctl("journal", "remove", self.domain)
+        shard = self.ask("user", "show", self.cy)["shard"]
+        user = next(u for u in self.people("spread", 12, self.domain) if self.ask("user", "show", u)["shard"] != shard)
+        self.server.arrange("user", "quota", self.cy, "0", "1")
+        self.send("filling", self.cy)
+        self.drain()
+        self.server.arrange("journal", "set", user, "--to", self.cy)
+        self.send("hello", user)
+        eventually(lambda: self.queued("--state", "quota"), self.queued)
+        self.move_clock(2 * 3600)
+        health.finds(self.server, "journal_late")
+
+
 if __name__ == "__main__":
     case.main()

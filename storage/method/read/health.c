@@ -4,6 +4,7 @@
 #include "proto/cluster/figures.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/secret.h"
+#include "storage/method/handoff_list.h"
 #include "storage/method/node_info.h"
 #include "storage/method/process_table.h"
 #include "storage/method/read.h"
@@ -44,14 +45,28 @@ static enum err holds_count(struct read_context *rc, const struct store *s, Pb__
     return OK;
 }
 
-/* ERR_NOTFOUND: the shard has no journal copy that is later than those found so far. */
+/* Returns the time before which a journal copy must have been accepted to be later than those found so far. */
+static uint64_t late_journal_before_ms(const Pb__ReadHealthResult *found)
+{
+    return u64_minus(found->wall_ms, u64_max(found->late_journal_ms, JOURNAL_LATE_MS));
+}
+
+/* ERR_NOTFOUND: the shard's handoffs have no later journal copy. */
+static enum err late_handoff_find(struct read_context *rc, const struct store *s, Pb__ReadHealthResult *io)
+{
+    uint64_t accepted_ms;
+    TRY(handoff_find_old_journal(rc, s, late_journal_before_ms(io), &io->late_journal, &accepted_ms));
+    io->late_journal_ms = io->wall_ms - accepted_ms;
+    return OK;
+}
+
+/* ERR_NOTFOUND: the shard's queue has no later journal copy. */
 static enum err late_journal_find(struct read_context *rc, const struct store *s, Pb__ReadHealthResult *io)
 {
-    const uint64_t before_ms = u64_minus(io->wall_ms, u64_max(io->late_journal_ms, JOURNAL_LATE_MS));
     uint64_t email;
     struct queued_row row;
     Pb__QueueMessage *message;
-    TRY(queued_find_old(s, QUEUE_FLAG_JOURNAL, before_ms, &email));
+    TRY(queued_find_old(s, QUEUE_FLAG_JOURNAL, late_journal_before_ms(io), &email));
     TRY(queued_get(s, (struct account_id){0}, email, rc->arena, &row, &message));
     if (message->journal != NULL) {
         io->late_journal = message->journal->owner;
@@ -63,6 +78,7 @@ static enum err late_journal_find(struct read_context *rc, const struct store *s
 static enum err queue_facts_add(struct read_context *rc, const struct store *s, Pb__ReadHealthResult *io)
 {
     TRY(store_optional(holds_count(rc, s, io)));
+    TRY(store_optional(late_handoff_find(rc, s, io)));
     return late_journal_find(rc, s, io);
 }
 
