@@ -230,6 +230,12 @@ class Customers(api.ApiCase, Case):
         self.server.ctl("user", "rename", moved, self.ann, "--no-alias")
         self.assertEqual(self.ask("journal", "show", self.ann)["to"], "")
 
+    def test_a_users_journal_ends_when_its_domain_is_renamed_to_another_tenant(self):
+        self.server.ctl("journal", "set", self.ann, "--to", self.sink)
+        self.server.ctl("tenant", "set", f"next-{self.tenant}")
+        self.provider.put(f"/domains/next-{self.domain}", {"tenant": f"next-{self.tenant}", "no_dkim": True})
+        self.assertIn("the user's journal ends", self.server.ctl("domain", "rename", self.domain, f"next-{self.domain}").stderr)
+
     def test_a_target_that_gets_another_tenant_receives_nothing(self):
         domain, _, (target, *_) = self.journaled_customer()
         self.server.ctl("journal", "set", self.domain, "--to", target)

@@ -26,6 +26,7 @@
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 #include "deploy/admin/verbs/aliases/alias_store.h"
+#include "deploy/admin/verbs/journal/journal.h"
 
 #define USERS PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS
 #define ALIASES PB__READ_DIRECTORY_LIST__WHAT__ALIASES
@@ -573,6 +574,16 @@ static enum err owner_change_finish(struct verb *v, const struct renaming *r)
     return verb_move_warn(v, r->old_domain, r->move, r->users);
 }
 
+/* The users' journals have followed them, but end if the new domain has another tenant. */
+static enum err journals_end(struct verb *v, const struct renaming *r)
+{
+    size_t ended;
+    if (verb_require(v, FEATURE_JOURNAL) != OK) {
+        return OK;
+    }
+    return verb_journal_end_users(v, r->new_domain, &ended);
+}
+
 /* The removal of the old domain ends the record too. */
 static enum err rename_finish(struct verb *v, struct renaming *r)
 {
@@ -606,6 +617,7 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
     TRY(verb_share_follow(v, r->old_domain, r->new_domain));
     TRY(verb_masters_follow(v, r->old_domain, r->new_domain, !r->keeps_anyone));
     TRY(owner_change_finish(v, r));
+    TRY(journals_end(v, r));
     return rename_finish(v, r);
 }
 
