@@ -4,6 +4,8 @@
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 
+#define ACCESS_EMPTIED_MAX 1000
+
 static enum err access_setting_get(const struct store *s, const char *name, struct arena *a, const Pb__Access **out)
 {
     Pb__Setting *setting = NULL;
@@ -36,5 +38,26 @@ enum err dir_access_summary(const struct store *s, const char *user, uint32_t *o
     TRY(dir_access_rules(s, user, &arena, &rules));
     *out_denied_protocols = rules.denied_protocols;
     *out_has_networks = access_rules_have_networks(&rules);
+    return OK;
+}
+
+enum err dir_access_is_restricted(const struct store *s, bool *out)
+{
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    const char *after = "";
+    *out = true;
+    for (unsigned i = 0; i < ACCESS_EMPTIED_MAX; i++) {
+        Pb__Setting *setting;
+        const enum err e = dir_setting_next(s, PB__SETTING_KIND__SETTING_ACCESS, after, &arena, &setting);
+        if (e != OK) {
+            *out = false;
+            return store_optional(e);
+        }
+        if (!access_rule_is_empty(access_rule_of(setting->access, ACCESS_PROVIDER)) ||
+            !access_rule_is_empty(access_rule_of(setting->access, ACCESS_CUSTOMER))) {
+            break;
+        }
+        after = setting->name;
+    }
     return OK;
 }

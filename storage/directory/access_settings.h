@@ -8,6 +8,8 @@
  * the domain. */
 MUST_CHECK enum err dir_access_rules(const struct store *s, const char *user, struct arena *a,
                                      struct access_rules *out);
-/* Returns only what the directory's answers say about a user. */
+/* Returns the two facts about a user's restrictions that a ResolvedTarget contains. */
 MUST_CHECK enum err dir_access_summary(const struct store *s, const char *user, uint32_t *out_denied_protocols,
                                        bool *out_has_networks);
+/* Sets *out to whether any user or domain has restrictions. After a thousand emptied settings, it assumes so. */
+MUST_CHECK enum err dir_access_is_restricted(const struct store *s, bool *out);

@@ -172,7 +172,8 @@ class OlderFrontend(Ways):
         settings = {**off, "hostname": "older.example.test", "frontend.storage": self.server.rpc, "frontend.events": self.server.events,
                     "imap.listen": f"127.0.0.1:{imap}", "admin.listen": f"127.0.0.1:{admin}"}
         self.server.ctl("journal", "set", user, "--to", "archive@far.test")
-        self.server.ctl("access", "set", self.new_user("bob"), "--protocols", "none")
+        restricted = self.new_user("bob")
+        self.server.ctl("access", "set", restricted, "--protocols", "none")
         frontend = pillarbox.Process("older", [program, "frontend", *pillarbox.options_for(program, settings)], self.server.folder)
         self.addCleanup(frontend.terminate)
 
@@ -183,6 +184,8 @@ class OlderFrontend(Ways):
         self.assertIn("would make no journal copies", self.server.ctl("journal", "set", user, "--junk", "yes", check=False).stderr)
         health.finds(self.server, "journal_incomplete")
         health.finds(self.server, "access_ignored")
+        self.server.ctl("access", "remove", restricted)
+        health.lacks(self.server, "access_ignored")
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
  * processes. */
 #include "proto/base/minmax.h"
 #include "proto/cluster/figures.h"
+#include "storage/directory/access_settings.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/secret.h"
 #include "storage/method/handoff_list.h"
@@ -45,13 +46,13 @@ static enum err holds_count(struct read_context *rc, const struct store *s, Pb__
     return OK;
 }
 
-/* Returns the time before which a journal copy must have been accepted to be later than those found so far. */
+/* Returns the time before which a journal copy must have been accepted to be the oldest late one found so far. */
 static uint64_t late_journal_before_ms(const Pb__ReadHealthResult *found)
 {
     return u64_minus(found->wall_ms, u64_max(found->late_journal_ms, JOURNAL_LATE_MS));
 }
 
-/* ERR_NOTFOUND: the shard's handoffs have no later journal copy. */
+/* ERR_NOTFOUND: the shard's handoffs have no older journal copy. */
 static enum err late_handoff_find(struct read_context *rc, const struct store *s, Pb__ReadHealthResult *io)
 {
     uint64_t accepted_ms;
@@ -60,7 +61,7 @@ static enum err late_handoff_find(struct read_context *rc, const struct store *s
     return OK;
 }
 
-/* ERR_NOTFOUND: the shard's queue has no later journal copy. */
+/* ERR_NOTFOUND: the shard's queue has no older journal copy. */
 static enum err late_journal_find(struct read_context *rc, const struct store *s, Pb__ReadHealthResult *io)
 {
     uint64_t email;
@@ -102,11 +103,11 @@ static enum err directory_facts_add(struct read_context *rc, const struct store 
 {
     Pb__Setting *setting;
     uint32_t journals;
-    uint32_t access_rules;
+    bool has_access_rules;
     TRY(dir_setting_count(s, PB__SETTING_KIND__SETTING_JOURNAL, &journals));
-    TRY(dir_setting_count(s, PB__SETTING_KIND__SETTING_ACCESS, &access_rules));
     io->has_journals = journals > 0;
-    io->has_access_rules = access_rules > 0;
+    TRY(dir_access_is_restricted(s, &has_access_rules));
+    io->has_access_rules = has_access_rules;
     TRY(dir_setting_get(s, PB__SETTING_KIND__SETTING_SERVICES, "*", rc->arena, &setting));
     io->services = setting->services;
     return OK;
