@@ -76,7 +76,7 @@ MUST_CHECK enum err attempt_recall(struct auth_attempt *t);
 MUST_CHECK enum err attempt_admit(const struct auth_attempt *t);
 /* After any proof, also a remembered one. ERR_PERM: the user's tenant is suspended. */
 MUST_CHECK enum err attempt_tenant_check(const struct auth_attempt *t);
-/* Likewise. ERR_PERM: the protocol or the client's network is not allowed for the user. */
+/* Returns ERR_PERM if the protocol or the client's network is not allowed for the user. */
 MUST_CHECK enum err attempt_access_check(struct auth_attempt *t);
 
 /* --- auth_password.c --- */

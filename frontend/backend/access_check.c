@@ -5,7 +5,7 @@
 
 #define ACCESS_ANSWER_BYTES (16 * 1024)
 
-/* A master connects from its own networks. */
+/* The user's networks do not apply to a master, who connects from other networks. */
 Pb__AccessQuestion access_question_of(const char *user, const struct login_grant *grant)
 {
     Pb__AccessQuestion q = PB__ACCESS_QUESTION__INIT;

@@ -7,8 +7,9 @@
 /* The reply for a client whose credentials are right. */
 #define ACCESS_REFUSAL_TEXT "This account may not use this protocol, or may not log in from this network"
 
-/* Returns the question for a login. It points into both arguments. */
+/* Returns the question to ask the directory about a login. The question points into both arguments. */
 Pb__AccessQuestion access_question_of(const char *user, const struct login_grant *grant);
-/* The answer may be a second old. Blocks the fiber, and fails as backend_call does. */
+/* Sets *out to whether the login is allowed. The answer may be a second old. Blocks the fiber, and fails as
+ * backend_call does. */
 MUST_CHECK enum err backend_access_check(struct backend *b, const char *user, const struct login_grant *grant,
                                          bool *out);

@@ -1,6 +1,6 @@
 /* Ends the sessions whose protocol or network is forbidden. Each round asks the directory which users and
  * domains have changed. A session is checked once after its login, which may have used a cached answer, and again after
- * each change that concerns it. While the directory does not answer, sessions go on. */
+ * each change that concerns it. While the directory does not answer, sessions stay open. */
 #include <stdlib.h>
 
 #include "frontend/backend/access_check.h"
@@ -66,7 +66,7 @@ static enum err access_mark_changed(struct access_round *round, struct session *
     return OK;
 }
 
-/* A master may read the mail of any user, but may not send for a user who must not. */
+/* A master may read the mail of any user, but may not send as a user whose restrictions forbid submission. */
 static enum err access_collect(struct access_round *round, struct session *s)
 {
     if (s->access_checked || (s->grant.master != 0 && s->grant.protocol != LOGIN_SUBMISSION)) {

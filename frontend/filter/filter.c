@@ -63,8 +63,8 @@ struct filters {
     size_t n;
 };
 
-/* The filter that has failed last, by fail_open. Only its verdict ends the outage, which all lists of filters share.
- * The pointers are atomic, and are only compared. */
+/* The filter that has failed last, indexed by fail_open. All lists of filters share one outage, and only a verdict of
+ * this filter ends it. The pointers are atomic, and are only compared. */
 static const struct filter *last_failed[2];
 
 /* --- the list --- */

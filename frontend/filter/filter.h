@@ -52,7 +52,7 @@ enum filter_action { FILTER_ACCEPT, FILTER_JUNK, FILTER_GREYLIST, FILTER_DEFER, 
 
 struct filter_outcome {
     enum filter_action action;
-    bool spam;      /* Some filter has said FILTER_JUNK, even if another has asked for greylisting. */
+    bool spam;      /* Some filter has returned FILTER_JUNK, even if another has asked for greylisting. */
     const char *by; /* "rspamd", "milter"; static */
     /* The reply for DEFER and REJECT. */
     int code;

@@ -7,7 +7,7 @@
 #include "proto/message/mail_address.h"
 
 #define SETTING_ARENA_BYTES (64 * 1024)
-#define COPY_BYTES 160 /* What a copy takes in a request, beside its texts. */
+#define COPY_BYTES 160 /* The size of a copy in a request, without its texts. */
 #define LINE_BYTES (sizeof("X-Envelope-To: <>\r\n") - 1)
 #define LINES_BYTES_MAX (JOURNAL_PREFIX_BYTES_MAX - 2048) /* The rest of the prefix is for the sender. */
 

@@ -55,18 +55,19 @@ struct journal_rcpt {
 MUST_CHECK enum err journals_add_sender(struct journals *j, const Pb__ReadResolveResult *sender);
 /* Lists a recipient in the journals of the senders that were added so far. */
 MUST_CHECK enum err journals_add_sent_to(struct journals *j, struct journal_rcpt to);
-/* Does the same, and adds the journal of the address's domain. This is all that a large list needs at first. */
+/* Lists a recipient in the senders' journals, and adds the journal of its domain. A large list needs nothing else until
+ * it is expanded. */
 MUST_CHECK enum err journals_add_address(struct journals *j, struct journal_rcpt to, const Pb__ReadResolveResult *r);
 /* Adds the journals of a user whom the address leads to or through. `domain` is the address's, as it is stored. */
 MUST_CHECK enum err journals_add_user(struct journals *j, struct journal_rcpt to, const char *domain,
                                       const Pb__ResolvedTarget *user);
-/* Does that for all targets and forwarders of an answer. */
+/* Calls journals_add_user for all targets and forwarders of the directory's answer. */
 MUST_CHECK enum err journals_add_users(struct journals *j, struct journal_rcpt to, const char *domain,
                                        const Pb__ReadResolveResult *r);
 /* Adds the journal of one of ReadResolveResult.journal_addresses. */
 MUST_CHECK enum err journals_add_passed(struct journals *j, struct journal_rcpt passed);
-/* Adds the address, and everything that it leads to or through. */
+/* Adds the journals of the address, and of all users and aliases that it leads to or through. */
 MUST_CHECK enum err journals_add_rcpt(struct journals *j, struct journal_rcpt to, const Pb__ReadResolveResult *r);
 
-/* Whether the answer names a journal of the address's domain, or of a user who alone has the address. */
+/* Returns true if the answer names a journal of the address's domain, or of a user who alone has the address. */
 bool journals_cover_sender(const Pb__ReadResolveResult *sender);

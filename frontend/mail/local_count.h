@@ -8,13 +8,13 @@
 struct local_count {
     const struct submit_config *cfg;
     const char *sender;
-    const char *domain;     /* of the address */
+    const char *domain;     /* The domain of the address. */
     bool paid;              /* The address is another customer's, and its one recipient is already counted. */
     const char *last_alias; /* The alias that led to the previous target. It is NULL at first. */
     const char *list;       /* The address of a large list, whose members come without their alias. Otherwise NULL. */
 };
 
-/* The other functions may be called only if this one returns true. It makes no call. */
+/* Returns true if local recipients count, without any RPC. Call the other functions only in that case. */
 bool local_count_enabled(const struct submit_config *cfg);
 
 /* Returns whether the next target counts as a recipient. The target must outlast `c`. */

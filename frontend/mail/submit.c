@@ -287,7 +287,8 @@ static enum err row_set_charged(struct submit *s, const struct submit_mail *mail
     return OK;
 }
 
-/* A script or a list passes a message on after its reply, so it holds the spam that submission would refuse. */
+/* A script or a list passes a message on after the SMTP reply, when it is too late to refuse. So spam that submission
+ * would refuse is held instead. */
 static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail, struct row *row)
 {
     TRY(row_set_charged(s, mail, row));
@@ -346,7 +347,7 @@ static void row_set_local(const struct submit *s, const struct submit_mail *mail
     }
 }
 
-/* A redirect to the mailboxes of other customers counts and waits as one to other servers does. */
+/* A redirect to other customers' mailboxes is counted and held like a redirect to other servers. */
 static enum err row_count_local(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
                                 size_t n, struct row *row)
 {

@@ -286,7 +286,7 @@ static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, 
     return OK;
 }
 
-/* as_list: a relay adds the journals of the members when it expands the address. */
+/* If `as_list` is true, the members' journals are left out, because a relay adds them when it expands the list. */
 static enum err rcpts_add_journals(const struct submit_rcpts *list, const char *address, const Pb__ReadResolveResult *r,
                                    bool as_list)
 {

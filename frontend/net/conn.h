@@ -147,6 +147,6 @@ bool conn_draining(const struct conn *c);
 bool conn_ended(const struct conn *c);
 /* Nothing can be said or heard any more: a long command need not go on. */
 bool conn_gone(const struct conn *c);
-/* Whether the peer has closed its side, and all that it has sent has been consumed. It may still be reading.
+/* Returns true if the peer has closed its side, and all its data has been consumed. The peer may still be reading.
  * This call invalidates the result of an earlier conn_peek. */
 bool conn_input_ended(struct conn *c);

@@ -23,7 +23,7 @@ struct choice {
     const struct route_attempt *attempt;
     bool any_source;
     const struct ip *sources[2]; /* by ip.v6 */
-    const char *helos[2];        /* likewise */
+    const char *helos[2];        /* The EHLO names, indexed by ip.v6. */
     struct route_refusal refusal;
     size_t n_candidates;
 };

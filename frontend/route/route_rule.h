@@ -43,7 +43,7 @@ MUST_CHECK enum err route_rule_make(const char *name, const Pb__Route *route, st
 const char *route_source_helo(const Pb__Route *route, size_t source);
 bool route_decides(const Pb__Route *route, enum route_topic topic);
 bool route_fits_sender(const Pb__Route *route, const struct route_mail *mail);
-/* By kind, sender and recipient. */
+/* Returns true if the route matches the mail's kind, sender and recipient. */
 bool route_fits_mail(const Pb__Route *route, const struct route_mail *mail);
 /* One of the most preferred hosts fits one of the route's site patterns. */
 bool route_fits_site(const Pb__Route *route, const struct route_mx *mx);

@@ -95,7 +95,7 @@ static enum err outcome_add_journal_copies(const struct submit *s, const char *o
         return OK;
     }
     journals->reverse_path = s->reverse_path;
-    if (s->kind == SUBMIT_REDIRECT) { /* An archiver may keep this copy, and drop that of the message as it came. */
+    if (s->kind == SUBMIT_REDIRECT) { /* An archiver may keep only this copy of the Message-ID. */
         TRY(journals_add_sent_to(journals, (struct journal_rcpt){.address = owner}));
     }
     TRY(journal_rows_build(journals, (struct journal_message){s->id, s->content->skip, s->flags}, s->arena, &copies));

@@ -22,7 +22,7 @@ const Pb__AccessRule *access_rule_of(const Pb__Access *access, enum access_party
 bool access_rule_is_empty(const Pb__AccessRule *rule);
 bool access_rule_equal(const Pb__AccessRule *a, const Pb__AccessRule *b);
 
-/* Either setting may be NULL. */
+/* Returns the rules that apply to a user. Either setting may be NULL. */
 struct access_rules access_rules_combine(const Pb__Access *user, const Pb__Access *domain);
 bool access_rules_have_networks(const struct access_rules *rules);
 /* Without a client, only the protocol is checked. A list that cannot be parsed allows no address. */

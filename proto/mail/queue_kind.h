@@ -11,7 +11,7 @@ static inline uint32_t queue_kind_bit(Pb__QueueKind kind)
     return 1u << kind;
 }
 
-/* kinds is a set of bits. The empty set matches every kind. */
+/* Returns true if the bit set `kinds` contains `kind`. The empty set matches every kind. */
 static inline bool queue_kinds_match(uint32_t kinds, Pb__QueueKind kind)
 {
     return kinds == 0 || (kinds & queue_kind_bit(kind)) != 0;
@@ -19,7 +19,7 @@ static inline bool queue_kinds_match(uint32_t kinds, Pb__QueueKind kind)
 
 /* Returns the stored kind, or derives one from the envelope. Never returns KIND_UNKNOWN. */
 Pb__QueueKind queue_kind_of(const Pb__QueueMessage *m);
-/* For a message with QUEUE_FLAG_LOCAL: whether it is likely spam that one of our users has submitted. */
+/* Returns true if a message with QUEUE_FLAG_LOCAL is likely spam that a local user has submitted. */
 static inline bool queue_kind_is_user_spam(const Pb__QueueMessage *m)
 {
     return m->kind == PB__QUEUE_KIND__KIND_JUNK && m->submitter[0] != '\0';

@@ -4,7 +4,8 @@
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 
-/* A user's journal stays stored when the user gets another tenant, but must not send that tenant's mail anywhere. */
+/* A user's journal is removed only after the user has got another tenant. Until then it must not copy that tenant's
+ * mail. */
 static enum err journal_applies(const struct store *s, struct slice owner, uint64_t tenant, bool *out)
 {
     Pb__Setting *setting = NULL;

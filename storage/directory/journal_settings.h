@@ -1,4 +1,5 @@
-/* Tells the resolver which journals apply, so that frontends read only those. Store and memory errors only. */
+/* Tells the resolver which journals apply, so that frontends read only those. The functions fail only with store and
+ * memory errors. */
 #pragma once
 
 #include "storage/directory/resolve.h"

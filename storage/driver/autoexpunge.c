@@ -62,7 +62,7 @@ static enum err account_range_get(const struct store *s, struct account_range *o
     return last_account_get(s, &out->last);
 }
 
-/* Returns the lowest id that is not yet due after so many slots. */
+/* Returns the lowest account ID that is not yet due after the given number of slots. */
 static uint64_t range_account_after(struct account_range r, uint64_t slots)
 {
     const uint64_t ids = r.last - r.first + 1;

@@ -9,7 +9,7 @@
 
 /* A leader's position among the accounts of one shard. In a new term, set `catches_up` and zero the rest. */
 struct autoexpunge_round {
-    uint64_t number; /* It identifies the interval in which the round began. */
+    uint64_t number; /* The number of the interval in which the round began. */
     uint64_t next_account;
     /* The term begins with a visit to every account, because the shard may have had no leader for hours. Otherwise a
      * server that is switched off each night would never visit the accounts that are due at night. */
@@ -21,7 +21,7 @@ struct autoexpunge_round {
 MUST_CHECK enum err autoexpunge_round_next(const struct store *s, uint64_t now_ms, uint64_t interval_ms,
                                            struct autoexpunge_round *io, struct account_id *out);
 
-/* Set `account`, and zero the rest. */
+/* The position within one account. To begin a visit, set `account` and zero the other fields. */
 struct autoexpunge_visit {
     struct account_id account;
     uint32_t mailbox; /* These two say where the next step begins. */

@@ -70,8 +70,8 @@ static bool has_name_of_use(const struct folder_facts *f)
     return special_use_rank(f->use, f->path) != SPECIAL_RANK_UNKNOWN || planted(PLANT_AUTOEXPUNGE_ANY_NAME);
 }
 
-/* A rule that names the mailbox comes first. A mailbox below Trash follows the rule for the use \Trash, but is spared
- * if a rule that names Trash spares that. */
+/* A rule that names the mailbox comes first. A mailbox below Trash follows the rule for the use \Trash, unless a rule
+ * that names Trash says `never`. */
 static const Pb__AutoexpungeRule *scope_rule_choose(const Pb__Autoexpunge *scope, const struct folder_facts *f)
 {
     const Pb__AutoexpungeRule *rule = scope_rule_find(scope, SPECIAL_USE_NONE, f->path);
@@ -117,7 +117,8 @@ static uint64_t save_ms_of(int64_t save_s)
     return u64_min((uint64_t)save_s, SAVE_S_MAX) * 1000;
 }
 
-/* A message that has arrived since the row was confirmed cannot be older than that, unless a clock was behind. */
+/* Looks for a message that arrived after the grace row was confirmed, but has an earlier SAVEDATE. Such a message shows
+ * that a clock was behind. */
 static enum err has_backdated_message(const struct autoexpunge_account *a, const struct autoexpunge_folder *f,
                                       bool *out)
 {

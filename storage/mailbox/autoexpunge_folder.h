@@ -21,8 +21,8 @@ struct autoexpunge_folder {
     struct mailbox_row row;
     const char *path;                /* in the arena */
     const Pb__AutoexpungeRule *rule; /* NULL: no rule matches. */
-    enum autoexpunge_scope scope;    /* of the rule */
-    bool misnamed;                   /* The rule is for the mailbox's use, but its name is none of that use. */
+    enum autoexpunge_scope scope;    /* Where the rule is set. */
+    bool misnamed;                   /* The mailbox has the rule's special use, but not a usual name for it. */
 
     bool has_grace_row;
     bool grace_holds;       /* The stored row is valid for this rule at this time. */

@@ -15,7 +15,7 @@ struct grace_row {
 
 static_assert(sizeof(struct grace_row) == 40, "rows are on disk");
 
-/* ERR_NOTFOUND, ERR_CORRUPT. */
+/* Reads a mailbox's row. Fails with ERR_NOTFOUND or ERR_CORRUPT. */
 MUST_CHECK enum err grace_get(const struct store *s, struct account_id a, uint32_t mailbox, struct grace_row *out);
 MUST_CHECK enum err grace_put(const struct store *s, struct account_id a, uint32_t mailbox,
                               const struct grace_row *row);

@@ -38,7 +38,7 @@
 #define ARCHIVE_RETRY_MS 30000
 #define FULL_POLL_MS 1000
 #define BUSY_CPUS_MAX 8         /* Several nodes share a larger machine, and each node has only one writer thread. */
-#define BUSY_PERCENT_DEFAULT 25 /* of the key storage.busy_percent */
+#define BUSY_PERCENT_DEFAULT 25 /* The default of the key storage.busy_percent. */
 #define BUSY_READ_BYTES_A_CPU (UINT64_C(32) << 20)
 #define BUSY_WRITE_BYTES_A_CPU (UINT64_C(4) << 20)
 #define READERS_A_CPU 4

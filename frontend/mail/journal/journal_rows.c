@@ -6,8 +6,8 @@
 #include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
 
-/* Nobody is told of a failure. FORWARDED makes storage hold a copy that has expired, instead of dropping it. 8BIT is
- * set without a look at the content: a 7-bit message leaves unchanged in either case. */
+/* A copy that fails causes no DSN. FORWARDED makes storage hold a copy that has expired, instead of dropping it. 8BIT
+ * is set whatever the content is, because a 7-bit message is sent unchanged in either case. */
 #define COPY_FLAGS (QUEUE_FLAG_JOURNAL | QUEUE_FLAG_NO_DSN | QUEUE_FLAG_KEEP | QUEUE_FLAG_FORWARDED | QUEUE_FLAG_8BIT)
 
 struct journal_row {

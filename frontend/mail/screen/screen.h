@@ -16,7 +16,7 @@ struct screen {
     struct screen_config cfg;
     struct sender_claims from;
     bool spam;               /* A filter has classified the message as likely spam. */
-    const char *login;       /* With `spam`: the user who has submitted the message. NULL or "": nobody has. */
+    const char *login;       /* The user who has submitted the spam. NULL or "" if no user has. */
     enum dmarc_policy asked; /* What the author's domain requests for this message. */
     const char *address;     /* The address that the sender has named. It is read only if `asked` is set. */
     bool stops_leaving;      /* Users who forward to another server keep the message instead. */
@@ -33,9 +33,9 @@ static inline bool screen_keeps(struct screen_config cfg, bool junk, bool blocke
     return blocked || (junk && cfg.keeps_junk);
 }
 
-/* Whether two of our users belong to different customers. */
+/* Sets *out to whether two local users belong to different customers. */
 MUST_CHECK enum err screen_is_other_customer(struct screen_config cfg, const char *login, const char *user, bool *out);
-/* Whether a filter's verdict makes the message junk for this user, unless the user allows the sender. */
+/* Sets *out to whether a filter's verdict makes the message junk for this user, unless the user allows the sender. */
 MUST_CHECK enum err screen_is_spam_for(const struct screen *s, const char *user, bool *out);
 MUST_CHECK enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, struct screen_result *out);
 

@@ -11,7 +11,7 @@ struct spool_place {
     const char *folder;        /* NULL: the files lie in memory */
     uint64_t bytes_max;        /* of all files */
     uint64_t bytes;            /* atomic */
-    struct spool_place *whole; /* The place of which this one is a share, and whose limit also applies. May be NULL. */
+    struct spool_place *whole; /* The larger spool that this one is part of, or NULL. Its limit also applies. */
 };
 
 /* Whether files can be made in the folder. ERR_IO with the reason in why. */

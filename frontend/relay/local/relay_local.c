@@ -84,8 +84,8 @@ static enum err find_switched_user(struct local_delivery *d)
     return ERR_UNAVAILABLE; /* it is being renamed or removed */
 }
 
-/* The target is found by its account, so the next holder of its address gets nothing. Neither does another tenant that
- * has got the account. */
+/* Finds the target by its account ID, so that a later user with the same address gets no copies. The copy also fails if
+ * the account has moved to another tenant. */
 static enum err find_journal_target(struct local_delivery *d, const Pb__QueueJournal *journal)
 {
     struct backend *b = d->parcel->relay->config.backend;

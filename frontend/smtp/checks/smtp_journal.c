@@ -8,7 +8,7 @@
 
 #define JOURNAL_LOOKUP_ARENA_BYTES (1024 * 1024)
 
-/* Counts what the journals have grown by against the size of the log entry. */
+/* Adds the growth of the journal copies to the size of the log entry. ERR_LIMIT: the entry would be too large. */
 static enum err journal_charge(struct smtp_envelope *e, size_t bytes_before)
 {
     e->bytes += e->journals.bytes - bytes_before;
@@ -29,7 +29,8 @@ enum err smtp_journal_begin(struct smtp_session *s)
         return OK;
     }
     TRY(backend_resolve(s->cfg->backend, slice_str(s->account.name), &arena, &login));
-    if (login->n_targets == 1 && login->targets[0]->account == s->account.id.v) { /* It may have been renamed. */
+    if (login->n_targets == 1 &&
+        login->targets[0]->account == s->account.id.v) { /* After a rename, another user may have the name. */
         TRY(journals_add_sender(&e->journals, login));
     }
     return journal_charge(e, 0);
@@ -39,7 +40,7 @@ static enum err rcpt_journals_add(struct smtp_envelope *e, struct journal_rcpt r
                                   const Pb__ReadResolveResult *to)
 {
     const size_t bytes_before = e->journals.bytes;
-    if (is_srs) { /* Only the header shows who gets the message. */
+    if (is_srs) { /* The recipient behind an SRS address is known only once the header has arrived. */
         TRY(journals_add_sent_to(&e->journals, rcpt));
     } else if (as_list) {
         TRY(journals_add_address(&e->journals, rcpt, to));

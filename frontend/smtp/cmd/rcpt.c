@@ -63,7 +63,7 @@ struct rcpt_attempt {
     bool gone; /* Storage does not have one of the accounts. */
 };
 
-/* A full arena also means that the transaction is as large as it may be. */
+/* ERR_NOMEM counts as too many recipients, because the envelope's arena has a fixed size. */
 static struct smtp_status rcpt_status_of_addition(enum err err)
 {
     if (err == OK) {

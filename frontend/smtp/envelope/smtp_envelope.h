@@ -170,9 +170,9 @@ struct smtp_envelope {
     char *message_id;        /* at delivery: for the trace. NULL: the cluster has no FEATURE_TRACE */
     Pb__TraceAuthor *author; /* likewise, with FEATURE_TRACE_USERS */
     char *held;              /* after delivery: why the mails do not leave, or NULL */
-    bool counts_local;       /* Some RCPT leads to mailboxes that count towards the user's sending limits. */
+    bool counts_local;       /* A recipient leads to mailboxes that count towards the user's sending limits. */
     uint32_t n_counted;      /* The number of local recipients that count. */
-    bool refused_for_hold;   /* After delivery: the message was refused because of those, and `held` is the reason. */
+    bool refused_for_hold;   /* The message was refused because its sender is on hold, and `held` is the reason. */
     bool detail_folders;
     bool per_rcpt;              /* LMTP */
     bool copies_wait;           /* storage can keep copies for full mailboxes (FEATURE_COPIES_WAIT) */

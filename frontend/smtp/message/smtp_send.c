@@ -268,8 +268,8 @@ static enum err refuse_for_hold(struct smtp_envelope *e, const char *reason)
     return ERR_THROTTLED;
 }
 
-/* A hold cannot keep the copies for other customers' mailboxes, so it refuses a message that has some. Storage checks
- * the account's hold, but does not know the tenant's. */
+/* Copies for other customers' mailboxes cannot be held, so a held sender's message with such copies is refused. Storage
+ * checks the account's hold, and this function checks the tenant's. */
 static enum err commit_counted(struct smtp_session *s, struct submit *m, Pb__OpSend *op, struct upload *upload,
                                const Pb__OpSendResult **out)
 {

@@ -67,7 +67,7 @@ struct smtp_server_config {
     struct filters *filters;
     struct smtp_refusals *refusals; /* of all roles */
 
-    /* Mail from our users. Both are NULL if it is not filtered. */
+    /* These two apply to submitted mail. Both are NULL if that mail is not filtered. */
     struct filters *submission_filters;
     struct spool_place *submission_spool; /* A share of `spool`, so that users cannot fill all of it. */
 

@@ -10,10 +10,10 @@ struct smtp_people_copy {
     struct buf fields[SMTP_PEOPLE_NAMES];
 };
 
-/* ERR_NOMEM. The copy must be finished in any case. */
+/* Copies the fields from `header`. Fails with ERR_NOMEM. Call smtp_people_copy_fini even after a failure. */
 MUST_CHECK enum err smtp_people_copy_init(struct smtp_people_copy *c, struct slice header);
-/* Also accepts a zeroed copy. */
+/* Frees the copy, which may also be all zeros. */
 void smtp_people_copy_fini(struct smtp_people_copy *c);
 bool smtp_people_copy_equal(const struct smtp_people_copy *a, const struct smtp_people_copy *b);
-/* The slices point into the copy. */
+/* Returns the fields as slices that point into the copy. */
 struct smtp_head_people smtp_people_copy_fields(const struct smtp_people_copy *c);

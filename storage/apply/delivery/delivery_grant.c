@@ -53,7 +53,7 @@ static enum err grant_message(const Pb__QueueMessage *m, bool of_script)
     return grant_if(!as_reply && (m->flags & QUEUE_FLAG_FORWARDED) != 0);
 }
 
-/* No domain vouches for a journal copy, and no notice about it leaves. */
+/* A journal copy must have no signature and no sender, so that an MX frontend cannot use it to send other mail. */
 static enum err grant_journal_copy(const Pb__QueueMail *mail)
 {
     const Pb__QueueMessage *m = mail->message;

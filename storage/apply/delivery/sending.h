@@ -31,7 +31,7 @@ MUST_CHECK enum err sending_check_mail(const Pb__QueueMail *mail, uint32_t body_
 uint32_t sending_recipients(const Pb__QueueMail *mail);
 /* Returns QueueMail.local_recipients if the mail's limits count them, and otherwise 0. */
 uint32_t sending_local_recipients(const struct op_context *ox, const Pb__QueueMail *mail);
-/* Whether the mail has parcels, and their recipients are our own users. */
+/* Returns true if the mail has parcels whose recipients are local users. */
 bool sending_has_local_parcels(const Pb__QueueMail *mail);
 /* A view of the fields that the request shares with OpDeliver. */
 Pb__OpDeliver sending_local_delivery(const Pb__OpSend *req);

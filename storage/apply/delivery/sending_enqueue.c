@@ -43,7 +43,7 @@ static bool is_passed_on(const struct intake *in, const Pb__QueueMail *mail)
     return mail->message->passed_on && in->mail.q->ox->head.level >= LEVEL_PASSED_ON;
 }
 
-/* A local redirect has limits only for the sake of its local_recipients. */
+/* The parcels of a local redirect do not count. Such a mail has limits only for its local_recipients. */
 static bool counts_parcels(const struct intake *in, const Pb__QueueMail *mail)
 {
     const bool local = sending_local_recipients(in->mail.q->ox, mail) > 0 && sending_has_local_parcels(mail);

@@ -75,7 +75,7 @@ static enum err check_queued_bytes(struct op_context *ox, const struct sending *
     return OK;
 }
 
-/* Copies for mailboxes are no parcels, so a hold cannot keep them. A held user's message is therefore refused as a
+/* Copies for mailboxes are not queued, so they cannot be held. A held user's message is therefore refused as a
  * whole if it has copies for other customers. */
 static enum err check_sender_hold(struct op_context *ox, const struct sending *s)
 {

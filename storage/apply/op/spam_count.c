@@ -23,7 +23,7 @@ static enum err spam_count_prepare(struct op_context *ox, const void *request, v
     return hold_get(&ox->store, p->account->id, &p->hold);
 }
 
-/* Apply stores the words of the reason, so they can change only with a new level. */
+/* All replicas store the text of the reason, so that text can change only with a new cluster level. */
 static enum err spam_hold_account(struct op_context *ox, const Pb__OpSpamCount *req, char **out_held)
 {
     const struct account_id account = {req->account};

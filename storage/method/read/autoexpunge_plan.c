@@ -1,13 +1,13 @@
-/* ReadAutoexpungePlan: the mailboxes that an account's rules apply to, and what they lose next. ERR_NOTFOUND,
- * ERR_INVAL. */
+/* ReadAutoexpungePlan: the mailboxes that an account's rules apply to, and which messages are removed next.
+ * ERR_NOTFOUND, ERR_INVAL. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/autoexpunge_folder.h"
 #include "storage/method/read.h"
 
-#define PLAN_FOLDERS_MAX 50 /* So many of the longest names fit into a reply. */
+#define PLAN_FOLDERS_MAX 50 /* A reply has room for this many folders with the longest names. */
 #define PLAN_MAILBOXES_MAX 1000
-#define PLAN_ROWS_MAX 100000 /* for one mailbox; a page ends once it has read as many */
+#define PLAN_ROWS_MAX 100000 /* This many rows are read in one mailbox, and a page ends after this many. */
 
 struct plan_page {
     struct autoexpunge_account account;

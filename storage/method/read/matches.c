@@ -1,4 +1,4 @@
-/* ReadMatches: the messages with a given Message-ID or sender. SEARCH would not do, because it finds substrings, and
+/* ReadMatches: the messages with a given Message-ID or sender. SEARCH cannot be used, because it finds substrings, and
  * because the API may not search mail. ERR_NOTFOUND, ERR_INVAL. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -39,7 +39,8 @@ static bool header_is_complete(struct slice text)
     return text.n > 0;
 }
 
-/* The header lines in the message's record would not do, because a sender can make them too long for the record. */
+/* Reads the header from the message itself. The copy in the message's record may be incomplete, because a sender can
+ * make the header too long for it. */
 static enum err matches_header_read(const struct store *s, const struct email_row *email, struct buf *out)
 {
     const uint32_t local_bytes =
@@ -102,8 +103,8 @@ static enum err matches_add(struct matches_page *p, uint32_t uid, const struct m
     return OK;
 }
 
-/* Saves reading the old rows of a large mailbox. Save dates rise with the UIDs unless mail was imported, and no message
- * arrives after it was saved. */
+/* Finds the first UID that can match, so that the old rows of a large mailbox are skipped. Save dates rise with the
+ * UIDs unless mail was imported, and no message arrives after it was saved. */
 static enum err matches_start_find(const struct matches_page *p, struct arena *arena, uint32_t *out_uid)
 {
     const struct account_id account = {p->req->account};

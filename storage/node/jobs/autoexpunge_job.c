@@ -15,8 +15,8 @@
 #define TURNS_PER_INTERVAL 128
 #define CATCH_UP_TURNS 3
 #define TURN_MS_MIN 100
-#define TURN_VISITS_MAX 20   /* in one shard, before the next shard has its turn */
-#define VISIT_FAILURES_MAX 5 /* So many steps in a row may find the account changed or damaged. */
+#define TURN_VISITS_MAX 20   /* After this many visits in one shard, the next shard has its turn. */
+#define VISIT_FAILURES_MAX 5 /* A visit ends after this many consecutive steps have failed. */
 #define VISIT_ARENA_BYTES (16 * 1024 * 1024)
 
 METRIC_COUNTER(metric_autoexpunged, "pillarbox_autoexpunged_messages_total",

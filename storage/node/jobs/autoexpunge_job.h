@@ -1,8 +1,8 @@
 /* This module applies the autoexpunge rules to the accounts of the shards that this node leads. The decisions are made
  * by storage/driver/autoexpunge.c.
  *
- * Guarantees: No account is read while the cluster has no rule. Nothing is proposed while the node doubts its clock, or
- * while a restore is in progress.
+ * Guarantees: No account is read while the cluster has no rule. Nothing is proposed while the node's clock may be far
+ * ahead, or while a restore is in progress.
  *
  * Threads: The pb-autoexpunge thread does the work, and blocks on reads from the directory and on its proposals.
  *

@@ -36,7 +36,7 @@ bool selection_has_source(const Pb__Remote *state);
 
 /* By the verb's parameters; without any of them, of all domains. Resets the verb's arena, and reports its failure. */
 MUST_CHECK enum err selection_read(struct verb *v, selection_filter filter, struct selection *out);
-/* Selects all accounts of the domains, and asks only the directory. Their states are left empty. */
+/* Selects accounts like selection_read, but reads only the directory and leaves the accounts' states empty. */
 MUST_CHECK enum err selection_read_names(struct verb *v, struct selection *out);
 /* Takes a zeroed one too. */
 void selection_fini(struct selection *s);

@@ -35,13 +35,13 @@ void verb_state_fini(struct verb_state *s);
 /* For SCOPED. */
 void verb_json_unref(json_t **value);
 
-/* Whether the entries of this kind are settings, each of which is named after a user or a domain. */
+/* Returns true if the entries of this kind are settings, each of which is named after a user or a domain. */
 static inline bool verb_state_is_setting(enum state_kind kind)
 {
     return kind == STATE_AUTOEXPUNGE || kind == STATE_JOURNAL;
 }
 
-/* Returns STATE_USER or STATE_DOMAIN for the name of such an entry. */
+/* Returns STATE_USER or STATE_DOMAIN, depending on whom a setting with this name belongs to. */
 enum state_kind verb_state_owner_kind(const char *name);
 /* A name of that kind as `entries` have it, in the arena. ERR_INVAL. */
 MUST_CHECK enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name, const char **out);

@@ -37,7 +37,7 @@ VERB(access_set) = {
     .name = "access set",
     .group = GROUP_USERS,
     .help = "restrict the protocols and networks that a user, or by default the users of a domain, may log in with; "
-            "sessions that are no longer allowed are ended",
+            "open sessions that the restrictions forbid are ended",
     .params = access_set_params,
     .fields = verb_access_fields,
     .forms = FORMS_ALL,

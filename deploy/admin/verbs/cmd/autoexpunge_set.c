@@ -27,7 +27,7 @@ static const struct verb_param autoexpunge_set_params[] = {
     {NULL},
 };
 
-/* age: NULL removes the rule. */
+/* Adds an edit that sets a rule to `age`, or that removes the rule if `age` is NULL. */
 static enum err rule_edit_add(struct verb *v, const char *param, struct verb_autoexpunge_edit edit, const char *age,
                               struct verb_autoexpunge_edits *io)
 {
@@ -54,7 +54,7 @@ static enum err rule_mailbox_found(struct verb *v, const Pb__MailboxInfo *mailbo
     return ERR_NOTFOUND;
 }
 
-/* A misspelt name would leave the folder under another rule. */
+/* Warns if the user has no such folder, because a misspelt name would leave the folder under another rule. */
 static enum err rule_mailbox_check(struct verb *v, const Pb__ResolvedTarget *user, char *name)
 {
     const enum err e = verb_mailboxes(v, (struct shard_id){user->shard}, (struct account_id){user->account}, name,
@@ -65,7 +65,7 @@ static enum err rule_mailbox_check(struct verb *v, const Pb__ResolvedTarget *use
     return store_optional(e);
 }
 
-/* A rule for a named folder, as a parameter gives it. */
+/* A rule for a named folder, as the caller has written it. */
 struct named_rule {
     const char *param;
     struct slice mailbox;

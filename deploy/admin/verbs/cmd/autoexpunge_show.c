@@ -16,7 +16,7 @@ static enum err autoexpunge_show_run(struct verb *v)
 VERB(autoexpunge_show) = {
     .name = "autoexpunge show",
     .group = GROUP_RUNNING,
-    .help = "show the autoexpunge rules that apply to a user or a domain, and when a user's folders lose mail next",
+    .help = "show the autoexpunge rules that apply to a user or a domain, and when a user's mail is next removed",
     .usage = VERB_AUTOEXPUNGE_USAGE " [--json]",
     .params = autoexpunge_show_params,
     .fields = verb_autoexpunge_fields,

@@ -49,7 +49,7 @@ static enum err backlog_page_add(struct verb *v, struct shard_id shard, const vo
     return OK;
 }
 
-/* These copies are on their way to a local target in another shard, or wait there for room. */
+/* Counts the copies that are on their way to a local target in another shard, or that wait because it is full. */
 static enum err backlog_handoffs_add(struct verb *v, struct shard_id shard, const void *page, void *user)
 {
     struct journal_backlog *backlog = user;

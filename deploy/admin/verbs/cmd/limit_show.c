@@ -65,7 +65,7 @@ static const uint32_t *own_limit_find(const char *name, const struct verb_limit_
     return NULL;
 }
 
-/* The members that `limit set` takes. */
+/* Outputs the limits that are set for `name` itself, as the members that `limit set` accepts. */
 static void own_limits_give(struct verb *v, const char *name, const struct verb_limit_use *use)
 {
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {

@@ -7,7 +7,7 @@
 #include "proto/mail/trace_id.h"
 #include "proto/message/mail_address.h"
 
-#define EXPUNGE_VALUE_BYTES_MAX 998 /* of a header line */
+#define EXPUNGE_VALUE_BYTES_MAX 998 /* The maximum length of a header line. */
 
 /* A slip in the year, or a script's empty sum, must not empty an account. */
 static enum err past_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_ms)

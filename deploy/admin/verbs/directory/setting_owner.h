@@ -12,13 +12,13 @@
 // clang-format on
 
 struct verb_setting_owner {
-    const char *name;               /* of its setting */
+    const char *name;               /* The name under which the setting is stored. */
     const char *domain;             /* NULL for the cluster */
-    const Pb__ResolvedTarget *user; /* NULL for the other two */
+    const Pb__ResolvedTarget *user; /* NULL for a domain and for the cluster. */
 };
 
 /* Looks up a user, a domain or VERB_CLUSTER_NAME. Reports its failure. `param` is the parameter that has the name. */
 MUST_CHECK enum err verb_setting_owner_find(struct verb *v, const char *param, const char *name,
                                             struct verb_setting_owner *out);
-/* The same for the verb's VERB_SETTING_OWNER_PARAM, which must name a user or a domain. */
+/* Looks up the user or the domain that the verb's VERB_SETTING_OWNER_PARAM names. Reports its failure. */
 MUST_CHECK enum err verb_setting_owner(struct verb *v, struct verb_setting_owner *out);

@@ -153,7 +153,7 @@ static enum err autoexpunge_folders_give(struct verb *v, const Pb__ResolvedTarge
     return OK;
 }
 
-/* Gives the members of a PUT, so that a client can send back what it has read. `own` may be NULL. */
+/* Outputs the members of a PUT, so that a client can send back what it has read. `own` may be NULL. */
 static enum err autoexpunge_own_rules_give(struct verb *v, const Pb__Autoexpunge *own)
 {
     const char *trash = NULL;
@@ -206,7 +206,7 @@ enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *
 
 /* --- changes --- */
 
-/* The setting that is written points into this. */
+/* The state of one change. The setting that is written points into this struct. */
 struct autoexpunge_editing {
     const struct verb_autoexpunge_edits *edits;
     /* A domain's rule for a named folder would also apply to the mailboxes of stronger administrators. */
@@ -268,7 +268,7 @@ static bool autoexpunge_rule_is_replaced(const struct verb_autoexpunge_edits *ed
     return edits->replaces_mailboxes && rule->use == SPECIAL_USE_NONE;
 }
 
-/* ERR_EXISTS: nothing changes. */
+/* Applies the change to the stored setting. Returns ERR_EXISTS if the setting stays the same. */
 static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     struct autoexpunge_editing *e = user;

@@ -1,5 +1,5 @@
-/* What the `autoexpunge` verbs share: the rules by which old mail leaves Trash, Junk and other folders. The functions
- * report their failures. */
+/* This module shows and changes the rules by which old mail is removed from Trash, Junk and other folders. The
+ * functions report their failures. */
 #pragma once
 
 #include "deploy/admin/verbs/directory/setting_owner.h"
@@ -22,17 +22,17 @@
 extern const struct verb_cell verb_autoexpunge_fields[];
 extern const struct verb_cell verb_autoexpunge_rule_cells[];
 
-/* A descriptor's check of an age. The number is its milliseconds, or 0 for `never`. */
+/* Validates a parameter that is an age. Sets *out_ms to its milliseconds, or to 0 for `never`. */
 MUST_CHECK enum err verb_autoexpunge_age_check(struct verb *v, const struct verb_param *p, const char *text,
                                                uint64_t *out_ms);
 /* Looks up what VERB_AUTOEXPUNGE_OWNER_PARAMS name. */
 MUST_CHECK enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out);
 
-/* Returns an age as the parameters take it, in the arena. NULL: there is no memory. */
+/* Formats an age as the parameters accept it, in the arena. Returns NULL if there is no memory. */
 const char *verb_autoexpunge_age_words(struct verb *v, uint64_t ms);
 /* Returns "trash", "junk" or "mailbox". */
 const char *verb_autoexpunge_folder_kind(const Pb__AutoexpungeRule *rule);
-/* Gives a row for each rule of the setting, which may be NULL. */
+/* Outputs a row for each rule of the setting, which may be NULL. */
 void verb_autoexpunge_rule_rows(struct verb *v, const Pb__Setting *setting);
 /* Outputs the rules that apply to the owner, as the fields of verb_autoexpunge_fields. */
 MUST_CHECK enum err verb_autoexpunge_give(struct verb *v, const struct verb_setting_owner *owner);
@@ -40,7 +40,7 @@ MUST_CHECK enum err verb_autoexpunge_give(struct verb *v, const struct verb_sett
 /* Sets or removes the rule for Trash, for Junk or for one named folder. */
 struct verb_autoexpunge_edit {
     uint32_t use;
-    const char *mailbox; /* Empty if there is a use. */
+    const char *mailbox; /* The name is empty in a rule for Trash or Junk. */
     bool remove;
     uint64_t age_ms;
 };

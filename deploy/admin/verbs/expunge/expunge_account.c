@@ -19,7 +19,7 @@ struct sweep {
     const struct verb_expunge *asked;
     const Pb__MailboxInfo *mailbox;
     struct verb_expunge_count gone;
-    size_t n; /* messages of the next step */
+    size_t n; /* The number of messages that the next step expunges. */
     uint32_t uids[OP_UIDS_MAX];
     uint32_t sizes[OP_UIDS_MAX];
 };
@@ -34,7 +34,7 @@ static void step_audit(struct verb *v, const struct sweep *s)
                arena_printf(&v->arena, "messages=%" PRIu64 " mailbox=%s", messages - s->n, name));
 }
 
-/* Leaves those in the set that this step has expunged: a client may have been quicker. */
+/* Expunges the UIDs in *io. Afterwards *io lacks those that a client had already expunged. */
 static enum err step_send(struct verb *v, const struct sweep *s, struct uidset *io)
 {
     Pb__OpExpunge op = PB__OP_EXPUNGE__INIT;

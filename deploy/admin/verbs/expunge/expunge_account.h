@@ -9,12 +9,12 @@ struct verb_expunge_filter {
     bool by_save_date;   /* The times refer to SAVEDATE instead of INTERNALDATE. */
     bool dry_run;
 
-    /* A message must match each of these two that is not empty, and be no older than `since_s`. */
-    const char *message_id; /* Without its angle brackets. */
+    /* A message must match `message_id` and `from`, unless they are empty, and be no older than `since_s`. */
+    const char *message_id; /* The ID has no angle brackets. */
     const char *from;       /* An address of the From field. */
     int64_t since_s;
 
-    int64_t before_s; /* If both are empty, all messages from before this time match. */
+    int64_t before_s; /* Without `message_id` and `from`, all messages from before this time match. */
 };
 
 static inline bool verb_expunge_names_message(const struct verb_expunge_filter *f)
@@ -29,20 +29,20 @@ struct verb_expunge_count {
 
 struct verb_expunge {
     const struct verb_expunge_filter *filter;
-    const char *user; /* It must not lie in the verb's arena. */
+    const char *user; /* The address must not be stored in the verb's arena, which is reset. */
     struct shard_id shard;
     struct account_id account;
-    /* Is called for each mailbox that had matching messages. May be NULL. */
+    /* This function is called for each mailbox that had matching messages. It may be NULL. */
     void (*report)(struct verb *v, const Pb__MailboxInfo *mailbox, struct verb_expunge_count removed);
 
-    struct verb_expunge_count total; /* It is also valid after a failure. */
+    struct verb_expunge_count total; /* The count is also valid after a failure. */
     bool damaged;
 };
 
-/* Resets the arena. ERR_NOTFOUND: the account or the filter's mailbox does not exist. */
+/* Expunges the matching messages, and resets the arena. ERR_NOTFOUND: the account or the filter's mailbox does not
+ * exist. */
 MUST_CHECK enum err verb_expunge_account(struct verb *v, struct verb_expunge *x);
 /* Returns true if storage has not kept what verb_expunge_account has removed. */
 bool verb_expunge_was_permanent(struct verb *v, const struct verb_expunge *x);
-/* Returns true if the configuration on this machine lets storage keep no removed mail. The caller of a remote node gets
- * false. */
+/* Returns true if storage.undelete_retention is 0 on this machine. Returns false if the node is on another machine. */
 bool verb_expunge_will_be_permanent(struct verb *v);

@@ -227,7 +227,8 @@ static enum err waiting_page(struct verb *v, struct shard_id shard, const void *
     return OK;
 }
 
-/* This precedes the visits. Otherwise a copy could be delivered after its account's visit, and not be listed either. */
+/* Finds the waiting copies before the accounts are visited. Otherwise a copy could be delivered after its account's
+ * visit, and would be neither removed nor listed. */
 static enum err waiting_find(struct verb *v, struct expunge_job *job)
 {
     Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
@@ -256,7 +257,8 @@ static void unreached_give(struct verb *v, struct expunge_job *job, const char *
     job->outcome.incomplete = true;
 }
 
-/* Customers are told of no shards. An operator gets one row for a shard, in place of a row for each of its users. */
+/* The result for a customer names no shards. An operator gets one row for a shard, in place of a row for each of its
+ * users. */
 static void unreached_accounts_give(struct verb *v, struct expunge_job *job)
 {
     for (size_t i = 0; i < job->selection.n; i++) {

@@ -1,4 +1,4 @@
-/* `mail expunge` for a selection of accounts. An account that fails stops no other one. */
+/* This module runs `mail expunge` for a selection of accounts. If one account fails, the others are still searched. */
 #pragma once
 
 #include "deploy/admin/verbs/expunge/expunge_account.h"
@@ -12,6 +12,6 @@ struct verb_expunge_outcome {
     bool incomplete; /* The list "unreached" has rows. */
 };
 
-/* Works on the accounts that the verb's parameters select. Gives the lists "accounts" and "unreached". */
+/* Expunges from the accounts that the verb's parameters select. Outputs the lists "accounts" and "unreached". */
 MUST_CHECK enum err verb_expunge_many(struct verb *v, const struct verb_expunge_filter *filter,
                                       struct verb_expunge_outcome *out);

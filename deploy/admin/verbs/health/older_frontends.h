@@ -1,4 +1,5 @@
-/* Some settings are enforced by frontends, and the cluster's level covers only the storage nodes. */
+/* This module finds frontends and relays that are too old to enforce a setting. The cluster's level does not show them,
+ * because it covers only the storage nodes. */
 #pragma once
 
 #include "deploy/admin/verbs/context/context.h"

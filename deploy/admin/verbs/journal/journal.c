@@ -92,7 +92,8 @@ static enum err journal_target_set_remote(struct verb *v, const char *address, P
     return OK;
 }
 
-/* A customer can order any domain as a pending one, and must not get other customers' copies by that. */
+/* An address in another tenant's pending domain counts as remote. Any customer can add any domain as pending, and must
+ * not receive other customers' copies that way. */
 static enum err journal_target_set(struct verb *v, const char *address, Pb__Journal *io)
 {
     const Pb__ReadResolveResult *found;
@@ -110,7 +111,7 @@ static enum err journal_target_set(struct verb *v, const char *address, Pb__Jour
     return OK;
 }
 
-/* With this mark, only the removal of a user who has been a target needs to read all journals. */
+/* Marks a local user as a journal's target. `user remove` then reads all journals only for marked users. */
 static enum err journal_target_mark(struct verb *v, const Pb__Journal *journal)
 {
     Pb__Journal empty = PB__JOURNAL__INIT;
@@ -131,7 +132,7 @@ static enum err journal_target_mark(struct verb *v, const Pb__Journal *journal)
 
 /* --- changes --- */
 
-/* The setting that is written points into this. */
+/* The state of one change. The setting that is written points into this struct. */
 struct journal_editing {
     const struct verb_journal_edit *edit;
     const char *domain;
@@ -153,7 +154,7 @@ static bool journal_has_same_target(const Pb__Journal *a, const Pb__Journal *b)
     return a->account == b->account && a->to_tenant == b->to_tenant && strcmp(a->to, b->to) == 0;
 }
 
-/* `old` may be NULL. */
+/* Builds the new journal from the edit and from `old`, which may be NULL. */
 static enum err journal_compose(struct verb *v, struct journal_editing *e, const Pb__Journal *old)
 {
     const Pb__HostedDomain *domain;
@@ -178,7 +179,7 @@ static enum err journal_compose(struct verb *v, struct journal_editing *e, const
     return OK;
 }
 
-/* ERR_EXISTS: a customer sends back what it has read of the provider's journal. */
+/* Refuses a customer's change of the provider's journal. Returns ERR_EXISTS if the request changes nothing. */
 static enum err journal_refuse_change(struct verb *v, const struct verb_journal_edit *edit, const Pb__Journal *old)
 {
     if (!edit->remove && edit->to != NULL && strcmp(edit->to, old->to) == 0 &&
@@ -188,7 +189,7 @@ static enum err journal_refuse_change(struct verb *v, const struct verb_journal_
     return verb_fail(v, ERR_PERM, NULL, "your provider has set this journal, so only your provider can change it");
 }
 
-/* ERR_EXISTS: nothing changes. */
+/* Applies the change to the stored setting. Returns ERR_EXISTS if the setting stays the same. */
 static enum err journal_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     struct journal_editing *e = user;

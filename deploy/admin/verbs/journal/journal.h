@@ -1,4 +1,5 @@
-/* What the `journal` verbs share (deploy/docs/operating/journaling.md). The functions report their failures. */
+/* This module reads and changes journals for the verbs (deploy/docs/operating/journaling.md). The functions report
+ * their failures. */
 #pragma once
 
 #include "deploy/admin/verbs/directory/setting_owner.h"
@@ -40,7 +41,7 @@ struct verb_journal_edit {
 MUST_CHECK enum err verb_journal_change(struct verb *v, const struct verb_setting_owner *owner,
                                         const struct verb_journal_edit *edit);
 
-/* Precedes the removal of a user. Fails with ERR_LOCKED if the user is the target of somebody else's journal. */
+/* Call this before a user is removed. It fails with ERR_LOCKED if the user is the target of somebody else's journal. */
 MUST_CHECK enum err verb_journal_target_guard(struct verb *v, const Pb__ResolvedTarget *user);
 
 /* These functions follow a change of tenant. They remove the journals that were set under the earlier tenant, with a

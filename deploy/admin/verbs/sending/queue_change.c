@@ -61,7 +61,7 @@ static bool is_protected(const Pb__QueueItem *item)
            (item->account_held || strcmp(item->held, VERB_QUEUE_STOLEN_REASON) != 0);
 }
 
-/* A journal copy may be the only one that will ever be made, so a command must ask for it before it stops it. */
+/* A journal copy cannot be created again, so a command holds, drops or bounces it only with --journal. */
 static bool spares_journal_copy(const struct queue_change *ch, const Pb__QueueItem *item)
 {
     return item->message->journal != NULL && ch->filter.journal[0] == '\0' &&

@@ -231,7 +231,8 @@ static enum err claim_absorb(struct verb *v, const struct verb_transfer *t)
     return store_optional(verb_claim_drop(v, &owner, t->domain));
 }
 
-/* The write ends the domain's rules. If one of them was `never`, the rules for all users then begin to apply. */
+/* A change of owner removes the domain's rules. If one of them was `never`, the rules for all users then begin to
+ * apply. */
 static enum err autoexpunge_end_warn(struct verb *v, const struct verb_transfer *t)
 {
     Pb__Setting *rules = NULL;
@@ -246,7 +247,7 @@ static enum err autoexpunge_end_warn(struct verb *v, const struct verb_transfer 
     return OK;
 }
 
-/* The write removes the domain's journal. Frontends cache journals, so the command waits until none can use one. */
+/* Changes the domain's owner, which ends its journals. Then waits until no frontend has such a journal in its cache. */
 static enum err owner_change(struct verb *v, const struct verb_transfer *t)
 {
     const bool may_have_journals = t->exists && verb_require(v, FEATURE_JOURNAL) == OK;

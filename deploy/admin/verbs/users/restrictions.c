@@ -138,7 +138,7 @@ static enum access_party access_party_of(const struct verb *v)
     return ACCESS_PROVIDER;
 }
 
-/* Gives the members of a PUT, so that a client can send back what it has read. */
+/* Outputs the members of a PUT, so that a client can send back what it has read. */
 static enum err access_own_rule_give(struct verb *v, const Pb__Setting *setting)
 {
     const Pb__AccessRule *rule = access_rule_of(access_of(setting), access_party_of(v));
@@ -181,7 +181,7 @@ enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner
 
 /* --- changes --- */
 
-/* The setting that is written points into this. */
+/* The state of one change. The setting that is written points into this struct. */
 struct access_editing {
     const struct verb_access_edit *edit;
     enum access_party party;
@@ -201,7 +201,7 @@ static const char *access_rule_words(struct verb *v, enum access_party party, co
     return arena_printf(&v->arena, "set_by=%s protocols=%s networks=%s", party_names[party], protocols, rule->networks);
 }
 
-/* ERR_EXISTS: nothing changes. */
+/* Applies the change to the stored setting. Returns ERR_EXISTS if the setting stays the same. */
 static enum err access_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     struct access_editing *e = user;

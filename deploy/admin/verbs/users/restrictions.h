@@ -1,4 +1,4 @@
-/* What the `access` verbs share: the protocols and networks that a user may log in with. The functions report their
+/* This module shows and changes the protocols and networks that a user may log in with. The functions report their
  * failures. */
 #pragma once
 
@@ -16,13 +16,13 @@
 extern const struct verb_cell verb_access_fields[];
 extern const struct verb_cell verb_access_rule_cells[];
 
-/* Checks for a descriptor. The number of a list of protocols is its bits. */
+/* These functions validate the parameters `protocols` and `networks`. The first sets *out to the protocols' bits. */
 MUST_CHECK enum err verb_access_protocols_check(struct verb *v, const struct verb_param *p, const char *text,
                                                 uint64_t *out);
 MUST_CHECK enum err verb_access_networks_check(struct verb *v, const struct verb_param *p, const char *text,
                                                uint64_t *out);
 
-/* Gives a row for each party that has a rule in the setting. */
+/* Outputs a row for each party that has a rule in the setting. */
 void verb_access_rule_rows(struct verb *v, const Pb__Setting *setting);
 /* Outputs the restrictions that apply to the owner, as the fields of verb_access_fields. */
 MUST_CHECK enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner);
@@ -36,7 +36,7 @@ struct verb_access_edit {
 MUST_CHECK enum err verb_access_change(struct verb *v, const struct verb_setting_owner *owner,
                                        const struct verb_access_edit *edit);
 
-/* These two keep a customer from shedding the provider's restrictions, and fail with ERR_PERM. The first precedes the
- * removal or the renaming of a user or a domain. The second precedes a user's move into another domain. */
+/* These functions fail with ERR_PERM if a customer would escape the provider's restrictions. Call the first before a
+ * user or a domain is removed or renamed, and the second before a user is moved into another domain. */
 MUST_CHECK enum err verb_access_removal_guard(struct verb *v, const char *param, const char *name);
 MUST_CHECK enum err verb_access_move_guard(struct verb *v, const char *from, const char *to);
