@@ -1,10 +1,11 @@
 #include "deploy/admin/verbs/accounts/mailboxes.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/expunge/autoexpunge.h"
+#include "deploy/admin/verbs/expunge/expunge_account.h"
 #include "proto/base/calendar.h"
 #include "proto/mail/flags.h"
+#include "storage/mailbox/key.h"
 #include "storage/mailbox/name.h"
-#include "deploy/admin/verbs/expunge/expunge_account.h"
 
 #define RULE_MAILBOX_BYTES_MAX 255
 

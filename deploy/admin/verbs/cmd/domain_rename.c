@@ -6,11 +6,13 @@
 #include <string.h>
 
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/aliases/alias_store.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/domains/relayed.h"
+#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/logins/masters.h"
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/tenants/owner.h"
@@ -25,8 +27,6 @@
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
-#include "deploy/admin/verbs/aliases/alias_store.h"
-#include "deploy/admin/verbs/journal/journal.h"
 
 #define USERS PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS
 #define ALIASES PB__READ_DIRECTORY_LIST__WHAT__ALIASES

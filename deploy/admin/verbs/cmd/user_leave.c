@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/leave/leave.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/memberships.h"
@@ -11,7 +12,6 @@
 #include "proto/mail/flags.h"
 #include "proto/mail/special_use.h"
 #include "storage/mailbox/name.h"
-#include "deploy/admin/verbs/journal/journal.h"
 
 /* Mail programs empty Trash and Junk with all that lies below them. */
 static enum err user_leave_folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)

@@ -2,6 +2,7 @@
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/tenants/owner.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tokens/moves.h"
@@ -10,7 +11,6 @@
 #include "deploy/admin/verbs/users/restrictions.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
-#include "deploy/admin/verbs/journal/journal.h"
 
 static const struct verb_param user_rename_params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "Current email address of the user."},

@@ -5,11 +5,11 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/fetch_rows.h"
+#include "deploy/config/config.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/schema/expunge.pb-c.h"
 #include "storage/mailbox/pb.h"
-#include "deploy/config/config.h"
 
 #define COLUMNS (FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE)
 #define EXPUNGE_UIDS_BYTES_MAX (16 * OP_UIDS_MAX)

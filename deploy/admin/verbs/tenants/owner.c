@@ -7,15 +7,15 @@
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/tenants/accounts.h"
 #include "deploy/admin/verbs/tenants/claims.h"
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
-#include "proto/message/mail_address.h"
-#include "deploy/admin/verbs/journal/journal.h"
 #include "frontend/backend/backend_caches.h"
+#include "proto/message/mail_address.h"
 
 enum err verb_transfer_open(struct verb *v, const char *domain, struct verb_transfer *out)
 {
