@@ -15,9 +15,22 @@
 namespace disk
 {
 
-std::function<int(const Event &, size_t *)> fault;
+FaultHook fault;
 std::vector<Event> *record;
 bool full;
+
+FaultHook &FaultHook::operator=(Function f)
+{
+    const std::lock_guard<std::mutex> guard(lock);
+    function = std::make_shared<Function>(std::move(f));
+    return *this;
+}
+
+std::shared_ptr<const FaultHook::Function> FaultHook::get() const
+{
+    const std::lock_guard<std::mutex> guard(lock);
+    return function;
+}
 
 namespace
 {
@@ -39,7 +52,8 @@ bool name_of(int fd, std::string *out)
 
 bool fails(const Event &e, size_t *io_n)
 {
-    int error = fault ? fault(e, io_n) : 0;
+    const auto f = fault.get();
+    int error = f != nullptr && *f ? (*f)(e, io_n) : 0;
     errno = error;
     return error != 0;
 }

@@ -1,5 +1,6 @@
 /* The disk below LMDB: this program's pwrite, writev, fdatasync and fsync stand in front of libc's. They can fail, and
- * they can keep a record from which every state is made that a power cut may leave behind. One thread. */
+ * they can keep a record from which every state is made that a power cut may leave behind. Only `fault` is
+ * thread-safe. */
 #pragma once
 
 #include <stddef.h>
@@ -7,6 +8,8 @@
 
 #include <functional>
 #include <map>
+#include <memory>
+#include <mutex>
 #include <random>
 #include <string>
 #include <vector>
@@ -34,9 +37,23 @@ struct Event {
     }
 };
 
+/* A test may replace this function while the store's checkpoint thread looks it up. */
+class FaultHook
+{
+  public:
+    using Function = std::function<int(const Event &e, size_t *io_n)>;
+
+    FaultHook &operator=(Function f);
+    std::shared_ptr<const Function> get() const;
+
+  private:
+    mutable std::mutex lock;
+    std::shared_ptr<const Function> function = std::make_shared<Function>();
+};
+
 /* Called before each event, when its bytes are not there yet. Returns 0, or the errno with which the event fails. May
  * shorten a write (*io_n). */
-extern std::function<int(const Event &e, size_t *io_n)> fault;
+extern FaultHook fault;
 /* What statvfs says of the file system: 4 KiB free, or 4 GiB. */
 extern bool full;
 /* Where events that succeed are kept, if anywhere. */

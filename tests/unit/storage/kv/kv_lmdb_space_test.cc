@@ -105,7 +105,7 @@ class Bounded : public testing::Test
     {
         QuickDir other;
         struct kv *again = nullptr;
-        auto fault = disk::fault;
+        auto fault = *disk::fault.get();
         copy_volume(dir.file(), other.file());
         disk::fault = nullptr;
         ASSERT_EQ(open_lmdb(other.file(), &again, MAP_BYTES), OK);
