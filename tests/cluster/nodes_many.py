@@ -24,7 +24,7 @@ from nodes_auto import USER, fill, site
 from nodes_rig import metrics
 from polling import eventually
 
-THREADS_MAX = 56
+THREADS_MAX = 57
 
 
 def metric(node, name):
