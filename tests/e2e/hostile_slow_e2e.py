@@ -204,7 +204,8 @@ class BufferBudget(hostile.HostileCase):
 
 
 class Burst(hostile.HostileCase):
-    settings = {"auth.threads": 1}  # each keeps the 19 MiB of a hash
+    # Each thread for logins keeps the 19 MiB of a hash. Delayed FETCHes would not get their memory between that of the other sessions.
+    settings = {"auth.threads": 1, "storage.busy_percent": 0}
 
     @classmethod
     def setUpClass(cls):
@@ -229,7 +230,8 @@ class Burst(hostile.HostileCase):
         for s in socks:
             s.close()
         # The clients take 64 MiB. Between 3 and 23 stay, in pages that they have shared with the other sessions.
-        eventually(lambda: hostile.memory(pid) < before + 32 * hostile.MIB, "the memory to come back")
+        # The node also keeps up to 10 MiB of buffers for large replies.
+        eventually(lambda: hostile.memory(pid) < before + 36 * hostile.MIB, "the memory to come back")
 
 
 class SlowUploads(hostile.HostileCase):
