@@ -163,7 +163,7 @@ measure_load() {
   attempt "$load" "${work[@]}" --domain "$domain" --seconds "$seconds" --warm $(($2 == 1)) "${arguments[@]}" \
     --cgroup "$(cgroup_of "$server")"
   used=$(cpu_us_of "$server")
-  if [[ $row_work =~ ^(lmtp|smtp|append)$ ]] && index_build "$server"; then echo ", \"index_cpu_us\": $(($(cpu_us_of "$server") - used))"; fi
+  if [[ $row_work =~ ^(lmtp|smtp|append|journal)$ ]] && index_build "$server"; then echo ", \"index_cpu_us\": $(($(cpu_us_of "$server") - used))"; fi
 }
 
 measure_text() { attempt search measure "$(imap "$1")" "$text_user" "$kept/words.json" "$name" "$seconds" "$(cgroup_of "$1")"; }
@@ -232,6 +232,7 @@ for name in $(rows_names); do
   row_of "$name"
   # shellcheck disable=SC2086
   mapfile -t taking_part < <(servers_of "${ours[@]}" $row_servers)
+  if [ "$row_work" = journal ]; then mapfile -t taking_part < <(servers_of pillarbox cluster); fi # Older releases have no journals.
   if [[ $name == disk || $name == sort_answers ]]; then once corpora corpora_generate; fi
   if [ "$row_work" = order ]; then once order order_begin; fi
   if [ "$row_work" = disk ]; then

@@ -12,6 +12,12 @@ const struct step steps_smtp[] = {
     {0},
 };
 
+const struct step steps_mail_in[] = {
+    {"MAIL FROM:<sender@sender.example>\r\nRCPT TO:<$r>\r\nDATA\r\n", REPLY_SMTP, 3},
+    {"", REPLY_SMTP, .message = MESSAGE_DOT},
+    {0},
+};
+
 const struct step steps_mail_out[] = {
     {"MAIL FROM:<$u>\r\nRCPT TO:<friend$k@far.test>\r\nDATA\r\n", REPLY_SMTP, 3},
     {"", REPLY_SMTP, .message = MESSAGE_DOT},

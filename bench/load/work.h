@@ -56,5 +56,7 @@ extern const struct step steps_imap_select[];
 extern const struct step steps_imap_inbox[];
 extern const struct step steps_imap_idle[];
 extern const struct step steps_imap_noop[];
+/* One message from another server to one of the users. */
+extern const struct step steps_mail_in[];
 /* One message to another domain. */
 extern const struct step steps_mail_out[];

@@ -59,6 +59,14 @@ fill_cold() {
   fill "$1" lmtp --port "$(port_of "$1" 424)" --domain "$cold_domain" --users "$cold_users" --connections 16 --ops $((10 * cold_users)) --seed 12
 }
 
+# The domain $journaled gets 200 accounts, and a journal whose target is at the sink.
+fill_journaled() {
+  say "$1: a domain with a journal"
+  domain_users "$journaled" 200 ctl "$1"
+  ctl "$1" journal set "$journaled" --to archive@archiver.example >/dev/null
+  sleep 5 # Frontends cache the directory's answers for this long.
+}
+
 # Of the 32 accounts of $busy_domain, the first 16 get 200 messages of 64 KiB each. busy.py relies on these numbers.
 fill_busy() {
   say "$1: the busy tenant's mailboxes"

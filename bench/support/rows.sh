@@ -3,6 +3,7 @@ unsigned=unsigned.test # a domain without DKIM keys
 busy_domain=busy.test # the domain of the busy tenant
 cold_users=2000 # accounts of the row cold_lmtp, in a domain of their own
 cold_domain=cold.test
+journaled=journaled.test # a domain whose journal goes to the sink
 ours=(pillarbox before cluster cluster_before)
 
 # The rows of the comparison: name | work | mailboxes that it needs | servers | arguments of the load program.
@@ -29,6 +30,7 @@ smtp_signed_64k|smtp|users||--connections 16 --users 16 --size 65536 --mail $dat
 relay_4k_16|submit||postfix|--connections 16 --users 16 --domain $unsigned
 relay_4k_128|submit||postfix|--connections 128 --users 128 --domain $unsigned
 relay_signed|submit||postfix|--connections 16 --users 16
+journal_4k_16|journal|journaled||--connections 16 --users 200 --domain $journaled
 append_4k_1|append|users|$sync|--connections 1 --users 1
 append_4k_16|append|users|$sync dovecot_zstd|--connections 16 --users 16
 fetch_flags|fetch_flags|many|$all|--connections 4 --user-first 401 --messages $many
@@ -76,7 +78,7 @@ row_work_at() {
   local server=$1 work=$row_work port
   if [ "$server" = postfix ]; then work=relay; fi
   case "$work" in
-    lmtp) port=424 ;;
+    lmtp | journal) port=424 ;;
     smtp | relay) port=525 ;;
     submit) port=587 ;;
     pop3*) port=110 ;;
@@ -85,5 +87,5 @@ row_work_at() {
   printf -- '%s --port %s' "$work" "$(port_of "$server" $port)"
   case "$row_args" in *--watchers*) printf -- ' --watch-port %s' "$(port_of "$server" 143)" ;; esac
   if [ "$row_work" = smtp ]; then printf -- ' --delivered-port %s' "$(port_of "$server" 143)"; fi
-  if [ "$row_work" = submit ]; then printf -- ' --delivered-port %s' "$sink_port"; fi
+  if [[ $row_work == submit || $row_work == journal ]]; then printf -- ' --delivered-port %s' "$sink_port"; fi
 }
