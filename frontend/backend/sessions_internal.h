@@ -25,7 +25,7 @@ struct session {
     struct login_grant grant;
     uint64_t suspensions;        /* of the cluster, when its tenant was last found not to be suspended */
     uint64_t suspensions_before; /* those that this frontend knew of at the login */
-    bool access_checked;         /* The user's restrictions are known to allow this session. */
+    bool access_checked;         /* The directory has confirmed that this login is allowed. */
     bool ending;
     char text[]; /* the user's name first */
 };

@@ -36,7 +36,7 @@ static enum err last_account_get(const struct store *s, uint64_t *out)
     return OK;
 }
 
-/* An account that lacks its own row must not stop the round. Its visit will fail. */
+/* Returns the next account even if its row is damaged, so that the round continues past it. */
 static enum err any_account_next(const struct store *s, uint64_t from, struct account_id *out)
 {
     struct account_row row;

@@ -10,7 +10,7 @@ struct grace_row {
     uint64_t rule_set_ms;
     uint64_t since_ms;    /* When the grace period began. */
     uint64_t seen_ms;     /* When the row was last confirmed. */
-    uint64_t seen_modseq; /* The account's MODSEQ at that time. */
+    uint64_t seen_modseq; /* The account's MODSEQ at `seen_ms`. */
 };
 
 static_assert(sizeof(struct grace_row) == 40, "rows are on disk");

@@ -90,7 +90,7 @@ static enum err traced_page(struct verb *v, struct shard_id shard, const void *p
     return OK;
 }
 
-/* The trace only decides the order, so a shard whose trace cannot be read is no failure. */
+/* The trace only decides which accounts are searched first, so errors in reading it are ignored. */
 static enum err traced_step(struct verb *v, size_t i, void *user)
 {
     struct expunge_job *job = user;
