@@ -5,9 +5,12 @@
 #include "frontend/net/loop_internal.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
+#include "proto/base/heap_end.h"
 #include "proto/base/liveness.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+
+#define HEAP_RELEASE_INTERVAL_MS 10000
 
 static _Thread_local struct loop *current;
 
@@ -119,6 +122,15 @@ static void round_run(struct loop *l)
     run_deferred(l);
 }
 
+/* Without this, the thread would keep the memory of a burst of clients. */
+static void heap_release_if_due(const struct loop *l, uint64_t *io_last_ms)
+{
+    if (l->now_ms - *io_last_ms >= HEAP_RELEASE_INTERVAL_MS) {
+        heap_end_release();
+        *io_last_ms = l->now_ms;
+    }
+}
+
 void loop_run(struct loop *l)
 {
     struct liveness liveness;
@@ -127,8 +139,10 @@ void loop_run(struct loop *l)
     liveness_begin(&liveness, "event loop");
     io_start(l->io);
     l->now_ms = clock_mono_ms(clock_system());
+    uint64_t heap_released_ms = l->now_ms;
     while (!loop_stopping(l)) {
         round_run(l);
+        heap_release_if_due(l, &heap_released_ms);
         (void)asleep_exchange(l, true);
         io_wait(l->io, wait_ms(l));
         (void)asleep_exchange(l, false);

@@ -204,8 +204,7 @@ class BufferBudget(hostile.HostileCase):
 
 
 class Burst(hostile.HostileCase):
-    # Each thread for logins keeps the 19 MiB of a hash. Delayed FETCHes would not get their memory between that of the other sessions.
-    settings = {"auth.threads": 1, "storage.busy_percent": 0}
+    settings = {"auth.threads": 1}  # each keeps the 19 MiB of a hash
 
     @classmethod
     def setUpClass(cls):
@@ -229,9 +228,8 @@ class Burst(hostile.HostileCase):
         eventually(lambda: hostile.memory(pid) > before + 40 * hostile.MIB, "the clients to take memory")
         for s in socks:
             s.close()
-        # The clients take 64 MiB. Between 3 and 23 stay, in pages that they have shared with the other sessions.
-        # The node also keeps up to 10 MiB of buffers for large replies.
-        eventually(lambda: hostile.memory(pid) < before + 36 * hostile.MIB, "the memory to come back")
+        # The clients take 64 MiB. Up to 28 MiB stay: 19 of a password hash, and the rest in pages that other sessions use too.
+        eventually(lambda: hostile.memory(pid) < before + 32 * hostile.MIB, "the memory to come back")
 
 
 class SlowUploads(hostile.HostileCase):
