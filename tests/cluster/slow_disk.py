@@ -59,6 +59,10 @@ def major_faults(stat):
     return int(read(stat).rpartition(")")[2].split()[9])
 
 
+def bytes_read_by(task):
+    return int(re.search(r"\nread_bytes: (\d+)", read(f"{task}/io")).group(1))
+
+
 def write(path, text):
     with open(path, "w") as f:
         f.write(text)
@@ -159,7 +163,8 @@ class ColdNode:
         self.pod.start(**{"cluster.start": "found", "storage.shards": self.layout.shards})
         self.pods.resolve()
         eventually(lambda: self.pod.readyz()[0] == 200, "the node is ready")
-        self.pid = int(next(path for path in self.pod.process.thread_stats() if "(pb-writer)" in read(path)).split("/")[2])
+        self.writer = os.path.dirname(next(path for path in self.pod.process.thread_stats() if "(pb-writer)" in read(path)))
+        self.pid = int(self.writer.split("/")[2])
 
     def restart_cold(self):
         self.pod.stop()
@@ -170,7 +175,7 @@ class ColdNode:
         self.wait_until_it_reads_nothing()
 
     def read_bytes(self):
-        return int(re.search(r"\nread_bytes: (\d+)", read(f"/proc/{self.pid}/io")).group(1))
+        return bytes_read_by(f"/proc/{self.pid}")
 
     def read_requests(self):
         """Those that the device has merged count too, as they do for the throttle."""
@@ -181,18 +186,24 @@ class ColdNode:
         seen = []
         eventually(lambda: seen.append(self.read_bytes()) or seen[-4:].count(seen[-1]) == 4, "the node to be idle", deadline_s=STEP_S, pause_s=0.5)
 
-    def measure(self, what, readers, work):
-        """`work` returns the bytes that it has used. `readers` is the name of the threads that read them."""
+    def measure(self, what, readers, work, stores_mail=False):
+        """`work` returns the bytes that it has used. `readers` is the name of the threads that read them.
+
+        If the work also stores mail on this node, the writer may read ahead in the target shard. Whether it does depends on the sizes of its
+        batches. Those bytes are not part of the bulk read, so only the writer's waits are limited."""
         self.restart_cold()
-        before, requests_before = self.read_bytes(), self.read_requests()
+        before, requests_before, writer_before = self.read_bytes(), self.read_requests(), bytes_read_by(self.writer)
         with Waits(self.pid, readers) as waits:
             used_mib = work() / MIB
             per_mib, others = waits.of_readers() / used_mib, waits.of_others()
         ratio = (self.read_bytes() - before) / MIB / used_mib
-        line = (f"{what}: {used_mib:.1f} MiB used, {ratio:.2f} times as much read, {per_mib:.1f} waits and "
+        writer_ratio = (bytes_read_by(self.writer) - writer_before) / MIB / used_mib
+        bulk_ratio = ratio - writer_ratio if stores_mail else ratio
+        line = (f"{what}: {used_mib:.1f} MiB used, {ratio:.2f} times as much read ({writer_ratio:.2f} by the writer), {per_mib:.1f} waits and "
                 f"{(self.read_requests() - requests_before) / used_mib:.0f} requests per MiB; other threads: {dict(others)}")
         print(line, flush=True)
-        if not 0 < per_mib <= WAITS_PER_MIB_MAX or others["pb-writer"] > WRITER_WAITS_MAX * self.layout.shards or not 0.5 < ratio < self.layout.read_max:
+        waits_fit = 0 < per_mib <= WAITS_PER_MIB_MAX and others["pb-writer"] <= WRITER_WAITS_MAX * self.layout.shards
+        if not (waits_fit and ratio > 0.5 and bulk_ratio < self.layout.read_max):
             self.failures.append(line)
 
 
@@ -312,7 +323,7 @@ def measure_all(node, pods):
     fill(node, frontend)
     node.measure("scrub", "pb-scrub", lambda: scrub(node))
     node.measure("backup", "pb-prefetch", lambda: backup(node))
-    node.measure("account move", "pb-moves", lambda: move(node))
+    node.measure("account move", "pb-moves", lambda: move(node), stores_mail=True)
     if LARGE:
         print_delivery_latency(node, frontend)
     pods.all[1].start()
