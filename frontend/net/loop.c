@@ -122,7 +122,7 @@ static void round_run(struct loop *l)
     run_deferred(l);
 }
 
-/* Without this, the thread would keep the memory of a burst of clients. */
+/* Periodically returns freed memory to the kernel, because glibc would keep it after a burst of clients. */
 static void heap_release_if_due(const struct loop *l, uint64_t *io_last_ms)
 {
     if (l->now_ms - *io_last_ms >= HEAP_RELEASE_INTERVAL_MS) {

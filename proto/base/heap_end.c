@@ -20,17 +20,17 @@
 static void block_discard_pages(char *block, size_t page_bytes)
 {
     const size_t skip = page_bytes - (uintptr_t)block % page_bytes;
-    (void)madvise(block + skip, BLOCK_BYTES - page_bytes, MADV_DONTNEED); /* The kernel refuses for locked memory. */
+    (void)madvise(block + skip, BLOCK_BYTES - page_bytes, MADV_DONTNEED); /* A failure only leaves the pages in use. */
 }
 
-/* Freeing a large block would raise glibc's limit, so the block is reduced to one page first. */
+/* Shrinks the block to one page before freeing it. Freeing a large block would make glibc keep more free memory. */
 static void block_free(char *block, size_t page_bytes)
 {
     char *reduced = realloc(block, page_bytes);
     free(reduced != NULL ? reduced : block);
 }
 
-/* glibc has no call for this. So the function allocates the end of the heap, and discards the pages that it got. */
+/* glibc cannot trim a thread's heap on request, so this function allocates the free memory and discards its pages. */
 void heap_end_release(void)
 {
     const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
