@@ -307,11 +307,10 @@ class Outage(api.ApiCase, ClockCase):
 class FullTarget(ClockCase):
     def test_copies_outlast_a_full_mailbox_in_any_shard(self):
         users = self.people("spread", 12, self.domain)
+        self.server.arrange("journal", "set", self.domain, "--to", self.cy)  # Before any mail, so that no frontend caches the former target.
         self.server.arrange("user", "quota", self.cy, "0", "1")
         self.send("filling", self.cy)
         self.drain()
-        self.server.arrange("journal", "set", self.domain, "--to", self.cy)
-        eventually(lambda: self.send("early", self.ann) and self.ask("journal", "show", self.domain)["waiting"], "the new target")
         for user in users:
             self.send("hello", user)
         self.move_clock(2 * 86400)
