@@ -26,7 +26,12 @@ export const long = {
     await tab.go(await world.link('tenant', 'kept'));
     await tab.go('#/domains/kept.example/policies');
     await tab.sees('No journal is set.');
-    await tab.ask('Change journal', 'Save', { 'Copies go to': 'archive@kept.example' });
+    await tab.expecting(422, async () => {
+      await tab.ask('Change journal', 'Save', { 'Copies go to': 'archive@kept.example, ann@kept.example' });
+      await tab.page.locator('[name=to][aria-invalid]').waitFor();
+    });
+    assert.equal((await world.get('/domains/kept.example/journal')).to, '');
+    await tab.submit('Save', { 'Copies go to': 'archive@kept.example' });
     await tab.sees('Waiting copies');
     await tab.check('journal');
     assert.equal((await world.get('/domains/kept.example/journal')).to, 'archive@kept.example');
