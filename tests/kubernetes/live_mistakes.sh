@@ -127,13 +127,17 @@ has_zones() { is "$1" eval "ctl node list | grep -v removed | grep -c 'zone=[a-z
 
 # The client's way to the Services must not lead over the second or third machine.
 zones() {
-  local all names=(a b b a c) i
+  local all names=(a b b a c) i pod
   read -ra all <<<"$(machines)"
   [ ${#all[@]} -eq 5 ] || die "the step zones needs five machines"
   k delete pvc data-pillarbox-storage-{3,4} --ignore-not-found # they may lie where other pods have moved since
   scale_to 5
   is 5 eval "k get pods -l app.kubernetes.io/component=storage -o wide --no-headers | awk '{print \$7}' | sort -u | wc -l" || die "two pods share a machine"
   for i in 0 1 2 3 4; do zone_set "${all[i]}" "${names[i]}"; done
+  for pod in $(pods_of frontend); do # Kubernetes spreads pods over zones only when it creates them.
+    k delete "$pod"
+    k rollout status --timeout=300s deployment/pillarbox-frontend >/dev/null
+  done
   await 180 "the nodes know their zones" has_zones 5
   await 600 "no zone has a shard's majority" lacks_finding shards_at_risk
   await_whole 5
