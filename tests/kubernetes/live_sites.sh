@@ -24,7 +24,8 @@ bucket_secrets() {
 attachment_archive() {
   ctl archive claim </dev/null
   load attach "$(mail_address)"
-  ctl archive run </dev/null | grep 'packs uploaded: [1-9]' || die "the attachment was not archived"
+  ctl archive run </dev/null # Its counts omit the work of a shard's former leader, and the leaders of a new cluster still move.
+  ctl archive status </dev/null | grep '^packs[[:space:]][1-9]' || die "the attachment was not archived"
 }
 
 bucket_enable() { # The steps start each backup themselves, because two runs into a bucket must not overlap.
