@@ -74,6 +74,7 @@ class Seconds(Rules):
         self.await_filled(self.bob)
         self.await_filled(renamed, "Trash")
         self.assertEqual({name: row["set_for"] for name, row in self.shown(renamed).items()}, {"Trash": renamed, "Junk": self.domain})
+        self.assertEqual([self.shown(renamed)["Trash"][name] for name in ("next", "messages")], [None, 0])
 
     def test_a_large_folder_is_emptied_in_steps(self):
         c = self.wire_imap(self.ann)

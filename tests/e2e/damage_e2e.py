@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """One server: its scrub, and a message whose body is damaged with no other replica to repair it from."""
-# Covers: storage/node/scrub storage/check
+# Covers: storage/node/scrub storage/check deploy/admin/verbs/expunge
 
 import json
 import os
@@ -70,6 +70,19 @@ class Alone(Case):
         self.restart()
         damage = eventually(lambda: [d for d in self.status(1)["damage"] if d["state"] == "lost"], "the damage after a restart")
         self.assertEqual([(d["user"], d["folder"], d["uid"]) for d in damage], [(self.address("alice"), "Sent", 2)])
+
+
+class Expunge(Case):
+    def test_a_damaged_folder_is_reported_and_the_other_folders_are_cleaned(self) -> None:
+        alice, c = self.address("alice"), self.wire_imap("alice")
+        damaged = mail.dense(0, 4000)
+        c.append("INBOX", damaged)
+        c.append("Trash", b"Message-ID: <a1@evil.example>\r\n\r\nPay now.\r\n")
+        eventually(lambda: self.node()["checksums"], "checksums")
+        self.restart(lambda: pillarbox.flip_bit(self.server.data, damaged[-500:-468]))
+        r = self.server.ctl("mail", "expunge", "--all", "--message-id", "a1@evil.example", "--since", "2d", "--write", "--json", check=False)
+        result = json.loads(r.stdout)
+        self.assertEqual((r.returncode, result["total_messages"], [row["name"] for row in result["unreached"]]), (1, 1, [alice]), result)
 
 
 class Passes(Case):

@@ -142,6 +142,22 @@ class Copies(Case):
         self.send("hello", "friend@far.test", sender=self.ann, author=self.bob)
         self.assertEqual(self.copies(f"bob-{self.sink}"), [(self.ann, ["friend@far.test"])])
 
+    def test_mail_in_the_name_of_an_alias_is_copied_for_the_domain_of_its_user(self):
+        second = f"second-{self.domain}"
+        self.server.add_domain(second)
+        self.server.arrange("domain", "set", second, "--tenant", self.domain.split(".")[0])
+        login, = self.people("user", 1, second)
+        desk = self.alias(f"desk@{second}", self.ann)
+        self.server.arrange("identity", "add", login, desk)
+        self.send("hello", "friend@far.test", sender=login, author=desk)
+        self.assertEqual(self.copies(), [(login, ["friend@far.test"])])
+
+    def test_mail_in_the_name_of_another_customer_is_not_copied_for_that_customer(self):
+        _, sink, (stranger, *_) = self.journaled_customer()
+        self.server.arrange("identity", "add", self.ann, stranger)
+        self.send("hello", "friend@far.test", sender=self.ann, author=stranger)
+        self.assertEqual((self.copies(), self.copies(sink)), ([(self.ann, ["friend@far.test"])], []))
+
     def test_a_local_target_runs_no_script_and_its_own_mail_is_not_copied(self):
         self.server.arrange("journal", "set", self.domain, "--to", self.cy)
         self.script(self.cy, 'fileinto "Trash";')
