@@ -10,6 +10,7 @@
 #include "proto/base/scope.h"
 
 #define NOTE_NAME "running.yaml"
+#define NOTE_DRAFT_NAME NOTE_NAME ".new"
 #define NOTE_BYTES_MAX (1024 * 1024)
 /* The last release's ctl does not know these keys, or their default values. It rejects a file that has one, and would
  * then miss all other keys, such as backup.key_file. */
@@ -47,18 +48,22 @@ uint64_t server_config_within_files(const char *key, uint64_t wanted, uint64_t r
     return room;
 }
 
+/* ctl may read the file at any time, so a complete draft replaces it in one step. */
 static enum err note_write(const struct config *c, const char *path)
 {
+    char draft[PATH_MAX];
     SCOPED_BUF(text, NOTE_BYTES_MAX);
     TRY(buf_append_str(&text, "# Written by the server, for `pillarbox ctl`. The server does not read this file.\n\n"));
     TRY(config_print_omitting(c, KEYS_SINCE_LAST_RELEASE, &text));
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    snprintf(draft, sizeof(draft), "%s/" NOTE_DRAFT_NAME, c->data_dir);
+    unlink(draft); /* a killed server may have left one */
+    int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {
         return ERR_HERE(ERR_IO);
     }
     ssize_t written = write(fd, buf_slice(&text).p, text.len);
-    if (close(fd) != 0 || written != (ssize_t)text.len) {
-        unlink(path);
+    if (close(fd) != 0 || written != (ssize_t)text.len || rename(draft, path) != 0) {
+        unlink(draft);
         return ERR_HERE(ERR_IO);
     }
     return OK;
@@ -68,8 +73,10 @@ void server_config_note(const struct config *c)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof(path), "%s/" NOTE_NAME, c->data_dir);
-    unlink(path);
     enum err e = note_write(c, path);
+    if (e != OK && unlink(path) == 0) { /* The old file is outdated, and a full disk may need its space. */
+        e = note_write(c, path);
+    }
     if (e != OK) {
         log_warn(
             "config.not_noted",

@@ -174,6 +174,7 @@ class Rotate(case.ServerCase):
         data = os.path.join(self.scratch, "data")
         os.makedirs(os.path.join(data, "lost+found"))
         touch(data, "node.claim")
+        touch(data, "running.yaml.new")
         self.kill_a_restore(data)
         self.assertIn("node 1, 4 shards", self.restore())
         self.assertNotIn("restore.unfinished", os.listdir(data))

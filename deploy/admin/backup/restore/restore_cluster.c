@@ -157,7 +157,8 @@ static enum err others_check(struct verb *v, const struct restore_asked *a, stru
 static enum err restore_cluster_make(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
                                      struct node_identity *id, struct backup_restored *totals, struct buf *why)
 {
-    static const char *const ignored[] = {UNFINISHED, "node.id.[0-9]*", "running.yaml", "relays", "removed-*", NULL};
+    static const char *const ignored[] = {
+        UNFINISHED, "node.id.[0-9]*", "running.yaml", "running.yaml.new", "relays", "removed-*", NULL};
     TRY(backup_dir_check_empty(a->data_dir, ignored, why));
     TRY(others_check(v, a, why));
     TRY(unfinished_write(a->data_dir, id, why));
