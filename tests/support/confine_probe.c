@@ -9,6 +9,7 @@
 #include <liburing.h>
 #include <netdb.h>
 #include <resolv.h>
+#include <sched.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,7 +50,7 @@ static void files_try(void)
 static void calls_try(void)
 {
     char *const argv[] = {"probe", NULL};
-    const long child = syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0);
+    const long child = syscall(SYS_clone, CLONE_CHILD_CLEARTID | CLONE_CHILD_SETTID | SIGCHLD, 0, 0, 0, 0); /* fork */
     if (child == 0) {
         syscall(SYS_exit, 0);
     }

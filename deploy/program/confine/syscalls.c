@@ -6,6 +6,7 @@
 #include <linux/netlink.h>
 #include <netinet/in.h>
 #include <sched.h>
+#include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
@@ -99,6 +100,8 @@ static const struct filter_rule argument_rules[] = {
 #if defined(PB_SANITIZE_address) || defined(PB_SANITIZE_thread)
     /* LeakSanitizer stops all threads from a process that shares their memory. */
     {SYS_clone, ALLOW, {ARG(0, CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_UNTRACED)}},
+    /* It first tries ptrace in a child. The C library's fork passes more flags, and stays blocked. */
+    {SYS_clone, ALLOW, {ARG(0, SIGCHLD)}},
     {SYS_ptrace, ALLOW},
     {SYS_prctl, ALLOW},
 #ifdef __x86_64__
