@@ -1,11 +1,13 @@
 // Runs eslint on the console, the site and their tests, and tsc on the console.
 // Covers: deploy/console/** deploy/site/theme
 import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { require, ROOT } from './packages.js';
 
 const { ESLint } = require('eslint');
 const globals = require('globals');
 
+const TSC = join(require.resolve('typescript/package.json'), '../bin/tsc');
 const MARKUP = ['innerHTML', 'outerHTML', 'insertAdjacentHTML', 'srcdoc', 'cssText'];
 // A capitalised word, or several words. What has this form and is no text for people is named in NO_TEXT.
 const WORDS = '/^[A-Z][a-z]+[.:?…]?( |$)|[a-z]+,? [a-z]+ [a-z]+|^ [a-z]{2,} /';
@@ -54,6 +56,6 @@ const results = await eslint.lintFiles(['deploy/console', 'deploy/site', 'tests/
 const problems = results.flatMap(({ filePath, messages }) => messages.map((m) => `${filePath}:${m.line}: ${m.message} (${m.ruleId})`));
 console.log([...problems, `eslint: ${results.length} files, ${problems.length} problems`].join('\n'));
 
-const tsc = spawnSync(process.execPath, [require.resolve('typescript/bin/tsc'), '--project', 'tests/console'], { cwd: ROOT, stdio: 'inherit' });
+const tsc = spawnSync(process.execPath, [TSC, '--project', 'tests/console'], { cwd: ROOT, stdio: 'inherit' });
 console.log(`tsc: exit status ${tsc.status}`);
 process.exit(problems.length === 0 && tsc.status === 0 ? 0 : 1);

@@ -20,7 +20,7 @@ import pillarbox
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = pathlib.Path(pillarbox.ROOT)
 MODULES = pathlib.Path(os.environ.get("PB_NPM", ""), "node_modules").resolve()
-VALIDATE = "require('@readme/openapi-parser').validate('openapi.json').catch(e => { console.log(e.message); process.exit(1); })"
+VALIDATE = "require('@readme/openapi-parser').validate('openapi.json').then(r => { console.log(r); process.exit(r.valid ? 0 : 1); })"
 
 
 class Tools(unittest.TestCase):

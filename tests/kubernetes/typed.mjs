@@ -2,12 +2,16 @@
 // type, and the TypeScript compiler says which fields do not exist or have another type. The models' own validators find
 // what types do not say (patterns, required fields of nested lists).
 
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
 import { createRequire } from 'node:module';
+import os from 'node:os';
 import path from 'node:path';
 
 export function loadModules(folder) {
   const require = createRequire(path.join(path.resolve(folder), 'package.json'));
-  return { yaml: require('yaml'), ts: require('typescript'), require, folder: path.resolve(folder) };
+  const tsc = path.join(require.resolve('typescript/package.json'), '../bin/tsc');
+  return { yaml: require('yaml'), tsc, require, folder: path.resolve(folder) };
 }
 
 const PACKAGES = { 'cert-manager.io/v1': '@kubernetes-models/cert-manager', 'monitoring.coreos.com/v1': '@kubernetes-models/prometheus-operator' };
@@ -17,7 +21,8 @@ const nameOf = (entry) => `${entry.file}: ${entry.doc.kind}/${entry.doc.metadata
 function validate(modules, entry) {
   let model;
   try {
-    model = modules.require(modelOf(entry.doc));
+    // The packages export their names only to `import`, which is asynchronous.
+    model = modules.require(`./node_modules/${modelOf(entry.doc)}.js`);
   } catch {
     return [`${nameOf(entry)}: there is no ${entry.doc.kind} in ${entry.doc.apiVersion}`];
   }
@@ -29,33 +34,25 @@ function validate(modules, entry) {
   }
 }
 
-// A compiler host that finds the literals in memory and all else below the npm folder.
-function hostOf(ts, options, sources) {
-  const host = ts.createCompilerHost(options);
-  const { readFile, fileExists, getSourceFile } = host;
-  host.fileExists = (f) => sources.has(f) || fileExists.call(host, f);
-  host.readFile = (f) => sources.get(f) ?? readFile.call(host, f);
-  host.getSourceFile = (f, target, ...rest) =>
-    sources.has(f) ? ts.createSourceFile(f, sources.get(f), target) : getSourceFile.call(host, f, target, ...rest);
-  return host;
+// Each manifest becomes a file in a temporary folder, which links to the npm packages.
+function runCompiler({ folder, tsc }, sources) {
+  using scratch = fs.mkdtempDisposableSync(path.join(os.tmpdir(), 'pb-typed-'));
+  const compilerOptions = { strict: true, noEmit: true, skipLibCheck: true, types: [], module: 'nodenext' };
+  fs.symlinkSync(path.join(folder, 'node_modules'), path.join(scratch.path, 'node_modules'));
+  fs.writeFileSync(path.join(scratch.path, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['*.mts'] }));
+  sources.forEach((text, i) => fs.writeFileSync(path.join(scratch.path, `manifest${i}.mts`), text));
+  return spawnSync(process.execPath, [tsc, '--pretty', 'false'], { cwd: scratch.path, encoding: 'utf8' });
 }
 
-function compile({ ts, folder }, entries) {
-  const options = { strict: true, noEmit: true, skipLibCheck: true, types: [], module: ts.ModuleKind.CommonJS,
-    moduleResolution: ts.ModuleResolutionKind.Node10, target: ts.ScriptTarget.ES2020 };
-  const sources = new Map();
-  entries.forEach((entry, i) => {
-    const text = `import type { I${entry.doc.kind} as T } from '${modelOf(entry.doc)}';\n` +
-      `export const manifest: T = ${JSON.stringify(entry.doc, null, 1)};\n`;
-    sources.set(path.join(folder, `manifest${i}.ts`), text);
-  });
-  const files = [...sources.keys()];
-  return ts.getPreEmitDiagnostics(ts.createProgram(files, options, hostOf(ts, options, sources))).map((d) => {
-    const why = ts.flattenDiagnosticMessageText(d.messageText, ' ');
-    const entry = d.file && entries[files.indexOf(d.file.fileName)];
-    if (!entry) return why;
-    const line = d.file.getLineAndCharacterOfPosition(d.start).line;
-    return `${nameOf(entry)}: ${d.file.text.split('\n')[line].trim()}: ${why}`;
+function compile(modules, entries) {
+  const sources = entries.map(({ doc }) => `import type { I${doc.kind} as T } from '${modelOf(doc)}';\n` +
+    `export const manifest: T = ${JSON.stringify(doc, null, 1)};\n`);
+  const { status, stdout, stderr } = runCompiler(modules, sources);
+  if (status === 0) return [];
+  return `${stdout}${stderr}`.trim().split(/\n(?=\S)/).map((report) => {
+    const [, i, line, why] = report.match(/^manifest(\d+)\.mts\((\d+),\d+\): error TS\d+: (.*)/s) ?? [];
+    if (!why) return `tsc failed with status ${status}: ${report}`;
+    return `${nameOf(entries[i])}: ${sources[i].split('\n')[line - 1].trim()}: ${why.replace(/\s+/g, ' ')}`;
   });
 }
 
