@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(pillarbox VERSION 0.5.0 LANGUAGES C CXX)
 
 # One library a folder, thin mains, tests that link libraries (deploy/docs/ARCHITECTURE.md, section 3).

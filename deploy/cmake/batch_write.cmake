@@ -1,5 +1,5 @@
 # Writes one batch (batches.cmake): cmake -DOUT=FILE -DROOT=FOLDER -DSOURCES=LIST -P batch_write.cmake
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 set(text "/* generated: see deploy/cmake/batches.cmake */\n")
 foreach(source ${SOURCES})
   file(RELATIVE_PATH path ${ROOT} ${source})

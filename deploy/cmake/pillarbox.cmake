@@ -2,11 +2,19 @@
 include_guard()
 include(batches)
 
-set(CMAKE_C_STANDARD 17)
+foreach(language C CXX)
+  if(CMAKE_${language}_COMPILER_ID STREQUAL GNU AND CMAKE_${language}_COMPILER_VERSION VERSION_LESS 16)
+    message(FATAL_ERROR "Pillarbox needs GCC 16 or newer, but ${CMAKE_${language}_COMPILER} is version ${CMAKE_${language}_COMPILER_VERSION}. "
+      "Put a newer version first in PATH (see deploy/scripts/toolchain.sh), and remove ${CMAKE_BINARY_DIR}.")
+  endif()
+endforeach()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_C_STANDARD_REQUIRED ON)
-set(CMAKE_CXX_STANDARD 17)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # No test uses C++ modules, and the scan would preprocess each file a second time.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
@@ -34,6 +42,8 @@ target_compile_definitions(pb_flags INTERFACE _GNU_SOURCE PB_RELEASE="${PROJECT_
 target_compile_options(pb_flags INTERFACE -fno-omit-frame-pointer -fstack-protector-strong -fno-strict-aliasing)
 # Replicas must compute the same on every processor. On arm64 char is unsigned, and a * b + c is rounded once.
 target_compile_options(pb_flags INTERFACE -fsigned-char -ffp-contract=off)
+# Without this flag, the initializer {0} of GCC clears only the first member of a union.
+target_compile_options(pb_flags INTERFACE $<$<COMPILE_LANG_AND_ID:C,GNU>:-fzero-init-padding-bits=unions>)
 set(PB_WARNINGS -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wswitch-enum -Wvla -Wformat=2 -Wno-missing-field-initializers)
 if(PB_BATCHES) # In a batch, a local variable may have the name of another file's static variable. The test tidy_sources checks each file alone.
   list(TRANSFORM PB_WARNINGS REPLACE "^-Wshadow$" "$<$<C_COMPILER_ID:GNU>:-Wshadow=local>")

@@ -1,5 +1,5 @@
 # Runs in each build: cmake -DOUT=FILE -P version.cmake. FILE changes only when the version does.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 execute_process(COMMAND bash ${CMAKE_CURRENT_LIST_DIR}/../scripts/version.sh
   OUTPUT_VARIABLE version OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 # The version has a fixed size and its own section, so that tests/runner/fingerprint.py can hash a program without it.

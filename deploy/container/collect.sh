@@ -9,7 +9,15 @@ out=$2
 copy() { install -D -m "$1" "$2" "$out$2"; } # copy MODE FILE: to the same path
 
 libraries() { # libraries PROGRAM: the libraries that the loader would load, and the loader
-  ldd "$1" | sed -nE 's/.*=> (\/[^ ]+) .*/\1/p; s/^[[:space:]]*(\/[^ ]+) .*/\1/p'
+  # The loader's cache may prefer the runtime libraries of a separately installed GCC. The image gets Debian's.
+  LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu ldd "$1" | sed -nE 's/.*=> (\/[^ ]+) .*/\1/p; s/^[[:space:]]*(\/[^ ]+) .*/\1/p'
+}
+
+packaged() { # packaged LIBRARY: prints Debian's file, even if a separately installed GCC has pointed the link at its own
+  case $1 in
+    */libstdc++.so.6) dpkg-query --listfiles "libstdc++6:$(dpkg --print-architecture)" | grep '/libstdc++\.so\.6\.[0-9.]*$' ;;
+    *) echo "$1" ;;
+  esac
 }
 
 conversions() { # iconv loads its character sets when a message asks for one: ldd does not know them
@@ -23,7 +31,7 @@ conversions() { # iconv loads its character sets when a message asks for one: ld
 add_program() { # add_program FILE PATH: with its libraries
   install -D -m 0755 "$1" "$out$2"
   strip --strip-debug "$out$2"
-  libraries "$1" | while read -r file; do copy 0755 "$file"; done
+  libraries "$1" | while read -r file; do install -D -m 0755 "$(packaged "$file")" "$out$file"; done
 }
 
 ldap() { # a process of its own, since it loads OpenLDAP's TLS library

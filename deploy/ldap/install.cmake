@@ -1,5 +1,5 @@
 # Runs at the installation of the component ldap, when the prefix is known: writes the unit.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 cmake_path(ABSOLUTE_PATH CMAKE_INSTALL_PREFIX NORMALIZE OUTPUT_VARIABLE prefix)
 string(REGEX REPLACE "/$" "" prefix "${prefix}")
 set(unit "${prefix}/lib/systemd/system/pillarbox-ldap.service")

@@ -1,5 +1,5 @@
 # Runs at `cmake --install` and in `cpack`: writes the files that depend on the prefix, and those that the program prints.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 set(here ${CMAKE_CURRENT_LIST_DIR})
 cmake_path(ABSOLUTE_PATH CMAKE_INSTALL_PREFIX NORMALIZE OUTPUT_VARIABLE prefix)
 string(REGEX REPLACE "/$" "" prefix "${prefix}")

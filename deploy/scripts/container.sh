@@ -96,14 +96,21 @@ base_default() {
 # --- commands ---
 
 build() {
-  local version
+  local version toolchain mounts=()
   need buildah buildah
+  if toolchain=$("$root/deploy/scripts/toolchain.sh"); then
+    mounts=(--volume "${toolchain%/bin}:/toolchain:ro")
+  elif [ -n "$base" ]; then
+    say "the build uses the GCC and CMake of $base instead"
+  else
+    die "install micromamba, or name a Debian image that has GCC 16 and CMake 4.4 with --base"
+  fi
   version=$("$root/deploy/scripts/version.sh")
   [ -n "$base" ] || base_default
   say "image $tag on $base"
   # chroot: as little of a container as possible, so that a build works inside of one too.
   buildah bud --isolation chroot --network host --layers=false --pull-never --ignorefile "$root/deploy/container/ignore" \
-    --build-arg "BASE=$base" --build-arg "JOBS=$jobs" --build-arg "PB_VERSION=$version" \
+    --build-arg "BASE=$base" --build-arg "JOBS=$jobs" --build-arg "PB_VERSION=$version" "${mounts[@]}" \
     --tag "$tag" --file "$root/deploy/container/Containerfile" "$root"
   if [ -n "$archive" ]; then
     rm -f "$archive"

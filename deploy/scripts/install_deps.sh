@@ -5,17 +5,18 @@
 # `install_deps.sh desktop` for the graphical clients that tests/README.md names,
 # `install_deps.sh release` for release.sh, `install_deps.sh arm64` for the cross build of tests/arm64,
 # `install_deps.sh bench` for what bench/compare.sh compares with. Works as root and with sudo, on Debian 12 and 13.
+# GCC 16 and CMake 4.4 must be in PATH already, and `test` also needs Node.js 26. toolchain.sh installs them.
 # Installs only what is missing, so a second run costs a fraction of a second.
 set -euo pipefail
 
 want=${1:-build}
-build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev liblmdb-dev libnng-dev libprotobuf-c-dev
+build_pkgs=(build-essential ninja-build ccache pkg-config liburing-dev liblmdb-dev libnng-dev libprotobuf-c-dev
   protobuf-c-compiler libraft-dev android-libboringssl-dev libutf8proc-dev libargon2-dev libcrypt-dev libidn2-dev
   libyaml-dev libzstd-dev liblz4-dev zlib1g-dev libc-ares-dev libjansson-dev libbz2-dev libldap-dev ca-certificates openssl file)
 site_pkgs=(mkdocs python3-cmarkgfm)
 text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
 basic_pkgs=(libgtest-dev mold iproute2 python3 python3-dkim python3-authres python3-nacl) # no server and no browser
-test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-dev git curl swaks isync fetchmail
+test_pkgs=("${basic_pkgs[@]}" clang-22 clang-format clang-tidy-22 llvm-22 libclang-rt-22-dev git curl swaks isync fetchmail
   neomutt libnet-ssleay-perl netcat-openbsd procps time valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs xfsprogs mount nftables iptables faketime
   devscripts shellcheck flake8 mypy gcovr msmtp knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd python3-yaml prometheus "${text_pkgs[@]}"
@@ -23,7 +24,7 @@ test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-
   tinyproxy-bin chromium fonts-liberation "${site_pkgs[@]}"
   php-common php-cgi php-curl roundcube-sqlite3 roundcube-core roundcube-plugins php-net-sieve) # in this order, or apt takes Apache for Roundcube
 release_pkgs=(buildah debootstrap unbound dns-root-data python3 "${site_pkgs[@]}")
-arm64_pkgs=("${basic_pkgs[@]}" g++-aarch64-linux-gnu qemu-user)
+arm64_pkgs=("${basic_pkgs[@]}" clang-22 g++-aarch64-linux-gnu qemu-user)
 desktop_pkgs=(thunderbird xvfb imagemagick fonts-dejavu-core fonts-inter)
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-managesieved dovecot-fts-xapian postfix unbound iptables time python3 python3-dkim python3-authres "${text_pkgs[@]}")
 
@@ -44,7 +45,7 @@ install_deps: $1.
 Pillarbox builds on Debian 12 or 13, for amd64 or arm64. On another system, use one of these:
   - a container or a virtual machine with Debian 13;
   - the container image, which deploy/scripts/container.sh builds on such a machine (deploy/docs/CONTAINER.md);
-  - on Linux, your own build with BoringSSL, C raft 0.22 or newer, and the equivalents of these Debian packages:
+  - on Linux, your own build with GCC 16, CMake 4.4, BoringSSL, C raft 0.22 or newer, and the equivalents of these Debian packages:
 $(echo "${build_pkgs[*]}" | fold -s -w 110 | sed 's/^/      /')
     Then run: cmake --preset release && ninja -C build/release pillarbox && PB_BIN=build/release/program/pillarbox deploy/quickstart.sh
 EOT
@@ -56,7 +57,23 @@ system=${PRETTY_NAME:-$(uname -s)}
 if [ ! -x "$(command -v apt-get)" ]; then unsupported "this system, $system, has no apt"; fi
 if [ "${ID:-}" = debian ] && [ "${VERSION_ID:-12}" -lt 12 ]; then unsupported "this system, $system, is too old"; fi
 case $(uname -m) in x86_64 | aarch64) ;; *) unsupported "this machine's processor, $(uname -m), is not supported" ;; esac
-if [ "${VERSION_CODENAME:-}" != bookworm ]; then test_pkgs=("${test_pkgs[@]/libclang-rt-14-dev/libclang-rt-dev}" promtool); fi
+if [ "${VERSION_CODENAME:-}" != bookworm ]; then test_pkgs+=(promtool); fi
+
+require_version() { # require_version NAME MINIMUM COMMAND...: COMMAND prints the version
+  local found
+  found=$("${@:3}" 2>/dev/null | sed -nE '1s/^[^0-9]*([0-9][0-9.]*).*/\1/p') || found=
+  if [ -n "$found" ] && dpkg --compare-versions "$found" ge "$2"; then return; fi
+  cat >&2 <<EOT
+install_deps: Pillarbox needs $1 $2 or newer, but '$3' is ${found:+version }${found:-missing}.
+Put a newer version first in PATH. If you have micromamba, this command does that:
+    PATH=\$($(dirname "$0")/toolchain.sh):\$PATH
+EOT
+  exit 1
+}
+require_version GCC 16 "${CC:-cc}" -dumpversion
+require_version GCC 16 "${CXX:-c++}" -dumpversion
+require_version CMake 4.4 cmake --version
+if [ "$want" = test ]; then require_version Node.js 26 node --version; fi
 
 installed() { [ "$(dpkg-query -W -f='${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
 
@@ -92,10 +109,7 @@ add_backports() {
 pkgs=("${build_pkgs[@]}")
 if [ "$want" = package ]; then pkgs+=("${site_pkgs[@]}"); fi
 if [ "$want" = basic ]; then pkgs+=("${basic_pkgs[@]}"); fi
-if [ "$want" = test ]; then
-  pkgs+=("${test_pkgs[@]}")
-  command -v npm >/dev/null 2>&1 || pkgs+=(nodejs npm)
-fi
+if [ "$want" = test ]; then pkgs+=("${test_pkgs[@]}"); fi
 if [ "$want" = desktop ]; then pkgs+=("${desktop_pkgs[@]}"); fi
 if [ "$want" = release ]; then pkgs+=("${release_pkgs[@]}"); fi
 if [ "$want" = arm64 ]; then pkgs+=("${arm64_pkgs[@]}"); fi

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs missing dependencies, builds, and creates a release for this machine's Debian version and architecture (deploy/docs/RELEASES.md):
 # the packages, their debug symbols, the image's archive, the chart's archive, an SBOM and SHA256SUMS.
-# The image is built on Debian 13. On Debian 12 the script compiles the programs a second time, in a container.
+# The image is built on Debian 13. On Debian 12 the script compiles the programs a second time, in a container, which needs micromamba.
 #
 #   release.sh [--build FOLDER] [--repository NAME] [FOLDER]
 #
@@ -16,6 +16,7 @@ scripts=$root/deploy/scripts
 programs=(pillarbox pillarbox-ldap)
 build='' repository='' out=''
 builder='' # The Debian 13 container in which the image's programs are built. Empty: they are this machine's.
+toolchain='' # The folder of that container's compiler.
 
 usage() { sed -n '2,11s/^# \{0,1\}//p' "$0"; exit "$1"; }
 say() { printf '==> %s\n' "$*"; }
@@ -63,8 +64,8 @@ in_builder() {
   if [ -z "$builder" ]; then
     "$@"
   else
-    buildah run --isolation chroot --network host --volume "$work:$work" --workingdir "$root" "$builder" \
-      env "PB_VERSION=$version" "SOURCE_DATE_EPOCH=$SOURCE_DATE_EPOCH" LC_ALL=C DEBIAN_FRONTEND=noninteractive "$@"
+    buildah run --isolation chroot --network host --volume "$work:$work" --volume "${toolchain%/bin}:/toolchain:ro" --workingdir "$root" "$builder" \
+      env PATH=/toolchain/bin:/usr/sbin:/usr/bin "PB_VERSION=$version" "SOURCE_DATE_EPOCH=$SOURCE_DATE_EPOCH" LC_ALL=C DEBIAN_FRONTEND=noninteractive "$@"
   fi
 }
 
@@ -138,6 +139,7 @@ needs_container=false
 if [ "$(. /etc/os-release && echo "${VERSION_CODENAME:-}")" = bookworm ]; then
   if [ -z "$build" ]; then
     needs_container=true
+    toolchain=$("$scripts/toolchain.sh")
   else
     echo "release: warning: the image gets the libraries of Debian 12. Omit --build to build it on Debian 13." >&2
   fi

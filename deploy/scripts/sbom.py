@@ -46,7 +46,8 @@ def owners() -> dict[str, str]:
 
 
 def owner(path: str) -> str | None:
-    return owners().get(os.path.realpath(path).removeprefix("/usr"))
+    """A separately installed GCC may have pointed Debian's link at its own C++ library. The link's package counts then."""
+    return owners().get(os.path.realpath(path).removeprefix("/usr")) or owners().get(path.removeprefix("/usr"))
 
 
 def packages_of(libraries: Iterable[str]) -> set[str]:
@@ -60,7 +61,9 @@ def linked(build: Path, program: str) -> set[str]:
 
 
 def loaded(build: Path, program: str) -> set[str]:
-    return packages_of(re.findall(r"(?m)(?:=> |^\s)(/\S+) \(0x", output("ldd", build / "program" / program)))
+    """The loader's cache may prefer the runtime libraries of a separately installed GCC. An installed package loads Debian's."""
+    listing = output("env", f"LD_LIBRARY_PATH=/lib/{platform.machine()}-linux-gnu", "ldd", build / "program" / program)
+    return packages_of(re.findall(r"(?m)(?:=> |^\s)(/\S+) \(0x", listing))
 
 
 def is_code(path: Path) -> bool:

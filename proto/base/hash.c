@@ -7,7 +7,7 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
-#elif defined(__aarch64__) && !defined(__clang__) /* clang 14 cannot choose them for one function */
+#elif defined(__aarch64__)
 #define CRC32C_ARM64 1
 #include <arm_acle.h>
 #include <sys/auxv.h>

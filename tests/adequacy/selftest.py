@@ -15,7 +15,7 @@ import mutation
 PROJECT = {
     ".gitignore": "/build/\n",
     "CMakeLists.txt": r"""
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(small C)
 enable_testing()
 include_directories(${CMAKE_SOURCE_DIR})

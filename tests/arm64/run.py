@@ -78,6 +78,7 @@ def make_sysroot() -> None:
 def configure() -> None:
     """With little optimisation, since the build takes longer than the tests."""
     subprocess.run(["cmake", "-S", ROOT, "-B", BUILD, "-G", "Ninja", "--toolchain", HERE + "/toolchain.cmake", "--log-level=WARNING", "-DPB_MICRO=OFF",
+                    "-DPB_WERROR=OFF",  # Warnings are errors only in the builds by GCC.
                     "-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og -pipe", "-DCMAKE_CXX_FLAGS=-O0 -pipe"], check=True)
 
 

@@ -1,8 +1,12 @@
-# Debian's cross compiler, with the libraries that run.py has unpacked.
+# Debian's cross GCC is too old, so clang compiles. It uses that GCC's linker and C++ headers, and the libraries that run.py has unpacked.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_CXX_COMPILER clang++-22)
+foreach(language C CXX)
+  set(CMAKE_${language}_COMPILER_TARGET aarch64-linux-gnu)
+  set(CMAKE_${language}_COMPILER_EXTERNAL_TOOLCHAIN /usr)
+endforeach()
 cmake_path(SET CMAKE_SYSROOT NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../build/arm64-sysroot)
 set(CMAKE_INSTALL_RPATH /usr/lib/aarch64-linux-gnu/android) # CMake adds no folder that lies in the source tree
 

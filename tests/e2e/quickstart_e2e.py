@@ -213,6 +213,22 @@ class Building(Case):
             self.assertEqual(r.returncode, 1)
             self.assertRegex(r.stderr, rf"(?s){reason}.*Debian 12 or 13.*container.*liblmdb-dev")
 
+    def test_an_old_or_missing_build_tool_is_named(self):
+        self.environment["PATH"] = self.folder + ":" + self.environment["PATH"]
+        for variable in "CC", "CXX":
+            self.environment.pop(variable, None)
+        for name, script, message in [("cc", "echo 14", "GCC 16 or newer, but 'cc' is version 14"),
+                                      ("c++", "exit 127", "GCC 16 or newer, but 'c++' is missing"),
+                                      ("cmake", "echo cmake version 3.31.6", "CMake 4.4 or newer, but 'cmake' is version 3.31.6")]:
+            path = f"{self.folder}/{name}"
+            with open(path, "w") as f:
+                f.write(f"#!/bin/sh\n{script}\n")
+            os.chmod(path, 0o755)
+            r = self.start()
+            os.remove(path)
+            self.assertEqual(r.returncode, 1)
+            self.assertRegex(r.stderr, rf"(?s){re.escape(message)}.*toolchain.sh")
+
 
 class Console(Case):
     def sign_in(self, url, **body):

@@ -61,7 +61,7 @@ def measure(build: Path, fuzzer: str) -> Lines:
     program, *arguments = json.loads(listing[listing.index("{"):])["tests"][0]["command"]
     reached = counters_reached(Path(program), [a for a in arguments if a.startswith(str(ROOT / "tests/data"))])
     addresses = "\n".join(map(hex, counter_addresses(Path(program))))
-    places = output("llvm-addr2line", "-e", program, stdin=addresses)
+    places = output("llvm-addr2line-22", "-e", program, stdin=addresses)
     lines: Lines = defaultdict(lambda: defaultdict(bool))
     for counter, place in enumerate(places.splitlines()):
         file, _, line = place.partition(" (")[0].rpartition(":")

@@ -3,7 +3,8 @@
 #
 #   tests/package/bare.sh bookworm|trixie [COMMAND...]
 #
-# The system shares this machine's kernel and network. Its mounts and processes live in namespaces that end with the command.
+# The system gets GCC, CMake and Node.js from deploy/scripts/toolchain.sh.
+# It shares this machine's kernel and network. Its mounts and processes live in namespaces that end with the command.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -30,7 +31,7 @@ enter() { # enter ROOT COMMAND...: in new namespaces. A chroot would not do, sin
   pivot_root . mnt
   umount -l /mnt
   cd /src
-  env -i PATH=/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 "$@" # this shell stays as process 1, and collects the daemons that end
+  env -i PATH=/toolchain/bin:/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 "$@" # this shell stays as process 1, and collects the daemons that end
 }
 
 release=${1:-}
@@ -42,6 +43,7 @@ if [ "$(id -u)" != 0 ] || ! command -v debootstrap >/dev/null; then echo "bare.s
 if [ $# -eq 0 ]; then set -- bash -euc "$(declare -f readme_commands); readme_commands"; fi
 
 root=$PWD/build/bare/$release
+toolchain=$(deploy/scripts/toolchain.sh)
 mirror=$(PYTHONPATH=tests/support python3 -B -c 'import unpacked; print(unpacked.mirror())')
 rm -rf --one-file-system "$root"
 mkdir -p "$root"
@@ -50,5 +52,6 @@ echo "bare.sh: making $root; the output is in $root.log"
 unshare --mount debootstrap --variant=minbase "$release" "$root" "$mirror" >"$root.log" 2>&1 || { tail "$root.log" && exit 1; }
 apt-config dump | grep -E '^Acquire::(Check-|https?::Proxy)' >"$root/etc/apt/apt.conf.d/99host" || true
 printf '127.0.0.1 localhost %s\n::1 localhost\n' "$(uname -n)" >"$root/etc/hosts"
+cp -a "${toolchain%/bin}" "$root/toolchain"
 git clone --quiet --no-hardlinks . "$root/src"
 exec unshare --mount --pid --kill-child bash -euc "$(declare -f enter); enter \"\$@\"; exit" bare.sh "$root" "$@"

@@ -15,8 +15,9 @@ import pillarbox
 
 ROOT = Path(pillarbox.ROOT)
 # No test measures the speed of these programs, so they are compiled with little optimisation, and in batches.
-QUICK_BUILD = ["-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og -w", "-DPB_WERROR=OFF", "-DPB_BENCH=OFF", "-DPB_MICRO=OFF",
-               f"-DCMAKE_PROJECT_INCLUDE={ROOT}/tests/support/older_batches.cmake"]
+# They were released with a compiler whose {0} cleared a whole union.
+QUICK_BUILD = ["-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og -w -fzero-init-padding-bits=unions", "-DPB_WERROR=OFF", "-DPB_BENCH=OFF",
+               "-DPB_MICRO=OFF", f"-DCMAKE_PROJECT_INCLUDE={ROOT}/tests/support/older_batches.cmake"]
 CURRENT_LEVEL = int(re.findall(r"#define LEVEL_NOW (\d+)", (ROOT / "proto/cluster/level.h").read_text())[0])
 LEVEL = 10
 EARLIER_COMMITS = {9: "6797069362cb5b677cc7bcddc1cbc3737882a1cc", 8: "0e5753664d6ef728e1b3d5116be737bf61b3cc54"}

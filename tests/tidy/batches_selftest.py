@@ -12,7 +12,7 @@ import batches
 import local_names
 from tree import Tree
 
-PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+PROJECT = f"""cmake_minimum_required(VERSION 4.4)
 project(small C)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 include({batches.ROOT}/deploy/cmake/batches.cmake)

@@ -25,14 +25,11 @@ ANALYZER = "-*," + ",".join("clang-analyzer-" + c for c in [
     "security.insecureAPI.gets", "security.insecureAPI.mktemp", "security.insecureAPI.vfork", "security.FloatLoopCounter",
     "unix.API", "unix.cstring.NullArg"])
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-FLAGS_OF_GCC = re.compile(r"-fsanitize.*|-fno-sanitize.*|-W.*")
+FLAGS_OF_GCC = re.compile(r"-fsanitize.*|-fno-sanitize.*|-fzero-init-padding-bits.*|-W.*")
 
 
 def tool():
-    for name in ("clang-tidy-14", "clang-tidy"):
-        if shutil.which(name):
-            return name
-    return None
+    return "clang-tidy-22" if shutil.which("clang-tidy-22") else None
 
 
 def commands(build: str, root: str, analyzer: bool, wanted: set[str]) -> dict[str, list[str]]:
@@ -55,7 +52,7 @@ def main() -> int:
     a = parser.parse_args()
     name = tool()
     if name is None:
-        print("clang-tidy is not installed")
+        print("clang-tidy-22 is not installed")
         return 77
     todo = commands(a.build, a.root, a.analyzer, set(a.files))
     config = os.path.join(ROOT, ".clang-tidy")

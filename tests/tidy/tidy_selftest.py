@@ -486,7 +486,7 @@ class Tools(Case):
         self.put("storage/x.h", "uint32_t f(void);\n")
         self.assertEqual(len(self.found(tools.headers, build)), 2)
         self.put("storage/x.h", guarded("int f(int class);\n"))
-        self.assertIn("gnu++17", self.found(tools.headers, build)[0])
+        self.assertIn("gnu++23", self.found(tools.headers, build)[0])
         self.put("storage/x.h", "struct x {\n    int a;\n};\n")
         self.assertIn("redefinition", self.found(tools.headers, build)[0])
 

@@ -72,12 +72,12 @@ def compile_flags(build):
 
 
 def headers(tree, build):
-    """Every header compiles alone, included twice, as C17 without a warning; and as C++17, those of a folder together."""
+    """Every header compiles alone, included twice, as C23 without a warning; and as C++23, those of a folder together."""
     flags = compile_flags(build)
     paths = tree.select((".h",), PROGRAM)
-    work = [(p, [p], ["gcc", "-xc", "-std=gnu17", "-Wpedantic"]) for p in paths]
+    work = [(p, [p], ["gcc", "-xc", "-std=gnu23", "-Wpedantic"]) for p in paths]
     for folder in sorted({os.path.dirname(p) for p in paths}):
-        work.append((folder, [p for p in paths if os.path.dirname(p) == folder], ["g++", "-xc++", "-std=gnu++17"]))
+        work.append((folder, [p for p in paths if os.path.dirname(p) == folder], ["g++", "-xc++", "-std=gnu++23"]))
 
     flags += ["-fsyntax-only", "-Wall", "-Wextra", "-Werror"]
     clean = Clean("gcc", tree.root)

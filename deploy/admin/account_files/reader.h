@@ -26,7 +26,7 @@ enum import_field {
     FIELD_FORWARD,    /* A column such as "Forward to". Its addresses are added to FIELD_TARGETS. */
     FIELD_ARCHIVED,   /* Google has this state beside "suspended". */
     FIELD_PROPERTIES, /* the first of them */
-    FIELD_N = FIELD_PROPERTIES + PROPERTY_N,
+    FIELD_N = FIELD_PROPERTIES + (int)PROPERTY_N,
 };
 
 #define FIELD_OF(id) ((enum import_field)(FIELD_PROPERTIES + (id)))

@@ -1,5 +1,5 @@
 # cpack reads this file each time it runs, so the version is that of the built program and not of the commit that was configured.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 set(here ${CMAKE_CURRENT_LIST_DIR})
 
 # output_of(OUT COMMAND...)

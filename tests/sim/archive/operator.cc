@@ -69,7 +69,7 @@ void Site::move(uint64_t account)
     op.to = 1 + (from + below(options.shards - 2)) % (options.shards - 1);
     tell(from, METHOD_MOVE_START, account, &op.base, "moves begun");
     if (chance(40)) {
-        later(50 + below(300), [=] { give_up_move(from, account); });
+        later(50 + below(300), [=, this] { give_up_move(from, account); });
     }
 }
 

@@ -125,7 +125,7 @@ void Site::deliver(post::Device *d, const Mail &m)
     form.fill(&op);
     const post::CallRef c = call(d, METHOD_DELIVER, &op.base);
     c->body = form.attachment;
-    request(d, c, [=](const post::Answer &) {
+    request(d, c, [=, this](const post::Answer &) {
         for (const Pb__Recipient &r : recipients) {
             acknowledged_[{r.account, source.size}] = wall_ms();
         }
@@ -161,7 +161,7 @@ void Site::upload_from(post::Device *d, const Mail &m, uint32_t shard, uint64_t 
     c->staged_offset = offset;
     c->staged_raw_bytes = op.raw_bytes;
     c->body = packed_mail::blob(octets);
-    request(d, c, [=, &m](const post::Answer &) { upload_from(d, m, shard, index, offset + op.raw_bytes); });
+    request(d, c, [=, this, &m](const post::Answer &) { upload_from(d, m, shard, index, offset + op.raw_bytes); });
 }
 
 /* index: of its reservation in that shard, or 0. Half of the mail is old already. */
@@ -181,7 +181,7 @@ void Site::append(post::Device *d, const Mail &m, uint32_t shard, uint64_t index
     c->stays = index != 0;
     c->shard = shard;
     c->body = form.attachment;
-    request(d, c, [=](const post::Answer &) { acknowledged_[{d->account->id, source.size}] = wall_ms(); });
+    request(d, c, [=, this](const post::Answer &) { acknowledged_[{d->account->id, source.size}] = wall_ms(); });
 }
 
 /* --- mail that is there --- */
@@ -249,8 +249,8 @@ void Site::read_range(post::Device *d, const Stored &m)
     const post::CallRef first = call(d, METHOD_BODY, &op.base);
     const post::CallRef second = call(d, METHOD_BODY, &op.base);
     request(d, first, compare);
-    later(3 * Cache::DOWNLOAD_MS, [=] {
-        request(d, second, [=](const post::Answer &a) {
+    later(3 * Cache::DOWNLOAD_MS, [=, this] {
+        request(d, second, [=, this](const post::Answer &a) {
             happened["reads that waited for a bucket"] += first->answer.status == ERR_COLD;
             compare(a);
         });

@@ -103,7 +103,7 @@ void Toy::readers()
             uint64_t term;
             if (n->alive() && volume_leads(n->volume, shard_id{shard}, &term)) {
                 uint64_t floor = floors_[shard];
-                n->read(shard, 1000 + below(2000), [=](enum err status) { look(n, shard, floor, status); });
+                n->read(shard, 1000 + below(2000), [=, this](enum err status) { look(n, shard, floor, status); });
                 break;
             }
         }

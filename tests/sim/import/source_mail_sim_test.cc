@@ -156,18 +156,18 @@ class Passing : public post::Post
 
     void await_deliveries(Device *d, const Run &run, const Request &r, unsigned polls)
     {
-        ask(d, r, [=](const Answer &a) {
+        ask(d, r, [=, this](const Answer &a) {
             const mail::Msg<Pb__OpRemoteSetResult> frozen(&pb__op_remote_set_result__descriptor, a.meta);
             happened["holds during a delivery"] += frozen->deliveries > 0;
             if (!frozen->remote->remote || polls == 0 || now() < post.ms / 2 || quiet()) {
-                return later(below(300), [=] { finish_with(d, run.release()); });
+                return later(below(300), [=, this] { finish_with(d, run.release()); });
             }
             if (frozen->deliveries > 0) {
-                return later(100, [=] { await_deliveries(d, run, run.renew(), polls - 1); });
+                return later(100, [=, this] { await_deliveries(d, run, run.renew(), polls - 1); });
             }
             Mailbox &m = mailboxes_[run.account];
             m.imported = m.at_source;
-            later(below(1000), [=] { finish_with(d, run.make_local()); });
+            later(below(1000), [=, this] { finish_with(d, run.make_local()); });
         });
     }
 

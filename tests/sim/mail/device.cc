@@ -159,7 +159,7 @@ bool Post::read_mail(Device *d)
 #define ASK(d, c, ...)                                                                                                 \
     do {                                                                                                               \
         (d)->busy = true;                                                                                              \
-        (c)->done = [=](const Answer &r, Span s) {                                                                     \
+        (c)->done = [=, this](const Answer &r, Span s) {                                                               \
             (d)->busy = false;                                                                                         \
             (void)s;                                                                                                   \
             __VA_ARGS__;                                                                                               \

@@ -129,20 +129,21 @@ struct Follower {
         Pb__ReadSelect select = PB__READ_SELECT__INIT;
         select.account = account;
         select.mailbox = mailbox;
-        ask(METHOD_SELECT, &select.base, [=](const Answer &selected) {
+        ask(METHOD_SELECT, &select.base, [=, this](const Answer &selected) {
             const Status now = status_of(*mail::unpack<Pb__ReadSelectResult>(selected.meta)->info);
             Pb__ReadVanished q = PB__READ_VANISHED__INIT;
             q.account = account;
             q.mailbox = mailbox;
             q.since = caches[mailbox].modseq;
-            ask(METHOD_VANISHED, &q.base, [=](const Answer &gone) {
+            ask(METHOD_VANISHED, &q.base, [=, this](const Answer &gone) {
                 for (uint32_t uid : mail::uids_of(mail::unpack<Pb__ReadVanishedResult>(gone.meta)->vanished)) {
                     vanished += caches[mailbox].flags.erase(uid);
                 }
-                fetch_flags(ask, account, mailbox, now.uidnext, caches[mailbox].modseq, [=](const Answer &changed) {
-                    take_flags(changed, &caches[mailbox].flags);
-                    caches[mailbox].modseq = now.modseq;
-                });
+                fetch_flags(ask, account, mailbox, now.uidnext, caches[mailbox].modseq,
+                            [=, this](const Answer &changed) {
+                                take_flags(changed, &caches[mailbox].flags);
+                                caches[mailbox].modseq = now.modseq;
+                            });
             });
         });
     }

@@ -87,10 +87,10 @@ void Sending::travel(size_t caller, uint64_t node, std::function<void()> arrive)
 
 void Sending::take(size_t caller, uint64_t node, const std::string &request, const Reply &reply)
 {
-    travel(caller, node, [=] {
+    travel(caller, node, [=, this] {
         if (schedulers_[node - 1] != nullptr) {
             schedulers_[node - 1]->take(request,
-                                        [=](const post::Answer &a) { travel(caller, node, [=] { reply(a); }); });
+                                        [=, this](const post::Answer &a) { travel(caller, node, [=] { reply(a); }); });
         }
     });
 }

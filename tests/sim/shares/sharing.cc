@@ -265,7 +265,7 @@ void Sharing::act(Device *d, Account *owner, const std::string &folder, const Li
     const Account *other = owner == d->account ? shared_with(d) : d->account;
     const bool crosses = chance(70);
     const bool expunges = !crosses && chance(20);
-    auto then = [=](const Answer &a, Span s) {
+    auto then = [=, this](const Answer &a, Span s) {
         check_refused(d, crosses ? shared_with(d) : owner, a, s);
         if (!expunges) {
             moved({owner->id, folder}, a);
@@ -299,7 +299,7 @@ void Sharing::pick(Device *d)
     Account *owner = chance(50) ? d->account : shared_with(d);
     const std::string folder = chance(60) ? options_.inbox : "Drafts";
     const Pb__ReadFetch op = fetch_of_dates(*owner, folder);
-    ask(call_as(d, d->account->id, *owner, METHOD_FETCH, &op.base), [=](const Answer &a, Span s) {
+    ask(call_as(d, d->account->id, *owner, METHOD_FETCH, &op.base), [=, this](const Answer &a, Span s) {
         Listing picked;
         check_refused(d, owner, a, s);
         for (const auto &message : listing_of(a)) {
@@ -323,7 +323,7 @@ void Sharing::copy_originals(Device *d)
     const uint32_t uidnext = known.empty() || chance(50) ? 0 : known.rbegin()->first + 1;
     copies_[place][from->id].most++;
     cross_copy({d, d->account->id, from, mailbox_of(*from, "Sent"), {1, 2, 3}, to, place.second, false, uidnext},
-               [=](const Answer &a, Span s) {
+               [=, this](const Answer &a, Span s) {
                    Copies &copies = copies_[place][from->id];
                    const auto uids = mail::uids_of(mail::unpack<Pb__OpCopyResult>(a.meta)->dest_uids);
                    check_refused(d, shared_with(d), a, s);

@@ -601,7 +601,7 @@ class MethodFailure : public ::testing::Test
         add(METHOD_SELECT, [&] { return s.select(kAlice, "INBOX"); });
         add(METHOD_SELECT, [&] { return s.select(kAlice, "Work/a"); });
         for (uint64_t since : {1u, 6u, 12u}) {
-            add(METHOD_SYNC, [=] { return s.sync(kAlice, inbox, since); });
+            add(METHOD_SYNC, [=, this] { return s.sync(kAlice, inbox, since); });
         }
         Pb__ReadVanished gone = PB__READ_VANISHED__INIT;
         gone.account = kAlice;
