@@ -58,6 +58,11 @@ class Browser:
         script = json.loads(self.ask(f"_task=mail&_remote=1&_mbox={folder}&_action={action}"))["exec"]
         return [json.loads(s) for s in re.findall(r'add_message_row\(\d+,\{"subject":("(?:[^"\\]|\\.)*")', script)]
 
+    def sorted_subjects(self, folder, order):
+        """Roundcube takes the order from a preference. Its earlier versions take it from the request for the list."""
+        self.ask("_task=utils&_action=save-pref&_remote=1", {"_name": "list_params", "_value[sort]": order})
+        return self.subjects(folder, f"list&_sort={order}")
+
     def send(self, to, subject, text):
         page = self.ask("_task=mail&_action=compose")
         form = {"_id": re.search(r'"compose_id":"(\w+)"', page)[1], "_from": re.search(r'<select name="_from".*?value="(\d+)"', page, re.S)[1]}
@@ -114,7 +119,7 @@ class Webmail(Roundcube):
         self.deliver("alice", "Bonn", "second notes")
         alice = self.logged_in("alice")
         self.assertEqual(sorted(alice.subjects("INBOX")), ["Bonn", "Köln"])
-        self.assertEqual(alice.subjects("INBOX", "list&_sort=size_DESC"), ["Köln", "Bonn"])
+        self.assertEqual(alice.sorted_subjects("INBOX", "size_DESC"), ["Köln", "Bonn"])
         self.assertIn("Schöne Grüße", alice.ask("_task=mail&_action=show&_mbox=INBOX&_uid=1"))
         self.assertEqual(alice.ask(f"_task=mail&_action=get&_mbox=INBOX&_uid=2&_part=2&_download=1&_token={alice.token}").strip(), "second notes")
         self.assertEqual(alice.subjects("INBOX", "search&_headers=subject&_q=k%C3%B6ln"), ["Köln"])
@@ -168,7 +173,7 @@ class Webmail(Roundcube):
         self.assertIn(name, heidi.ask("_task=settings&_action=folders"))
         heidi.ask("_task=settings&_action=subscribe&_remote=1", {"_mbox": name})
         self.assertIn(folder.replace("/", "%2F"), heidi.ask("_task=mail").replace("+", "%20"))
-        self.assertEqual(heidi.subjects(folder, "list&_sort=subject_ASC"), ["Äpfel", "Zürich"])
+        self.assertEqual(heidi.sorted_subjects(folder, "subject_ASC"), ["Äpfel", "Zürich"])
         self.assertIn("UID SORT (SUBJECT)", sh("cat /var/log/roundcube/imap.log"))
         self.assertIn("Schöne Grüße", heidi.ask(f"_task=mail&_action=show&_mbox={folder}&_uid=1"))
         heidi.ask("_task=mail&_action=delete&_remote=1", {"_mbox": name, "_uid": "1", "_from": ""})
