@@ -358,6 +358,20 @@ TEST_F(LargeCache, AFileThatWasCutIsRefused)
     EXPECT_EQ(reopen_after([&](const PageFile &) { std::filesystem::resize_file(dir.file(), 3 << 20); }), ERR_CORRUPT);
 }
 
+#ifdef PB_SANITIZE_address
+extern "C" size_t __sanitizer_get_current_allocated_bytes();
+#endif
+
+/* The sanitizer maps 11 MiB whenever the checkpoint thread starts to run, so only its heap is counted. */
+uint64_t memory_kib()
+{
+#ifdef PB_SANITIZE_address
+    return __sanitizer_get_current_allocated_bytes() / 1024;
+#else
+    return process_figure("status", "VmSize:");
+#endif
+}
+
 TEST_F(LargeCache, ATransactionTakesNoMoreMemoryInATerabyte)
 {
     constexpr uint64_t TERABYTE = uint64_t{1} << 40;
@@ -368,10 +382,10 @@ TEST_F(LargeCache, ATransactionTakesNoMoreMemoryInATerabyte)
     };
     ASSERT_EQ(reopen_after(enlarge, 2 * TERABYTE), OK);
     SCOPED_TXN(t);
-    const uint64_t before_kib = process_figure("status", "VmSize:");
+    const uint64_t before_kib = memory_kib();
     ASSERT_EQ(kv_begin(kv, true, &t), OK);
     ASSERT_EQ(changes_make(t, 1), OK);
-    EXPECT_LT(process_figure("status", "VmSize:"), before_kib + 8192);
+    EXPECT_LT(memory_kib(), before_kib + 8192);
     EXPECT_EQ(kv_commit(kv_txn_take(&t)), OK);
 }
 
