@@ -276,7 +276,7 @@ class Hardening(unittest.TestCase):
         """hardening-check does not recognise the loop that gcc makes for this."""
         code = subprocess.run(["objdump", "--disassemble=syscalls_restrict", "--no-show-raw-insn", os.environ["PB_RELEASE_BIN"]],
                               capture_output=True, text=True, check=True).stdout
-        self.assertRegex(code, r"sub +\$0x1000,%rsp\n.*(orq|movq) +\$0x0,\(%rsp\)|sub\s+sp, sp, #0x1, lsl #12.*\n.*str\s+xzr")
+        self.assertRegex(code, r"sub +\$0x1000,%rsp\n.*(or[bq]|movq) +\$0x0,\(%rsp\)|sub\s+sp, sp, #0x1, lsl #12.*\n.*str\s+xzr")
 
 
 if __name__ == "__main__":
