@@ -45,7 +45,7 @@ target_compile_options(pb_flags INTERFACE -fsigned-char -ffp-contract=off)
 # Without this flag, the initializer {0} of GCC clears only the first member of a union.
 target_compile_options(pb_flags INTERFACE $<$<COMPILE_LANG_AND_ID:C,GNU>:-fzero-init-padding-bits=unions>)
 set(PB_WARNINGS -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wswitch-enum -Wvla -Wformat=2 -Wno-missing-field-initializers)
-list(APPEND PB_WARNINGS $<$<C_COMPILER_ID:Clang>:-Wno-c2y-extensions>) # for __COUNTER__
+list(APPEND PB_WARNINGS $<$<C_COMPILER_ID:Clang>:-Wno-c2y-extensions>) # clang reports each use of __COUNTER__ as an extension.
 if(PB_BATCHES) # In a batch, a local variable may have the name of another file's static variable. The test tidy_sources checks each file alone.
   list(TRANSFORM PB_WARNINGS REPLACE "^-Wshadow$" "$<$<C_COMPILER_ID:GNU>:-Wshadow=local>")
 endif()

@@ -46,7 +46,7 @@ def owners() -> dict[str, str]:
 
 
 def owner(path: str) -> str | None:
-    """A separately installed GCC may have pointed Debian's link at its own C++ library. The link's package counts then."""
+    """A separately installed GCC may have pointed Debian's link at its own C++ library. In that case, returns the package of the link."""
     return owners().get(os.path.realpath(path).removeprefix("/usr")) or owners().get(path.removeprefix("/usr"))
 
 

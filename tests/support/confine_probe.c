@@ -50,7 +50,8 @@ static void files_try(void)
 static void calls_try(void)
 {
     char *const argv[] = {"probe", NULL};
-    const long child = syscall(SYS_clone, CLONE_CHILD_CLEARTID | CLONE_CHILD_SETTID | SIGCHLD, 0, 0, 0, 0); /* fork */
+    /* The C library's fork passes these flags. Builds with a sanitizer allow a clone with SIGCHLD alone. */
+    const long child = syscall(SYS_clone, CLONE_CHILD_CLEARTID | CLONE_CHILD_SETTID | SIGCHLD, 0, 0, 0, 0);
     if (child == 0) {
         syscall(SYS_exit, 0);
     }

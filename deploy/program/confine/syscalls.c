@@ -100,7 +100,7 @@ static const struct filter_rule argument_rules[] = {
 #if defined(PB_SANITIZE_address) || defined(PB_SANITIZE_thread)
     /* LeakSanitizer stops all threads from a process that shares their memory. */
     {SYS_clone, ALLOW, {ARG(0, CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_UNTRACED)}},
-    /* It first tries ptrace in a child. The C library's fork passes more flags, and stays blocked. */
+    /* LeakSanitizer starts a child process to test ptrace. This rule does not allow fork, which passes more flags. */
     {SYS_clone, ALLOW, {ARG(0, SIGCHLD)}},
     {SYS_ptrace, ALLOW},
     {SYS_prctl, ALLOW},
