@@ -146,6 +146,8 @@ if(BORINGSSL_SSL MATCHES "\\.a$") # BoringSSL is written in C++, and a static ar
 endif()
 set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON) # the installed program must find it too
 set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
+# Some linkers store that folder as RPATH by default. Unlike RUNPATH, RPATH takes precedence over LD_LIBRARY_PATH.
+target_link_options(pb_boringssl INTERFACE -Wl,--enable-new-dtags)
 
 # pb_library(NAME DIR... [LINK libs]): a static library of the .c files of the folders (not below them).
 function(pb_library name)

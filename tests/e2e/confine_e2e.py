@@ -272,6 +272,13 @@ class Hardening(unittest.TestCase):
         for feature in "Position Independent Executable", "Stack protected", "Fortify Source functions", "Read-only relocations", "Immediate binding":
             self.assertIn(f"{feature}: yes", said)
 
+    def test_the_only_library_folder_is_that_of_boringssl_and_it_can_be_overridden(self):
+        """LD_LIBRARY_PATH overrides RUNPATH, but not RPATH. The package's lintian override also names RUNPATH."""
+        dynamic = subprocess.run(["readelf", "--dynamic", os.environ["PB_RELEASE_BIN"]], capture_output=True, text=True, check=True).stdout
+        folders = [line for line in dynamic.splitlines() if "(RPATH)" in line or "(RUNPATH)" in line]
+        self.assertEqual(len(folders), 1, dynamic)
+        self.assertRegex(folders[0], r"\(RUNPATH\).*\[/usr/lib/[^/:]+/android\]$")
+
     def test_a_large_frame_touches_each_page(self):
         """hardening-check does not recognise the loop that gcc makes for this."""
         code = subprocess.run(["objdump", "--disassemble=syscalls_restrict", "--no-show-raw-insn", os.environ["PB_RELEASE_BIN"]],
