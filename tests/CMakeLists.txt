@@ -117,6 +117,13 @@ if(NOT PB_FUZZ AND NOT PB_SANITIZE STREQUAL "thread")
   set_tests_properties(runner_selftest PROPERTIES LABELS quick TIMEOUT 600)
 endif()
 
+# This test is in C, because the flag that it checks applies only to C.
+add_executable(unit_union_init support/union_init.c)
+target_link_libraries(unit_union_init PRIVATE pb_flags)
+target_compile_options(unit_union_init PRIVATE ${PB_WARNINGS})
+add_test(NAME unit_union_init COMMAND unit_union_init)
+set_tests_properties(unit_union_init PROPERTIES LABELS quick TIMEOUT 60)
+
 if(PB_SANITIZE STREQUAL "address" AND NOT PB_FUZZ)
   add_test(NAME backup_week COMMAND unit_storage_backup --gtest_filter=*ManyRuns*:EncryptedUnderFaults*)
   set_tests_properties(backup_week PROPERTIES LABELS long TIMEOUT 1200 ENVIRONMENT "PB_BACKUP_RUNS=10080;PB_SIM_SEEDS=30")
