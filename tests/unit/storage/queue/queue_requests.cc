@@ -101,6 +101,12 @@ std::string send_op(const Send &s, const std::string &raw, const std::string &re
     for (const Ref &r : s.settles) {
         fill(parts.add(op.settles, op.n_settles, pb__queue_ref__init), r);
     }
+    Pb__JournalCopies copies = PB__JOURNAL_COPIES__INIT;
+    for (const TestMail &copy : s.journal_copies) {
+        fill(parts, parts.add(copies.mails, copies.n_mails, pb__queue_mail__init), copy);
+    }
+    const std::string journal = wire(copies.base);
+    op.journal = {journal.size(), reinterpret_cast<uint8_t *>(chars(journal))};
     return wire(op.base);
 }
 

@@ -67,6 +67,7 @@ struct Send {
     std::vector<Ref> settles = {};
     std::vector<uint32_t> wait = {};
     uint64_t staged_index = 0;
+    std::vector<TestMail> journal_copies = {};
 };
 
 struct Outcome {

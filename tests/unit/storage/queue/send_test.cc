@@ -14,6 +14,15 @@ using Sending = QueueRig;
 
 const TestMail kNoParcels = {kAlice};
 
+TestMail journal_copy(const std::vector<std::string> &targets = {"archiver@x"})
+{
+    static uint8_t empty_journal[] = {0};
+    return {.account = 0,
+            .parcels = {targets},
+            .flags = QUEUE_FLAG_JOURNAL,
+            .unknown = {{73, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, sizeof(empty_journal), empty_journal}}};
+}
+
 TEST_F(Sending, one_entry_queues_and_delivers_and_its_retry_does_nothing)
 {
     Options o;
@@ -274,15 +283,39 @@ TEST_F(Sending, a_notice_is_settled_by_exactly_one_dsn)
 
 TEST_F(Sending, a_journal_copy_has_a_long_prefix_only_from_its_level_on)
 {
-    uint8_t empty_journal[] = {0};
-    TestMail copy = make_message();
-    copy.flags = QUEUE_FLAG_JOURNAL;
-    copy.unknown = {{73, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, sizeof(empty_journal), empty_journal}};
+    TestMail copy = journal_copy();
     copy.prefix.assign(QUEUE_PREFIX_BYTES_MAX + 1, 'p');
     one.level = LEVEL_JOURNAL - 1;
     EXPECT_EQ(ERR_LIMIT, send({{copy}}));
     one.level = LEVEL_JOURNAL;
     EXPECT_EQ(OK, send({{copy}}));
+}
+
+TEST_F(Sending, a_message_with_an_invalid_journal_copy_is_refused_whole)
+{
+    TestMail without_flag = journal_copy(), without_journal = journal_copy();
+    without_flag.flags = 0;
+    without_journal.unknown.clear();
+    const std::pair<std::vector<TestMail>, enum err> cases[] = {
+        {{journal_copy(), without_flag}, ERR_INVAL},
+        {{without_journal}, ERR_INVAL},
+        {{journal_copy({"archiver@x", "other@x"})}, ERR_INVAL},
+        {{journal_copy({"a>\r\nRCPT TO:<b@x"})}, ERR_INVAL},
+        {std::vector(JOURNAL_COPIES_MAX + 1, journal_copy()), ERR_LIMIT},
+    };
+    one.level = LEVEL_JOURNAL;
+    Send request = {.mails = {make_message()}, .locals = {{kBob, "bob@here"}}};
+    for (const auto &[copies, want] : cases) {
+        request.journal_copies = copies;
+        EXPECT_EQ(want, send(request));
+    }
+    EXPECT_EQ("", queue());
+    EXPECT_EQ(0u, messages(kBob));
+
+    request.journal_copies.assign(JOURNAL_COPIES_MAX, journal_copy());
+    EXPECT_EQ(OK, send(request));
+    EXPECT_EQ(JOURNAL_COPIES_MAX + 1u, parcels().size());
+    EXPECT_EQ(1u, messages(kBob));
 }
 
 TEST_F(Sending, a_parcel_for_our_own_user_is_settled_by_exactly_one_delivery)
