@@ -1,11 +1,15 @@
 """A server with much mail and a text index, which starts with neither of them in memory."""
 
 import base64
+import contextlib
+import ctypes
 import glob
+import mmap
 import os
 import random
 import re
 import subprocess
+from collections.abc import Iterator
 
 import case
 import pillarbox
@@ -38,6 +42,27 @@ def append(client: Imap, numbers: range) -> None:
     for at in range(0, len(numbers), PIPELINE):
         messages = [make_message(n) for n in numbers[at:at + PIPELINE]]
         client.must(b"APPEND INBOX " + b" ".join(b"{%d+}\r\n%s" % (len(m), m) for m in messages))
+
+
+def libraries(program: str) -> list[str]:
+    return re.findall(r"=> (/\S+)", subprocess.run(["ldd", program], capture_output=True, text=True, check=True).stdout)
+
+
+@contextlib.contextmanager
+def locked_in_memory(path: str) -> Iterator[None]:
+    """Reads the file and keeps it in the page cache, because some kernels evict unused pages within seconds even if memory is free.
+
+    If the limit for locked memory is too low, the file is only read."""
+    libc = ctypes.CDLL(None)
+    libc.mmap.restype = ctypes.c_void_p
+    with open(path, "rb") as f:
+        size = ctypes.c_size_t(len(f.read()))
+        address = ctypes.c_void_p(libc.mmap(None, size, mmap.PROT_READ, mmap.MAP_SHARED, f.fileno(), ctypes.c_long(0)))
+    libc.mlock(address, size)
+    try:
+        yield
+    finally:
+        libc.munmap(address, size)
 
 
 class ColdStore(case.ServerCase):
@@ -92,19 +117,23 @@ class ColdStore(case.ServerCase):
     def start_cold(self) -> None:
         """Returns when the indexer has done all that a start gives it to do.
 
-        The files of the WAL stay in memory. A start reads them whole, and their bounded size depends on the load, not on the store."""
-        for path in glob.glob(os.path.join(self.server.data, "*.mdb*")):
-            with open(path, "rb") as f:
-                os.fsync(f.fileno())
-                if "-wal" in os.path.basename(path):
-                    f.read()
-                else:
-                    os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-        self.server.start()
-
+        The program and the files of the WAL stay in memory. A start reads the WAL whole, and its bounded size depends on the load,
+        not on the store."""
         def is_idle() -> bool:
             metrics = self.metrics()
             return metrics.get("pillarbox_index_on") == 1 and metrics.get("pillarbox_index_jobs") == 0
-        eventually(is_idle, "the indexer to be idle")
+
+        with contextlib.ExitStack() as locks:
+            for path in self.server.program, *libraries(self.server.program):
+                locks.enter_context(locked_in_memory(path))
+            for path in glob.glob(os.path.join(self.server.data, "*.mdb*")):
+                with open(path, "rb") as f:
+                    os.fsync(f.fileno())
+                    if "-wal" in os.path.basename(path):
+                        locks.enter_context(locked_in_memory(path))
+                    else:
+                        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            self.server.start()
+            eventually(is_idle, "the indexer to be idle")
         if self.read_bytes() == 0:
             self.skipTest("the temporary folder is not on a disk")
