@@ -38,6 +38,17 @@ class AutoexpungeRound : public testing::Test
         });
     }
 
+    void account_row_damage(uint64_t id)
+    {
+        struct store s = {};
+        struct key k;
+        memcpy(s.prefix, rig.two.prefix, sizeof(s.prefix));
+        ASSERT_EQ(OK, kv_begin(rig.two.kv, true, &s.t));
+        key_account(&k, &s, {id}, ACCOUNT_ROW);
+        EXPECT_EQ(OK, store_put(&s, &k, slice_str("short")));
+        ASSERT_EQ(OK, kv_commit(s.t));
+    }
+
     Rig rig;
     struct autoexpunge_round round = {};
 };
@@ -84,6 +95,15 @@ TEST_F(AutoexpungeRound, ALeaderThatBeginsAtMidnightVisitsTheLastAccounts)
 
 TEST_F(AutoexpungeRound, AServerThatHasJustStartedVisitsEveryAccount)
 {
+    round.catches_up = true;
+    const std::vector<uint64_t> ids = due(kMidnight + kInterval / 2);
+    EXPECT_EQ(kAccounts, std::set<uint64_t>(ids.begin(), ids.end()).size());
+}
+
+TEST_F(AutoexpungeRound, ADamagedAccountRowDoesNotHideTheAccountsAfterIt)
+{
+    account_row_damage(1);
+    account_row_damage(kAccounts / 2);
     round.catches_up = true;
     const std::vector<uint64_t> ids = due(kMidnight + kInterval / 2);
     EXPECT_EQ(kAccounts, std::set<uint64_t>(ids.begin(), ids.end()).size());
