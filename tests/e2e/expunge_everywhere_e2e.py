@@ -2,15 +2,19 @@
 """`mail expunge` removes one message from many accounts, and an owner undeletes what a guest has moved away."""
 # Covers: deploy/admin/verbs/accounts deploy/admin/verbs/expunge storage/method/read storage/apply/op storage/node/requests/**
 
+import concurrent.futures
 import itertools
 import json
 import re
 
 import api
 import case
+import ports
+import rpc_proxy
 from polling import eventually
 
 NUMBERS = itertools.count()
+MATCHES = 223  # proto/rpc/method.h
 
 
 def message(message_id, author="billing@evil.example", more=""):
@@ -121,6 +125,34 @@ class Everywhere(api.ApiCase):
         for user in self.ann, self.bob:
             self.server.ctl("account", "undelete", user, check=False)
         self.assertEqual([self.subjects(self.ann), self.subjects(self.bob), self.subjects(self.bob, "Trash")], [["given", "taken"], [], ["taken"]])
+
+
+class Meanwhile(api.ApiCase):
+    """A proxy delays the API's search of the first folder, while the user changes the account."""
+
+    users = ("alice",)
+
+    @classmethod
+    def setUpClass(cls):
+        port = ports.block()[0]
+        cls.proxy = rpc_proxy.Proxy(port)
+        cls.addClassCleanup(cls.proxy.stop)
+        cls.settings = {**cls.settings, "storage.listen": f"tcp://127.0.0.1:{port}"}
+        cls.api_settings = {"frontend.storage": f"tcp://127.0.0.1:{cls.proxy.port}"}
+        super().setUpClass()
+
+    def test_a_deleted_folder_does_not_hide_the_folders_after_it(self):
+        message_id, c, sent = "a1@evil.example", self.wire_imap("alice"), []
+        for folder in "Bills", "Gone", "Later":
+            c.must(f"CREATE {folder}")
+            c.append(folder, message(message_id))
+        request = {"all": True, "message_id": message_id, "since": "2d", "write": True}
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            with self.proxy.holding(MATCHES, message_id.encode(), lambda: sent.append(pool.submit(self.operator.post, "/messages/expunge", request))):
+                c.must("DELETE Gone")
+        result = sent[0].result()
+        self.assertEqual((result["total_messages"], result["unreached"]), (2, []))
+        self.assertIn(b"(MESSAGES 0)", c.must("STATUS Later (MESSAGES)")[0])
 
 
 if __name__ == "__main__":
