@@ -67,8 +67,10 @@ if(PB_SANITIZE)
   # Their reports need only line numbers; the preset dev is the one for a debugger.
   target_compile_options(pb_flags INTERFACE ${san_compile} -g1)
   target_link_options(pb_flags INTERFACE ${san})
-  find_program(MOLD mold)
-  if(MOLD) # a hundred programs are linked
+  # mold links the hundred test programs faster, but Debian 13's mold cannot read the linker scripts of GCC 16.
+  include(CheckLinkerFlag)
+  check_linker_flag(C -fuse-ld=mold PB_MOLD_LINKS)
+  if(PB_MOLD_LINKS)
     target_link_options(pb_flags INTERFACE -fuse-ld=mold)
   endif()
   target_compile_definitions(pb_flags INTERFACE PB_SANITIZE_${PB_SANITIZE})
