@@ -69,5 +69,9 @@ def append(port: int, user: str, files: list[Path]) -> None:
             imap.command(b"APPEND INBOX {%d+}\r\n%s" % (len(octets), octets))
         imap.close()
 
+    # Dovecot creates the INBOX at its first use, and may refuse an APPEND while another connection creates it.
+    creator = Imap(port, user)
+    creator.command(b"SELECT INBOX")
+    creator.close()
     with ThreadPoolExecutor(CONNECTIONS) as pool:
         list(pool.map(share, range(CONNECTIONS)))
