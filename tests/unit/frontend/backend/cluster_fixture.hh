@@ -246,6 +246,12 @@ class FakeNode
         }
     }
 
+    /* Returns 0 if this node knows no leader of the shard. */
+    uint64_t leader_of(size_t shard) const
+    {
+        return shard < leaders.size() ? leaders[shard] : 0;
+    }
+
     void serve(struct rpc_request *r)
     {
         std::string meta;
@@ -257,9 +263,9 @@ class FakeNode
             std::lock_guard<std::mutex> g(mutex);
             if (r->head.method != METHOD_MAP && answer) {
                 e = answer(r, &hint);
-            } else if (r->head.method != METHOD_MAP && leaders[r->head.shard.v] != id) {
+            } else if (r->head.method != METHOD_MAP && leader_of(r->head.shard.v) != id) {
                 e = ERR_NOT_LEADER;
-                hint = leaders[r->head.shard.v];
+                hint = leader_of(r->head.shard.v);
             }
             if (e == OK) {
                 meta = result(r);
