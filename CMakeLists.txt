@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(pillarbox VERSION 0.5.0 LANGUAGES C CXX)
+project(pillarbox VERSION 0.6.0 LANGUAGES C CXX)
 
 # One library a folder, thin mains, tests that link libraries (deploy/docs/ARCHITECTURE.md, section 3).
 option(PB_WERROR "Warnings are errors" ON)

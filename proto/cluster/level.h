@@ -11,7 +11,7 @@
 #pragma once
 
 #define LEVEL_FIRST 1
-#define LEVEL_NOW 11
+#define LEVEL_NOW 12
 
 /* What each level brought. A descriptor names the one that its operation needs, and apply compares an entry's level
  * with the one that changed a meaning. */
@@ -140,3 +140,12 @@
 #define LEVEL_OUTGOING_SPAM 11 /* Limits count spam and local recipients, and queued mail has a kind. */
 #define LEVEL_WEBHOOK_PAUSE 11 /* A webhook pauses while its receiver is overloaded. */
 #define LEVEL_TENANT_HOLD 11   /* A tenant's mail can be held, and held mail shows its subject and client address. */
+
+#define LEVEL_ATOMIC_COPY 12     /* A COPY in several steps shows its messages only when the last step commits. */
+#define LEVEL_KEPT_LIMIT 12      /* Each account has a limit for the expunged mail that it keeps. */
+#define LEVEL_REMOVED_MAIL 12    /* Only administrators can restore mail that an administrator has removed. */
+#define LEVEL_FORGERIES 12       /* Mail that fails DMARC is filed into Junk by default, and is never authenticated. */
+#define LEVEL_OWN_BLOCKS 12      /* A block of the server's own address does not count as a user's failure. */
+#define LEVEL_REMOVED_SENDERS 12 /* The outgoing mail of a removed user stays in the queue. */
+#define LEVEL_EXPLICIT_MOVES 12  /* A domain changes its tenant only if the request asks for that. */
+#define LEVEL_UPGRADE_STEPS 12   /* Processes report the upgrade steps that an operator has skipped. */

@@ -1,7 +1,7 @@
 """Builds the programs of earlier releases in build/older, for tests that run two versions together: older.py [LEVEL].
 
 tests/data/upgrade_from names the last release, which is the only one that the short run needs. Its cluster level is LEVEL, which may equal
-CURRENT_LEVEL. The long run also uses the releases of levels 9 and 8. PB_OLDER_BIN names a program to use in place of the last release."""
+CURRENT_LEVEL. The long run also uses the releases of levels 10, 9 and 8. PB_OLDER_BIN names a program to use in place of the last release."""
 
 import fcntl
 import os
@@ -19,8 +19,9 @@ ROOT = Path(pillarbox.ROOT)
 QUICK_BUILD = ["-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og -w -fzero-init-padding-bits=unions", "-DPB_WERROR=OFF", "-DPB_BENCH=OFF",
                "-DPB_MICRO=OFF", f"-DCMAKE_PROJECT_INCLUDE={ROOT}/tests/support/older_batches.cmake"]
 CURRENT_LEVEL = int(re.findall(r"#define LEVEL_NOW (\d+)", (ROOT / "proto/cluster/level.h").read_text())[0])
-LEVEL = 10
-EARLIER_COMMITS = {9: "6797069362cb5b677cc7bcddc1cbc3737882a1cc", 8: "0e5753664d6ef728e1b3d5116be737bf61b3cc54"}
+LEVEL = 11
+EARLIER_COMMITS = {10: "dce55803a9d8cdb29766aa73a8e97f4ba8a3604d", 9: "6797069362cb5b677cc7bcddc1cbc3737882a1cc",
+                   8: "0e5753664d6ef728e1b3d5116be737bf61b3cc54"}
 
 
 def compile_commit(commit: str, folder: Path) -> None:
