@@ -124,6 +124,7 @@ prepare_labels() {
   phase "build asan" build_asan
   if want rest full cluster e2e long; then other_programs; fi
   if want long; then
+    phase "build level 10" python3 tests/support/older.py 10
     phase "build level 9" python3 tests/support/older.py 9
     phase "build level 8" python3 tests/support/older.py 8
     phase "unpack Cyrus" python3 tests/support/cyrus.py

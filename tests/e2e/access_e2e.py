@@ -164,7 +164,7 @@ class OlderFrontend(Ways):
     split = True
 
     def test_restrictions_and_journals_are_refused_while_it_reports(self):
-        program, why = older.build()
+        program, why = older.build(10)
         if program is None:
             self.skipTest(why)
         user, (imap, admin) = self.new_user("ann"), ports.block()[:2]

@@ -150,10 +150,10 @@ class Archive(CopiesCase):
         self.assertEqual([key for key in self.bucket.objects if key.startswith("typo/")], [])
 
 
-class LastRelease(CopiesCase):
+class Level10(CopiesCase):
     def setUp(self):
         super().setUp()
-        self.old, why = older.build()
+        self.old, why = older.build(10)
         if not self.old:
             self.skipTest(why)
         self.backups_go_to_a_bucket()

@@ -298,10 +298,10 @@ class Sharing(case.ServerCase):
         self.assertEqual(re.findall(r"(\d+) (emails|bodies)", said), [("1", "bodies"), ("3", "emails")], said)
 
 
-class LastRelease(Compared):
+class Level10(Compared):
     @classmethod
     def setUpClass(cls):
-        cls.old, why = older.build()
+        cls.old, why = older.build(10)
         if not cls.old:
             raise unittest.SkipTest(why)
         cls.server = pillarbox.Server(split=True).start()

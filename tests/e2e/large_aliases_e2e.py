@@ -232,11 +232,11 @@ class Longest(Case):
         self.assertIn("more than 20000 aliases", self.table_import(chain, "--dry-run")[1])
 
 
-class LastRelease(Case):
+class Level10(Case):
     def setUp(self):
         super().setUp()
         self.old = copy.copy(self.server)
-        self.old.program, why = older.build()
+        self.old.program, why = older.build(10)
         if self.old.program is None:
             self.skipTest(why)
 

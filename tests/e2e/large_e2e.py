@@ -9,6 +9,7 @@ import tarfile
 
 import case
 import pillarbox
+from old_data_e2e import wait_level
 from polling import eventually
 
 ALICE = "alice@example.test"
@@ -40,7 +41,7 @@ class ManyFolders(case.ServerCase):
                 self.assertEqual((len(names), len(set(names))), (CHAINS, CHAINS))
 
     def test_they_are_listed_renamed_and_deleted(self) -> None:
-        eventually(lambda: "level    11 " in self.server.ctl("cluster", "status").stdout, "the cluster's level")
+        wait_level(self.server)
         imap = self.imap("alice")
         for n in range(CHAINS):
             self.ok(imap.create(chain(n)))

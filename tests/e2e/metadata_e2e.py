@@ -5,6 +5,7 @@
 import os
 
 import case
+from old_data_e2e import wait_level
 from polling import eventually
 
 KIB = 1024
@@ -27,7 +28,7 @@ class Entries(case.ServerCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        eventually(lambda: "level    11 " in cls.server.ctl("cluster", "status").stdout, "the cluster's level")
+        wait_level(cls.server)
 
     def client(self, user="alice"):
         c = self.wire_imap(user)

@@ -155,6 +155,10 @@ class Level10(Level2):
     level = 10
 
 
+class Level11(Level2):
+    level = 11
+
+
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--write"]:
         write(int(sys.argv[2]), sys.argv[3])

@@ -369,24 +369,6 @@ class Administrators(Case):
             self.assertEqual(self.choose(link, want=401)["code"], "link_invalid")
         self.assertIsNone(self.shown()["invited_until"])
 
-    def test_links_that_the_last_release_mailed_work_only_for_other_users(self):
-        program, why = older.build()
-        if program is None:
-            self.skipTest(why)
-
-        config = self.enterContext(tempfile.NamedTemporaryFile("w"))  # The server's own configuration has keys that the release does not know.
-        config.write(f"hostname: {HOST}\napi:\n  url: {URL}\n")
-        config.flush()
-
-        def mailed_by_older(*words):
-            argv = [program, "ctl", "--data", self.server.settings["data_dir"], "--config", config.name, *words]
-            return self.mailed(self.home, lambda: subprocess.run(argv, check=True, stdout=subprocess.DEVNULL))
-
-        links = [mailed_by_older("user", "invite", user, "--to", self.home) for user in (self.user(f"bob@{self.domain}"), self.ann)]
-        self.promote()
-        self.confirm(self.home)
-        self.assertEqual(self.works(*links, mailed_by_older("recovery", "send", self.ann)), [True, False, False])
-
     def test_an_import_mails_no_invitation_of_an_administrator(self):
         self.ann = f"boss@{self.domain}"
         self.provider.put(f"/users/{self.ann}", {})
@@ -585,6 +567,26 @@ class More(Case):
             other = self.user("ann@late.test")
             os.kill(slow.process.pid, signal.SIGCONT)
         self.assertEqual((asked.result().status, self.inbox(other, 0)), (422, []))
+
+
+class Level10(Case):
+    def test_links_that_the_release_mailed_work_only_for_other_users(self):
+        program, why = older.build(10)
+        if program is None:
+            self.skipTest(why)
+
+        config = self.enterContext(tempfile.NamedTemporaryFile("w"))  # The server's own configuration has keys that the release does not know.
+        config.write(f"hostname: {HOST}\napi:\n  url: {URL}\n")
+        config.flush()
+
+        def mailed_by_older(*words):
+            argv = [program, "ctl", "--data", self.server.settings["data_dir"], "--config", config.name, *words]
+            return self.mailed(self.home, lambda: subprocess.run(argv, check=True, stdout=subprocess.DEVNULL))
+
+        links = [mailed_by_older("user", "invite", user, "--to", self.home) for user in (self.user(f"bob@{self.domain}"), self.ann)]
+        self.promote()
+        self.confirm(self.home)
+        self.assertEqual(self.works(*links, mailed_by_older("recovery", "send", self.ann)), [True, False, False])
 
 
 class Level9(api.ApiCase):

@@ -21,7 +21,7 @@ import pillarbox
 import s3_mock
 from backup_case import inbox
 from old_data_e2e import wait_level
-from release_site import ALICE, CAROL, GONE, HOUR_S, PACKED, QUEUED, QUEUED_FOR, SETTINGS, ask, code_at, password, view
+from release_site import ALICE, ARCHIVER, CAROL, GONE, HOUR_S, PACKED, QUEUED, QUEUED_FOR, SETTINGS, ask, code_at, password, view
 from remote import Remote
 from wall_clock import WallClock
 
@@ -141,6 +141,16 @@ class Level10(unittest.TestCase):
         for backup in self.record["backups"][:-1]:
             server = self.restore("--until", f"@{backup['time']:.3f}")
             self.assertEqual(without_uid_gap(view(server, ALICE)), without_uid_gap(backup["alice"]))
+
+
+class Level11(Level10):
+    level = 11
+
+    def test_queued_journal_copies_are_sent(self):
+        remote = self.enterContext(Remote())
+        self.open_store(remote.settings())
+        copies = remote.wait_messages(3, to=ARCHIVER)
+        self.assertEqual(sum(copy.data.endswith(QUEUED) for copy in copies), 1)
 
 
 if __name__ == "__main__":

@@ -39,7 +39,7 @@ HOUR_S = 3600
 SETTINGS = {"storage.shards": 2, "storage.undelete_retention": "7 d", "storage.sole_log": "64 MiB", "smtp.recipient_delimiter": "+-",
             "smtp.verify": "false", "api.url": "https://mail.example.test"}
 ALICE, BOB, CAROL, GONE, MOVED, TEAM = (f"{name}@example.test" for name in ("alice", "bob", "carol", "gone", "moved", "team"))
-QUEUED_FOR = "friend@remote.test"
+QUEUED_FOR, ARCHIVER = "friend@remote.test", "archiver@remote.test"
 QUEUED = mail.made(7, author=ALICE)
 
 DIRECTORY_COMMANDS = [
@@ -69,6 +69,18 @@ QUERIES = [
     "limit list", "token list", "source list", "webhook list", "webhook events billing", f"deleted list {ALICE}", "queue list",
     "audit list --domain example.test", "trace --from far.test", "archive status --quick",
 ]
+# The settings that level 11 has added, and the commands that show them.
+LEVEL_11_COMMANDS = [
+    f"journal set {ALICE} --to {ARCHIVER} --junk yes",
+    "autoexpunge set example.test --trash 30d",
+    f"access set {CAROL} --protocols imap,console --networks 127.0.0.0/8",
+    f"limit set {ALICE} --spam-hour 3",
+    "alias add many@example.test " + " ".join(f"member{n}@far.test" for n in range(150)),
+    "domain dmarc after.test mark",
+    "tenant set held",
+    "queue hold --tenant held",
+]
+LEVEL_11_QUERIES = ["journal list", "autoexpunge list", "access list", "alias show many@example.test", "domain dmarc after.test", "tenant show held"]
 # These members are not recorded, because the wording of a sentence and the time of a background job may change.
 UNSTABLE_MEMBERS = {"sentence", "last_pass"}
 
@@ -98,8 +110,10 @@ def with_attachments(number: int, count: int) -> bytes:
 
 
 class Writer:
-    def __init__(self, program: str, out: Path) -> None:
-        self.out, self.bucket = out, s3_mock.Mock()
+    def __init__(self, program: str, level: int, out: Path) -> None:
+        self.level, self.out, self.bucket = level, out, s3_mock.Mock()
+        self.commands = DIRECTORY_COMMANDS + (LEVEL_11_COMMANDS if level >= 11 else [])
+        self.queries = QUERIES + (LEVEL_11_QUERIES if level >= 11 else [])
         self.server = pillarbox.Server({**SETTINGS, "backup.key_file": out / "backup.key", "usage.interval": "3 s"}, split=False, program=program)
         self.server.settings |= archive_rig.keys(self.server.folder, self.bucket)
         self.ahead_s = MIDNIGHT - HOUR_S - time.time()
@@ -120,7 +134,7 @@ class Writer:
         self.server.ctl("domain", "set", pillarbox.DOMAIN, "--tenant", "acme")
         for address in ALICE, BOB, CAROL, GONE:
             self.server.add_user(address)
-        for command in DIRECTORY_COMMANDS:
+        for command in self.commands:
             self.server.ctl(*shlex.split(command))
         self.record["token"] = ask(self.server, "token add panel --role tenant --scope acme")["token"]
 
@@ -185,7 +199,7 @@ class Writer:
         self.record["backups"].append({"time": self.now(), "alice": alice})
 
     def save(self) -> None:
-        self.record["answers"] = {query: ask(self.server, query) for query in QUERIES}
+        self.record["answers"] = {query: ask(self.server, query) for query in self.queries}
         assert all(self.record["answers"].values()), self.record["answers"]
         self.server.kill9()
         self.record["time"] = self.now()
@@ -199,8 +213,8 @@ class Writer:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content)
 
-    def write(self, level: int) -> None:
-        wait_level(self.server.start(), level)
+    def write(self) -> None:
+        wait_level(self.server.start(), self.level)
         self.add_directory()
         self.add_recovery_address_and_second_factor()
         self.add_mail()
@@ -218,10 +232,10 @@ class Writer:
 
 def main(level: int, program: str) -> None:
     with tempfile.TemporaryDirectory(prefix="pb-") as out:
-        writer = Writer(program, Path(out))
+        writer = Writer(program, level, Path(out))
         try:
             with mock.patch.dict(os.environ, writer.clock.environment):
-                writer.write(level)
+                writer.write()
         finally:
             writer.server.abandon()
             writer.bucket.close()

@@ -114,8 +114,17 @@ class Older(unittest.TestCase):
     def test_level_10(self):
         self.both_ways(10)
 
-    def test_an_encrypted_chain_of_level_10_at_its_end_and_at_a_time(self):
-        backup = self.unpack("10-chain")
+    def test_level_11(self):
+        self.both_ways(11)
+
+    def test_an_encrypted_chain_of_level_10(self):
+        self.chain_at_its_end_and_at_a_time(10)
+
+    def test_an_encrypted_chain_of_level_11(self):
+        self.chain_at_its_end_and_at_a_time(11)
+
+    def chain_at_its_end_and_at_a_time(self, level):
+        backup = self.unpack(f"{level}-chain")
         folder = os.path.dirname(backup)
         with open(os.path.join(folder, "until")) as f:
             until = f.read()

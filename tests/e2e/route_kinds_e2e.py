@@ -61,7 +61,7 @@ class OlderRelay(SendingCase):
     settings = {"relay.enabled": "false"}
 
     def test_it_sends_no_own_mail_from_the_junk_address(self):
-        program, why = older.build()
+        program, why = older.build(10)
         if program is None:
             self.skipTest(why)
         sockets = os.path.join(self.server.folder, "relay")
