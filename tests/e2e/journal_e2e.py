@@ -112,8 +112,9 @@ class Copies(Case):
         self.assertEqual((replies[1], replies[1][0]), (replies[0], 452))
         self.assertEqual(self.copies(), [])
 
-    def test_junk_is_left_out_unless_it_is_asked_for_and_a_blocklist_hides_nothing(self):
-        self.server.arrange("journal", "set", self.bob, "--to", f"junk-{self.sink}", "--junk", "yes")
+    def test_junk_is_copied_unless_it_is_excluded_and_a_blocklist_hides_nothing(self):
+        self.server.arrange("journal", "set", self.domain, "--junk", "no")
+        self.server.arrange("journal", "set", self.bob, "--to", f"junk-{self.sink}")
         self.server.arrange("sender", "block", self.cy, "@proven.test")
         self.send("spam", self.ann, self.bob, spam=True)
         self.send("blocked", self.cy, sender="", author=PROVEN)

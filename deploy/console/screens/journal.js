@@ -19,7 +19,7 @@ function journalDialog(route, journal, done) {
       const to = values.text('to');
       return to ? api.put(route, { to, junk: values.flag('junk') }) : api.delete(route);
     },
-  }, field('to', t('journal.to'), { value: journal.to, hint: t('journal.to_hint') }), checkbox('junk', t('journal.junk'), journal.junk));
+  }, field('to', t('journal.to'), { value: journal.to, hint: t('journal.to_hint') }), checkbox('junk', t('journal.junk'), journal.junk || !journal.to));
 }
 
 /** @param {string} name of a user or a domain, as it is stored */

@@ -8,7 +8,7 @@ static const struct verb_param journal_set_params[] = {
      "Address that gets the copies: a user, or an address at another server. A customer can name only one of its own "
      "users.",
      .label = "ADDRESS"},
-    {"junk", PARAM_BOOL, PARAM_OPTION, "Whether junk mail is copied too. A new journal leaves it out."},
+    {"junk", PARAM_BOOL, PARAM_OPTION, "Whether junk mail is copied too. A new journal copies it."},
     {NULL},
 };
 

@@ -159,6 +159,7 @@ static enum err journal_compose(struct verb *v, struct journal_editing *e, const
 {
     const Pb__HostedDomain *domain;
     pb__journal__init(&e->journal);
+    e->journal.junk = true; /* Users read, forward and answer mail that a filter has taken for junk. */
     if (old != NULL) {
         e->journal = *old;
     } else if (e->edit->to == NULL) {
