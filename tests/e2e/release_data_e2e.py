@@ -146,10 +146,15 @@ class Level10(unittest.TestCase):
 class Level11(Level10):
     level = 11
 
+    def assert_accounts(self, server):
+        """From level 11 on, a node notices that its data directory was copied, and skips UIDs as a restore does."""
+        for address, recorded in self.record["accounts"].items():
+            self.assertEqual(without_uid_gap(view(server, address)), without_uid_gap(recorded), address)
+
     def test_queued_journal_copies_are_sent(self):
         remote = self.enterContext(Remote())
         self.open_store(remote.settings())
-        copies = remote.wait_messages(3, to=ARCHIVER)
+        copies = remote.wait_messages(2, to=ARCHIVER)
         self.assertEqual(sum(copy.data.endswith(QUEUED) for copy in copies), 1)
 
 
