@@ -1,7 +1,7 @@
 # The values with which render.py makes the base of the chart.
 kustomize: true
 storage:
-  spreadByHost: preferred
+  # A requirement would leave the pods Pending in a cluster without zones.
   spreadByZone: preferred
   resources: {requests: {cpu: "1"}}
 frontend:
@@ -12,9 +12,14 @@ frontend:
     maxReplicas: 64
 api:
   enabled: false
-lmtp:
-  # The pods' network is most likely one of these. The NetworkPolicy admits only labelled pods.
-  networks: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, 240.0.0.0/4, fc00::/7]
+service:
+  mx: {hostname: mx.example.test}
+mx:
+  enabled: true
+  tlsSecretName: pillarbox-mx-tls
+  autoscaling: {enabled: true, cpuPercent: 100, maxReplicas: 64}
+relay:
+  ownCertificate: true
 tls:
   secretName: pillarbox-tls
 certificates:

@@ -15,9 +15,8 @@ from component_table import SETTINGS, Component, Values
 Object = dict[str, Any]
 Render = Callable[[Values], str]
 
-# Overlays set these themselves, in their configuration file or by overlays/balancer. A variable would override or duplicate them.
-OVERLAY_KEYS = ("acme.directory", "acme.contact", "public.hostname")
-OVERLAY_ENTRY = {"name": "PILLARBOX_SMTP_PROXY_LISTEN", "value": ""}
+# Overlays set these themselves, in their configuration file. A variable would override them.
+OVERLAY_KEYS = ("acme.directory", "acme.contact")
 # Overlays and other components shift the indexes in these lists. Their unused entries are harmless, so they are never removed.
 APPEND_ONLY = ("/env", "/ports")
 
@@ -56,13 +55,14 @@ def add_changed_keys(pod: Object, before: dict[str, Object], after: dict[str, Ob
 def add_settings(pod: Object) -> None:
     """Defines the settings that the main container refers to, before their first use."""
     main = pod["containers"][-1]
-    used = [name for name in SETTINGS if f"$({name})" in json.dumps(main)]
+    defined = {entry["name"] for entry in main["env"]}
+    used = [name for name in SETTINGS if name not in defined and f"$({name})" in json.dumps(main)]
     main["env"][:0] = [{"name": name, "valueFrom": {"configMapKeyRef": {"name": "pillarbox-settings", "key": name}}} for name in used]
 
 
 def list_changes(path: str, old: list[Any], new: list[Any]) -> Iterator[Object]:
     if path.endswith(APPEND_ONLY) or all(entry in new for entry in old):
-        added = [entry for entry in new if entry not in old and entry != OVERLAY_ENTRY]
+        added = [entry for entry in new if entry not in old]
     elif all(isinstance(entry, dict) and "name" in entry for entry in old):
         remaining = {entry["name"]: entry for entry in new}
         for i, entry in reversed(list(enumerate(old))):
@@ -141,7 +141,7 @@ def files(component: Component, render: Render, owners: dict[str, str]) -> dict[
     pairs = {name: (old, new) for context in component.contexts for name, old, new in compare(component, context, render)}
     resources = [new for old, new in pairs.values() if old is None]
     entries = {name: patch(old, new) for name, (old, new) in pairs.items() if old is not None}
-    earlier = {owners[name] for name, entry in entries.items() if entry and name in owners} - set(component.may_precede)
+    earlier = {owners[name] for name, entry in entries.items() if entry and name in owners}
     owners.update({name: component.name for name in pairs if name not in entries})
     patches = (order_guard(component.name) if resources else "") + "".join(entries.values()) + order_marker(earlier)
     text = f"# {component.summary}\n# See deploy/docs/KUBERNETES-KUSTOMIZE.md for its Secrets, settings and position in the list.\n"

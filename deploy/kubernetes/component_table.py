@@ -13,7 +13,6 @@ class Component:
     contexts: tuple[Values, ...] = ((),)  # Values that enable the workloads which it may have to patch.
     includes: Values = ()  # Components that it applies first.
     only: str = ""  # A pattern for the KIND/NAME of the objects that it covers.
-    may_precede: Values = ()  # Components that also work without its patches, so an overlay may list them later.
 
 
 # The chart is rendered with these placeholders. Pods read the real values from the overlay's ConfigMap pillarbox-settings.
@@ -25,9 +24,7 @@ SETTINGS = {
     "ARCHIVE_SECOND_URL": "https://s3.example.test/second",
 }
 
-MX = ("mx.enabled=true", "mx.migrating=true", "mx.tlsSecretName=pillarbox-mx-tls", f"service.mx.hostname={SETTINGS['MX_HOSTNAME']}",
-      "mx.autoscaling.enabled=true", "mx.autoscaling.cpuPercent=100", "mx.autoscaling.maxReplicas=64")
-SERVERS = MX + ("api.enabled=true",)
+SERVERS = ("api.enabled=true",)
 JOBS = ("backup.enabled=true", "restore.enabled=true")
 READERS = JOBS + ("backup.verify.enabled=true", "backup.tools.enabled=true")
 KEY = ("backup.keySecretName=pillarbox-backup-key",)
@@ -39,26 +36,22 @@ SECOND = (f"archive.secondBucket.url={SETTINGS['ARCHIVE_SECOND_URL']}", "archive
 ARCHIVE_READERS = (READERS, BUCKET + STANDBY + SENDER)
 
 COMPONENTS = (
-    # Users of overlays/balancer-mx can add the API only after the MX frontends.
-    Component("mx-pods", "Starts MX frontends, while the frontends keep port 25.", MX, (("api.enabled=true",),), may_precede=("api",)),
-    Component("mx", "Moves port 25 to MX frontends.", ("mx.migrating=false",), (MX,), includes=("mx-pods",)),
     Component("mx-acme", "MX frontends answer ACME challenges, and use the certificate that the frontends order for them.",
-              ("acme.enabled=true", "acme.contact=postmaster@example.test"), (MX,), only="(Deployment|NetworkPolicy)/pillarbox-mx|StatefulSet/"),
+              ("acme.enabled=true", "acme.contact=postmaster@example.test"), only="(Deployment|NetworkPolicy)/pillarbox-mx|StatefulSet/"),
     Component("mx-balancer", "MX frontends accept PROXY headers from 192.0.2.0/24, which stands for the balancer's network.",
-              ("proxy.enabled=true", "proxy.networks={192.0.2.0/24}"), (MX,), only="/pillarbox-mx"),
-    Component("relay-certificate", "Relays use a certificate that cannot read stored mail.", ("relay.ownCertificate=true",)),
+              ("proxy.enabled=true", "proxy.networks={192.0.2.0/24}"), only="/pillarbox-mx"),
     Component("backup-verify", "A CronJob verifies all backups once a week.", ("backup.verify.enabled=true",), (JOBS,)),
     Component("backup-tools", "A pod waits for commands on backups.", ("backup.tools.enabled=true",), (JOBS,)),
     Component("backup-key", "Encrypts the backups.", KEY, (READERS,)),
     Component("backup-bucket", "Stores encrypted backups in a bucket instead of the claim.", BUCKET, (READERS + KEY,), includes=("backup-key",)),
     Component("standby-site", "Follows another site's backups until this site is promoted.", STANDBY,
               (BUCKET + ("backup.enabled=true", "backup.verify.enabled=true"),)),
-    Component("rehearsal", "Declares a test copy, which takes no backups and sends no mail.", ("rehearsal.enabled=true",), (READERS + BUCKET,)),
+    Component("rehearsal", "Declares a test copy, which takes no backups and sends no mail.", ("rehearsal.enabled=true",), (READERS + BUCKET,),
+              includes=("no-zones",)),  # Its ClusterRoleBinding would replace that of production.
     Component("late-mail-receive", "Opens the storage pods to 192.0.2.0/24, which stands for the old site's network.",
               ("lateMail.receive.networks={192.0.2.0/24}",)),
     Component("late-mail-send", "Stops the storage pods, and mounts their volumes. The hostAliases stand for the new site's addresses.", SENDER),
     Component("archive", "Moves old attachments to a bucket.", ARCHIVE, ARCHIVE_READERS),
     Component("archive-second", "Adds the archive's second bucket.", SECOND, tuple(values + ARCHIVE for values in ARCHIVE_READERS)),
     Component("io-uring", "Uses the seccomp profile that allows io_uring.", ("ioUring.enabled=true",), (SERVERS,)),
-    Component("confine", "Each server restricts itself to the files and system calls that it needs.", ("confine.enabled=true",), (SERVERS,)),
 )

@@ -46,10 +46,9 @@ def rendered() -> dict[Path, str]:
             files[HERE / "base/config" / name.replace("-config", "")] = textwrap.dedent(text.partition("pillarbox.yaml: |\n")[2])
         else:
             files[HERE / "base" / name] = HEADER + text
-    switched = templates("backup.enabled=true", "restore.enabled=true", "api.enabled=true", "rbac.readNodes=true")
+    switched = templates("backup.enabled=true", "restore.enabled=true", "api.enabled=true")
     for name in ("api", "backup", "restore"):
         files[HERE / "components" / name / f"{name}.yaml"] = HEADER + switched[f"{name}.yaml"]
-    files[HERE / "components/rbac/zones.yaml"] = HEADER + switched["zones.yaml"]
     owners = {"Deployment/pillarbox-api": "api", "CronJob/pillarbox-backup": "backup", "Job/pillarbox-restore": "restore"}
     for component in COMPONENTS:
         for name, text in component_patches.files(component, lambda values: "---\n".join(templates(*sorted(values)).values()), owners).items():

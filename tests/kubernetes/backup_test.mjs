@@ -206,7 +206,8 @@ await runTests({
     const set = await rendered(rehearsal);
     assert.deepEqual(['storage', 'restore'].map((role) => variable(component(set, role), 'CLUSTER_COPY')), ['true', 'true']);
     assert.deepEqual([kind(set, 'CronJob', 'Ingress'), component(set, 'backup-tools'), place(component(set, 'restore'))], [[], undefined, IN_BUCKET]);
-    assert.doesNotMatch(JSON.stringify(kind(set, 'Service', 'StatefulSet')), /LoadBalancer|203\.0\.113|public-name|BACKUP_AGE_MAX/);
+    assert.doesNotMatch(JSON.stringify(kind(set, 'Service', 'StatefulSet')), /LoadBalancer|203\.0\.113|public-name/);
+    assert.equal(variable(component(set, 'storage'), 'STORAGE_BACKUP_AGE_MAX'), '0');
     cluster.docs = set.entries.map((e) => e.doc);
     await upgraded({ ...rehearsal, api: {} });
     await refused(upgraded(production), /This release is a rehearsal/);

@@ -12,6 +12,7 @@ import { ruleErrors, rules } from './rules.mjs';
 import { modules, read, root, scratch, yaml } from './sets.mjs';
 import { typedErrors } from './typed.mjs';
 
+const MX_NAME = { mx: { hostname: 'in.example.test' } };
 const SWITCHES = {
   ingress: [{ api: { ingress: { enabled: true, host: 'console.example.test' }, trustedProxies: ['10.0.6.0/24'], config: { 'api.threads': 8 } } }, (s) => {
     const [rule] = kind(s, 'Ingress')[0].spec.rules;
@@ -23,21 +24,21 @@ const SWITCHES = {
   autoconfig: [{ autoconfig: { enabled: true } }, (s) => {
     assert.deepEqual(['mx', 'mail'].map((service) => named(s, `Service/pillarbox-${service}`).spec.ports.some((p) => p.port === 443)), [false, true]);
   }],
-  acme: [{ acme: { enabled: true, contact: 'postmaster@example.test' } }, (s) => {
+  acme: [{ service: MX_NAME, acme: { enabled: true, contact: 'postmaster@example.test' } }, (s) => {
     assert.equal(frontend(s, 'acme.contact'), 'postmaster@example.test');
     assert.ok(volume(component(s, 'frontend'), 'tls').secret.optional);
     for (const service of ['mx', 'mail']) assert.equal(named(s, `Service/pillarbox-${service}`).spec.ports.at(-1).port, 80);
   }],
-  'cert-manager': [{ certManager: { enabled: true, issuerRef: { kind: 'ClusterIssuer', name: 'public' } } }, (s) => {
+  'cert-manager': [{ service: MX_NAME, mx: { enabled: true }, certManager: { enabled: true, issuerRef: { kind: 'ClusterIssuer', name: 'public' } } }, (s) => {
     const keys = (doc) => volume(doc, 'cluster').projected.sources.flatMap((v) => v.secret.items.map((i) => `${v.secret.name}/${i.key}>${i.path}`));
     assert.deepEqual(kind(s, 'Secret').map(name), ['Secret/pillarbox-login-key']);
     assert.deepEqual(keys(component(s, 'relay')),
-      ['pillarbox-frontend/tls.crt>tls.crt', 'pillarbox-frontend/tls.key>tls.key', 'pillarbox-node/ca.crt>node-ca.crt']);
+      ['pillarbox-relay/tls.crt>tls.crt', 'pillarbox-relay/tls.key>tls.key', 'pillarbox-node/ca.crt>node-ca.crt']);
     assert.ok(keys(component(s, 'storage')).includes('pillarbox-operator/ca.crt>operator-ca.crt'));
     assert.equal(new Set(['node', 'frontend', 'operator', 'api'].map((role) => named(s, `Certificate/pillarbox-${role}`).spec.issuerRef.name)).size, 4);
   }],
-  proxy: [{ proxy: { enabled: true, networks: ['10.0.5.0/24', 'fd00:5::/64'] } }, (s) => {
-    assert.ok(named(s, 'Service/pillarbox-balancer').spec.ports.length >= 8);
+  proxy: [{ service: MX_NAME, proxy: { enabled: true, networks: ['10.0.5.0/24', 'fd00:5::/64'] } }, (s) => {
+    assert.ok(named(s, 'Service/pillarbox-balancer').spec.ports.length >= 7);
   }],
   rspamd: [{ rspamd: { enabled: true, submissions: true } }, (s) => {
     assert.equal(frontend(s, 'submission.rspamd_url'), 'http://pillarbox-rspamd:11333');
@@ -63,7 +64,7 @@ const SWITCHES = {
   restore: [{ restore: { enabled: true } }, (s) => { assert.equal(component(s, 'restore').kind, 'Job'); }],
   'settings of your own': [{
     enabled: true, lmtp: { networks: ['10.0.7.5', '::1'] }, hostname: 'mx.example.org',
-    spf: 'ip4:192.0.2.0/28', service: { type: 'LoadBalancer' }, image: { tag: 20261226, pullSecrets: ['pull'] },
+    spf: 'ip4:192.0.2.0/28', service: { ...MX_NAME, type: 'LoadBalancer' }, image: { tag: 20261226, pullSecrets: ['pull'] },
     storage: { replicas: 5, storageClass: 'fast', config: { 'cluster.level_max': 8 }, nodeSelector: { disk: 'ssd' } },
     frontend: { config: { 'frontend.threads': 4, 'smtp.verify': false, 'frontend.connections_max': 1000000 }, secrets: ['smarthost'] },
     relay: { resolver: { forwarders: ['192.0.2.53'] }, tolerations: [{ key: 'egress', operator: 'Exists' }] },
@@ -79,7 +80,7 @@ const everything = Object.assign({}, ...Object.values(SWITCHES).map(([values]) =
 
 const REFUSED = [{ hostnme: 'x' }, { hostname: 'two words' }, { storage: { replica: 3 } }, { storage: { replicas: 0 } }, { storage: { replicas: 1025 } },
   { storage: { size: '100' } }, { storage: { config: { cluster: { level_max: 8 } } } }, { acme: { enabled: true } }, { proxy: { enabled: true } },
-  { lmtp: { networks: [] } }, { lmtp: { networks: ['10.0.0.0/33'] } }, { rspamd: { enabled: 'yes' } }, { frontend: { replicas: 20 } },
+  { mx: { enabled: 'yes' } }, { lmtp: { networks: ['10.0.0.0/33'] } }, { rspamd: { enabled: 'yes' } }, { frontend: { replicas: 20 } },
   { image: { tag: 1.0 } }, { api: { url: 'console.example.test' } }, { api: { ingress: { enabled: true } } }];
 
 // Pods start only when the Secrets that they mount are there: the chart or cert-manager makes each.
@@ -111,7 +112,7 @@ const tests = {
   async 'the base and the components are what the chart renders'() {
     const copy = path.join(scratch, 'kubernetes');
     for (const part of ['kubernetes', 'integrations']) fs.cpSync(path.join(root, 'deploy', part), path.join(scratch, part), { recursive: true });
-    const edited = ['base/config/storage.yaml', 'components/mx/kustomization.yaml']; // All other files must be current.
+    const edited = ['base/config/storage.yaml', 'components/mx-acme/kustomization.yaml']; // All other files must be current.
     for (const file of edited) fs.appendFileSync(path.join(copy, file), '# edited\n');
     const result = await run('python3', path.join(copy, 'render.py'), '--check').catch((e) => e);
     assert.deepEqual([result.code, result.stderr, result.stdout?.match(/^\S+(?= is out of date)/gm)], [1, '', edited]);
@@ -169,12 +170,12 @@ const tests = {
     cluster.docs = live.entries.map((e) => e.doc);
     for (const doc of lasting(live)) doc.spec.replicas = 5;
     const same = await upgraded({ frontend: { replicas: 3 }, relay: { replicas: 1 } });
-    assert.deepEqual([renewed(same), counts(same)], [[], { storage: 5, frontend: 5, relay: 1, api: 5 }]);
+    assert.deepEqual([renewed(same), counts(same)], [[], { storage: 5, frontend: 5, mx: 5, relay: 1, api: 5 }]);
     const asked = await upgraded({ certificates: { serial: 2 } });
-    assert.deepEqual(renewed(asked), ['api', 'frontend', 'node', 'operator', 'self-signed']);
+    assert.deepEqual(renewed(asked), ['api', 'frontend', 'mx', 'mx-self-signed', 'node', 'operator', 'relay', 'self-signed']);
     certificatesFit(asked);
     named(live, 'Secret/pillarbox-node').metadata.annotations['pillarbox/renew-after'] = '2020-01-01';
-    assert.deepEqual(renewed(await upgraded({ hostname: 'other.example.test' })), ['node', 'self-signed']);
+    assert.deepEqual(renewed(await upgraded({ hostname: 'other.example.test' })), ['mx-self-signed', 'node', 'self-signed']);
     cluster.docs = cluster.docs.filter((d) => name(d) !== 'Secret/pillarbox-cas');
     await assert.rejects(upgraded({}), /new CAs would prevent/);
   },
@@ -207,11 +208,11 @@ const tests = {
           { op: 'add', path: '/spec/template/metadata/annotations', value: { scrape: 'true' } }]) }],
     });
     assert.equal(setting(older, component(older, 'storage'), 'cluster.peer_address'), 'tcp://x-pillarbox-storage-y-0.x-pillarbox-storage-y:2102');
-    const more = await overlay({ resources: ['base'], components: ['components/acme', 'components/api', 'components/backup'], namePrefix: 'x-' });
+    const more = await overlay({ resources: ['base'], components: ['components/acme', 'components/api', 'components/backup', 'components/mx-acme'], namePrefix: 'x-' });
     apiIsAdmitted(more);
     assert.equal(frontend(more, 'acme.listen'), '*:2880');
     assert.ok(component(more, 'backup') && setting(more, component(more, 'storage'), 'storage.backup_age_max'));
-    const rights = await overlay({ resources: ['base'], components: ['components/rbac'], namespace: 'mail', namePrefix: 'x-' }, [rules.scaling]);
+    const rights = await overlay({ resources: ['base'], namespace: 'mail', namePrefix: 'x-' });
     assert.deepEqual(kind(rights, 'ClusterRoleBinding')[0].subjects, [{ kind: 'ServiceAccount', name: 'x-pillarbox-storage-scale', namespace: 'mail' }]);
     assert.equal(setting(rights, component(rights, 'storage'), 'cluster.zone_from_node'), 'true');
     return assert.ok(component(await overlay({ resources: ['base'], components: ['components/backup', 'components/restore'] }), 'restore'));

@@ -2,6 +2,7 @@
 // Covers: deploy/kubernetes/**
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { component, containers, kind, name, pod, servers, setting, workloads } from './documents.mjs';
@@ -16,8 +17,10 @@ const SETTINGS = { MAIL_HOSTNAME: 'mail.example.test', MX_HOSTNAME: 'in.example.
   ARCHIVE_URL: 'https://store.test/a/mail', ARCHIVE_SECOND_URL: 'https://other.test/a/mail' };
 const table = read('deploy/docs/KUBERNETES-KUSTOMIZE.md').split('| component |')[1].split('\n\n')[0];
 const ORDER = table.match(/^\| `[^|]*/gm).join().match(/(?<=`)[a-z-]+(?=`)/g);
-// The pods for commands serve nothing, and the frontends still declare their closed port 25.
-const EXEMPT = [rules.policies, rules.draining, rules.listeners];
+const EMPTY = ['confine', 'rbac', 'relay-certificate']; // The base includes these.
+const ALL = [...ORDER, ...EMPTY];
+// The pods for commands serve nothing.
+const EXEMPT = [rules.policies, rules.draining];
 const main = (doc) => pod(doc).containers.at(-1);
 const variable = (doc, key) => main(doc).env.find((e) => e.name === `PILLARBOX_${key}`)?.value;
 
@@ -35,7 +38,7 @@ function resolveSettings(set, container) {
 }
 
 async function site(components, more, exempt = []) {
-  const set = await built({ resources: ['base'], components: ORDER.filter((c) => components.split(' ').includes(c)).map((c) => `components/${c}`),
+  const set = await built({ resources: ['base'], components: ALL.filter((c) => components.split(' ').includes(c)).map((c) => `components/${c}`),
     configMapGenerator: [{ name: 'pillarbox-settings', literals: Object.entries(SETTINGS).map((pair) => pair.join('=')) }], ...more });
   for (const doc of workloads(set)) {
     resolveSettings(set, main(doc));
@@ -48,11 +51,11 @@ async function site(components, more, exempt = []) {
 
 await runTests({
   'the page lists every component'() {
-    assert.deepEqual([...ORDER].sort(), fs.readdirSync(path.join(folder, 'components')).sort());
+    assert.deepEqual([...ALL].sort(), fs.readdirSync(path.join(folder, 'components')).sort());
   },
 
-  async 'MX frontends and relays have their own keys, and all servers are confined, also under other names'() {
-    const set = await site('acme api mx mx-acme relay-certificate io-uring confine', { namePrefix: 'x-' });
+  async 'MX frontends and relays have their own keys, also under other names'() {
+    const set = await site('acme api mx-acme io-uring', { namePrefix: 'x-' });
     const [mx, storage] = ['mx', 'storage'].map((role) => component(set, role));
     assert.deepEqual(pod(mx).volumes.flatMap((v) => v.secret?.secretName ?? []), ['pillarbox-mx', 'pillarbox-mx-tls']);
     assert.equal(volume(component(set, 'relay'), 'cluster').secret.secretName, 'pillarbox-relay');
@@ -61,14 +64,43 @@ await runTests({
     for (const host of [setting(set, mx, 'hostname'), frontend(set, 'public.mx'), setting(set, storage, 'cluster.mx_hosts')]) assert.equal(host, SETTINGS.MX_HOSTNAME);
     assert.deepEqual([named(set, 'Service/x-pillarbox-mx').spec.selector, frontend(set, 'smtp.listen')], [mx.spec.selector.matchLabels, '']);
     assert.equal(setting(set, mx, 'frontend.storage'), frontend(set, 'frontend.storage'));
-    assert.deepEqual(servers(set).map((doc) => setting(set, doc, 'confine.enabled')), Array(5).fill('true'));
     assert.equal(servers(set).filter((doc) => main(doc).securityContext.seccompProfile?.type === 'Localhost').length, 4);
+  },
+
+  async 'each protection of the base can be turned off'() {
+    const protections = (set) => {
+      const storage = component(set, 'storage');
+      const needs = (secret) => !volume(storage, 'cluster').projected.sources.find((s) => s.secret.name === secret).secret.optional;
+      const has = (key) => setting(set, storage, `cluster.${key}`) !== undefined;
+      return {
+        'no-mx': [component(set, 'mx'), named(set, 'Service/pillarbox-mx').spec.selector['app.kubernetes.io/component'] === 'mx', frontend(set, 'smtp.listen') === '',
+          has('mx_ca'), needs('pillarbox-mx'), JSON.stringify(workloads(set)).includes('PUBLIC_MX')],
+        'no-relay-certificate': [volume(component(set, 'relay'), 'cluster').secret.secretName === 'pillarbox-relay', has('relay_ca'), needs('pillarbox-relay')],
+        'no-zones': [kind(set, 'ClusterRole')[0], kind(set, 'ClusterRoleBinding')[0], has('zone_from_node')],
+        'no-pod-watch': [kind(set, 'Role')[0].rules[1], has('watch_pods')],
+        'shared-machines': [pod(storage).affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution],
+      };
+    };
+    const all = Object.keys(protections(await site('')));
+    for (const off of [[], ...all.map((c) => [c]), all]) {
+      for (const [which, signs] of Object.entries(protections(await site(`api ${off.join(' ')}`)))) {
+        assert.deepEqual(signs.map(Boolean), signs.map(() => !off.includes(which)), `${which} with ${off}`);
+      }
+    }
+  },
+
+  async 'overlays of the last release build, and their copy of the configuration decides on port 25'() {
+    const file = execFileSync('git', ['show', `${read('tests/data/upgrade_from').trim()}:deploy/kubernetes/base/config/frontend.yaml`], { cwd: folder, encoding: 'utf8' });
+    const patches = [{ patch: JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'pillarbox-frontend' }, data: { 'pillarbox.yaml': file } }) }];
+    for (const [components, listen] of [['', '*:2525'], ['no-mx', '*:2525'], ['mx-pods', '*:2525'], ['rbac mx relay-certificate confine', '']]) {
+      assert.equal(frontend(await site(components, { patches }, [rules.defaults]), 'smtp.listen'), listen, components);
+    }
   },
 
   async 'behind a balancer, the frontends keep port 25 until the second step'() {
     const port25 = (set) => kind(set, 'Service').filter((s) => s.spec.ports.some((p) => p.targetPort === 'proxy-25')).map((s) => s.metadata.name);
     assert.deepEqual(port25(await site('mx-pods mx-balancer', { resources: ['overlays/balancer'] })), ['pillarbox-balancer', 'pillarbox-mx-balancer']);
-    const after = await site('confine', { resources: ['overlays/balancer-mx'] }, [rules.balancers]);
+    const after = await site('', { resources: ['overlays/balancer-mx'] }, [rules.balancers]);
     assert.deepEqual([port25(after), frontend(after, 'smtp.proxy_listen')], [['pillarbox-mx-balancer'], '']);
   },
 
@@ -95,14 +127,15 @@ await runTests({
     const copy = await site('backup restore backup-bucket rehearsal');
     assert.deepEqual(['storage', 'restore'].map((role) => variable(component(copy, role), 'CLUSTER_COPY')), ['true', 'true']);
     assert.deepEqual([standby, copy].flatMap((set) => kind(set, 'CronJob')), []);
+    assert.deepEqual(kind(copy, 'ClusterRoleBinding'), []);
   },
 
   async 'a component is refused after one that would have patched it'() {
-    for (const list of ['backup backup-bucket restore', 'backup-key backup', 'confine mx-pods', 'confine api', 'archive standby-site']) {
+    for (const list of ['backup backup-bucket restore', 'backup-key backup', 'no-mx api', 'io-uring api', 'archive standby-site']) {
       const components = list.split(' ');
       await refused(built({ resources: ['base'], components: components.map((c) => `components/${c}`) }), new RegExp(`move the component ${components.at(-1)} up`));
     }
-    await built({ resources: ['base'], components: ORDER.filter((c) => !['mx-pods', 'backup-key'].includes(c)).map((c) => `components/${c}`) });
+    await built({ resources: ['base'], components: ORDER.filter((c) => !['mx', 'mx-pods', 'backup-key'].includes(c)).map((c) => `components/${c}`) });
     await built({ resources: ['overlays/balancer-mx'], components: ['acme', 'api', 'backup', 'restore'].map((c) => `components/${c}`) });
   },
 

@@ -23,6 +23,7 @@ export function environmentOf(doc) {
   const env = {};
   for (const e of ours(doc)[0].env ?? []) {
     if (e.valueFrom?.fieldRef) env[e.name] = fields[e.valueFrom.fieldRef.fieldPath] ?? '';
+    if (e.valueFrom?.configMapKeyRef) env[e.name] = `${e.name.split('_')[0].toLowerCase()}.example.test`; // an overlay's host names
     if (!e.valueFrom) env[e.name] = expanded(e.value, env);
   }
   return env;

@@ -53,7 +53,7 @@ await runTests({
 
   async 'a protocol that the values turn off has neither a listener nor a port'() {
     const config = { 'pop3.listen': '', 'pop3s.proxy_listen': '', 'managesieve.listen': '127.0.0.1:2419', 'lmtp.listen': '', 'smtp.listen': '' };
-    const set = await rendered({ frontend: { config }, proxy: { enabled: true, networks: ['10.0.5.0/24'] } });
+    const set = await rendered({ mx: { enabled: false }, frontend: { config }, proxy: { enabled: true, networks: ['10.0.5.0/24'] } });
     const keys = inPod(set, 'frontend');
     assert.deepEqual(Object.keys(config).map((key) => keys[key]), Object.values(config));
     assert.deepEqual(['mail', 'balancer', 'lmtp', 'mx'].map((service) => offered(set, service)),
@@ -61,7 +61,7 @@ await runTests({
   },
 
   async 'the frontends\' keys close neither the probes\' port, nor the MX pods\', nor one that a variable opens'() {
-    const set = await rendered({ mx: { enabled: true },
+    const set = await rendered({
       frontend: { config: { 'smtp.listen': '', 'admin.listen': '', 'pop3.listen': '' }, extraEnv: [{ name: 'PILLARBOX_POP3_LISTEN', value: '*:2110' }] } });
     assert.deepEqual([inPod(set, 'mx')['smtp.listen'], offered(set, 'mx'), inPod(set, 'frontend')['admin.listen']], ['*:2525', [25], '*:2080']);
     assert.ok(offered(set, 'mail').includes(110));

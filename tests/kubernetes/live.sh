@@ -5,7 +5,7 @@
 #   live.sh --image REPOSITORY:TAG [OPTION...] [STEP...]
 #
 # Steps, by default all: evict scale volume-0 volume-1 machine renew api-away bad-value pod-down placement zones relay
-# addresses reinstall restore mx policies closed-port stolen-key bucket rehearsal copy promotion components upgrade deletion
+# addresses reinstall restore policies closed-port stolen-key bucket rehearsal copy promotion mx components upgrade deletion
 #
 #   --image REPOSITORY:TAG      this version; the cluster's nodes must have it or be able to pull it
 #   --old-image REPOSITORY:TAG  for `upgrade`: the version that tests/data/upgrade_from names
@@ -33,11 +33,12 @@ set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
+chart=$root/deploy/kubernetes/chart
 image='' old_image='' lose_machine='' return_machine='' machine='' kubectl=kubectl helm=helm client='' resolver=''
 lose_api='' return_api='' give_address='' client_address='' values=/dev/null namespace=pillarbox-live keep=false steps=()
 bucket='' bucket_credentials='' bucket_ca='' nft=''
 all_steps=(evict scale volume-0 volume-1 machine renew api-away bad-value pod-down placement zones relay addresses reinstall
-  restore mx policies closed-port stolen-key bucket rehearsal copy promotion components upgrade deletion)
+  restore policies closed-port stolen-key bucket rehearsal copy promotion mx components upgrade deletion)
 wait_max_s=5
 
 usage() { sed -n '2,31s/^# \{0,1\}//p' "$0"; exit "$1"; }
@@ -122,7 +123,10 @@ is_whole() { # is_whole N: N storage pods are ready, the cluster has them and no
 
 await_whole() { # await_whole N
   await 600 "the cluster is whole with $1 nodes" is_whole "$1"
-  for name in frontend relay; do k rollout status --timeout=300s "deployment/pillarbox-$name" >/dev/null; done
+  local name
+  for name in $(k get deployment pillarbox-frontend pillarbox-mx pillarbox-relay --ignore-not-found -o name); do
+    k rollout status --timeout=300s "$name" >/dev/null
+  done
 }
 
 namespace_make() {
@@ -147,6 +151,12 @@ namespace_remove() { # namespace_remove SECONDS
   await "$1" "the namespace $namespace is gone" namespace_is_gone
 }
 
+namespace_renew() { # replaces the namespace with an empty one
+  if [ "$ours" = true ]; then namespace_remove 300; fi
+  namespace_make
+  : >"$work/accepted"
+}
+
 users_add() {
   ctl domain add example.test </dev/null
   echo live-test-pw | ctl user add-many example.test 8
@@ -156,33 +166,42 @@ users_add() {
 helm_run() { $helm -n "$namespace" "$@"; }
 
 release_try() { # release_try HELM-OPTION...: installs or upgrades the chart
-  helm_run upgrade --install pillarbox "$root/deploy/kubernetes/chart" --reset-then-reuse-values -f "$work/values.yaml" -f "$values" "$@" >"$work/helm" 2>&1
+  helm_run upgrade --install pillarbox "$chart" --reset-then-reuse-values -f "$work/values.yaml" -f "$values" "$@" >"$work/helm" 2>&1
 }
 
 release() { release_try "$@" || { cat "$work/helm"; die "helm failed"; }; }
 
-install() {
+values_write() { # No value turns a protection on.
   # Five pods have to fit on three small machines.
   cat >"$work/values.yaml" <<EOF
 image: {repository: "${image%:*}", tag: "${image##*:}"}
 storage: {spreadByHost: preferred, size: 1Gi, resources: {requests: {cpu: 100m}}}
 frontend: {resources: {requests: {cpu: 100m}}, autoscaling: {maxReplicas: 2}}
-rbac: {readNodes: true, readPods: true}
 restore: {resources: {requests: {cpu: 50m}}}
 backup: {size: 1Gi, resources: {requests: {cpu: 50m}}}
 relay: {resources: {requests: {cpu: 50m}}${resolver:+, resolver: {forwarders: [\"$resolver\"], validate: false\}}}
 EOF
-  : >"$work/accepted"
+}
+
+release_new() { # release_new HELM-OPTION...: installs the chart in an empty namespace
+  say "installing $*"
+  namespace_renew
+  release --wait --timeout 10m "$@"
+  users_add
+  await_whole 3
+}
+
+install() {
   if [ "$keep" = true ] && k get secret pillarbox-cas >/dev/null 2>&1; then
     ours=true
+    : >"$work/accepted"
     release
+    await_whole 3
   else
-    say "installing"
-    namespace_make
-    release --wait --timeout 10m
-    users_add
+    release_new
+    port_25_is_on mx
+    relays_have_own_key
   fi
-  await_whole 3
 }
 
 # --- the load ---
@@ -370,6 +389,12 @@ restore() { # as KUBERNETES.md says. Mail that comes after the last backup is lo
 
 # --- the upgrade ---
 
+caller_secret() { # caller_secret KIND [KUBECTL-OPTION...]
+  local certs=$work/certs
+  k create secret generic "pillarbox-$1" --from-file=tls.crt="$certs/$1-1.pem" --from-file=tls.key="$certs/$1-1.key" \
+    --from-file=node-ca.crt="$certs/node-ca.pem" --from-file="$1-ca.crt=$certs/$1-ca.pem" "${@:2}"
+}
+
 base_secrets() { # base_secrets MAKE_CERTS-OPTION...
   local certs=$work/certs
   rm -rf "$certs"
@@ -378,11 +403,7 @@ base_secrets() { # base_secrets MAKE_CERTS-OPTION...
     -subj "/CN=mail.example.test" -addext "subjectAltName=DNS:mail.example.test" 2>/dev/null
   k create secret generic pillarbox-node --from-file=tls.crt="$certs/node-1.pem" --from-file=tls.key="$certs/node-1.key" \
     --from-file=node-ca.crt="$certs/node-ca.pem" --from-file=frontend-ca.crt="$certs/frontend-ca.pem"
-  k create secret generic pillarbox-frontend --from-file=tls.crt="$certs/frontend-1.pem" --from-file=tls.key="$certs/frontend-1.key" \
-    --from-file=node-ca.crt="$certs/node-ca.pem"
-  k create secret generic pillarbox-operator --from-file=tls.crt="$certs/operator-1.pem" --from-file=tls.key="$certs/operator-1.key" \
-    --from-file=node-ca.crt="$certs/node-ca.pem" --from-file=operator-ca.crt="$certs/operator-ca.pem" \
-    --from-literal=operator-ca=/etc/pillarbox/cluster/operator-ca.crt
+  caller_secret frontend
   k create secret tls pillarbox-tls --cert="$work/mail.crt" --key="$work/mail.key"
 }
 
@@ -402,6 +423,10 @@ patches:
     patch: "- {op: replace, path: /spec/template/spec/containers/0/resources/requests/cpu, value: 100m}"
   - target: {kind: StatefulSet}
     patch: "- {op: replace, path: /spec/volumeClaimTemplates/0/spec/resources/requests/storage, value: 1Gi}"
+  - target: {kind: ClusterRole|ClusterRoleBinding}
+    patch: "- {op: replace, path: /metadata/name, value: $namespace.pillarbox-zones}"
+  - target: {kind: ClusterRoleBinding}
+    patch: "- {op: replace, path: /roleRef/name, value: $namespace.pillarbox-zones}"
   - patch: "{apiVersion: batch/v1, kind: Job, metadata: {name: pillarbox-storage-join}, spec: {backoffLimit: 100}}"
   - patch: |
       apiVersion: apps/v1
@@ -418,17 +443,45 @@ overlay_prepare() { # overlay_prepare CHECKOUT: creates an empty namespace, and 
   ln -sfn "$1" "$work/pillarbox"
   cp "$work"/pillarbox/deploy/kubernetes/base/config/*.yaml "$work/pillarbox/deploy/container/unbound.conf" "$work/overlay"
   [ -z "$resolver" ] || printf 'server:\n  module-config: iterator\nforward-zone:\n  name: "."\n  forward-addr: %s\n' "$resolver" >>"$work/overlay/unbound.conf"
-  if [ "$ours" = true ]; then namespace_remove 300; fi
-  namespace_make
-  : >"$work/accepted"
+  namespace_renew
 }
 
-old_install() {
-  say "installing the old version"
-  mkdir "$work/old"
-  git -C "$root" archive "$(cat "$root/tests/data/upgrade_from")" deploy | tar -x -C "$work/old"
+components_add() { # components_add COMPONENT...
+  echo components: >>"$work/overlay/kustomization.yaml"
+  printf '  - ../pillarbox/deploy/kubernetes/components/%s\n' "$@" >>"$work/overlay/kustomization.yaml"
+}
+
+overlay_apply() { KUBECTL=$kubectl "$root/deploy/kubernetes/apply.sh" "$work/overlay" --namespace "$namespace"; }
+
+upgrade_check() { # A cluster with the old version's defaults needs no step that only the program can find.
+  local status=0
+  KUBECTL=$kubectl "$root/deploy/kubernetes/upgrade_check.sh" "$image" pillarbox-storage -n "$namespace" || status=$?
+  if [ $status -ne 0 ]; then
+    failed=true
+    printf '%-11s %-6s with status %s\n' check FAILED $status | tee -a "$work/results"
+  fi
+}
+
+old_release_install() {
+  local chart=$work/old/deploy/kubernetes/chart
+  release_new --set "image.repository=${old_image%:*}" --set-string "image.tag=${old_image##*:}"
+}
+
+release_upgrade() { # with the steps of the changelog
+  upgrade_check
+  release --wait --timeout 15m
+  grep -q 'mx.migrating=true' "$work/helm" || die "the notes do not say how to move port 25"
+  await_whole 3
+  is "$image" field pod/pillarbox-storage-0 '.spec.containers[0].image' || die "the storage pods have the old image"
+  port_25_is_on frontend
+  relays_have_own_key
+}
+
+old_site_install() {
+  say "installing the old version's base"
   overlay_prepare "$work/old"
   base_secrets
+  caller_secret operator --from-literal=operator-ca=/etc/pillarbox/cluster/operator-ca.crt
   overlay_write "$old_image"
   k apply -k "$work/overlay" >/dev/null
   await_whole 3
@@ -437,35 +490,55 @@ old_install() {
 
 counts() { k get statefulset,deployment -o 'jsonpath={range .items[*]}{.metadata.name}={.spec.replicas} {end}'; }
 
-upgrade() {
-  local before
+site_upgrade() { # with the steps of the changelog
+  local before components=(no-mx)
+  upgrade_check
+  ln -sfn "$root" "$work/pillarbox"
+  overlay_write "$image"
+  fails overlay_apply 2>"$work/refusal" || die "apply.sh has applied an overlay that lacks the steps"
+  grep 'Port 25 would move' "$work/refusal" || die "apply.sh has said: $(cat "$work/refusal")"
+  "$root/deploy/scripts/make_certs.sh" "$work/certs" --nodes 1 --relays 1 >/dev/null
+  caller_secret relay
+  sed -i '/^lmtp.networks:/d' "$work/overlay/frontend.yaml"
+  [ "$(machines | wc -w)" -ge 4 ] || components+=(shared-machines) # for the fourth pod below
+  components_add "${components[@]}"
   before=$(counts)
   # The autoscaler could correct a lowered number before anybody looks, so all changes are recorded.
   # shellcheck disable=SC2086
   $kubectl -n "$namespace" get deployment --watch -o 'jsonpath={.metadata.name}={.spec.replicas}{"\n"}' >"$work/counts" &
   watcher=$!
-  ln -sfn "$root" "$work/pillarbox"
-  overlay_write "$image"
-  k apply -k "$work/overlay"
+  overlay_apply
   is "$before" counts || die "the first apply has changed $before into $(counts)"
   k rollout status --timeout=600s statefulset/pillarbox-storage
   await_whole 3
   kill "$watcher"
   watcher=''
   is 2 eval "sort -u '$work/counts' | wc -l" || die "the number of pods has changed: $(sort -u "$work/counts")"
+  port_25_is_on frontend
+  relays_have_own_key
   say "scaling by hand, and applying again"
   k scale statefulset/pillarbox-storage deployment/pillarbox-frontend deployment/pillarbox-relay --replicas=4
   before=$(counts)
-  KUBECTL=$kubectl "$root/deploy/kubernetes/apply.sh" "$work/overlay" --namespace "$namespace" >/dev/null
+  overlay_apply >/dev/null
   is "$before" counts || die "apply.sh has changed $before into $(counts)"
   await_whole 4
+}
+
+upgrade() {
+  mkdir "$work/old"
+  git -C "$root" archive "$(cat "$root/tests/data/upgrade_from")" deploy | tar -x -C "$work/old"
+  old_release_install
+  under_load upgrade-helm release_upgrade
+  old_site_install
+  under_load upgrade-base site_upgrade
 }
 
 if [ -n "$nft" ]; then
   python3 "$here/enforce_policies.py" "$kubectl" "$nft" "$namespace" &
   enforcer=$!
 fi
-if [[ ! ${steps[*]} =~ ^(upgrade|components| )*$ ]]; then install; fi
+values_write
+if [[ ! ${steps[*]} =~ ^(mx|upgrade|components| )*$ ]]; then install; fi
 for step in "${steps[@]}"; do
   case $step in
     evict) under_load "$step" evict_all ;;
@@ -476,24 +549,24 @@ for step in "${steps[@]}"; do
     api-away) under_load "$step" scale_without_api ;;
     bad-value) under_load "$step" bad_value ;;
     pod-down) under_load "$step" upgrade_with_pod_down ;;
-    placement | zones | addresses) under_load "$step" "$step" ;;
+    placement | zones) under_load "$step" "$step" ;;
     relay) under_load "$step" relay_lost ;;
-    reinstall | restore) "$step" ;;
-    mx) under_load "$step" mx_switch ;;
-    policies) mx_switch; under_load "$step" policies ;;
+    addresses | reinstall | restore) "$step" ;;
+    policies) under_load "$step" policies ;;
     closed-port) under_load "$step" closed_port ;;
-    stolen-key) mx_switch; stolen_key ;;
+    stolen-key) stolen_key ;;
     bucket) bucket_enable; under_load "$step" bucket_backup ;;
     rehearsal | promotion) bucket_enable; "$step" ;;
     copy) bucket_enable; undeclared_copy ;;
   esac
 done
-# These two steps come late, because they need an empty namespace.
-if has_step components; then components; fi
-if has_step upgrade; then
-  old_install
-  under_load upgrade upgrade
+# These three steps come late, because they need an empty namespace.
+if has_step mx; then
+  release_new --set mx.enabled=false
+  under_load mx mx_switch
 fi
+if has_step components; then components; fi
+if has_step upgrade; then upgrade; fi
 if has_step deletion; then deletion; fi
 [ "$failed" = false ] || die "a step has failed"
 [ -z "$enforcer" ] || kill -0 "$enforcer" || die "the NetworkPolicies were not enforced until the end"

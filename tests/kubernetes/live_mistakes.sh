@@ -6,7 +6,7 @@ zone_label=topology.kubernetes.io/zone
 health() { ctl health --json </dev/null || true; }
 has_finding() { grep -q "\"id\": *\"$1\"" <<<"$(health)"; }
 lacks_finding() { local found; found=$(health) && [ -n "$found" ] && ! grep -q "\"id\": *\"$1\"" <<<"$found"; }
-pod_ids() { k get pods -l 'app.kubernetes.io/component in (storage,frontend,relay,api)' -o 'jsonpath={.items[*].metadata.uid}'; }
+pod_ids() { k get pods -l 'app.kubernetes.io/component in (storage,frontend,mx,relay,api)' -o 'jsonpath={.items[*].metadata.uid}'; }
 pods_of() { k get pods -l "app.kubernetes.io/component=$1" -o name; }
 machine_of() { field "$1" .spec.nodeName; }
 has_settled() { ! grep -q 'Terminating\|Pending\|ContainerCreating' <<<"$(k get pods --no-headers)"; }
@@ -127,16 +127,18 @@ has_zones() { is "$1" eval "ctl node list | grep -v removed | grep -c 'zone=[a-z
 
 # The client's way to the Services must not lead over the second or third machine.
 zones() {
-  local all names=(a b b a c) i pod
+  local all names=(a b b a c) i pod role
   read -ra all <<<"$(machines)"
   [ ${#all[@]} -eq 5 ] || die "the step zones needs five machines"
   k delete pvc data-pillarbox-storage-{3,4} --ignore-not-found # they may lie where other pods have moved since
   scale_to 5
   is 5 eval "k get pods -l app.kubernetes.io/component=storage -o wide --no-headers | awk '{print \$7}' | sort -u | wc -l" || die "two pods share a machine"
   for i in 0 1 2 3 4; do zone_set "${all[i]}" "${names[i]}"; done
-  for pod in $(pods_of frontend); do # Kubernetes spreads pods over zones only when it creates them.
-    k delete "$pod"
-    k rollout status --timeout=300s deployment/pillarbox-frontend >/dev/null
+  for role in frontend mx; do
+    for pod in $(pods_of $role); do # Kubernetes spreads pods over zones only when it creates them.
+      k delete "$pod"
+      k rollout status --timeout=300s "deployment/pillarbox-$role" >/dev/null
+    done
   done
   await 180 "the nodes know their zones" has_zones 5
   await 600 "no zone has a shard's majority" lacks_finding shards_at_risk
@@ -187,14 +189,18 @@ records_lead_to_mail() { # records_lead_to_mail NAME=SERVICE...: with these addr
   done <"$work/records"
 }
 
-addresses() {
-  release --set service.type=LoadBalancer --set service.single=true --set hostname=mail.example.test
+addresses() { # Port 25 changes its address here, so the load starts only afterwards.
+  say addresses
+  release --set service.type=LoadBalancer,service.single=true,mx.enabled=false,hostname=mail.example.test
   await_whole 3
   records_lead_to_mail mail.example.test=pillarbox-mail
-  release --set service.single=false --set service.mx.hostname=mx.example.test
+  release --set mx.enabled=auto,mx.migrating=true,service.mx.hostname=mx.example.test
   await_whole 3
+  release --set mx.migrating=false,service.single=false
+  await_whole 3
+  port_25_is_on mx
   records_lead_to_mail mx.example.test=pillarbox-mx mail.example.test=pillarbox-mail
-  helm_run test pillarbox --logs
+  under_load addresses helm_run test pillarbox --logs
 }
 
 # --- a reinstall ---

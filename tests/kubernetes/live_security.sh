@@ -1,10 +1,7 @@
 # The steps of live.sh for MX frontends, NetworkPolicies and keys. live.sh reads this file.
 # shellcheck shell=bash disable=SC2154,SC2034 # the variables are those of live.sh
 
-mx_values=mx.enabled=true,relay.ownCertificate=true,confine.enabled=true,service.mx.hostname=mx.example.test
-
 fails() { ! "$@"; }
-has_mx() { is mx field service/pillarbox-mx '.spec.selector.app\.kubernetes\.io/component'; }
 pod_addresses() { k get pods -l "app.kubernetes.io/component=$1" -o 'jsonpath={.items[*].status.podIP}'; }
 has_logged() { grep -q -- "$2" <<<"$(k logs -l "app.kubernetes.io/component=$1" --tail=-1 "${@:3}")"; } # has_logged COMPONENT PATTERN [OPTION...]
 
@@ -21,13 +18,24 @@ frontends_closed() { # frontends_closed PORT: every frontend serves IMAP, but no
   [ -n "${address:-}" ]
 }
 
-mx_switch() {
-  if has_mx; then return; fi
-  refused 'would close port 25' --set "$mx_values"
-  release --wait --timeout 15m --set "$mx_values,mx.migrating=true"
+port_25_is_on() { # port_25_is_on frontend|mx
+  is "$1" field service/pillarbox-mx '.spec.selector.app\.kubernetes\.io/component' || die "port 25 does not lead to the $1 pods"
+  [ "$1" = frontend ] || await 120 "no frontend accepts mail from other servers" frontends_closed 2525
+}
+
+relays_have_own_key() {
+  is pillarbox-relay field deployment/pillarbox-relay '.spec.template.spec.volumes[?(@.name=="cluster")].secret.secretName' ||
+    die "the relays lack their own certificate"
+}
+
+mx_switch() { # The release has no MX frontends, like one that an earlier chart has installed.
+  release --wait --timeout 10m --set mx.enabled=auto
+  port_25_is_on frontend
+  refused 'would close port 25' --set mx.enabled=true,service.mx.hostname=mx.example.test
+  release --wait --timeout 15m --set mx.enabled=true,mx.migrating=true,service.mx.hostname=mx.example.test
   await_whole 3
   release --wait --timeout 10m --set mx.migrating=false
-  await 120 "no frontend accepts mail from other servers" frontends_closed 2525
+  port_25_is_on mx
 }
 
 policies() {

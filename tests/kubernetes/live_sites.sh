@@ -160,22 +160,16 @@ promotion() { # The promoted site replaces the first one for later steps.
 
 # --- the kustomize components ---
 
-components_apply() { # components_apply PREFIX [COMPONENT]: installs the base with the components for a hardened site with buckets
-  local name certs=$work/certs
+components_apply() { # components_apply PREFIX [COMPONENT]: installs the base with the components for a site with buckets
+  local name
   base_secrets --mx 1 --relays 1
-  for name in mx relay; do
-    k create secret generic "pillarbox-$name" --from-file=tls.crt="$certs/$name-1.pem" --from-file=tls.key="$certs/$name-1.key" \
-      --from-file=node-ca.crt="$certs/node-ca.pem" --from-file="$name-ca.crt=$certs/$name-ca.pem"
-  done
+  for name in operator mx relay; do caller_secret $name; done
   secret_copy "$namespace" pillarbox-tls pillarbox-mx-tls
   overlay_write "$image" "{name: pillarbox-settings, literals: [MAIL_HOSTNAME=mail.example.test, MX_HOSTNAME=mx.example.test,
     'BACKUP_URL=$1/backups', 'ARCHIVE_URL=$1/archive']}"
-  {
-    echo '  - {target: {kind: CronJob}, patch: "- {op: add, path: /spec/suspend, value: true}"}'
-    echo components:
-    printf '  - ../pillarbox/deploy/kubernetes/components/%s\n' backup mx relay-certificate backup-verify backup-bucket "${@:2}" archive confine
-  } >>"$work/overlay/kustomization.yaml"
-  k apply -k "$work/overlay" >/dev/null
+  echo '  - {target: {kind: CronJob}, patch: "- {op: add, path: /spec/suspend, value: true}"}' >>"$work/overlay/kustomization.yaml"
+  components_add backup backup-verify backup-bucket "${@:2}" archive
+  overlay_apply >/dev/null
 }
 
 components() {
@@ -187,7 +181,8 @@ components() {
   prefix=$(new_prefix)
   components_apply "$prefix"
   await_whole 3
-  await 180 "an MX pod is Ready" mx_is_ready
+  port_25_is_on mx
+  relays_have_own_key
   users_add
   attachment_archive
   under_load components bucket_backup

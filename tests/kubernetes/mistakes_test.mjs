@@ -74,11 +74,12 @@ await runTests({
 
   async 'the self-signed certificate stays for the frontends that mount it'() {
     const secret = (set) => kind(set, 'Secret').find((d) => d.metadata.name === 'pillarbox-self-signed')?.data;
-    const [before, values] = [await rendered({}), { tls: { secretName: 'misspelt' } }];
+    const mx = { tlsSecretName: 'servers' };
+    const [before, values] = [await rendered({}), { tls: { secretName: 'misspelt' }, mx }];
     cluster.docs = docs(before);
     assert.deepEqual([secret(await upgraded(values)), secret(await rendered(values))], [secret(before), undefined]);
     cluster.docs = [object('Secret', 'pillarbox-self-signed', { data: secret(before) })]; // the operator's own, which Helm would refuse to take over
-    assert.equal(secret(await upgraded({ tls: { secretName: 'pillarbox-self-signed' } })), undefined);
+    assert.equal(secret(await upgraded({ tls: { secretName: 'pillarbox-self-signed' }, mx })), undefined);
   },
 
   async 'zones are not required once a pod fits none'() {
@@ -111,7 +112,7 @@ await runTests({
       return upgraded(values(n));
     };
     const [one, two, three] = await Promise.all([1, 2, 3].map((n) => rendered(values(n))));
-    assert.equal(Object.keys({ ...maps(one), ...maps(two) }).length, 10);
+    assert.equal(Object.keys({ ...maps(one), ...maps(two) }).length, 12);
     const second = await upgradeOver(one, 3, 2);
     assert.deepEqual(maps(second), { ...maps(one), ...maps(two) });
     assert.deepEqual(maps(await upgradeOver(second, 1, 3)), { ...maps(one), ...maps(two), ...maps(three) });
@@ -193,10 +194,36 @@ await runTests({
     assert.deepEqual([patched(eleven), patched(eleven, '4'), patched('pillarbox-storage-2'), patched('')], [['11'], ['4'], null, null]);
   },
 
-  async 'rights come only with their values'() {
+  'apply.sh refuses what would stop a running cluster'() {
+    const kubectl = path.join(scratch, 'kubectl');
+    fs.writeFileSync(kubectl, `case "$1 $2" in
+      create*) case "$*" in *binding*) printf '%s\\n' "$FACTS" ;; *) echo StatefulSet mail pillarbox-storage 3 ;; esac ;;
+      "get StatefulSet") printf %s "$LIVE" ;;
+      "get Secret/pillarbox-node") echo secret/pillarbox-node ;;
+      "get pods") printf 'pillarbox-storage-0 m0\\npillarbox-relay-1 m0\\npillarbox-storage-1 m1\\npillarbox-storage-2 %s\\n' "$MACHINE" ;;
+      "get service") printf frontend ;;
+      "get deployment") printf %s "$READY" ;;
+      "get clusterrolebinding") printf mail ;;
+      apply*) echo applied ;;
+    esac`);
+    const apply = (FACTS, more) => {
+      const { stdout, stderr } = spawnSync(path.join(folder, 'apply.sh'), [scratch], { env: { ...process.env, KUBECTL: `sh ${kubectl}`, LIVE: '3', FACTS, ...more }, encoding: 'utf8' });
+      return stdout + stderr;
+    };
+    for (const [facts, why] of [['needs mail Secret/pillarbox-relay', /need Secret\/pillarbox-relay/], ['apart mail pillarbox-storage', /share the machine m1/],
+      ['mx mail pillarbox-mx', /Port 25 would move/], ['binding copy pillarbox-zones', /belongs to the namespace mail/]]) {
+      assert.match(apply(facts, { MACHINE: 'm1' }), new RegExp(`^apply.sh: .*${why.source}.*\\napply.sh: Nothing was applied.*\\n$`));
+    }
+    const met = ['needs mail Secret/pillarbox-node', '  needs mail ConfigMap/settings', 'has mail ConfigMap/settings', 'apart mail pillarbox-storage', 'mx mail pillarbox-mx',
+      'binding mail pillarbox-zones'];
+    assert.equal(apply(met.join('\n'), { MACHINE: 'm2', READY: '1' }), 'applied\n');
+    assert.equal(apply('needs mail Secret/pillarbox-relay', { LIVE: '' }), 'applied\n'); // The pods of a new cluster wait for their Secrets.
+  },
+
+  async 'rights are granted by default, and can be withheld'() {
     const rights = (set) => kind(set, 'Role', 'ClusterRole').flatMap((d) => d.rules.map((r) => `${d.kind} ${r.verbs} ${r.resources}`)).sort();
     const keys = (set) => ['cluster.zone_from_node', 'cluster.watch_pods'].map((key) => setting(set, storage(set), key));
-    const [plain, all] = [await rendered({}), await rendered({ rbac: { readNodes: true, readPods: true } })];
+    const [plain, all] = [await rendered({ rbac: { readNodes: false, readPods: false } }), await rendered({})];
     assert.deepEqual([rights(plain), keys(plain)], [['Role get statefulsets/scale'], [undefined, undefined]]);
     assert.deepEqual([rights(all), keys(all)], [['ClusterRole get nodes', 'Role get pods', 'Role get statefulsets/scale'], ['true', 'true']]);
     const [{ roleRef, subjects }] = kind(all, 'ClusterRoleBinding');

@@ -4,18 +4,20 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { component, kind, pod, servers, setting } from './documents.mjs';
-import { checked, cluster, frontend, named, ONLINE, printed, refused, rendered, runTests, volume } from './helm.mjs';
-import { from, reusing } from './released.mjs';
+import { chart, checked, cluster, frontend, named, ONLINE, printed, refused, rendered, run, runTests, volume, written } from './helm.mjs';
+import { from, releases, reusing } from './released.mjs';
 import { modules, read } from './sets.mjs';
 import { typedErrors } from './typed.mjs';
 
 const HOST = 'mx.example.test';
 const ON = { mx: { enabled: true }, relay: { ownCertificate: true }, service: { mx: { hostname: HOST } } };
+const OFF = { mx: { enabled: false }, relay: { ownCertificate: false }, confine: { enabled: false } };
+const OWN_SECRETS = { certificates: { generate: false } };
 const ACME = { enabled: true, contact: 'postmaster@example.test' };
 const PROXY = { enabled: true, networks: ['10.0.5.0/24'] };
 const COMPONENT = 'app.kubernetes.io/component';
 const commands = read('deploy/docs/KUBERNETES.md').replaceAll('\\\n', '').split('\n').filter((line) => line.startsWith('    helm '));
-const options = (words) => commands.find((c) => c.includes(words)).match(/--set (?!rbac)\S+/g).flatMap((o) => o.replaceAll("'", '').split(' '));
+const options = (words) => commands.find((c) => c.includes(words)).match(/--set \S+/g).flatMap((o) => o.replaceAll("'", '').split(' '));
 const key = (set, role, wanted) => setting(set, component(set, role), wanted);
 const sources = (v) => (v.projected?.sources ?? [v]).flatMap((s) => s.secret ?? []);
 const mounted = (set, role) => pod(component(set, role)).volumes.flatMap(sources)
@@ -58,8 +60,62 @@ await runTests({
     nodesKnowTheCas(set);
     assert.equal(certificate(set, 'mx-self-signed', 'tls.crt').subjectAltName, `DNS:${HOST}`);
     assert.deepEqual([port25(set), frontend(set, 'smtp.listen'), frontend(set, 'public.mx')], [{ mx: 'mx' }, '', HOST]);
-    assert.ok(servers(set).every((doc) => setting(set, doc, 'confine.enabled') === 'true'));
+    assert.deepEqual(options('--create-namespace').filter((o) => /^(mx|relay|confine|rbac|frontend)\./.test(o)), []);
     assert.ok(pod(set.check).containers.some((c) => c.name === 'mx'));
+  },
+
+  async 'a new release has every protection without any value'() {
+    for (const set of [await rendered({}), await upgraded({ entries: [] }, {})]) {
+      assert.deepEqual([named(checked(set), 'Service/pillarbox-mx').spec.selector[COMPONENT], frontend(set, 'smtp.listen'), frontend(set, 'lmtp.networks')], ['mx', '', '']);
+      assert.deepEqual(mounted(set, 'relay'), ['pillarbox-relay']);
+      nodesKnowTheCas(set);
+    }
+  },
+
+  async 'a running release keeps port 25, and gets the other protections, however it is upgraded'() {
+    const last = releases.at(-1);
+    for (const values of [{ service: { type: 'LoadBalancer' } }, { service: { type: 'LoadBalancer', single: true } }, { proxy: PROXY, tls: { secretName: 'users' } }]) {
+      const live = await from(last.released, values);
+      cluster.docs = live.entries.map((e) => e.doc);
+      for (const [folder, ...how] of [[chart, ...ONLINE], [last.reusing, ...ONLINE], [chart, '--is-upgrade']]) {
+        const set = checked(await from(folder, values, ...how));
+        assert.deepEqual([port25(set), component(set, 'mx'), frontend(set, 'smtp.listen')], [port25(live), undefined, '*:2525']);
+        assert.deepEqual([mounted(set, 'relay'), signers(set, 'relay'), key(set, 'storage', 'cluster.watch_pods')], [['pillarbox-relay'], ['relay-ca.crt'], 'true']);
+      }
+    }
+    const first = await upgraded(await from(last.released, {}), {});
+    const second = await upgraded(first, {});
+    assert.deepEqual([first, second].map((set) => [component(set, 'relay').spec.minReadySeconds, component(set, 'mx')]), [[45, undefined], [undefined, undefined]]);
+    const notes = await run('helm', 'install', 'pillarbox', last.reusing, '--dry-run=client', '-f', written({}));
+    assert.match(notes, /Port 25 is served by the frontends.*mx.migrating=true.*defaults of an earlier chart/s);
+  },
+
+  async 'mx.migrating alone moves port 25, and a migration ends only on request'() {
+    const values = { proxy: PROXY, service: ON.service };
+    const during = await upgraded(await from(releases.at(-1).released, values), { ...values, mx: { migrating: true } });
+    for (const role of ['frontend', 'mx']) component(during, role).status = { readyReplicas: 2 };
+    for (const set of [during, await upgraded(during, values)]) assert.deepEqual(port25(set), { balancer: 'frontend', 'mx-balancer': 'mx' });
+    const after = await upgraded(during, { ...values, mx: { migrating: false } });
+    for (const set of [after, await upgraded(after, values)]) assert.deepEqual(port25(set), { 'mx-balancer': 'mx' });
+  },
+
+  async 'without a cluster, values that may belong to a running release must say where port 25 is'() {
+    const managed = { certManager: { enabled: true }, service: ON.service };
+    for (const values of [{ ...managed, ...OWN_SECRETS }, { ...managed, proxy: PROXY }]) await refused(rendered(values), /set mx.enabled=true.*set mx.enabled=false/);
+    await refused(rendered({ ...OWN_SECRETS, mx: OFF.mx }), /set relay.ownCertificate=true/);
+    const kept = await rendered({ ...managed, ...OWN_SECRETS, proxy: PROXY, mx: OFF.mx });
+    assert.deepEqual([port25(kept), mounted(kept, 'relay')[0]], [{ balancer: 'frontend' }, 'pillarbox-relay/tls.crt']);
+  },
+
+  async 'running storage pods are not replaced by pods that wait for a Secret of yours'() {
+    const live = await from(releases.at(-1).released, OWN_SECRETS);
+    const add = (role) => live.entries.push({ doc: { apiVersion: 'v1', kind: 'Secret', metadata: { name: `pillarbox-${role}`, namespace: 'mail' }, data: { [`${role}-ca.crt`]: '' } } });
+    await refused(upgraded(live, OWN_SECRETS), /need the Secret pillarbox-operator/);
+    add('operator');
+    const without = await upgraded(live, OWN_SECRETS);
+    assert.deepEqual([mounted(without, 'relay'), key(without, 'storage', 'cluster.relay_ca')], [['pillarbox-frontend'], undefined]);
+    add('relay');
+    assert.deepEqual(mounted(await upgraded(live, OWN_SECRETS), 'relay'), ['pillarbox-relay']);
   },
 
   async 'with each issuer they get the key of their own name only'() {
@@ -99,8 +155,9 @@ await runTests({
   },
 
   async 'their CA is added, and replaced, while the others stay'() {
-    const before = await rendered({});
-    assert.deepEqual([component(before, 'mx'), mounted(before, 'relay'), frontend(before, 'confine.enabled')], [undefined, ['pillarbox-frontend'], undefined]);
+    const before = await rendered(OFF);
+    assert.deepEqual([component(before, 'mx'), mounted(before, 'relay')], [undefined, ['pillarbox-frontend']]);
+    assert.deepEqual(servers(before).map((doc) => setting(before, doc, 'confine.enabled')), Array(4).fill('false'));
     const added = await upgraded(before, ON);
     for (const entry of ['mx-ca.crt', 'mx-ca.key']) delete data(added, 'cas')[entry];
     const replaced = await upgraded(added, { ...ON, certificates: { serial: 2 } });
@@ -122,7 +179,7 @@ await runTests({
   },
 
   async 'running frontends keep port 25 until an MX pod is Ready'() {
-    const plain = await rendered({});
+    const plain = await rendered(OFF);
     component(plain, 'frontend').status = { readyReplicas: 2 };
     await refused(upgraded(plain, ON), /mx.migrating=true/);
     const migrating = await upgraded(plain, { ...ON, mx: { enabled: true, migrating: true } });

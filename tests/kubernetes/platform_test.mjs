@@ -14,6 +14,7 @@ const ALL = { backup: { enabled: true }, restore: { enabled: true }, rspamd: { e
   serviceMonitor: { enabled: true }, grafanaDashboard: { enabled: true } };
 const ACME = { enabled: true, contact: 'postmaster@example.test' };
 const BALANCED = { type: 'LoadBalancer' };
+const NO_MX = { enabled: false };
 const upgraded = (values) => rendered(values, 'pillarbox', ...ONLINE);
 const notes = async (values) => (await run('helm', 'install', 'pillarbox', chart, '-n', 'mail', '--dry-run=client', '-f', written(values))).split('\nNOTES:')[1];
 const service = (set, suffix) => named(set, `Service/pillarbox-${suffix}`);
@@ -46,7 +47,7 @@ const CANNOT_WORK = [
   [{ extraEnv: [{ name: 'N', value: 1 }] }, /extraEnv/],
   [{ service: { loadBalancerSourceRanges: ['192.0.2.0/24'] } }, /needs service.type=LoadBalancer/],
   [{ service: { nodePorts: { smtp: 30025 } } }, /nodePorts needs/],
-  [{ service: { ...BALANCED, nodePorts: { smtp: 30025, imap: 30025 } } }, /have the nodePort 30025/],
+  [{ mx: NO_MX, service: { ...BALANCED, nodePorts: { smtp: 30025, imap: 30025 } } }, /have the nodePort 30025/],
   [{ service: { ...BALANCED, single: true, mx: { loadBalancerIP: '192.0.2.25' } } }, /service.mx.loadBalancerIP has no effect/],
   [{ service: { ipFamilies: ['IPv4', 'IPv6'] } }, /two ipFamilies/],
   [{ storage: { resources: { requests: { memory: '8Gi' } } } }, /requests 8Gi of memory/],
@@ -61,14 +62,16 @@ const CANNOT_WORK = [
 ];
 
 await runTests({
-  async 'each release\'s values give its Services, Roles and NetworkPolicies, also by --reuse-values'() {
-    const fixed = (set) => [...kind(set, 'Service', 'Role', 'RoleBinding', 'ClusterRole', 'ClusterRoleBinding', 'NetworkPolicy'),
+  async 'each running release keeps its Services and NetworkPolicies, also by --reuse-values'() {
+    const fixed = (set) => [...kind(set, 'Service', 'RoleBinding', 'NetworkPolicy'),
       ...lasting(set).map((d) => [d.spec.selector, d.spec.volumeClaimTemplates, pod(d).securityContext])];
     for (const values of [{}, { service: { type: 'NodePort' }, api: { enabled: false, config: { 'api.listen': '*:8080' } }, rspamd: { enabled: true }, serviceMonitor: { enabled: true } },
       { service: { ...BALANCED, annotations: { pool: 'a' } }, acme: ACME, autoconfig: { enabled: true }, proxy: { enabled: true, networks: ['10.0.5.0/24'], annotations: { proxy: 'v2' } } }]) {
       for (const old of releases) {
-        const was = fixed(await from(old.released, values));
-        for (const folder of [chart, old.reusing]) assert.deepEqual(fixed(await from(folder, { ...values, networkPolicy: { dnsPorts: [] } })), was);
+        const live = await from(old.released, values);
+        const same = old === releases.at(-1) ? values : { ...values, networkPolicy: { dnsPorts: [] } };
+        cluster.docs = live.entries.map((e) => e.doc);
+        for (const folder of [chart, old.reusing]) assert.deepEqual(fixed(await from(folder, same, ...ONLINE)), fixed(live));
       }
     }
   },
@@ -96,7 +99,7 @@ await runTests({
     assert.deepEqual([numbers(mail), numbers(mx)], [[25, 587, 465, 143, 993, 110, 995, 4190, 80], [25, 80]]);
     assert.deepEqual([mail.spec.loadBalancerIP, mail.spec.ports[0].nodePort, mail.metadata.annotations, mx.metadata.annotations], ['192.0.2.25', 30025, { pool: 'a' }, undefined]);
     assert.match(await notes(values), /for mail.example.test:\s+kubectl -n mail get service pillarbox-mail\n/);
-    assert.match(await notes({ service: BALANCED }), /WARNING: .* two balancers/);
+    assert.match(await notes({ service: BALANCED, mx: NO_MX }), /WARNING: .* two balancers/);
   },
 
   async 'the notes advise more memory for large volumes'() {
@@ -106,7 +109,7 @@ await runTests({
   },
 
   async 'each Service has its own name, address and annotations'() {
-    const values = { service: { ...BALANCED, annotations: { pool: 'a', both: 'yes' }, loadBalancerClass: 'example.test/lb', labels: { open: 'yes' },
+    const values = { mx: NO_MX, service: { ...BALANCED, annotations: { pool: 'a', both: 'yes' }, loadBalancerClass: 'example.test/lb', labels: { open: 'yes' },
       mx: { hostname: 'mx.example.test', loadBalancerIP: '192.0.2.25', annotations: { pool: 'b' } },
       mail: { hostname: 'imap.example.test', loadBalancerIP: '192.0.2.93', loadBalancerSourceRanges: ['198.51.100.0/24'], externalTrafficPolicy: 'Cluster' } },
     proxy: { enabled: true, networks: ['10.0.5.0/24'], loadBalancerIP: '192.0.2.5', nodePorts: { smtp: 30025 } } };
@@ -122,13 +125,13 @@ await runTests({
     const issued = await rendered({ ...values, acme: ACME, certManager: { issuerRef: { name: 'public' } } });
     assert.deepEqual([named(issued, 'Certificate/pillarbox-tls').spec.dnsNames, frontend(issued, 'acme.hosts')], [names, names.slice(1).join(', ')]);
     assert.match(await notes({ service: values.service }), /pillarbox-mx for mx.example.test, and that of pillarbox-mail for imap.example.test/);
-    assert.equal(frontend(await rendered({ service: { mail: values.service.mail, ...BALANCED } }), 'public.mx'), 'mail.example.test');
+    assert.equal(frontend(await rendered({ mx: NO_MX, service: { mail: values.service.mail, ...BALANCED } }), 'public.mx'), 'mail.example.test');
   },
 
   async 'every pod takes the settings, and no selector does'() {
     const [plain, set] = [await rendered(ALL), await rendered({ ...ALL, ...SETTINGS })];
     const fixed = (s) => s.entries.map(({ doc }) => [doc.spec?.selector, doc.spec?.podSelector, doc.spec?.volumeClaimTemplates]);
-    assert.deepEqual(['storage', 'frontend', 'relay', 'api', 'rspamd', 'backup', 'restore', 'tools', 'tests'].filter((c) => !pods(set).map(role).includes(c)), []);
+    assert.deepEqual(['storage', 'frontend', 'mx', 'relay', 'api', 'rspamd', 'backup', 'restore', 'tools', 'tests'].filter((c) => !pods(set).map(role).includes(c)), []);
     for (const p of pods(set)) {
       const { metadata, spec } = p;
       const main = spec.containers.findLast((c) => c.name !== 'logs');
@@ -239,7 +242,7 @@ await runTests({
 
   async 'changes of the backup\'s claim and of Services are refused if Kubernetes would'() {
     const backup = { enabled: true, storageClass: 'slow' };
-    const values = { backup, service: { ...BALANCED, loadBalancerClass: 'example.test/a', ipFamilies: ['IPv4'], nodePorts: { smtp: 30025 } } };
+    const values = { backup, mx: NO_MX, service: { ...BALANCED, loadBalancerClass: 'example.test/a', ipFamilies: ['IPv4'], nodePorts: { smtp: 30025 } } };
     const live = await running(values);
     const changed = (key, change) => upgraded({ ...values, [key]: { ...values[key], ...change } });
     const slow = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name: 'slow' } };

@@ -22,7 +22,9 @@ function unpack(commit) {
   return charts;
 }
 
-export const releases = ['6797069362cb5b677cc7bcddc1cbc3737882a1cc', read('tests/data/upgrade_from').trim()].map(unpack);
+export const releases = ['6797069362cb5b677cc7bcddc1cbc3737882a1cc', 'dce55803a9d8cdb29766aa73a8e97f4ba8a3604d',
+  read('tests/data/upgrade_from').trim()].map(unpack);
 export const { released, reusing } = releases[0]; // The oldest chart lacks the most values.
 
-export const from = async (folder, values) => printedSet('chart', await run('helm', 'template', 'pillarbox', folder, '-n', 'mail', '-f', written(values)));
+export const from = async (folder, values, ...more) =>
+  printedSet('chart', await run('helm', 'template', 'pillarbox', folder, '-n', 'mail', '-f', written(values), ...more));

@@ -8,6 +8,7 @@ const SWITCHED = { acme: 80, api: 80, https: 443, rspamd: 11333 };
 // The key of the configuration behind each port of a container.
 const LISTEN = { rpc: 'storage.listen', events: 'storage.publish', peer: 'cluster.peer_listen' };
 const ADMIN = { storage: 'storage.admin', api: 'api.admin_listen' }; // by the role
+const PROTECTIONS = ['storage.undelete_retention', 'confine.enabled', 'rspamd.forward_junk', 'limits.count_local'];
 const DRAIN_S = 25; // frontend.drain_timeout
 
 // The protocol behind a container's port for balancers, such as proxy-25.
@@ -107,7 +108,9 @@ function listeners(set) {
   const lines = [];
   for (const doc of servers(set)) {
     want(lines, configOf(set, doc), `${name(doc)}: its configuration is not among the manifests`);
-    for (const p of ports(doc).filter((c) => !proxied(c.name))) {
+    // In the base, the frontends declare port 25 for overlays that open it.
+    const unused = (c) => c.name === 'smtp' && role(doc) === 'frontend' && component(set, 'mx') && setting(set, doc, 'smtp.listen') === '';
+    for (const p of ports(doc).filter((c) => !proxied(c.name) && !unused(c))) {
       const key = { ...LISTEN, admin: ADMIN[role(doc)] }[p.name] ?? `${p.name}.listen`;
       want(lines, setting(set, doc, key)?.endsWith(`:${p.containerPort}`), `${name(doc)}: ${key} is not port ${p.containerPort}`);
     }
@@ -186,8 +189,8 @@ function scaling(set) {
   const [c] = ours(doc);
   const bound = kind(set, 'RoleBinding').find((b) => b.subjects.some((s) => s.name === pod(doc).serviceAccountName));
   const [rule, ...more] = kind(set, 'Role').find((r) => r.metadata.name === bound?.roleRef.name)?.rules ?? [];
-  want(lines, `${rule?.verbs} ${rule?.resources}` === 'get statefulsets/scale' && more.length === 0 &&
-    (rule.resourceNames?.includes(doc.metadata.name) ?? true), `${name(doc)}: may read its scale, and nothing else`);
+  want(lines, `${rule?.verbs} ${rule?.resources}` === 'get statefulsets/scale' && more.every((r) => `${r.verbs} ${r.resources}` === 'get pods') &&
+    (rule.resourceNames?.includes(doc.metadata.name) ?? true), `${name(doc)}: may read its scale and pods, and nothing else`);
   want(lines, c.lifecycle?.preStop?.exec?.command[1] === 'prestop', `${name(doc)}: preStop runs pillarbox prestop`);
   want(lines, pod(doc).terminationGracePeriodSeconds >= 3600, `${name(doc)}: time to drain`);
   want(lines, [c.startupProbe, c.livenessProbe].every((p) => p.terminationGracePeriodSeconds <= 60), `${name(doc)}: a process that hangs is killed soon`);
@@ -202,8 +205,12 @@ function scaling(set) {
 function defaults(set) {
   const lines = [];
   const frontend = component(set, 'frontend');
-  want(lines, setting(set, component(set, 'storage'), 'storage.undelete_retention') === set.program.retention, 'removed mail is kept as in the package');
-  for (const key of ['lmtp.networks', 'public.ports', 'public.spf']) want(lines, setting(set, frontend, key), `${name(frontend)}: ${key} is set`);
+  for (const doc of servers(set)) {
+    for (const key of PROTECTIONS) want(lines, setting(set, doc, key) === undefined, `${name(doc)}: ${key} overrides the program's default`);
+  }
+  for (const key of ['public.ports', 'public.spf']) want(lines, setting(set, frontend, key), `${name(frontend)}: ${key} is set`);
+  want(lines, !setting(set, frontend, 'lmtp.networks')?.includes('/8'), `${name(frontend)}: lmtp.networks admits a whole private range`);
+  want(lines, setting(set, component(set, 'storage'), 'cluster.operator_ca'), 'operators have their own CA');
   return lines;
 }
 

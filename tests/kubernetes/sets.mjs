@@ -50,7 +50,6 @@ function programFacts() {
     resolver: read('deploy/container/unbound.conf').match(/^ +interface: (\S+)/m)[1].replace('@', ':'),
     adminPaths: [...read('frontend/health/admin.c').matchAll(/slice_eq_str\(path, "([^"]+)"\)/g)].map((m) => m[1]),
     environment: [...Object.keys(defaults), 'fallback_dir'].map((k) => `PILLARBOX_${k.toUpperCase().replaceAll('.', '_')}`),
-    retention: keysOf(read('deploy/package/pillarbox.yaml'))['storage.undelete_retention'],
   };
 }
 

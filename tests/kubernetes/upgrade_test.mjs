@@ -1,4 +1,4 @@
-// The base, applied over the running cluster of the version that tests/data/upgrade_from names, and of the two releases before it.
+// The base, applied over the running cluster of the version that tests/data/upgrade_from names, and of the three releases before it.
 // It needs the project's history.
 // Covers: deploy/kubernetes/base/**
 
@@ -9,6 +9,9 @@ import { baseSet, finish, read, root, skip, unfound } from './sets.mjs';
 
 const IMMUTABLE = { StatefulSet: ['selector', 'serviceName', 'podManagementPolicy', 'volumeClaimTemplates'], Deployment: ['selector'],
   Service: ['clusterIP'] };
+// The changelog gives the steps for these: the operators' CA is required, and relays and MX frontends have their own Secrets.
+const REMOVED = /^StatefulSet.*\/(env\/4\/valueFrom|sources\/1\/secret\/optional) is gone$/;
+const ADDED = /^pillarbox-(operator|relay|mx|mx-tls) /;
 
 function released(commit) {
   try {
@@ -18,7 +21,7 @@ function released(commit) {
   }
 }
 
-const releases = ['0e5753664d6ef728e1b3d5116be737bf61b3cc54', '6797069362cb5b677cc7bcddc1cbc3737882a1cc',
+const releases = ['0e5753664d6ef728e1b3d5116be737bf61b3cc54', '6797069362cb5b677cc7bcddc1cbc3737882a1cc', 'dce55803a9d8cdb29766aa73a8e97f4ba8a3604d',
   read('tests/data/upgrade_from').trim()].map(released);
 const counterpart = (set, doc) => [...set.entries, ...set.local].map((e) => e.doc).find((d) => name(d) === name(doc));
 
@@ -50,8 +53,8 @@ function secrets(set) { // those without which a pod does not start, with the ke
 }
 
 function errorsOver(old, set) {
-  const places = old.entries.flatMap(({ doc }) => moved(doc, counterpart(set, doc), name(doc)));
-  const wanted = secrets(set).filter((s) => !secrets(old).includes(s)).map((s) => `the cluster has no Secret ${s}`);
+  const places = old.entries.flatMap(({ doc }) => moved(doc, counterpart(set, doc), name(doc))).filter((line) => !REMOVED.test(line));
+  const wanted = secrets(set).filter((s) => !secrets(old).includes(s) && !ADDED.test(s)).map((s) => `the cluster has no Secret ${s}`);
   return [...lowered(old, set), ...changed(old, set), ...places, ...wanted];
 }
 

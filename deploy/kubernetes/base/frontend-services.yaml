@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: pillarbox
 spec:
   selector:
-    app.kubernetes.io/component: frontend
+    app.kubernetes.io/component: mx
     app.kubernetes.io/name: pillarbox
   ports:
     - name: smtp

@@ -67,6 +67,15 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['pillarbox/storage']
+            - name: MX_HOSTNAME
+              valueFrom:
+                configMapKeyRef:
+                  name: pillarbox-settings
+                  key: MX_HOSTNAME
+            - name: PILLARBOX_PUBLIC_MX
+              value: $(MX_HOSTNAME)
+            - name: PILLARBOX_CLUSTER_MX_HOSTS
+              value: $(MX_HOSTNAME)
           ports:
             - name: smtp
               containerPort: 2525

@@ -1,5 +1,5 @@
-# A cluster of three storage nodes, two frontends and two relays in one namespace: kubectl apply -k. The secrets that it needs,
-# and what an overlay usually changes: deploy/docs/KUBERNETES.md. The files in config/ are rendered from the chart, like most here.
+# A cluster of three storage nodes, two frontends, two MX frontends and two relays in one namespace. The Secrets and the overlay
+# that it needs are described in deploy/docs/KUBERNETES-KUSTOMIZE.md. The files in config/ are rendered from the chart, like most here.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -12,9 +12,11 @@ resources:
   - frontend-autoscaler.yaml
   - frontend-services.yaml
   - frontend-budget.yaml
+  - mx.yaml
   - relay.yaml
   - relay-budget.yaml
   - network-policy.yaml
+  - zones.yaml
 configurations:
   - names.yaml
 # Names end in a hash of the content: a changed configuration restarts what uses it, one pod after the other.

@@ -1,5 +1,5 @@
 # Rendered from the chart by deploy/kubernetes/render.py.
-# Relays send queued mail. They have the frontends' configuration and certificate, and no port for clients.
+# Relays send queued mail. They have the frontends' configuration, and no port for clients.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,6 +8,8 @@ metadata:
     app.kubernetes.io/name: pillarbox
 spec:
   replicas: 2
+  # A storage pod learns a new CA when it restarts. The old relays keep sending while the storage pods are replaced.
+  minReadySeconds: 45
   strategy:
     rollingUpdate:
       maxUnavailable: 0
@@ -91,6 +93,15 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            - name: MX_HOSTNAME
+              valueFrom:
+                configMapKeyRef:
+                  name: pillarbox-settings
+                  key: MX_HOSTNAME
+            - name: PILLARBOX_PUBLIC_MX
+              value: $(MX_HOSTNAME)
+            - name: PILLARBOX_CLUSTER_MX_HOSTS
+              value: $(MX_HOSTNAME)
           ports:
             - name: admin
               containerPort: 2080
@@ -143,7 +154,7 @@ spec:
             name: pillarbox-frontend
         - name: cluster
           secret:
-            secretName: pillarbox-frontend
+            secretName: pillarbox-relay
             defaultMode: 288 # 0440: the group is fsGroup
         # A restarted container finds the lock files of its predecessor here, and sends that one's mail at once.
         - name: spool

@@ -18,6 +18,10 @@ rules:
     resources: [statefulsets/scale]
     # Without resourceNames, in which kustomize would take the name for that of the ConfigMap.
     verbs: [get]
+  # Whether a silent relay's pod is dead.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -42,6 +42,12 @@ spec:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: storage
+                  app.kubernetes.io/name: pillarbox
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
@@ -74,13 +80,9 @@ spec:
               value: tcp://$(POD_NAME).$(STORAGE_NAME):2100
             - name: PILLARBOX_CLUSTER_EVENTS_ADDRESS
               value: tcp://$(POD_NAME).$(STORAGE_NAME):2101
-            # Operators have a CA of their own when their Secret is there: it says where that is.
+            # The CAs are variables, so that they do not depend on an overlay's copy of the configuration.
             - name: PILLARBOX_CLUSTER_OPERATOR_CA
-              valueFrom:
-                secretKeyRef:
-                  name: pillarbox-operator
-                  key: operator-ca
-                  optional: true
+              value: /etc/pillarbox/cluster/operator-ca.crt
             # The program puts this into the addresses that name it, so that they follow a namePrefix.
             - name: STORAGE_NAME
               valueFrom:
@@ -102,6 +104,14 @@ spec:
             # A pod that is made anew during a rollout gets the new revision, so the node keeps the file that it last served with.
             - name: PILLARBOX_FALLBACK_DIR
               value: /var/lib/pillarbox
+            - name: PILLARBOX_CLUSTER_ZONE_FROM_NODE
+              value: "true"
+            - name: PILLARBOX_CLUSTER_WATCH_PODS
+              value: "true"
+            - name: PILLARBOX_CLUSTER_MX_CA
+              value: /etc/pillarbox/cluster/mx-ca.crt
+            - name: PILLARBOX_CLUSTER_RELAY_CA
+              value: /etc/pillarbox/cluster/relay-ca.crt
           ports:
             - name: rpc
               containerPort: 2100
@@ -176,10 +186,19 @@ spec:
                   name: pillarbox-node
               - secret:
                   name: pillarbox-operator
-                  optional: true
                   items:
                     - key: operator-ca.crt
                       path: operator-ca.crt
+              - secret:
+                  name: pillarbox-mx
+                  items:
+                    - key: mx-ca.crt
+                      path: mx-ca.crt
+              - secret:
+                  name: pillarbox-relay
+                  items:
+                    - key: relay-ca.crt
+                      path: relay-ca.crt
         # Only the node gets the token, and no container that is added to the pod.
         - name: service-account
           projected:

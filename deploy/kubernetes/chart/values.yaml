@@ -23,6 +23,7 @@ fullnameOverride: ""
 service:
   type: ClusterIP
   # If true, NAME-mail exposes all ports on a single address, and the settings below apply only to that Service.
+  # The frontends then serve port 25, because MX frontends need an address of their own.
   single: false
   annotations: {}
   labels: {}
@@ -141,10 +142,12 @@ frontend:
 # MX frontends receive mail from other servers instead of the frontends, and cannot read stored mail.
 # They have their own address, so set service.mx.hostname to a name for that address.
 mx:
-  enabled: false
-  # Set this while you add MX frontends to a running release. The frontends then keep serving port 25 at the current address.
-  # Turn it off when the MX pods and the MX records are ready.
-  migrating: false
+  # With `auto`, a new release has MX frontends, unless service.single is set, and a running release keeps port 25 where it is.
+  # With false, the frontends serve port 25.
+  enabled: auto
+  # Set this to true to add MX frontends to a running release. The frontends then keep serving port 25 at the current address.
+  # Set it to false when the MX pods and the MX records are ready.
+  migrating: auto
   replicas: 2
   # These settings work like frontend.autoscaling.
   autoscaling:
@@ -161,12 +164,13 @@ mx:
 
 # If enabled, each process restricts itself to the files and system calls that its role needs.
 confine:
-  enabled: false
+  enabled: true
 
 relay:
   replicas: 2
-  # If true, the relays use a relay certificate, which cannot read stored mail, instead of the frontends' certificate.
-  ownCertificate: false
+  # If true, the relays use a relay certificate, which cannot read stored mail. If false, they use the frontends' certificate.
+  # `auto` means true, unless you provide the Secrets of a running release yourself and NAME-relay does not exist yet.
+  ownCertificate: auto
   resolver:
     # Addresses of the name servers that the resolver forwards queries to. If empty, the resolver starts at the root servers.
     forwarders: []
@@ -224,10 +228,10 @@ api:
 # The user who installs the chart needs these permissions too.
 rbac:
   # Allows reading Kubernetes nodes, through a ClusterRole, so that storage nodes can learn their zone.
-  # Without this permission, they learn their zone only on Kubernetes 1.35 or later.
-  readNodes: false
+  # Turn this off if you may not create ClusterRoles. They then learn their zone only on Kubernetes 1.35 or later.
+  readNodes: true
   # Allows reading the pods in the namespace. Mail that a failed relay pod was sending is then retried within a minute, instead of after five.
-  readPods: false
+  readPods: true
 
 # Before an upgrade changes anything, a Job checks the new configuration with the new image.
 configCheck:
@@ -238,8 +242,8 @@ autoconfig:
   enabled: false
 
 lmtp:
-  # The networks that may deliver mail over LMTP, which requires no password.
-  networks: [127.0.0.1/32]
+  # The networks that may deliver mail over LMTP, which requires no password. If empty, only loopback is accepted.
+  networks: []
 
 # The certificate for users. If none of tls.secretName, certManager.issuerRef and acme is set, the chart creates a self-signed certificate.
 tls:
@@ -248,8 +252,8 @@ tls:
 
 # The certificates that Pillarbox processes use between each other. These settings apply unless certManager is enabled.
 certificates:
-  # If false, you must create the Secrets NAME-node, NAME-frontend, NAME-operator and NAME-login-key yourself,
-  # and also NAME-api, NAME-mx and NAME-relay if those kinds of certificate are in use.
+  # If false, you must create the Secrets NAME-node, NAME-frontend, NAME-operator, NAME-mx, NAME-relay, NAME-api
+  # and NAME-login-key yourself.
   generate: true
   # Change this number in an upgrade to renew the certificates. Any upgrade in their last year of validity also renews them.
   serial: 1
@@ -275,7 +279,7 @@ proxy:
   networks: []
   # `proxy` also accepts the other settings of `service`, from `labels` to `nodePorts`.
   annotations: {}
-  # With mx.enabled, the Service NAME-mx-balancer exposes port 25. It inherits the settings of `proxy`, except for addresses and node ports.
+  # With MX frontends, the Service NAME-mx-balancer exposes port 25. It inherits the settings of `proxy`, except for addresses and node ports.
   # The settings given here override the inherited ones.
   mx: {}
 
@@ -359,7 +363,7 @@ backup:
   quick: false
   # Maximum number of bytes per second for a backup, such as 20MiB.
   rate: ""
-  # An alert fires when the last successful backup is this old.
+  # An alert fires when the last successful backup is this old. Without `enabled`, the default of storage.backup_age_max applies.
   alertAfter: 6h
   # A run that takes longer than this is stopped, and counts as failed.
   activeDeadlineSeconds: 86400
@@ -477,7 +481,7 @@ tests:
       memory: 256Mi
 
 # Do not change this. The chart uses it to detect that `--reuse-values` has replaced these defaults with those of an earlier chart version.
-valuesVersion: 2
+valuesVersion: 3
 
 # A parent chart can use this value as the `condition` of its dependency on this chart.
 enabled: true

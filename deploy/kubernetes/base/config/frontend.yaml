@@ -12,7 +12,8 @@ cluster.node_ca: /etc/pillarbox/cluster/node-ca.crt
 tls.certificate: /etc/pillarbox/tls/tls.crt
 tls.key: /etc/pillarbox/tls/tls.key
 auth.key_file: /etc/pillarbox/login/key
-smtp.listen: "*:2525"
+# The MX frontends serve port 25. They open it whatever this key says.
+smtp.listen: ""
 submission.listen: "*:2587"
 submissions.listen: "*:2465"
 imap.listen: "*:2143"
@@ -22,5 +23,5 @@ pop3s.listen: "*:2995"
 managesieve.listen: "*:2419"
 admin.listen: "*:2080"
 lmtp.listen: "*:2424"
-# LMTP asks for no password. Name the network of the pods that deliver by it.
-lmtp.networks: "10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, 240.0.0.0/4, fc00::/7"
+# LMTP asks for no password. Until you list the network of the pods that deliver by it, only loopback is accepted.
+lmtp.networks: ""

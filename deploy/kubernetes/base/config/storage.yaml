@@ -3,8 +3,6 @@ data_dir: /var/lib/pillarbox
 storage.listen: tcp://*:2100
 storage.publish: tcp://*:2101
 storage.admin: "*:2081"
-# Expunged messages and removed accounts can be brought back for this long.
-storage.undelete_retention: 7 d
 cluster.start: auto
 # Of each shard, in a new cluster. `ctl cluster replicas` changes the number later.
 cluster.first_replicas: 3

@@ -5,7 +5,7 @@ node frontend operator{{ include "pillarbox.optionalCallers" . }}
 
 {{/* The kinds that values turn on, each after a space. The nodes read their CAs from the callers' own Secrets. */}}
 {{- define "pillarbox.optionalCallers" -}}
-{{ if .Values.api.enabled }} api{{ end }}{{ if (.Values.mx).enabled }} mx{{ end }}{{ if .Values.relay.ownCertificate }} relay{{ end }}
+{{ if .Values.api.enabled }} api{{ end }}{{ if include "pillarbox.hasMx" . }} mx{{ end }}{{ if include "pillarbox.hasRelayCertificate" . }} relay{{ end }}
 {{- end }}
 
 {{/*
@@ -40,7 +40,6 @@ callers. Mount it at /etc/pillarbox/cluster, without subPath, or renewed files n
           name: {{ $name }}-node
       - secret:
           name: {{ $name }}-operator
-          optional: true
           items:
             - key: operator-ca.crt
               path: operator-ca.crt

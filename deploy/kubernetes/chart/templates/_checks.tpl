@@ -85,7 +85,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
   {{- $_ := set $ports.frontend (print .name ".listen") .plain -}}
   {{- if $.Values.proxy.enabled }}{{ $_ := set $ports.frontend (print .name ".proxy_listen") .proxied }}{{ end -}}
 {{- end -}}
-{{- if and (.Values.mx).enabled .Values.mx.config }}{{ $_ := set $ports "mx" $ports.frontend }}{{ end -}}
+{{- if and (include "pillarbox.hasMx" .) .Values.mx.config }}{{ $_ := set $ports "mx" $ports.frontend }}{{ end -}}
 {{- range $component, $keys := $ports -}}
   {{- range $key, $port := $keys -}}
     {{- $value := get (get $.Values $component).config $key -}}
@@ -101,14 +101,14 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- $v := .Values -}}
 {{- $sameName := eq (include "pillarbox.publicName" (list . "mx") | lower) (include "pillarbox.publicName" (list . "mail") | lower) -}}
 {{- $address := (include "pillarbox.service" (list . "mx") | fromYaml).loadBalancerIP -}}
-{{- if and $v.service.single (not $v.mx.migrating) -}}
-  {{- fail "mx.enabled needs an address of its own for port 25, so set service.single=false. If MX records point to the current address, set mx.migrating=true until you have changed them." -}}
+{{- if and $v.service.single (include "pillarbox.mxOnly" .) -}}
+  {{- fail "MX frontends need an address of their own for port 25, so set service.single=false. If MX records point to the current address, set mx.migrating=true until you have changed them." -}}
 {{- else if and $sameName (or (eq $v.service.type "LoadBalancer") $v.proxy.enabled $v.acme.enabled $v.certManager.issuerRef) -}}
-  {{- fail "mx.enabled needs a name of its own, for its address and its certificate. Set service.mx.hostname." -}}
+  {{- fail "MX frontends need a name of their own, for their address and their certificate. Set service.mx.hostname. To serve port 25 from the frontends instead, set mx.enabled=false." -}}
 {{- else if and $address (eq $address (get (include "pillarbox.service" (list . "mail") | fromYaml) "loadBalancerIP")) (ne (get $v.service "externalTrafficPolicy") "Cluster") -}}
-  {{- fail "mx.enabled needs an address of its own for port 25. Set service.mx.loadBalancerIP." -}}
+  {{- fail "MX frontends need an address of their own for port 25. Set service.mx.loadBalancerIP." -}}
 {{- else if and $v.tls.secretName (not (or $v.mx.tlsSecretName $v.certManager.issuerRef $v.acme.enabled)) -}}
-  {{- fail "mx.enabled with tls.secretName needs mx.tlsSecretName, a Secret with a certificate for the MX name only." -}}
+  {{- fail "tls.secretName also needs mx.tlsSecretName, a Secret with a certificate for the MX name only. To serve port 25 from the frontends instead, set mx.enabled=false." -}}
 {{- else if eq (include "pillarbox.mxTlsSecret" .) (include "pillarbox.tlsSecret" .) -}}
   {{- fail "mx.tlsSecretName names the users' certificate, but the MX frontends must not have its private key. Use a separate Secret with a certificate for the MX name only." -}}
 {{- end -}}
@@ -118,12 +118,17 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- define "pillarbox.checkMxSwitch" -}}
 {{- $name := include "pillarbox.name" . -}}
 {{- $frontend := lookup "apps/v1" "Deployment" .Release.Namespace (print $name "-frontend") -}}
-{{- if and ($frontend.status).readyReplicas (not ((lookup "apps/v1" "Deployment" .Release.Namespace (print $name "-mx")).status).readyReplicas) -}}
-  {{- range (first $frontend.spec.template.spec.containers).ports -}}
-    {{- if eq (.name | default "") "smtp" -}}
-      {{- fail "mx.enabled would close port 25, because no MX pod is Ready yet. Upgrade with --set mx.migrating=true --wait first, and then with --set mx.migrating=false." -}}
-    {{- end -}}
-  {{- end -}}
+{{- $mx := lookup "apps/v1" "Deployment" .Release.Namespace (print $name "-mx") -}}
+{{- if and ($frontend.status).readyReplicas (include "pillarbox.servesSmtp" $frontend) (not ($mx.status).readyReplicas) -}}
+  {{- fail "These values would close port 25, because no MX pod is Ready yet. Upgrade with --set mx.migrating=true --wait first, and then with --set mx.migrating=false." -}}
+{{- end -}}
+{{- end }}
+
+{{/* A running release must not have its storage pods replaced by pods that wait for the operators' CA. */}}
+{{- define "pillarbox.checkOperatorCa" -}}
+{{- $secret := print (include "pillarbox.name" .) "-operator" -}}
+{{- if not (hasKey ((lookup "v1" "Secret" .Release.Namespace $secret).data | default dict) "operator-ca.crt") -}}
+  {{- fail (printf "The storage pods need the Secret %s with the entry operator-ca.crt. Create it as KUBERNETES-KUSTOMIZE.md describes." $secret) -}}
 {{- end -}}
 {{- end }}
 
@@ -143,14 +148,14 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- $nodePorts := list -}}
 {{- $held := dict -}}
 {{- range $key, $value := omit (.Values.service.mx | default dict) "hostname" -}}
-  {{- if and $value $.Values.service.single (not ($.Values.mx).enabled) -}}
+  {{- if and $value $.Values.service.single (not (include "pillarbox.hasMx" $)) -}}
     {{- fail (printf "service.mx.%s has no effect with service.single, where %s-mail has all ports. Set service.%s instead." $key $name $key) -}}
   {{- end -}}
 {{- end -}}
 {{- range $which := list "mx" "mail" "balancer" "mx-balancer" -}}
   {{- $live := lookup "v1" "Service" $.Release.Namespace (print $name "-" $which) -}}
   {{- range ($live.spec).ports }}{{ if .nodePort }}{{ $_ := set $held (toString .nodePort) $which }}{{ end }}{{ end -}}
-  {{- if or (has $which (list "mx" "mail")) (and $.Values.proxy.enabled (or (eq $which "balancer") ($.Values.mx).enabled)) -}}
+  {{- if or (has $which (list "mx" "mail")) (and $.Values.proxy.enabled (or (eq $which "balancer") (include "pillarbox.hasMx" $))) -}}
     {{- $s := include "pillarbox.service" (list $ $which) | fromYaml -}}
     {{- $values := hasSuffix "balancer" $which | ternary "proxy" "service" -}}
     {{- range $s.ports }}{{ $nodePorts = append $nodePorts (dict "nodePort" .nodePort "service" $which) }}{{ end -}}

@@ -21,6 +21,23 @@
 {{- end }}
 {{- end }}
 
+{{/* (list . NAME): with kustomize, the entry of env that reads this setting from the overlay's ConfigMap. */}}
+{{- define "pillarbox.settingEnv" -}}
+- name: {{ last . }}
+  valueFrom:
+    configMapKeyRef:
+      name: {{ include "pillarbox.name" (first .) }}-settings
+      key: {{ last . }}
+{{- end }}
+
+{{/* With kustomize, the entries of env that tell a process the MX host name. They follow the definition of MX_HOSTNAME. */}}
+{{- define "pillarbox.mxNameEnv" -}}
+- name: PILLARBOX_PUBLIC_MX
+  value: $(MX_HOSTNAME)
+- name: PILLARBOX_CLUSTER_MX_HOSTS
+  value: $(MX_HOSTNAME)
+{{- end }}
+
 {{/* (ADDRESSES): not empty if a listener with this value is off, or on loopback only. */}}
 {{- define "pillarbox.isClosed" -}}
 {{- if regexMatch `^ *((127\.|\[::1\]|localhost)[^,]*,? *)*$` (toString .) }}true{{ end -}}
@@ -36,7 +53,7 @@
 
 {{/* The frontends' keys, with the MX name and without the certificates of other names. */}}
 {{- define "pillarbox.mxConfig" -}}
-{{- if (.Values.mx).enabled -}}
+{{- if include "pillarbox.hasMx" . -}}
 {{- $keys := omit (include "pillarbox.frontendConfig" . | fromYaml) "tls.certificate" "tls.key" "tls.more" "tls.directory" "acme.hosts" "acme.ca_file" -}}
 {{- $keys = merge (dict "hostname" (include "pillarbox.publicName" (list . "mx") | lower)) $keys (dict "smtp.authserv_id" $keys.hostname) -}}
 {{- if include "pillarbox.mxTlsSecret" . -}}
@@ -74,8 +91,6 @@ data_dir: /var/lib/pillarbox
 storage.listen: tcp://*:2100
 storage.publish: tcp://*:2101
 storage.admin: "*:2081"
-# Expunged messages and removed accounts can be brought back for this long.
-storage.undelete_retention: 7 d
 cluster.start: auto
 # Of each shard, in a new cluster. `ctl cluster replicas` changes the number later.
 cluster.first_replicas: 3
@@ -85,25 +100,21 @@ cluster.certificate: /etc/pillarbox/cluster/tls.crt
 cluster.key: /etc/pillarbox/cluster/tls.key
 cluster.node_ca: /etc/pillarbox/cluster/node-ca.crt
 cluster.frontend_ca: /etc/pillarbox/cluster/frontend-ca.crt
-{{- if or .Values.certManager.enabled .Values.certificates.generate }}
-cluster.operator_ca: /etc/pillarbox/cluster/operator-ca.crt
+{{- /* With kustomize these CAs are variables, which components add and remove. */}}
+{{- if not .Values.kustomize }}
+{{- range print "operator" (include "pillarbox.optionalCallers" .) | splitList " " }}
+cluster.{{ . }}_ca: /etc/pillarbox/cluster/{{ . }}-ca.crt
+{{- end }}
 {{- end }}
 {{- if .Values.api.enabled }}
-cluster.api_ca: /etc/pillarbox/cluster/api-ca.crt
 # For the links that `ctl` makes.
 api.url: {{ include "pillarbox.apiUrl" . }}
 {{- end }}
-{{- if (.Values.mx).enabled }}
-cluster.mx_ca: /etc/pillarbox/cluster/mx-ca.crt
-{{- if .Values.acme.enabled }}
+{{- if and (include "pillarbox.hasMx" .) .Values.acme.enabled }}
 cluster.mx_hosts: {{ include "pillarbox.publicName" (list . "mx") | lower }}
 {{- end }}
-{{- end }}
-{{- if .Values.relay.ownCertificate }}
-cluster.relay_ca: /etc/pillarbox/cluster/relay-ca.crt
-{{- end }}
-{{- if (.Values.confine).enabled }}
-confine.enabled: true
+{{- if not (include "pillarbox.confines" .) }}
+confine.enabled: false
 {{- end }}
 {{- if (.Values.rehearsal).enabled }}
 # An earlier image would ignore the variable for this key, but refuses to start with it here.
@@ -118,11 +129,11 @@ hostname: {{ .Values.hostname }}
 # For `ctl domain dns`: the Services have the standard ports, and mail leaves from addresses that only you know.
 public.ports: standard
 {{- $names := include "pillarbox.publicNames" . | splitList " " | rest }}
-{{- if $names }}
+{{- if and $names (not .Values.kustomize) }}
 public.hostname: {{ include "pillarbox.publicName" (list . "mail") }}
 public.mx: {{ include "pillarbox.publicName" (list . "mx") }}
 {{- end }}
-{{- if (.Values.mx).enabled }}
+{{- if and (include "pillarbox.hasMx" .) (not .Values.kustomize) }}
 cluster.mx_hosts: {{ include "pillarbox.publicName" (list . "mx") | lower }}
 {{- end }}
 public.spf: {{ .Values.spf | default "unknown" | quote }}
@@ -136,14 +147,19 @@ tls.certificate: /etc/pillarbox/tls/tls.crt
 tls.key: /etc/pillarbox/tls/tls.key
 auth.key_file: /etc/pillarbox/login/key
 {{- range include "pillarbox.publicPorts" . | fromYamlArray }}
+{{- if and $.Values.kustomize (eq .name "smtp") }}
+# The MX frontends serve port 25. They open it whatever this key says.
+smtp.listen: ""
+{{- else }}
 {{ .name }}.listen: "*:{{ .plain }}"
+{{- end }}
 {{- if $.Values.proxy.enabled }}
 {{ .name }}.proxy_listen: "*:{{ .proxied }}"
 {{- end }}
 {{- end }}
 admin.listen: "*:2080"
 lmtp.listen: "*:2424"
-# LMTP asks for no password. Name the network of the pods that deliver by it.
+# LMTP asks for no password. Until you list the network of the pods that deliver by it, only loopback is accepted.
 lmtp.networks: {{ join ", " .Values.lmtp.networks | quote }}
 {{- if .Values.proxy.enabled }}
 proxy.networks: {{ join ", " .Values.proxy.networks | quote }}
@@ -155,8 +171,8 @@ acme.contact: {{ .Values.acme.contact | quote }}
 acme.hosts: {{ join ", " . | lower }}
 {{- end }}
 {{- end }}
-{{- if (.Values.confine).enabled }}
-confine.enabled: true
+{{- if not (include "pillarbox.confines" .) }}
+confine.enabled: false
 {{- end }}
 {{- if .Values.rspamd.enabled }}
 {{- $rspamd := .Values.rspamd.url | default (printf "http://%s-rspamd:11333" (include "pillarbox.name" .)) }}

@@ -17,15 +17,10 @@
 {{- end }}
 {{- end }}
 
-{{/* Not empty if only the MX frontends have port 25. */}}
-{{- define "pillarbox.mxOnly" -}}
-{{- if and (.Values.mx).enabled (not .Values.mx.migrating) }}true{{ end -}}
-{{- end }}
-
 {{/* (list . frontend|mx): the entries of pillarbox.publicPorts that these pods open. */}}
 {{- define "pillarbox.portsOf" -}}
 {{- $ports := list -}}
-{{- $all := and (eq (last .) "frontend") (not (include "pillarbox.mxOnly" (first .))) -}}
+{{- $all := and (eq (last .) "frontend") (or (first .).Values.kustomize (not (include "pillarbox.mxOnly" (first .)))) -}}
 {{- range include "pillarbox.publicPorts" (first .) | fromYamlArray -}}
   {{- if or $all (eq .name "acme") (eq (eq .name "smtp") (eq (last $) "mx")) }}{{ $ports = append $ports . }}{{ end -}}
 {{- end -}}

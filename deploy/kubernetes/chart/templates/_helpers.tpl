@@ -135,7 +135,9 @@ affinity:
         labelSelector:
           matchLabels:
             {{- include "pillarbox.podLabels" . | nindent 12 }}
-    {{- else }}
+    {{- end }}
+    {{- /* With kustomize the preference is always there, so that an overlay only has to remove the requirement. */}}
+    {{- if or (ne (index . 2) "required") (first .).Values.kustomize }}
     preferredDuringSchedulingIgnoredDuringExecution:
       - weight: 100
         podAffinityTerm:

@@ -34,7 +34,7 @@
 {{- else if eq $which "mx-balancer" -}}
   {{- $s = omit $.Values.proxy "loadBalancerIP" "externalIPs" "nodePorts" | deepCopy -}}
   {{- $s = mergeOverwrite $s ($.Values.proxy.mx | default dict | deepCopy) (dict "type" "LoadBalancer") -}}
-{{- else if not (and $all.single $mx (not ($.Values.mx).enabled)) -}}
+{{- else if not (and $all.single $mx (not (include "pillarbox.hasMx" $))) -}}
   {{- $s = omit $all "mx" "mail" | deepCopy -}}
   {{- range $key, $value := get $all $which | default dict -}}
     {{- if $value }}{{ $_ := mergeOverwrite $s (dict $key $value | deepCopy) }}{{ end -}}
@@ -44,7 +44,7 @@
 {{- if ($.Values.rehearsal).enabled }}{{ $s = dict "type" "ClusterIP" }}{{ end -}}
 {{- $whole := or (eq $which "balancer") (and $all.single (eq $which "mail")) -}}
 {{- /* During a migration, the addresses that the world knows still lead to the frontends. */ -}}
-{{- $separate := and $mx ($.Values.mx).enabled (or (include "pillarbox.mxOnly" $) $all.single (eq $which "mx-balancer")) -}}
+{{- $separate := and $mx (include "pillarbox.hasMx" $) (or (include "pillarbox.mxOnly" $) $all.single (eq $which "mx-balancer")) -}}
 {{- $_ := set $s "component" (empty $separate | ternary "frontend" "mx") -}}
 {{- $ports := list -}}
 {{- range include "pillarbox.portsOf" (list $ $s.component) | fromYamlArray -}}
@@ -104,9 +104,9 @@ spec:
   {{- $_ := set $names . (include "pillarbox.publicName" (list $ .)) -}}
   {{- $_ := set $services . (include "pillarbox.service" (list $ .) | fromYaml) -}}
 {{- end -}}
-{{- $single := and .Values.service.single (not (.Values.mx).enabled) -}}
+{{- $single := and .Values.service.single (not (include "pillarbox.hasMx" .)) -}}
 {{- $get := printf "kubectl -n %s get service" .Release.Namespace -}}
-{{- if and .Values.proxy.enabled (.Values.mx).enabled }}
+{{- if and .Values.proxy.enabled (include "pillarbox.hasMx" .) }}
 
 Publish the address of {{ $name }}-mx-balancer for {{ $names.mx }}, and that of {{ $name }}-balancer for {{ $names.mail }}:
 
@@ -126,10 +126,6 @@ Publish the address of {{ $name }}-mx for {{ $names.mx }}, and that of {{ $name 
 
 WARNING: {{ $name }}-mx (port 25) and {{ $name }}-mail (users) are two balancers, but `domain dns` prints the one name {{ $names.mx }} for both.
 Unless they share an address, either other servers or users cannot connect. Set service.single=true for one address, or service.mx.hostname for a second name.
-{{- end }}
-{{- if and (.Values.mx).enabled .Values.mx.migrating }}
-
-The frontends still accept mail from other servers. When the MX pods are Ready and all MX records name {{ $names.mx }}, set mx.migrating=false.
 {{- end }}
 {{- if $single }}
 {{- range dig "status" "loadBalancer" "ingress" list (lookup "v1" "Service" .Release.Namespace (print $name "-mx")) }}

@@ -43,6 +43,8 @@ spec:
           {{- if .Values.kustomize }}
           env:
             {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
+            {{- include "pillarbox.settingEnv" (list . "MX_HOSTNAME") | nindent 12 }}
+            {{- include "pillarbox.mxNameEnv" . | nindent 12 }}
           {{- end }}
           ports:
             - name: api

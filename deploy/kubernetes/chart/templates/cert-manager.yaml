@@ -64,7 +64,7 @@ spec:
     {{- concat (include "pillarbox.publicNames" $ | splitList " ") $.Values.certManager.dnsNames | uniq | toYaml | nindent 4 }}
   issuerRef:
     {{- toYaml . | nindent 4 }}
-{{- if ($.Values.mx).enabled }}
+{{- if include "pillarbox.hasMx" $ }}
 ---
 # The MX frontends have a key of their own, for their name only.
 apiVersion: cert-manager.io/v1

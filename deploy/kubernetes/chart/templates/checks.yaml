@@ -1,5 +1,5 @@
 {{- /* Makes no object: see _checks.tpl. */ -}}
-{{- if (.Values.mx).enabled }}{{ include "pillarbox.checkMx" . }}{{ end -}}
+{{- if include "pillarbox.hasMx" . }}{{ include "pillarbox.checkMx" . }}{{ end -}}
 {{- if include "pillarbox.mxOnly" . }}{{ include "pillarbox.checkMxSwitch" . }}{{ end -}}
 {{- include "pillarbox.checkServices" . -}}
 {{- include "pillarbox.checkListeners" . -}}
@@ -10,6 +10,7 @@
   {{- include "pillarbox.checkRehearsal" (list $ .) -}}
   {{- include "pillarbox.checkVolumes" (list $ .) -}}
   {{- include "pillarbox.checkIssuer" (list $ .) -}}
+  {{- if not (or $.Values.certificates.generate $.Values.certManager.enabled) }}{{ include "pillarbox.checkOperatorCa" $ }}{{ end -}}
   {{- include "pillarbox.checkOwner" (list $ .) -}}
   {{- $claim := (include "pillarbox.backupPlace" (list $ "restore") | fromYaml).claim -}}
   {{- if and $.Values.restore.enabled $claim (not (or $.Values.backup.enabled $.Values.backup.existingClaim $.Values.restore.existingClaim)) (not (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim)) -}}

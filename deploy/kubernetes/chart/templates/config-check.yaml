@@ -1,7 +1,7 @@
 {{- define "pillarbox.configCheck" -}}
 {{- $configs := dict "storage" (include "pillarbox.storageConfig" .) "frontend" (include "pillarbox.frontendConfig" .) -}}
 {{- if .Values.api.enabled }}{{ $_ := set $configs "api" (include "pillarbox.apiConfig" .) }}{{ end -}}
-{{- if (.Values.mx).enabled }}{{ $_ := set $configs "mx" (include "pillarbox.mxConfig" .) }}{{ end -}}
+{{- if include "pillarbox.hasMx" . }}{{ $_ := set $configs "mx" (include "pillarbox.mxConfig" .) }}{{ end -}}
 {{- if .Values.relay.extraEnv }}{{ $_ := set $configs "relay" $configs.frontend }}{{ end -}}
 {{- with .Values.backup.config }}{{ $_ := set $configs "backup" (include "pillarbox.withKeys" (list "log_level: info" .)) }}{{ end -}}
 # The new image checks the new configuration, on a machine that the storage pods may use, before Helm changes anything.

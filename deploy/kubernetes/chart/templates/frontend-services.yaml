@@ -22,7 +22,7 @@ spec:
 ---
 # The world's way in. The other Services stay for clients within the cluster, which send no header.
 {{ include "pillarbox.publicService" (list . "balancer") }}
-{{- if (.Values.mx).enabled }}
+{{- if include "pillarbox.hasMx" . }}
 ---
 {{ include "pillarbox.publicService" (list . "mx-balancer") }}
 {{- end }}

@@ -12,8 +12,9 @@
               value: "false"
             {{- if .Values.kustomize }}
             {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
-            {{- end }}
-            {{- if include "pillarbox.mxOnly" . }}
+            {{- include "pillarbox.settingEnv" (list . "MX_HOSTNAME") | nindent 12 }}
+            {{- include "pillarbox.mxNameEnv" . | nindent 12 }}
+            {{- else if include "pillarbox.mxOnly" . }}
             # Only the MX frontends take mail from other servers.
             - name: PILLARBOX_SMTP_LISTEN
               value: ""
@@ -21,7 +22,8 @@
               value: ""
             {{- end }}
           ports:
-            {{- if not (include "pillarbox.mxOnly" .) }}
+            {{- /* With kustomize, the overlay's copy of the configuration decides whether the frontends serve port 25. */}}
+            {{- if or .Values.kustomize (not (include "pillarbox.mxOnly" .)) }}
             - name: smtp
               containerPort: 2525
             {{- end }}

@@ -9,8 +9,10 @@
           args: [mx, --config, /etc/pillarbox/pillarbox.yaml]
           {{- if .Values.kustomize }}
           env:
+            {{- range list "MAIL_HOSTNAME" "MX_HOSTNAME" }}{{ include "pillarbox.settingEnv" (list $ .) | nindent 12 }}{{ end }}
             {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
             {{- include "pillarbox.mxEnv" . | trim | nindent 12 }}
+            {{- include "pillarbox.mxNameEnv" . | nindent 12 }}
           {{- end }}
           ports:
             - name: admin
@@ -78,7 +80,8 @@ data:
 
 {{/* With kustomize, MX pods read the overlay's copy of the frontends' file, so that its filters apply. These variables override it. */}}
 {{- define "pillarbox.mxEnv" -}}
-{{- $keys := pick (include "pillarbox.mxConfig" . | fromYaml) "hostname" "smtp.authserv_id" "smtp.listen" "tls.certificate" "tls.key" -}}
+{{- $keys := pick (include "pillarbox.mxConfig" . | fromYaml) "smtp.listen" "tls.certificate" "tls.key" -}}
+{{- $keys = merge $keys (dict "hostname" "$(MX_HOSTNAME)" "smtp.authserv_id" "$(MAIL_HOSTNAME)") -}}
 {{- include "pillarbox.keysEnv" (merge $keys (dict "tls.more" "" "tls.directory" "" "acme.hosts" "" "acme.ca_file" "")) -}}
 {{- end }}
 
@@ -103,4 +106,4 @@ data:
 {{- end }}
 {{- end }}
 
-{{- if (.Values.mx).enabled }}{{ include "pillarbox.withSettings" (list . "mx" (include "pillarbox.mx" .)) }}{{ end }}
+{{- if include "pillarbox.hasMx" . }}{{ include "pillarbox.withSettings" (list . "mx" (include "pillarbox.mx" .)) }}{{ end }}

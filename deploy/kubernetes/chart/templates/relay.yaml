@@ -1,13 +1,19 @@
 {{- define "pillarbox.relay" -}}
 {{- $resolver := include "pillarbox.resolverConfig" . -}}
+{{- $own := include "pillarbox.hasRelayCertificate" . -}}
+{{- $storage := include "pillarbox.liveStorageSpec" . -}}
 {{- $annotations := merge (dict "kubectl.kubernetes.io/default-container" "relay") .Values.relay.podAnnotations -}}
-# Relays send queued mail. They have the frontends' configuration{{ if not .Values.relay.ownCertificate }} and certificate{{ end }}, and no port for clients.
+# Relays send queued mail. They have the frontends' configuration{{ if not $own }} and certificate{{ end }}, and no port for clients.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   {{- include "pillarbox.workloadMetadata" (list . "relay" .Values.relay.replicas) | nindent 2 }}
 spec:
   replicas: {{ include "pillarbox.replicas" (list . "Deployment" "relay" .Values.relay.replicas) }}
+  {{- if and $own (or .Values.kustomize (and $storage (not (contains "relay-ca.crt" $storage)))) }}
+  # A storage pod learns a new CA when it restarts. The old relays keep sending while the storage pods are replaced.
+  minReadySeconds: 45
+  {{- end }}
   strategy:
     rollingUpdate:
       maxUnavailable: 0
@@ -63,6 +69,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            {{- if .Values.kustomize }}
+            {{- include "pillarbox.settingEnv" (list . "MX_HOSTNAME") | nindent 12 }}
+            {{- include "pillarbox.mxNameEnv" . | nindent 12 }}
+            {{- end }}
           ports:
             - name: admin
               containerPort: 2080
@@ -72,7 +82,7 @@ spec:
             - name: spool
               mountPath: /var/tmp
       volumes:
-        {{- include "pillarbox.frontendVolumes" (list . "frontend" (empty .Values.relay.ownCertificate | ternary "frontend" "relay")) | nindent 8 }}
+        {{- include "pillarbox.frontendVolumes" (list . "frontend" (empty $own | ternary "frontend" "relay")) | nindent 8 }}
         # A restarted container finds the lock files of its predecessor here, and sends that one's mail at once.
         - name: spool
           emptyDir:

@@ -90,7 +90,7 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "pillarbox.podLabels" (list . "frontend") | nindent 14 }}
-        {{- if (.Values.mx).enabled }}
+        {{- if include "pillarbox.hasMx" . }}
         - podSelector:
             matchLabels:
               {{- include "pillarbox.podLabels" (list . "mx") | nindent 14 }}

@@ -72,7 +72,7 @@ data:
 {{- $selfSigned := dict "self-signed" "" "mx-self-signed" "" }}
 {{- if include "pillarbox.selfSigned" . }}
   {{- $_ := set $selfSigned "self-signed" (include "pillarbox.publicNames" .) }}
-  {{- if and (.Values.mx).enabled (not .Values.mx.tlsSecretName) }}
+  {{- if and (include "pillarbox.hasMx" .) (not .Values.mx.tlsSecretName) }}
     {{- $_ := set $selfSigned "mx-self-signed" (include "pillarbox.publicName" (list . "mx")) }}
   {{- end }}
 {{- end }}

@@ -18,7 +18,7 @@ rules:
     resourceNames: [{{ $name }}-storage]
     {{- end }}
     verbs: [get]
-  {{- if (.Values.rbac).readPods }}
+  {{- if include "pillarbox.readsPods" . }}
   # Whether a silent relay's pod is dead.
   - apiGroups: [""]
     resources: [pods]

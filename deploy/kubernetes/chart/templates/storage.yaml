@@ -45,14 +45,10 @@ spec:
               value: tcp://$(POD_NAME).{{ $service }}:2100
             - name: PILLARBOX_CLUSTER_EVENTS_ADDRESS
               value: tcp://$(POD_NAME).{{ $service }}:2101
-            # Operators have a CA of their own when their Secret is there: it says where that is.
-            - name: PILLARBOX_CLUSTER_OPERATOR_CA
-              valueFrom:
-                secretKeyRef:
-                  name: {{ $name }}-operator
-                  key: operator-ca
-                  optional: true
             {{- if .Values.kustomize }}
+            # The CAs are variables, so that they do not depend on an overlay's copy of the configuration.
+            - name: PILLARBOX_CLUSTER_OPERATOR_CA
+              value: /etc/pillarbox/cluster/operator-ca.crt
             {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
             # An overlay may have a copy of the configuration that says `wait`, and nothing here would add its nodes.
             - name: PILLARBOX_CLUSTER_START
@@ -71,6 +67,11 @@ spec:
             {{- if (.Values.rehearsal).enabled }}
             - name: PILLARBOX_CLUSTER_COPY
               value: "true"
+            {{- if not .Values.kustomize }}
+            # A test copy takes no backups.
+            - name: PILLARBOX_STORAGE_BACKUP_AGE_MAX
+              value: "0"
+            {{- end }}
             {{- else if .Values.backup.enabled }}
             - name: PILLARBOX_STORAGE_BACKUP_AGE_MAX
               value: {{ .Values.backup.alertAfter | quote }}
@@ -82,9 +83,15 @@ spec:
             - name: PILLARBOX_CLUSTER_ZONE_FROM_NODE
               value: "true"
             {{- end }}
-            {{- if (.Values.rbac).readPods }}
+            {{- if include "pillarbox.readsPods" . }}
             - name: PILLARBOX_CLUSTER_WATCH_PODS
               value: "true"
+            {{- end }}
+            {{- if .Values.kustomize }}
+            {{- range list "mx" "relay" }}
+            - name: PILLARBOX_CLUSTER_{{ upper . }}_CA
+              value: /etc/pillarbox/cluster/{{ . }}-ca.crt
+            {{- end }}
             {{- end }}
           ports:
             - name: rpc

@@ -105,6 +105,15 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['pillarbox/storage']
+            - name: MX_HOSTNAME
+              valueFrom:
+                configMapKeyRef:
+                  name: pillarbox-settings
+                  key: MX_HOSTNAME
+            - name: PILLARBOX_PUBLIC_MX
+              value: $(MX_HOSTNAME)
+            - name: PILLARBOX_CLUSTER_MX_HOSTS
+              value: $(MX_HOSTNAME)
           ports:
             - name: api
               containerPort: 2088

@@ -1,4 +1,4 @@
-# The CronJob that backs up, with its volume. It needs the Secret pillarbox-operator.
+# The CronJob that backs up, with its volume.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

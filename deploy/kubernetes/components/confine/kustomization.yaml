@@ -1,29 +1,4 @@
-# Rendered from the chart by deploy/kubernetes/render.py.
-# Each server restricts itself to the files and system calls that it needs.
-# See deploy/docs/KUBERNETES-KUSTOMIZE.md for its Secrets, settings and position in the list.
+# The base includes this protection. The component is empty, so that overlays which list it still build.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
-patches:
-  - target: {kind: Deployment, name: pillarbox-api}
-    patch: |
-      - {op: test, path: /spec/template/spec/containers/0/name, value: api}
-      - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: PILLARBOX_CONFINE_ENABLED, value: 'true'}}
-  - target: {kind: Deployment, name: pillarbox-frontend}
-    patch: |
-      - {op: test, path: /spec/template/spec/containers/0/name, value: frontend}
-      - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: PILLARBOX_CONFINE_ENABLED, value: 'true'}}
-  - target: {kind: Deployment, name: pillarbox-mx}
-    patch: |
-      - {op: test, path: /spec/template/spec/containers/0/name, value: mx}
-      - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: PILLARBOX_CONFINE_ENABLED, value: 'true'}}
-  - target: {kind: Deployment, name: pillarbox-relay}
-    patch: |
-      - {op: test, path: /spec/template/spec/containers/1/name, value: relay}
-      - {op: add, path: /spec/template/spec/containers/1/env/-, value: {name: PILLARBOX_CONFINE_ENABLED, value: 'true'}}
-  - target: {kind: StatefulSet, name: pillarbox-storage}
-    patch: |
-      - {op: test, path: /spec/template/spec/containers/0/name, value: storage}
-      - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: PILLARBOX_CONFINE_ENABLED, value: 'true'}}
-  - target: {kind: StatefulSet, name: pillarbox-storage}
-    patch: |
-      {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: pillarbox-storage, annotations: {pillarbox/after-api: 'true', pillarbox/after-mx-pods: 'true'}}}
+resources: []

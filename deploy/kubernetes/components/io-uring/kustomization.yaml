@@ -22,4 +22,4 @@ patches:
       - {op: add, path: /spec/template/spec/containers/1/securityContext/seccompProfile, value: {type: Localhost, localhostProfile: profiles/pillarbox.json}}
   - target: {kind: StatefulSet, name: pillarbox-storage}
     patch: |
-      {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: pillarbox-storage, annotations: {pillarbox/after-api: 'true', pillarbox/after-mx-pods: 'true'}}}
+      {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: pillarbox-storage, annotations: {pillarbox/after-api: 'true'}}}

@@ -19,6 +19,3 @@ patches:
       - {op: test, path: /spec/template/spec/containers/0/name, value: storage}
       - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: MX_HOSTNAME, valueFrom: {configMapKeyRef: {name: pillarbox-settings, key: MX_HOSTNAME}}}}
       - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: PILLARBOX_CLUSTER_MX_HOSTS, value: $(MX_HOSTNAME)}}
-  - target: {kind: StatefulSet, name: pillarbox-storage}
-    patch: |
-      {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: pillarbox-storage, annotations: {pillarbox/after-mx-pods: 'true'}}}

@@ -25,6 +25,3 @@ patches:
   - target: {kind: NetworkPolicy, name: pillarbox-mx}
     patch: |
       - {op: add, path: /spec/ingress/-, value: {from: [{ipBlock: {cidr: 192.0.2.0/24}}], ports: [{port: proxy-25}]}}
-  - target: {kind: StatefulSet, name: pillarbox-storage}
-    patch: |
-      {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: pillarbox-storage, annotations: {pillarbox/after-mx-pods: 'true'}}}

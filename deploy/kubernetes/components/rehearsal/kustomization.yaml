@@ -3,6 +3,8 @@
 # See deploy/docs/KUBERNETES-KUSTOMIZE.md for its Secrets, settings and position in the list.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
+components:
+  - ../no-zones
 patches:
   - target: {kind: CronJob, name: pillarbox-backup}
     patch: |

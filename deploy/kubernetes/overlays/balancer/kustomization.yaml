@@ -1,4 +1,5 @@
-# The base behind a load balancer that sends PROXY headers. What your own overlay has to add: deploy/docs/KUBERNETES.md.
+# The base behind a load balancer that sends PROXY headers. Here the frontends still serve port 25 of that balancer, so a new
+# cluster builds on ../balancer-mx. What your own overlay has to add: deploy/docs/KUBERNETES-KUSTOMIZE.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
