@@ -4,7 +4,7 @@
 #   upgrade_check.sh IMAGE STATEFULSET [KUBECTL-OPTION...]        options such as -n are passed to every kubectl call; set $KUBECTL to use another command
 #
 # The check runs twice, in temporary pods that have the configuration, environment and Secrets of the storage pods and of the frontends.
-# The exit status is 1 if a step is required, and otherwise that of the last check that failed.
+# The exit status is 0 if no step is required, 1 if one is, and higher if the check has failed or is incomplete.
 set -euo pipefail
 
 if [ $# -lt 2 ]; then
@@ -76,5 +76,7 @@ check() { # check WORKLOAD CONTAINER: prints the findings, and updates $status
 
 status=0
 check "statefulset/$storage" storage
+# The first run is incomplete without the frontends' configuration. The second has it, and repeats everything that concerns the cluster.
+if [ "$status" = 3 ]; then status=0; fi
 check "deployment/${storage/-storage/-frontend}" frontend
 exit "$status"

@@ -5,13 +5,14 @@ import http from 'node:http';
 
 const KINDS = { v1: ['ConfigMap', 'Node', 'PersistentVolumeClaim', 'Pod', 'Secret', 'Service', 'ServiceAccount'], 'apps/v1': ['Deployment', 'StatefulSet'],
   'autoscaling/v2': ['HorizontalPodAutoscaler'], 'networking.k8s.io/v1': ['NetworkPolicy'], 'policy/v1': ['PodDisruptionBudget'],
-  'rbac.authorization.k8s.io/v1': ['Role', 'RoleBinding'], 'batch/v1': ['CronJob', 'Job'], 'storage.k8s.io/v1': ['StorageClass'] };
+  'rbac.authorization.k8s.io/v1': ['Role', 'RoleBinding', 'ClusterRole', 'ClusterRoleBinding'],
+  'monitoring.coreos.com/v1': ['PrometheusRule', 'ServiceMonitor'], 'batch/v1': ['CronJob', 'Job'], 'storage.k8s.io/v1': ['StorageClass'] };
 const plural = (kind) => `${kind.toLowerCase()}${kind.endsWith('s') ? 'es' : 's'}`;
 const group = (groupVersion) => ({ name: groupVersion.split('/')[0], versions: [{ groupVersion, version: groupVersion.split('/')[1] }] });
 
 function answer(docs, url) {
   const groupVersion = url.replace(/^\/apis?\//, '');
-  const resources = KINDS[groupVersion]?.map((kind) => ({ kind, name: plural(kind), namespaced: !['Node', 'StorageClass'].includes(kind) }));
+  const resources = KINDS[groupVersion]?.map((kind) => ({ kind, name: plural(kind), namespaced: !/^(Node|StorageClass|Cluster.*)$/.test(kind) }));
   if (resources) return { kind: 'APIResourceList', groupVersion, resources };
   if (url === '/api') return { kind: 'APIVersions', versions: ['v1'] };
   if (url === '/apis') return { kind: 'APIGroupList', groups: Object.keys(KINDS).slice(1).map(group) };

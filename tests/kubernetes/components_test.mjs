@@ -8,7 +8,7 @@ import path from 'node:path';
 import { component, containers, kind, name, pod, servers, setting, workloads } from './documents.mjs';
 import { built, checked, folder, frontend, has, named, printed, refused, runTests, volume } from './helm.mjs';
 import { rules } from './rules.mjs';
-import { modules, read, skip, yaml } from './sets.mjs';
+import { baseSet, modules, read, skip, yaml } from './sets.mjs';
 import { typedErrors } from './typed.mjs';
 
 if (!has('kustomize')) skip('kustomize is not installed');
@@ -21,6 +21,7 @@ const EMPTY = ['confine', 'rbac', 'relay-certificate']; // The base includes the
 const ALL = [...ORDER, ...EMPTY];
 // The pods for commands serve nothing.
 const EXEMPT = [rules.policies, rules.draining];
+const released = (file) => execFileSync('git', ['show', `${read('tests/data/upgrade_from').trim()}:deploy/kubernetes/base/${file}`], { cwd: folder, encoding: 'utf8' });
 const main = (doc) => pod(doc).containers.at(-1);
 const variable = (doc, key) => main(doc).env.find((e) => e.name === `PILLARBOX_${key}`)?.value;
 
@@ -89,8 +90,17 @@ await runTests({
     }
   },
 
+  async 'no-mx leaves the containers and their variables where overlays of the last release patch them'() {
+    const old = baseSet(released);
+    const set = await site('no-mx');
+    for (const doc of workloads(old)) {
+      const names = (d) => pod(d).containers.flatMap((c) => [c.name, ...(c.env ?? []).map((e) => e.name)]);
+      assert.deepEqual(names(named(set, name(doc))).slice(0, names(doc).length), names(doc));
+    }
+  },
+
   async 'overlays of the last release build, and their copy of the configuration decides on port 25'() {
-    const file = execFileSync('git', ['show', `${read('tests/data/upgrade_from').trim()}:deploy/kubernetes/base/config/frontend.yaml`], { cwd: folder, encoding: 'utf8' });
+    const file = released('config/frontend.yaml');
     const patches = [{ patch: JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'pillarbox-frontend' }, data: { 'pillarbox.yaml': file } }) }];
     for (const [components, listen] of [['', '*:2525'], ['no-mx', '*:2525'], ['mx-pods', '*:2525'], ['rbac mx relay-certificate confine', '']]) {
       assert.equal(frontend(await site(components, { patches }, [rules.defaults]), 'smtp.listen'), listen, components);
@@ -116,6 +126,7 @@ await runTests({
     }
     const encrypted = component(await site('backup backup-key'), 'backup');
     assert.ok(variable(encrypted, 'BACKUP_KEY_FILE') && volume(encrypted, 'backup'));
+    assert.equal(kind(await site('backup'), 'PersistentVolumeClaim')[0].metadata.annotations['kustomize.toolkit.fluxcd.io/prune'], 'disabled');
   },
 
   async 'a standby site and a rehearsal take no backups'() {

@@ -252,7 +252,7 @@ await runTests({
     claim.metadata.managedFields = [{ manager: 'helm', fieldsV1: { 'f:spec': { 'f:storageClassName': {} } } }];
     for (const change of [{ storageClass: '' }, { storageClass: 'fast' }, { size: '99Gi' }]) await refused(changed('backup', change), /neither shrink nor change/);
     await refused(changed('backup', { size: '1Ti' }), /can grow only/);
-    await upgraded({ ...values, backup: { ...backup, size: '1Ti' }, storage: { spreadByZone: 'preferred' } }); // a namespace's admin may not read the class
+    await upgraded({ ...values, backup: { ...backup, size: '1Ti' }, storage: { spreadByZone: 'preferred' }, rbac: { readNodes: false } }); // a namespace's admin may not read the class
     slow.allowVolumeExpansion = true;
     await changed('backup', { size: '1Ti' });
     await refused(changed('service', { loadBalancerClass: 'example.test/b' }), /service.loadBalancerClass="example.test\/a".*delete service pillarbox-mx/);

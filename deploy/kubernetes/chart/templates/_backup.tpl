@@ -20,7 +20,9 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    {{- if $.Values.kustomize }}
     kustomize.toolkit.fluxcd.io/prune: disabled
+    {{- end }}
 spec:
   accessModes: [ReadWriteOnce]
   {{- with (index . 3).storageClass }}

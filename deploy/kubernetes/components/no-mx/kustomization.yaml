@@ -23,12 +23,13 @@ patches:
       metadata: {name: pillarbox-frontend}
       spec: {template: {spec: {containers: [{name: frontend, env: [
         {name: MX_HOSTNAME, $patch: delete}, {name: PILLARBOX_PUBLIC_MX, $patch: delete}, {name: PILLARBOX_CLUSTER_MX_HOSTS, $patch: delete}]}]}}}
+  # The resolver is named too, because kustomize moves the containers of a patch to the front.
   - target: {kind: Deployment, name: pillarbox-relay}
     patch: |
       apiVersion: apps/v1
       kind: Deployment
       metadata: {name: pillarbox-relay}
-      spec: {template: {spec: {containers: [{name: relay, env: [
+      spec: {template: {spec: {containers: [{name: resolver}, {name: relay, env: [
         {name: MX_HOSTNAME, $patch: delete}, {name: PILLARBOX_PUBLIC_MX, $patch: delete}, {name: PILLARBOX_CLUSTER_MX_HOSTS, $patch: delete}]}]}}}
   - target: {kind: Deployment, name: pillarbox-api}
     patch: |
