@@ -233,7 +233,8 @@ static enum err remove_rest(struct op_context *ox, const struct op_account *acco
         ACCOUNT_SCRIPTS,        ACCOUNT_SCRIPT_DATA,      ACCOUNT_RIGHTS,           ACCOUNT_GRANTEES,
         ACCOUNT_SHARE_POINTERS, ACCOUNT_RECEIPTS,         ACCOUNT_RECEIPT_EMAILS,   ACCOUNT_FOLDER_LOG,
         ACCOUNT_POP3,           ACCOUNT_ESTIMATES,        ACCOUNT_IMPORTED,         ACCOUNT_IMPORTED_FILES,
-        ACCOUNT_FAILOVER,       ACCOUNT_ARCHIVE,          ACCOUNT_REMOTE,           ACCOUNT_SECRET,
+        ACCOUNT_FAILOVER,       ACCOUNT_ARCHIVE,          ACCOUNT_REMOTE,           ACCOUNT_KEPT_TOTAL,
+        ACCOUNT_SECRET,
     };
     const struct account_id a = account->id;
     uint32_t budget = PURGE_ROWS_MAX;

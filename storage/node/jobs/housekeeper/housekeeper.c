@@ -30,8 +30,9 @@ struct housekeeper {
     struct summaries_pass *summaries;       /* by shard */
     struct outbox_sent *outbox;             /* by shard */
     struct handoff_receipts_walk *receipts; /* by shard */
-    uint64_t purge_from_ms;                 /* monotonic */
-    uint64_t handoff_gauges_ms;             /* when they are due */
+    struct kept_survey kept;
+    uint64_t purge_from_ms;     /* monotonic */
+    uint64_t handoff_gauges_ms; /* when they are due */
 };
 
 static enum err purge_one(struct housekeeper *h, struct shard_id shard)
@@ -67,7 +68,7 @@ static void housekeeper_run(void *arg)
         cold_backup_gauge_tick(&h->worker);
         if (!conditions_doubts_clock(h->worker.cluster->conditions)) {
             purge_all(h);
-            retention_tick(&h->worker, &h->job.stopping);
+            retention_tick(&h->worker, &h->kept, &h->job.stopping);
             trace_prune_tick(&h->worker, &h->job.stopping);
         }
         summaries_tick(&h->worker, h->summaries);
