@@ -65,7 +65,7 @@ static enum err row_decode(struct slice value, struct kept_row *out)
         return ERR_HERE(ERR_CORRUPT);
     }
     memcpy(out, value.p, sizeof(*out));
-    if (out->version != ROW_VERSION || (out->flags & ~FLAG_SYSTEM_MASK) != 0) {
+    if (out->version != ROW_VERSION || (out->flags & ~(FLAG_SYSTEM_MASK | KEPT_FLAG_REMOVED)) != 0) {
         return ERR_HERE(ERR_CORRUPT);
     }
     return OK;
@@ -158,6 +158,17 @@ enum err kept_time_first(const struct store *s, uint64_t *out_ms, struct account
     }
     *out_ms = get_be64(rest.p);
     out_a->v = get_be64(rest.p + 8);
+    return OK;
+}
+
+enum err kept_is_pending(const struct store *s, struct account_id a, bool *out)
+{
+    struct key k;
+    bool empty;
+    key_shard(&k, s, SHARD_PURGE);
+    key_u64(&k, a.v);
+    TRY(store_range_empty(s, &k, &empty));
+    *out = !empty;
     return OK;
 }
 

@@ -17,17 +17,25 @@ struct kept_key {
     uint32_t uid;
 };
 
+/* This bit of kept_row.flags says that an administrator has removed the message. Users cannot see or undelete it. */
+#define KEPT_FLAG_REMOVED (UINT64_C(1) << 32)
+
 struct kept_row {
     uint32_t version;
     uint32_t size;
     uint64_t email;
-    uint64_t flags; /* system flags, as they were */
+    uint64_t flags; /* The system flags that the message had, and KEPT_FLAG_REMOVED. */
     int64_t internal_s;
     uint32_t name_bytes;
     uint32_t keyword_bytes;
 };
 
 static_assert(sizeof(struct kept_row) == 40, "rows are on disk");
+
+static inline bool kept_is_removed(const struct kept_row *row)
+{
+    return (row->flags & KEPT_FLAG_REMOVED) != 0;
+}
 
 /* A whole one: a view into its value. */
 struct kept {
@@ -59,6 +67,9 @@ MUST_CHECK enum err kept_time_put(const struct store *s, struct account_id a, ui
 MUST_CHECK enum err kept_time_settle(const struct store *s, struct account_id a, uint64_t ms);
 /* The oldest of the shard. ERR_NOTFOUND. */
 MUST_CHECK enum err kept_time_first(const struct store *s, uint64_t *out_ms, struct account_id *out_a);
+
+/* Sets *out to whether the account has a deleted mailbox that is not purged yet, and so may still get kept rows. */
+MUST_CHECK enum err kept_is_pending(const struct store *s, struct account_id a, bool *out);
 
 /* Zero when there is no row. */
 MUST_CHECK enum err kept_totals_get(const struct store *s, struct account_id a, struct kept_totals *out);

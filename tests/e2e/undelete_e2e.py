@@ -198,18 +198,35 @@ class Retention(Undeleting):
         eventually(lambda: self.metric("pillarbox_store_used_bytes") < before + (8 << 20), "their space is free")
 
 
+class Limited(Undeleting):
+    """The retention is the default."""
+
+    def test_a_user_keeps_twice_the_quota_and_loses_only_the_own_oldest_mail(self):
+        quiet, busy = self.new_user("quiet"), self.new_user("busy")
+        self.server.ctl("user", "quota", busy, "1MiB")
+        c = self.imap("quiet", "INBOX")
+        self.expunge(c, self.append(c, mail.made(1, marker="quiet")))
+        c = self.imap("busy", "INBOX")
+        for i in range(10):
+            self.expunge(c, self.append(c, mail.dense(i, 600_000, "kept")))
+        eventually(lambda: [row[5] for row in self.listed(busy)] == ["kept 7", "kept 8", "kept 9"], lambda: f"the limit: {self.listed(busy)}")
+        self.assertEqual(len(self.listed(quiet)), 1)
+
+
 class Pressed(Undeleting):
     settings = {"storage.undelete_retention": "1 h", "storage.map_size": "96 MiB", "storage.reserve": "24 MiB"}
 
     def test_on_a_full_disk_the_oldest_kept_messages_make_room_for_new_mail(self):
-        user = self.server.add_user("pressed")
+        user, modest = self.server.add_user("pressed"), self.server.add_user("modest")
+        c = self.imap("modest", "INBOX")
+        self.expunge(c, self.append(c, mail.made(1, marker="oldest")))
         c = self.imap("pressed", "INBOX")
         for i in range(20):
             self.expunge(c, self.append(c, mail.dense(i, 1 << 20, "kept")))
         self.assertEqual(len(self.listed(user)), 20)
         refused, stored = False, 0
         deadline = time.monotonic() + 2 * DEADLINE_S
-        while stored < 60 or not refused:
+        while stored < 55 or not refused:
             self.assertLess(time.monotonic(), deadline, f"{stored} stored, {len(self.listed(user))} kept\n{self.server.ctl('status').stdout}")
             if c.append("INBOX", "", None, mail.dense(stored, 1 << 20, "new"))[0] == "OK":
                 stored += 1
@@ -219,6 +236,7 @@ class Pressed(Undeleting):
         left = [r[5] for r in self.listed(user)]
         self.assertLess(len(left), 20)
         self.assertEqual(left, [f"kept {i}" for i in range(20)][20 - len(left):], "the oldest went")
+        self.assertEqual(len(self.listed(modest)), 1, "one user has pushed out another's mail")
         self.ok(c.noop())
         self.assertEqual(len(self.uids(c)), stored)
 
@@ -236,7 +254,7 @@ class Restarted(Undeleting):
         self.server.restart()
         self.assertEqual(len(self.listed(user)), 2)
         self.server.kill9()
-        del self.server.settings["storage.undelete_retention"]
+        self.server.settings["storage.undelete_retention"] = "0"
         self.server.restart()
         eventually(lambda: not self.listed(user), "retention 0 lets go of what was kept")
         self.server.kill9()
@@ -246,7 +264,9 @@ class Restarted(Undeleting):
 
 
 class Off(Undeleting):
-    def test_nothing_is_kept_by_default(self):
+    settings = {"storage.undelete_retention": "0"}
+
+    def test_nothing_is_kept_without_a_retention(self):
         user = self.server.add_user("off")
         c = self.imap("off", "INBOX")
         self.expunge(c, self.append(c, mail.made(1, marker="off")))

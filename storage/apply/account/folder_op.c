@@ -2,6 +2,7 @@
 
 #include "storage/apply/account/folder_event.h"
 #include "storage/apply/account/folder_use.h"
+#include "storage/apply/account/lazy_expunge.h"
 #include "storage/apply/account/purge_queue.h"
 #include "storage/mailbox/imported.h"
 #include "storage/mailbox/remote.h"
@@ -252,6 +253,9 @@ enum err folder_hide(struct op_context *ox, struct op_mailbox *m, struct slice n
     }
     if (ox->head.keep && !remote_has_copy(remote, &m->row)) {
         TRY(name_to_keep(ox, name, &q.keep_as));
+    }
+    if (q.keep_as.n > 0 && m->row.messages > 0) {
+        TRY(lazy_expunge_record_size(ox, a));
     }
     m->row.state = MAILBOX_DELETED;
     m->row.node = 0;

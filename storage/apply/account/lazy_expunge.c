@@ -2,8 +2,17 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "storage/mailbox/kept_limit.h"
 
 /* --- keeping --- */
+
+enum err lazy_expunge_record_size(struct op_context *ox, const struct op_account *a)
+{
+    if (ox->head.level < LEVEL_KEPT_LIMIT) {
+        return OK;
+    }
+    return kept_limit_record(&ox->store, a->id, &a->row, ox->head.entry_ms);
+}
 
 enum err lazy_expunge_name(struct op_context *ox, struct account_id a, uint32_t node, struct slice *out)
 {
@@ -55,7 +64,7 @@ enum err lazy_expunge_add(struct lazy_expunge *k, uint32_t uid, const struct mes
     struct kept kept = {
         .row = {.size = row->size,
                 .email = row->email,
-                .flags = flags->bits & FLAG_SYSTEM_MASK,
+                .flags = (flags->bits & FLAG_SYSTEM_MASK) | k->mark,
                 .internal_s = row->internal_s},
         .name = k->name,
         .keywords = pack_keywords(k, flags),
@@ -75,6 +84,21 @@ enum err lazy_expunge_end(struct lazy_expunge *k)
     return kept_totals_add(&k->ox->store, k->account, &k->kept);
 }
 
+enum err lazy_expunge_mark_removed(struct op_context *ox, struct account_id a, const struct kept_key *at,
+                                   uint32_t *io_marked)
+{
+    struct kept kept;
+    SCOPED_BUF(value, SIZE_MAX / 2);
+    const enum err e = kept_get(&ox->store, a, at, &value, &kept);
+    if (e != OK || kept_is_removed(&kept.row)) {
+        return store_optional(e);
+    }
+    kept.row.flags |= KEPT_FLAG_REMOVED;
+    ox->changed = true;
+    (*io_marked)++;
+    return kept_put(&ox->store, a, at, &kept);
+}
+
 /* --- dropping --- */
 
 /* A kept row to be dropped. */
@@ -87,12 +111,13 @@ struct expired_row {
 struct bound {
     uint32_t rows;
     uint64_t bytes;
+    uint64_t row_bytes; /* Each row counts with this much besides its message's size. */
 };
 
 static void bound_take(struct bound *b, uint32_t size)
 {
     b->rows--;
-    b->bytes = u64_minus(b->bytes, size);
+    b->bytes = u64_minus(b->bytes, size + b->row_bytes);
 }
 
 /* The first kept rows of an account: those of one time, or (NULL) of any. ERR_CORRUPT when there is none of that time.
@@ -156,7 +181,8 @@ static enum err lazy_expunge_drop(struct op_context *ox, struct account_id a, co
         }
     }
     ox->changed = ox->changed || n > 0;
-    return kept_totals_sub(&ox->store, a, &gone);
+    TRY(kept_totals_sub(&ox->store, a, &gone));
+    return kept_limit_settle(&ox->store, a);
 }
 
 /* Whether the account's rows are being copied to another shard, or from one: then none may be dropped. */
@@ -172,7 +198,7 @@ static enum err is_being_copied(struct op_context *ox, struct account_id a, bool
 
 enum err lazy_expunge_drop_before(struct op_context *ox, uint64_t before_ms, uint32_t max, uint64_t bytes)
 {
-    struct bound left = {max, bytes};
+    struct bound left = {.rows = max, .bytes = bytes};
     struct expired_row *list = arena_calloc(ox->arena, max, sizeof(*list));
     TRY_ALLOC(list);
     while (left.rows > 0 && left.bytes > 0) {
@@ -197,11 +223,11 @@ enum err lazy_expunge_drop_before(struct op_context *ox, uint64_t before_ms, uin
     return OK;
 }
 
-static enum err drop_account(struct op_context *ox, struct account_id a, uint32_t max, drop_fn *drop, bool *out_done)
+static enum err drop_account(struct op_context *ox, struct account_id a, struct bound left, drop_fn *drop,
+                             bool *out_done)
 {
     uint32_t n = 0;
-    struct bound left = {max, UINT64_MAX};
-    struct expired_row *list = arena_calloc(ox->arena, max, sizeof(*list));
+    struct expired_row *list = arena_calloc(ox->arena, left.rows, sizeof(*list));
     TRY_ALLOC(list);
     TRY(lazy_expunge_collect(ox, a, NULL, list, &left, &n));
     TRY(lazy_expunge_drop(ox, a, list, n, drop));
@@ -209,12 +235,18 @@ static enum err drop_account(struct op_context *ox, struct account_id a, uint32_
     return OK;
 }
 
+enum err lazy_expunge_drop_oldest(struct op_context *ox, struct account_id a, uint32_t max, uint64_t weight)
+{
+    bool done;
+    return drop_account(ox, a, (struct bound){max, weight, kept_weight(1, 0)}, drop_row, &done);
+}
+
 enum err lazy_expunge_drop_account(struct op_context *ox, struct account_id a, uint32_t max, bool *out_done)
 {
-    return drop_account(ox, a, max, drop_row, out_done);
+    return drop_account(ox, a, (struct bound){.rows = max, .bytes = UINT64_MAX}, drop_row, out_done);
 }
 
 enum err lazy_expunge_forget_account(struct op_context *ox, struct account_id a, uint32_t max, bool *out_done)
 {
-    return drop_account(ox, a, max, forget_row, out_done);
+    return drop_account(ox, a, (struct bound){.rows = max, .bytes = UINT64_MAX}, forget_row, out_done);
 }

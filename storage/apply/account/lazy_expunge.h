@@ -15,12 +15,15 @@ struct lazy_expunge {
     struct account_id account;
     uint32_t mailbox;
     uint64_t ms;
+    uint64_t mark; /* KEPT_FLAG_REMOVED or 0. The caller may set it after lazy_expunge_begin. */
     struct slice name;
     struct keyword_table table;
     uint8_t *packed; /* room for all keywords of the table */
     struct kept_totals kept;
 };
 
+/* Records the account's size for the limit on its kept messages. Call it before they leave the account's usage. */
+MUST_CHECK enum err lazy_expunge_record_size(struct op_context *ox, const struct op_account *a);
 /* The full name of a live mailbox's node, in the arena. */
 MUST_CHECK enum err lazy_expunge_name(struct op_context *ox, struct account_id a, uint32_t node, struct slice *out);
 /* keywords: rows of the mailbox's keyword table, which is still there. name outlives the keeping. */
@@ -31,6 +34,13 @@ MUST_CHECK enum err lazy_expunge_add(struct lazy_expunge *k, uint32_t uid, const
                                      const struct flagset *flags);
 MUST_CHECK enum err lazy_expunge_end(struct lazy_expunge *k);
 
+/* Marks a kept row as removed, and increments *io_marked. A row that is gone or marked already is skipped. */
+MUST_CHECK enum err lazy_expunge_mark_removed(struct op_context *ox, struct account_id a, const struct kept_key *at,
+                                              uint32_t *io_marked);
+
+/* Drops the oldest kept rows of an account: up to `max`, and none once the dropped messages have this weight
+ * (storage/mailbox/kept_limit.h). */
+MUST_CHECK enum err lazy_expunge_drop_oldest(struct op_context *ox, struct account_id a, uint32_t max, uint64_t weight);
 /* Drops kept rows of entries before before_ms, the shard's oldest first: up to `max`, and none once the messages
  * dropped have this many bytes. Ends early at an account that is moving between shards. */
 MUST_CHECK enum err lazy_expunge_drop_before(struct op_context *ox, uint64_t before_ms, uint32_t max, uint64_t bytes);

@@ -66,12 +66,17 @@ enum err op_rows_uids(struct op_context *ox, const struct op_rows *rows, struct 
 }
 
 /* Makes kept rows, before the messages leave the mailbox. */
-static enum err keep_rows(struct op_context *ox, struct op_mailbox *m, const struct op_rows *rows)
+static enum err keep_rows(struct op_context *ox, struct op_mailbox *m, const struct op_rows *rows,
+                          enum op_disposal disposal)
 {
     struct lazy_expunge k;
     struct slice name;
+    TRY(lazy_expunge_record_size(ox, m->account));
     TRY(lazy_expunge_name(ox, m->account->id, m->row.node, &name));
     TRY(lazy_expunge_begin(&k, ox, m->account->id, m->id, m->row.keywords, name, ox->head.entry_ms));
+    if (disposal == OP_DISPOSAL_KEEP_REMOVED) {
+        k.mark = KEPT_FLAG_REMOVED;
+    }
     for (size_t i = 0; i < rows->n; i++) {
         const struct op_row *r = &rows->list[i];
         TRY(lazy_expunge_add(&k, r->uid, &r->row, &r->flags));
@@ -84,8 +89,8 @@ enum err op_rows_expunge(struct op_context *ox, struct op_mailbox *m, const stru
 {
     struct uidset *gone;
     struct mailbox_work w = op_work(ox, m);
-    if (disposal == OP_DISPOSAL_KEEP) {
-        TRY(keep_rows(ox, m, rows));
+    if (disposal == OP_DISPOSAL_KEEP || disposal == OP_DISPOSAL_KEEP_REMOVED) {
+        TRY(keep_rows(ox, m, rows, disposal));
     }
     for (size_t i = 0; i < rows->n; i++) {
         TRY(message_remove(&w, rows->list[i].uid, &rows->list[i].row, disposal != OP_DISPOSAL_DROP));

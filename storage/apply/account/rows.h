@@ -26,8 +26,9 @@ MUST_CHECK enum err op_rows_uids(struct op_context *ox, const struct op_rows *ro
 /* What becomes of the emails of messages that leave a mailbox. */
 enum op_disposal {
     OP_DISPOSAL_DROP,
-    OP_DISPOSAL_MOVE, /* moved: another message refers to them */
-    OP_DISPOSAL_KEEP, /* they can be brought back: lazy_expunge.h */
+    OP_DISPOSAL_MOVE,         /* moved: another message refers to them */
+    OP_DISPOSAL_KEEP,         /* they can be brought back: lazy_expunge.h */
+    OP_DISPOSAL_KEEP_REMOVED, /* They are kept, but only administrators can bring them back. */
 };
 
 /* Removes the rows and records the expunge. */

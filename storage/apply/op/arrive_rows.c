@@ -14,6 +14,16 @@ struct arrive_rows_plan {
     bool there;
 };
 
+/* Only the first piece of a kept row has the flags. */
+static bool is_removed_mail(const struct moving_row *row)
+{
+    struct kept_row kept = {.flags = 0};
+    if (get_be16(row->key.p + row->key.n - 2) == 0) {
+        memcpy(&kept, row->value.p, sizeof(kept));
+    }
+    return kept_is_removed(&kept);
+}
+
 /* A row that entries of this level do not know. The source sends the page again, until this leader has heard of the
  * level. */
 static bool is_too_new(const struct op_context *ox, const struct moving_row *row)
@@ -34,6 +44,9 @@ static bool is_too_new(const struct op_context *ox, const struct moving_row *row
     }
     if (row->key.p[0] == ACCOUNT_REMOTE || row->key.p[0] == ACCOUNT_IMPORTED || row->key.p[0] == ACCOUNT_POP3) {
         return ox->head.level < LEVEL_MIGRATION;
+    }
+    if (row->key.p[0] == ACCOUNT_KEPT) {
+        return ox->head.level < LEVEL_REMOVED_MAIL && is_removed_mail(row);
     }
     if (row->key.p[0] == ACCOUNT_GRACE) {
         return ox->head.level < LEVEL_AUTOEXPUNGE;

@@ -1,17 +1,36 @@
 /* OpExpunge: removes messages, for good unless the leader keeps what is expunged. pop3_term: the QUIT of a POP3 session
  * counts only under the leadership, and in the shard, that gave the session its lock (else ERR_STALE). before_modseq:
  * autoexpunge has chosen the messages by the name of their mailbox, which must not have changed since (else ERR_STALE).
- */
+ * removal: the kept rows are marked, so that only administrators can undelete them. */
+#include "storage/apply/account/lazy_expunge.h"
 #include "storage/apply/account/remote_op.h"
 #include "storage/apply/account/rows.h"
 #include "storage/mailbox/pb_check.h"
 
 #define EXPUNGE_FIELD_BEFORE_MODSEQ 7
+#define EXPUNGE_FIELD_REMOVAL 8
+#define EXPUNGE_KEPT_ROW_BYTES 16 /* le64 ms, le32 mailbox, le32 UID */
 
 struct expunge_plan {
     struct op_mailbox *mailbox;
     struct op_rows rows;
+    bool removal;
+    bool marks_kept; /* The request names kept rows instead of messages. */
 };
+
+static enum err expunge_kept_check(const struct op_context *ox, ProtobufCBinaryData kept)
+{
+    if (ox->guest != NULL) {
+        return ERR_PERM;
+    }
+    if (kept.len % EXPUNGE_KEPT_ROW_BYTES != 0) {
+        return ERR_INVAL;
+    }
+    if (kept.len / EXPUNGE_KEPT_ROW_BYTES > OP_UIDS_MAX) {
+        return ERR_LIMIT;
+    }
+    return OK;
+}
 
 static enum err expunge_prepare(struct op_context *ox, const void *request, void *plan)
 {
@@ -31,6 +50,11 @@ static enum err expunge_prepare(struct op_context *ox, const void *request, void
         return ERR_STALE;
     }
     TRY(remote_op_guard_mail(ox, a));
+    p->removal = req->removal && ox->head.level >= LEVEL_REMOVED_MAIL;
+    p->marks_kept = p->removal && req->kept.len > 0;
+    if (p->marks_kept) {
+        return expunge_kept_check(ox, req->kept);
+    }
     TRY(op_mailbox(ox, a, req->mailbox, &p->mailbox));
     TRY(op_uids(ox, req->uids, &uids));
     TRY(op_rows_collect(ox, p->mailbox, uids, &p->rows));
@@ -40,13 +64,29 @@ static enum err expunge_prepare(struct op_context *ox, const void *request, void
     return OK;
 }
 
+static enum err expunge_kept_mark(struct op_context *ox, const Pb__OpExpunge *req, struct buf *result)
+{
+    Pb__OpExpungeResult answer = PB__OP_EXPUNGE_RESULT__INIT;
+    for (size_t i = 0; i < req->kept.len; i += EXPUNGE_KEPT_ROW_BYTES) {
+        const uint8_t *row = req->kept.data + i;
+        const struct kept_key at = {get_le64(row), get_le32(row + 8), get_le32(row + 12)};
+        TRY(lazy_expunge_mark_removed(ox, (struct account_id){req->account}, &at, &answer.marked));
+    }
+    return pb_pack(&answer.base, result);
+}
+
 static enum err expunge_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     struct expunge_plan *p = plan;
     Pb__OpExpungeResult answer = PB__OP_EXPUNGE_RESULT__INIT;
     struct uidset *uids;
-    (void)request;
-    enum op_disposal disposal = ox->head.keep ? OP_DISPOSAL_KEEP : OP_DISPOSAL_DROP;
+    enum op_disposal disposal = OP_DISPOSAL_DROP;
+    if (p->marks_kept) {
+        return expunge_kept_mark(ox, request, result);
+    }
+    if (ox->head.keep) {
+        disposal = p->removal ? OP_DISPOSAL_KEEP_REMOVED : OP_DISPOSAL_KEEP;
+    }
     if (p->rows.n > 0) {
         TRY(op_rows_expunge(ox, p->mailbox, &p->rows, disposal));
     }
@@ -58,6 +98,9 @@ static enum err expunge_commit(struct op_context *ox, const void *request, void 
 
 static uint8_t expunge_level(struct slice request)
 {
+    if (pb_has_field(request, EXPUNGE_FIELD_REMOVAL)) {
+        return LEVEL_REMOVED_MAIL;
+    }
     if (pb_has_field(request, EXPUNGE_FIELD_BEFORE_MODSEQ)) {
         return LEVEL_AUTOEXPUNGE;
     }

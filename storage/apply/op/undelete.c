@@ -1,14 +1,18 @@
 /* OpUndelete: makes kept messages of one mailbox messages again. They get new UIDs, and the keywords, internal date,
  * email and flags (except \Deleted) that they had. They go to `into`; without it to their mailbox, if that is live,
  * else to the name that it had when the last of them was expunged. Missing mailboxes are made, without rights. Rows
- * that are not kept any more are left out. ERR_INVAL, ERR_LIMIT, ERR_QUOTA, ERR_NOTFOUND (account). */
+ * that are not kept any more are left out, and so are those whose mark as removed differs from `removed`. ERR_INVAL,
+ * ERR_LIMIT, ERR_QUOTA, ERR_NOTFOUND (account). */
 #include "proto/base/scope.h"
 #include "storage/apply/context/quota.h"
 #include "storage/apply/account/folder_op.h"
 #include "storage/apply/account/lazy_expunge.h"
 #include "storage/apply/account/remote_op.h"
+#include "storage/mailbox/kept_limit.h"
+#include "storage/mailbox/pb_check.h"
 
 #define ROW_BYTES 12 /* le64 ms, le32 UID */
+#define UNDELETE_FIELD_REMOVED 5
 
 /* A kept message that becomes a message again. */
 struct returning {
@@ -19,6 +23,7 @@ struct returning {
 
 struct undelete_plan {
     struct op_account *account;
+    bool removed; /* The request is for mail that an administrator has removed. */
     struct returning *list;
     size_t n;
     struct kept_totals totals;
@@ -80,7 +85,7 @@ static enum err take_name(struct op_context *ox, struct undelete_plan *p, const 
     return OK;
 }
 
-/* Adds a row to the plan, unless it is not kept any more. */
+/* Adds a row to the plan, unless it is not kept any more or is of the other kind. */
 static enum err undelete_take_row(struct op_context *ox, struct undelete_plan *p, const struct kept_key *at,
                                   struct buf *buf)
 {
@@ -88,7 +93,7 @@ static enum err undelete_take_row(struct op_context *ox, struct undelete_plan *p
     struct returning *c = &p->list[p->n];
     buf_reset(buf);
     enum err e = kept_get(&ox->store, p->account->id, at, buf, &kept);
-    if (e != OK) {
+    if (e != OK || kept_is_removed(&kept.row) != p->removed) {
         return store_optional(e);
     }
     c->at = *at;
@@ -168,6 +173,7 @@ static enum err undelete_prepare(struct op_context *ox, const void *request, voi
     struct undelete_plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(remote_op_guard_mail(ox, p->account));
+    p->removed = req->removed && ox->head.level >= LEVEL_REMOVED_MAIL;
     TRY(take_rows(ox, req, p));
     if (p->n == 0) {
         return OK;
@@ -184,7 +190,7 @@ static enum err undelete_prepare(struct op_context *ox, const void *request, voi
 
 static void flags_of(const struct undelete_plan *p, const struct returning *c, struct flagset *out)
 {
-    flagset_init(out, c->row.flags & ~FLAG_DELETED);
+    flagset_init(out, c->row.flags & FLAG_SYSTEM_MASK & ~FLAG_DELETED);
     for (size_t i = 0; i < p->n_names; i++) {
         if (flagset_has_keyword(&c->keywords, (uint16_t)i)) {
             flagset_add_keyword(out, p->numbers.numbers[i]);
@@ -208,7 +214,8 @@ static enum err bring_back(struct op_context *ox, struct undelete_plan *p, struc
         TRY(kept_del(&ox->store, w.account, &c->at));
         TRY(kept_time_settle(&ox->store, w.account, c->at.ms));
     }
-    return kept_totals_sub(&ox->store, w.account, &p->totals);
+    TRY(kept_totals_sub(&ox->store, w.account, &p->totals));
+    return kept_limit_settle(&ox->store, w.account);
 }
 
 static enum err undelete_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -232,9 +239,17 @@ static enum err undelete_commit(struct op_context *ox, const void *request, void
     return pb_pack(&answer.base, result);
 }
 
+static uint8_t undelete_level(struct slice request)
+{
+    if (pb_has_field(request, UNDELETE_FIELD_REMOVED)) {
+        return LEVEL_REMOVED_MAIL;
+    }
+    return LEVEL_KEPT;
+}
+
 STORAGE_OP(undelete) = {
     .method = METHOD_UNDELETE, /* does not grow: it frees a kept row for each message row that it adds */
-    .level = LEVEL_KEPT,
+    .level_of = undelete_level,
     .plan_bytes = sizeof(struct undelete_plan),
     .prepare = undelete_prepare,
     .commit = undelete_commit,

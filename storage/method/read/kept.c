@@ -115,7 +115,7 @@ static enum err kept_add_row(struct kept_page *p, const struct kept_key *at, con
     column_le64(&p->time, at->ms);
     column_le32(&p->mailboxes, at->mailbox);
     column_le32(&p->uid, at->uid);
-    column_le64(&p->flags, kept->row.flags);
+    column_le64(&p->flags, kept->row.flags & FLAG_SYSTEM_MASK);
     column_le64(&p->internal, (uint64_t)kept->row.internal_s);
     column_le32(&p->size, kept->row.size);
     return OK;
@@ -128,7 +128,7 @@ static enum err is_wanted(const struct kept_page *p, const struct kept_key *at, 
     if (p->name.n > 0 && at->mailbox != p->mailbox) {
         TRY(spelling_key(kept->name, &arena, &name));
     }
-    *out = slice_eq(name, p->name);
+    *out = slice_eq(name, p->name) && kept_is_removed(&kept->row) == (p->req->removed != 0);
     return OK;
 }
 
