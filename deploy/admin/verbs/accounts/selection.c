@@ -38,7 +38,8 @@ bool selection_is_given(const struct verb *v)
 
 struct gathering {
     struct selection *selection;
-    struct buf accounts; /* of struct selected_account */
+    const struct verb_texts *domains; /* NULL: the verb's parameters select the accounts. */
+    struct buf accounts;              /* of struct selected_account */
 };
 
 static void gathering_fini(struct gathering *g)
@@ -118,6 +119,12 @@ static enum err file_gather(struct verb *v, struct gathering *g)
 
 static enum err names_gather(struct verb *v, struct gathering *g)
 {
+    if (g->domains != NULL) {
+        for (size_t i = 0; i < g->domains->n; i++) {
+            TRY(domain_gather(v, g->domains->list[i], g));
+        }
+        return OK;
+    }
     if (verb_subject(v) != NULL) {
         return subject_gather(v, verb_subject(v), g);
     }
@@ -179,9 +186,12 @@ static void selection_reduce(struct selection *s, selection_filter filter)
     s->n = n;
 }
 
-static enum err selection_fill(struct verb *v, selection_filter filter, struct selection *s)
+static enum err selection_fill(struct verb *v, selection_filter filter, const struct verb_texts *domains,
+                               struct selection *s)
 {
-    SCOPED(gathering_fini) struct gathering g = {.selection = s};
+    SCOPED(gathering_fini) struct gathering g = {.selection = s, .domains = domains};
+    *s = (struct selection){.n = 0};
+    arena_init(&s->arena, SIZE_MAX / 2);
     buf_init(&g.accounts, SIZE_MAX / 2);
     if (filter != NULL) {
         TRY(verb_require(v, FEATURE_MIGRATION));
@@ -202,9 +212,12 @@ static enum err selection_fill(struct verb *v, selection_filter filter, struct s
 
 enum err selection_read(struct verb *v, selection_filter filter, struct selection *out)
 {
-    *out = (struct selection){.n = 0};
-    arena_init(&out->arena, SIZE_MAX / 2);
-    return verb_report(v, selection_fill(v, filter, out), verb_subject(v));
+    return verb_report(v, selection_fill(v, filter, NULL, out), verb_subject(v));
+}
+
+enum err selection_read_domains(struct verb *v, struct verb_texts domains, struct selection *out)
+{
+    return verb_report(v, selection_fill(v, NULL, &domains, out), verb_subject(v));
 }
 
 enum err selection_read_names(struct verb *v, struct selection *out)

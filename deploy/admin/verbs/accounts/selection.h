@@ -38,6 +38,8 @@ bool selection_has_source(const Pb__Remote *state);
 MUST_CHECK enum err selection_read(struct verb *v, selection_filter filter, struct selection *out);
 /* Selects accounts like selection_read, but reads only the directory and leaves the accounts' states empty. */
 MUST_CHECK enum err selection_read_names(struct verb *v, struct selection *out);
+/* Works like selection_read_names for all users of these domains. The names must not be stored in the verb's arena. */
+MUST_CHECK enum err selection_read_domains(struct verb *v, struct verb_texts domains, struct selection *out);
 /* Takes a zeroed one too. */
 void selection_fini(struct selection *s);
 bool selection_is_given(const struct verb *v);

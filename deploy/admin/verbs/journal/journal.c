@@ -259,14 +259,22 @@ static enum err journal_target_check(struct verb *v, const Pb__Setting *setting,
                      verb_safe(&v->arena, target->name), owner);
 }
 
-enum err verb_journal_target_guard(struct verb *v, const Pb__ResolvedTarget *user)
+enum err verb_journal_was_target(struct verb *v, const char *user, bool *out)
 {
     Pb__Setting *mark = NULL;
-    const enum err e = verb_setting_get(v, JOURNAL_TARGET_KIND, user->name, &mark);
+    const enum err e = verb_setting_get(v, JOURNAL_TARGET_KIND, user, &mark);
     if (e != ERR_UNSUPPORTED) { /* An older node has no settings. */
         TRY(e);
     }
-    if (mark == NULL) {
+    *out = mark != NULL;
+    return OK;
+}
+
+enum err verb_journal_target_guard(struct verb *v, const Pb__ResolvedTarget *user)
+{
+    bool marked;
+    TRY(verb_journal_was_target(v, user->name, &marked));
+    if (!marked) {
         return OK;
     }
     return verb_setting_list(v, VERB_JOURNAL_KIND, journal_target_check, (void *)(uintptr_t)user);

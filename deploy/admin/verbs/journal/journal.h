@@ -41,6 +41,8 @@ struct verb_journal_edit {
 MUST_CHECK enum err verb_journal_change(struct verb *v, const struct verb_setting_owner *owner,
                                         const struct verb_journal_edit *edit);
 
+/* Sets *out to whether the user is the target of a journal, or has ever been one. */
+MUST_CHECK enum err verb_journal_was_target(struct verb *v, const char *user, bool *out);
 /* Call this before a user is removed. It fails with ERR_LOCKED if the user is the target of somebody else's journal. */
 MUST_CHECK enum err verb_journal_target_guard(struct verb *v, const Pb__ResolvedTarget *user);
 
