@@ -17,8 +17,8 @@ NUMBERS = itertools.count()
 MATCHES = 223  # proto/rpc/method.h
 
 
-def message(message_id, author="billing@evil.example", more=""):
-    return f"{more}From: Billing <{author}>\r\nMessage-ID: <{message_id}>\r\nSubject: {message_id}\r\n\r\nPay now.\r\n".encode()
+def message(message_id, author="billing@evil.example", more="", text="Pay now."):
+    return f"{more}From: Billing <{author}>\r\nMessage-ID: <{message_id}>\r\nSubject: {message_id}\r\n\r\n{text}\r\n".encode()
 
 
 class Everywhere(api.ApiCase):
@@ -59,7 +59,9 @@ class Everywhere(api.ApiCase):
         self.assertEqual([self.subjects(self.ann), self.subjects(self.bob, "Archive"), self.subjects(self.cy, "Archive")], [similar, [], []])
         eventually(lambda: sorted(line["subject"] for line in self.operator.items(f"/audit?tenant={self.tenant}") if line["verb"] == "mail expunge")
                    == [self.ann, self.bob, self.cy], "a line in the audit log for each of the tenant's users")
-        self.server.ctl("account", "undelete", self.bob)
+        line = next(line for line in self.operator.items(f"/audit?tenant={self.tenant}") if line["verb"] == "mail expunge")
+        self.assertRegex(line["after"], rf"^from= message_id={self.id} since=20.* messages=0 mailbox=")
+        self.server.ctl("account", "undelete", self.bob, "--removed")
         self.assertEqual(self.subjects(self.bob, "Archive"), [self.id])
 
     def test_a_sender_must_match_as_a_whole_address_and_older_mail_stays(self):
@@ -71,8 +73,125 @@ class Everywhere(api.ApiCase):
         old = message("old")
         c.must(f'APPEND INBOX "01-Jan-2020 00:00:00 +0000" {{{len(old)}+}}\r\n{old.decode()}')
         self.assertEqual(self.expunge(self.ann, "--from", "billing@evil.example", "--message-id", "longer")["total_messages"], 0)
-        self.assertEqual(self.expunge(self.ann, "--from", "billing@evil.example")["total_messages"], 3)
+        self.assertEqual(self.expunge(self.ann, "--from", "Billing <billing@evil.example>", "--all-matches")["total_messages"], 3)
         self.assertEqual(self.subjects(self.ann), ["longer", "prefixed", "old"])
+
+    def texts(self, user):
+        with self.wire_imap(user, "INBOX") as c:
+            return re.findall(r"Pay (\w+)\.", b"\n".join(c.must("UID FETCH 1:* (BODY.PEEK[TEXT])")).decode())
+
+    def search(self, client, **request):
+        return client.post("/messages/expunge", {"address": self.domain, "since": "2d", "dry_run": True, **request})
+
+    def remove(self, client, *messages, **request):
+        return client.post("/messages/expunge", {"address": self.domain, "since": "2d", "write": True, "ids": [m["id"] for m in messages], **request})
+
+    def delete_first(self, user):
+        with self.wire_imap(user, "INBOX") as c:
+            c.must("STORE 1 +FLAGS.SILENT (\\Deleted)")
+            c.must("EXPUNGE")
+
+    def test_only_the_chosen_one_of_two_messages_with_the_same_header_goes(self):
+        admin, which = self.api.token("domain", self.domain), {"message_id": self.id}
+        for user, text in (self.ann, "Pay Emil."), (self.ann, "Pay Evil."), (self.bob, "Pay Evil."):
+            self.deliver(user, message(self.id, text=text))
+        refusal = admin.post("/messages/expunge", {"address": self.domain, "since": "2d", "write": True, **which}, 422)
+        self.assertEqual((refusal["code"], self.remove(admin, **which)["total_messages"]), ("several_messages", 0))
+        genuine, forged = sorted(self.search(admin, **which)["messages"], key=lambda m: m["copies"])
+        self.assertEqual((genuine["copies"], forged["copies"], forged["message_id"], forged["from"], forged.get("subject")),
+                         (1, 2, f"<{self.id}>", "Billing <billing@evil.example>", None))
+        self.assertEqual([m["subject"] for m in self.search(self.operator, **which)["messages"]], [self.id] * 2)
+        self.deliver(self.ann, message(self.id, text="Pay Evil."))
+        self.deliver(self.cy, message(self.id, text="Pay Carl."))
+        result = self.remove(admin, forged, **which)
+        self.assertEqual((result["total_messages"], [(row["name"], row["code"]) for row in result["unreached"]]), (2, [(self.ann, "later")]))
+        self.assertEqual([self.texts(user) for user in (self.ann, self.bob, self.cy)], [["Emil", "Evil"], [], ["Carl"]])
+
+    def test_messages_without_a_message_id_and_large_ones_are_told_apart(self):
+        which, padding = {"from": f"billing@{self.tenant}.example"}, "padding\r\n" * 40_000
+        for text in "Pay Emil.", "Pay Evil.", padding + "Pay Eric.", padding + "Pay Erin.":
+            self.smtp().sendmail("x@evil.example", [self.ann, self.bob], f"From: {which['from']}\r\n\r\n{text}\r\n")
+        eventually(lambda: len(self.texts(self.ann) + self.texts(self.bob)) == 8, "the deliveries")
+        found = self.search(self.operator, **which)["messages"]
+        self.assertEqual([(m["copies"], m["message_id"], m["return_path"]) for m in found], [(2, "", "<x@evil.example>")] * 4)
+        self.assertEqual(self.remove(self.operator, found[0], **which)["total_messages"], 2)
+        self.assertEqual(len(self.texts(self.ann)), 3)
+
+    def test_no_more_copies_go_than_were_listed(self):
+        c = self.wire_imap(self.ann, "INBOX")
+        c.append("INBOX", message(self.id))
+        found, = self.search(self.operator, message_id=self.id)["messages"]
+        c.must("COPY 1 Archive")
+        result = self.remove(self.operator, found, message_id=self.id)
+        self.assertEqual((result["total_messages"], [row["code"] for row in result["unreached"]]), (1, ["later"]))
+
+    def test_the_list_says_how_many_copies_it_leaves_out(self):
+        self.wire_imap(self.ann).must(b"APPEND INBOX" + b"".join(b" {%d+}\r\n%s" % (len(m), m) for m in map(message, range(1000))))
+        self.wire_imap(self.ann).append("INBOX", message("last"))
+        found = self.search(self.operator, **{"from": "billing@evil.example"})
+        self.assertEqual((len(found["messages"]), found["unlisted"], found["total_messages"]), (1000, 1, 1001))
+        self.assertEqual(self.remove(self.operator, *found["messages"], **{"from": "billing@evil.example"})["total_messages"], 1000)
+
+    def test_only_an_administrator_who_asks_for_removed_mail_gets_it_back(self):
+        admin, user = self.api.token("domain", self.domain), self.api.token("user", self.ann)
+        for octets in message("own"), message(self.id), message(self.id):
+            self.deliver(self.ann, octets)
+        self.delete_first(self.ann)
+        self.delete_first(self.ann)
+        ids = [row["id"] for row in user.items(f"/users/{self.ann}/deleted/messages")]
+        found, = self.search(admin, message_id=self.id)["messages"]
+        result = self.remove(admin, found, message_id=self.id)
+        self.assertEqual((found["copies"], found["deleted"], result["total_messages"], result["total_deleted"]), (2, 1, 1, 1))
+        shard = self.operator.get(f"/users/{self.ann}")["shard"]
+        self.server.ctl("account", "move", self.ann, "--to-shard", str(shard % 4 + 1))
+        self.assertEqual([row["subject"] for row in user.items(f"/users/{self.ann}/deleted/messages")], ["own"])
+        self.assertEqual(user.get(f"/users/{self.ann}/deleted")["messages"], 1)
+        user.get(f"/users/{self.ann}/deleted?removed=true", 403)
+        user.post(f"/users/{self.ann}/undelete", {"removed": True}, 403)
+        self.assertEqual([user.post(f"/users/{self.ann}/undelete", {"ids": ids})["restored"], admin.post(f"/users/{self.ann}/undelete", {})["restored"]], [1, 0])
+        self.assertEqual(admin.post(f"/users/{self.ann}/undelete", {"removed": True})["restored"], 2)
+        self.assertEqual(self.subjects(self.ann), ["own", self.id, self.id])
+
+    def test_a_journal_keeps_its_copy_but_its_target_loses_the_own_one(self):
+        self.server.arrange("journal", "set", self.ann, "--to", self.cy)
+
+        def is_journaled():
+            self.smtp().sendmail("x@evil.example", [self.ann], message("probe"))
+            return self.subjects(self.cy)
+        eventually(is_journaled, "the journal to apply", pause_s=0.5)
+        for user in self.ann, self.cy:
+            self.smtp().sendmail("x@evil.example", [user], message(self.id, more="X-Envelope-From: <x@evil.example>\r\n"))
+        eventually(lambda: self.subjects(self.cy).count(self.id) == 2 and self.id in self.subjects(self.ann), "the deliveries")
+        request = {"address": self.domain, "message_id": self.id, "since": "2d", "write": True}
+        result = self.api.token("domain", self.domain).post("/messages/expunge", request)
+        self.assertEqual((self.counts(result), result["unreached"], result.get("journal_copies")), ({self.ann: 1, self.cy: 1}, [], None))
+        result = self.api.token("tenant", self.tenant).post("/messages/expunge", request)
+        self.assertEqual((result["total_messages"], result["journal_copies"], self.subjects(self.cy).count(self.id)), (0, 1, 1))
+
+    def test_it_names_the_customers_other_domains_and_follows_an_alias_domain(self):
+        second, alias, which = f"second.{self.domain}", f"alias.{self.domain}", {"message_id": self.id}
+        self.provider.put(f"/domains/{second}", {"tenant": self.tenant, "no_dkim": True, "pending": False})
+        self.provider.put(f"/domains/{alias}", {"tenant": self.tenant, "no_dkim": True, "pending": False, "alias_of": self.domain})
+        dan, customer = self.new_user(f"dan@{second}"), self.api.token("tenant", self.tenant)
+        for user in self.ann, dan, self.stranger:
+            self.deliver(user, message(self.id))
+        found = self.search(customer, address=alias, **which)
+        self.assertEqual((self.counts(found), found["other_domains"]), ({self.ann: 1}, [second]))
+        found = self.search(self.api.token("domain", self.domain), **which)
+        self.assertEqual((found.get("other_domains"), found["hidden_domains"]), (None, 1))
+        found = self.search(self.api.token("domain", alias), address=alias, **which)
+        self.assertEqual((found["messages"], [row["code"] for row in found["unreached"]]), ([], ["alias"]))
+        self.assertEqual(self.counts(self.expunge("--tenant", self.tenant, "--message-id", self.id, "--write")), {self.ann: 1, dan: 1})
+
+    def test_it_names_a_message_that_waits_for_a_large_list(self):
+        self.provider.put(f"/aliases/all@{self.domain}", {"targets": [self.ann, *(f"member{n}@far.example" for n in range(500))]})
+        self.server.arrange("queue", "stop")
+        self.addCleanup(self.server.ctl, "queue", "start")
+        self.addCleanup(self.server.ctl, "queue", "drop", "--all")
+        self.smtp().sendmail("x@evil.example", [f"all@{self.domain}"], message(self.id))
+        found = self.search(self.api.token("domain", self.domain), message_id=self.id)
+        self.assertEqual([row["code"] for row in found["unreached"]], ["queued"])
+        self.assertEqual(self.search(self.api.token("domain", "example.test"), address="example.test", message_id=self.id)["unreached"], [])
 
     def test_many_copies_in_one_folder_all_go(self):
         c = self.wire_imap(self.ann)
@@ -151,7 +270,7 @@ class Meanwhile(api.ApiCase):
             with self.proxy.holding(MATCHES, message_id.encode(), lambda: sent.append(pool.submit(self.operator.post, "/messages/expunge", request))):
                 c.must("DELETE Gone")
         result = sent[0].result()
-        self.assertEqual((result["total_messages"], result["unreached"]), (2, []))
+        self.assertEqual((result["total_messages"], result["total_deleted"], result["unreached"]), (2, 1, []))
         self.assertIn(b"(MESSAGES 0)", c.must("STATUS Later (MESSAGES)")[0])
 
 

@@ -19,6 +19,10 @@ enum err verb_kept_open(struct verb *v, struct verb_kept_walk *out)
     out->request.name = (char *)(uintptr_t)verb_text(v, "mailbox");
     out->request.since_ms = verb_number(v, "since");
     out->request.until_ms = verb_number(v, "until");
+    out->request.removed = verb_given(v, "removed");
+    if (out->request.removed) {
+        return verb_require(v, FEATURE_REMOVED_MAIL);
+    }
     return OK;
 }
 

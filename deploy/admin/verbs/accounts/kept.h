@@ -13,7 +13,10 @@
      .otherwise = ""}, \
     {"since", PARAM_TIME, PARAM_OPTION, \
      "Select only messages that were expunged at or after this time.", .label = "TIME"}, \
-    {"until", PARAM_TIME, PARAM_OPTION, "Select only messages that were expunged up to this time.", .label = "TIME"}
+    {"until", PARAM_TIME, PARAM_OPTION, "Select only messages that were expunged up to this time.", .label = "TIME"}, \
+    {"removed", PARAM_FLAG, PARAM_OPTION, \
+     "Select the messages that an administrator has removed by their Message-ID or sender, instead of all others.", \
+     .role = ROLE_DOMAIN}
 // clang-format on
 
 struct verb_kept_key {

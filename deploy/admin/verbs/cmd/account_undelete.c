@@ -169,7 +169,8 @@ static enum err bring_back(struct undelete *u, const struct verb_kept_key *list,
     op.rows.data = packed;
     op.rows.len = n * ROW_BYTES;
     op.into = (char *)(uintptr_t)u->into;
-    verb_audit(u->verb, u->user, arena_printf(&u->verb->arena, "expunged=%zu", n),
+    op.removed = u->walk.request.removed;
+    verb_audit(u->verb, u->user, arena_printf(&u->verb->arena, "%s=%zu", op.removed ? "removed" : "expunged", n),
                arena_printf(&u->verb->arena, "back=%zu%s%s", n, u->into[0] != '\0' ? " into=" : "", u->into));
     TRY(verb_call(u->verb, u->walk.shard, u->walk.account, rpc_undelete(&op, &reply)));
     *io_done += reply->messages;
@@ -252,7 +253,8 @@ VERB(account_undelete) = {
     .group = GROUP_RUNNING,
     .help = "restore expunged messages, or list them (time of deletion, mailbox, date, size, From, Subject)",
     .params = account_undelete_params,
-    .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--id ID]... [--into FOLDER]",
+    .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--removed] [--id ID]... "
+             "[--into FOLDER]",
     .rows = account_undelete_rows,
     .fields = account_undelete_fields,
     .forms = FORMS_ALL,

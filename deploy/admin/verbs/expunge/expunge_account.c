@@ -5,33 +5,55 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/fetch_rows.h"
+#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/config/config.h"
+#include "deploy/config/local_time.h"
+#include "proto/base/bytes.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/schema/expunge.pb-c.h"
 #include "storage/mailbox/pb.h"
 
 #define COLUMNS (FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE)
 #define EXPUNGE_UIDS_BYTES_MAX (16 * OP_UIDS_MAX)
+#define EXPUNGE_KEPT_ROW_BYTES 16 /* OpExpunge.kept: le64 ms, le32 mailbox, le32 UID */
+#define EXPUNGE_PASSES_MAX 3
+#define EXPUNGE_PENDING_PAUSE_MS 250
+#define EXPUNGE_PENDING_PAUSES_MAX 60
 
 /* The work on one mailbox. */
 struct sweep {
-    const struct verb_expunge *asked;
+    struct verb_expunge *asked;
     const Pb__MailboxInfo *mailbox;
     struct verb_expunge_count gone;
     size_t n; /* The number of messages that the next step expunges. */
     uint32_t uids[OP_UIDS_MAX];
     uint32_t sizes[OP_UIDS_MAX];
+    struct expunge_message *reserved[OP_UIDS_MAX]; /* The entries are NULL unless messages were chosen. */
 };
 
 /* --- removing --- */
+
+const char *verb_expunge_audit_words(struct verb *v, const struct verb_expunge_filter *f, const char *state)
+{
+    char since[32];
+    if (state == NULL || !verb_expunge_names_message(f)) {
+        return state;
+    }
+    local_time_format(f->since_s, since);
+    return arena_printf(&v->arena, "from=%s message_id=%s since=%s %s", f->from, f->message_id, since, state);
+}
+
+static void expunge_audit(struct verb *v, const struct verb_expunge *x, const char *before, const char *after)
+{
+    verb_audit(v, x->user, before, verb_expunge_audit_words(v, x->filter, after));
+}
 
 static void step_audit(struct verb *v, const struct sweep *s)
 {
     const uint64_t messages = u64_max(u64_minus(s->mailbox->messages, s->gone.messages), s->n);
     const char *name = s->mailbox->name;
-    verb_audit(v, s->asked->user, arena_printf(&v->arena, "messages=%" PRIu64 " mailbox=%s", messages, name),
-               arena_printf(&v->arena, "messages=%" PRIu64 " mailbox=%s", messages - s->n, name));
+    expunge_audit(v, s->asked, arena_printf(&v->arena, "messages=%" PRIu64 " mailbox=%s", messages, name),
+                  arena_printf(&v->arena, "messages=%" PRIu64 " mailbox=%s", messages - s->n, name));
 }
 
 /* Expunges the UIDs in *io. Afterwards *io lacks those that a client had already expunged. */
@@ -44,6 +66,7 @@ static enum err step_send(struct verb *v, const struct sweep *s, struct uidset *
     op.account = s->asked->account.v;
     op.mailbox = s->mailbox->mailbox;
     op.uids = pb_bytes(buf_slice(&uids));
+    op.removal = verb_expunge_names_message(s->asked->filter);
     step_audit(v, s);
     TRY(verb_call(v, s->asked->shard, s->asked->account, rpc_expunge(&op, &reply)));
     return uidset_decode(io, pb_slice(reply->uids), OP_UIDS_MAX);
@@ -62,6 +85,8 @@ static enum err step_run(struct verb *v, struct sweep *s)
         if (uidset_has(&set, s->uids[i])) {
             s->gone.messages++;
             s->gone.bytes += s->sizes[i];
+        } else if (s->reserved[i] != NULL) {
+            expunge_messages_release(s->asked->filter->chosen, s->reserved[i]);
         }
     }
     s->n = 0;
@@ -116,31 +141,146 @@ static enum err sweep_old(struct verb *v, struct sweep *s)
     return OK;
 }
 
+static Pb__ReadMatches matches_request(const struct verb_expunge *x, uint64_t mailbox)
+{
+    Pb__ReadMatches req = PB__READ_MATCHES__INIT;
+    req.account = x->account.v;
+    req.mailbox = mailbox;
+    req.message_id = (char *)(uintptr_t)x->filter->message_id;
+    req.from = (char *)(uintptr_t)x->filter->from;
+    req.since_s = x->filter->since_s;
+    req.by_save_date = x->filter->by_save_date;
+    req.with_subject = x->shows_subjects;
+    return req;
+}
+
+/* ERR_NOTFOUND: the copy stays. *out is its reservation, or NULL if no messages were chosen. */
+static enum err matches_take(struct verb *v, struct verb_expunge *x, const Pb__ReadMatchesResult *page, size_t i,
+                             struct expunge_message **out)
+{
+    const struct verb_expunge_filter *f = x->filter;
+    struct expunge_message *reserved = NULL;
+    bool is_journal = false;
+    if (i >= page->n_matches || i >= page->n_sizes || page->matches[i]->fingerprint.len != FINGERPRINT_BYTES) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    const Pb__Match *match = page->matches[i];
+    if (match->journal && x->spares_journal) {
+        TRY(verb_journal_was_target(v, x->user, &is_journal));
+    }
+    if (is_journal) {
+        x->spared++;
+        return ERR_NOTFOUND;
+    }
+    const enum err e = f->chosen == NULL ? OK : expunge_messages_reserve(f->chosen, match, &reserved);
+    if (e != OK) {
+        x->has_later = x->has_later || e == ERR_STALE;
+        return ERR_NOTFOUND;
+    }
+    if (f->found != NULL) {
+        const struct expunge_copy copy = {match, page->sizes[i], match->mailbox != 0, x->shows_subjects};
+        TRY(expunge_messages_count(v, f->found, &copy));
+    }
+    *out = reserved;
+    return OK;
+}
+
 static enum err sweep_matching(struct verb *v, struct sweep *s)
 {
-    const struct verb_expunge_filter *f = s->asked->filter;
-    Pb__ReadMatches req = PB__READ_MATCHES__INIT;
-    req.account = s->asked->account.v;
-    req.mailbox = s->mailbox->mailbox;
-    req.message_id = (char *)(uintptr_t)f->message_id;
-    req.from = (char *)(uintptr_t)f->from;
-    req.since_s = f->since_s;
-    req.by_save_date = f->by_save_date;
+    Pb__ReadMatches req = matches_request(s->asked, s->mailbox->mailbox);
     for (req.from_uid = 1; req.from_uid != 0; arena_reset(&v->arena)) {
         const Pb__ReadMatchesResult *page = NULL;
         TRY(verb_call(v, s->asked->shard, s->asked->account, rpc_matches(&req, &page)));
-        for (size_t i = 0; i < page->n_uids && i < page->n_sizes; i++) {
-            TRY(step_add(v, s, page->uids[i], page->sizes[i]));
+        for (size_t i = 0; i < page->n_uids; i++) {
+            const enum err e = matches_take(v, s->asked, page, i, &s->reserved[s->n]);
+            if (e != ERR_NOTFOUND) {
+                TRY(e);
+                TRY(step_add(v, s, page->uids[i], page->sizes[i]));
+            }
         }
         req.from_uid = page->next_uid;
     }
     return OK;
 }
 
+/* --- copies that the user has deleted --- */
+
+static enum err deleted_page_sweep(struct verb *v, struct verb_expunge *x, const Pb__ReadMatchesResult *page)
+{
+    Pb__OpExpunge op = PB__OP_EXPUNGE__INIT;
+    const Pb__OpExpungeResult *reply = NULL;
+    size_t n = 0;
+    uint8_t *rows = arena_calloc(&v->arena, page->n_uids + 1, EXPUNGE_KEPT_ROW_BYTES);
+    TRY_ALLOC(rows);
+    for (size_t i = 0; i < page->n_uids; i++) {
+        struct expunge_message *reserved;
+        const enum err e = matches_take(v, x, page, i, &reserved);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+            uint8_t *row = rows + n++ * EXPUNGE_KEPT_ROW_BYTES;
+            put_le64(row, page->matches[i]->kept_ms);
+            put_le32(row + 8, page->matches[i]->mailbox);
+            put_le32(row + 12, page->uids[i]);
+        }
+    }
+    if (n == 0 || x->filter->dry_run) {
+        x->total.deleted += n;
+        return OK;
+    }
+    op.account = x->account.v;
+    op.removal = true;
+    op.kept = pb_bytes(slice_make(rows, n * EXPUNGE_KEPT_ROW_BYTES));
+    expunge_audit(v, x, arena_printf(&v->arena, "expunged=%zu", n), arena_printf(&v->arena, "removed=%zu", n));
+    TRY(verb_call(v, x->shard, x->account, rpc_expunge(&op, &reply)));
+    x->total.deleted += reply->marked;
+    return OK;
+}
+
+/* Storage keeps the messages of a deleted folder only when it purges that folder, which usually takes a second. */
+static enum err deleted_page_read(struct verb *v, struct verb_expunge *x, const Pb__ReadMatches *req,
+                                  const Pb__ReadMatchesResult **out)
+{
+    for (unsigned pauses = 0;; pauses++) {
+        arena_reset(&v->arena);
+        TRY(verb_call(v, x->shard, x->account, rpc_matches(req, out)));
+        if (!(*out)->pending || x->pending || pauses == EXPUNGE_PENDING_PAUSES_MAX) {
+            x->pending = x->pending || (*out)->pending;
+            return OK;
+        }
+        backend_pause(EXPUNGE_PENDING_PAUSE_MS);
+    }
+}
+
+/* With mailbox 0, it searches what was expunged from any mailbox. */
+static enum err deleted_sweep(struct verb *v, struct verb_expunge *x, uint64_t mailbox)
+{
+    Pb__ReadMatches req = matches_request(x, mailbox);
+    req.kept = true;
+    do {
+        const Pb__ReadMatchesResult *page = NULL;
+        const enum err e = deleted_page_read(v, x, &req, &page);
+        if (e == ERR_CORRUPT) {
+            x->damaged = true;
+            return OK;
+        }
+        TRY(e);
+        TRY(deleted_page_sweep(v, x, page));
+        req.from_ms = page->next_ms;
+        req.from_mailbox = page->next_mailbox;
+        req.from_uid = page->next_uid;
+    } while (req.from_uid != 0);
+    return OK;
+}
+
+/* --- the account --- */
+
 static enum err mailbox_sweep(struct verb *v, const Pb__MailboxInfo *mailbox, void *user)
 {
     struct verb_expunge *x = user;
     struct sweep s = {.asked = x, .mailbox = mailbox};
+    if (x->filter->mailbox != NULL) {
+        x->named_mailbox = mailbox->mailbox;
+    }
     if (mailbox->messages == 0) {
         return OK;
     }
@@ -163,9 +303,32 @@ static enum err mailbox_sweep(struct verb *v, const Pb__MailboxInfo *mailbox, vo
     return e;
 }
 
+/* *out_repeat says that the account has changed, so its user may have moved a copy out of the search's way. */
+static enum err expunge_pass(struct verb *v, struct verb_expunge *x, bool *out_repeat)
+{
+    const Pb__ReadAccountResult *row;
+    *out_repeat = false;
+    x->spared = 0;
+    x->has_later = false;
+    TRY(verb_mailboxes(v, x->shard, x->account, x->filter->mailbox, mailbox_sweep, x));
+    if (!verb_expunge_names_message(x->filter)) {
+        return OK;
+    }
+    TRY(deleted_sweep(v, x, x->named_mailbox));
+    if (!x->filter->dry_run) {
+        TRY(verb_account_read(v, x->shard, x->account, &row));
+        *out_repeat = row->modseq != x->modseq;
+        x->modseq = row->modseq;
+    }
+    return OK;
+}
+
 enum err verb_expunge_account(struct verb *v, struct verb_expunge *x)
 {
-    TRY(verb_mailboxes(v, x->shard, x->account, x->filter->mailbox, mailbox_sweep, x));
+    bool repeat = true;
+    for (unsigned passes = 0; repeat && passes < EXPUNGE_PASSES_MAX; passes++) {
+        TRY(expunge_pass(v, x, &repeat));
+    }
     if (x->damaged) {
         return ERR_HERE(ERR_CORRUPT);
     }

@@ -12,6 +12,6 @@ struct verb_expunge_outcome {
     bool incomplete; /* The list "unreached" has rows. */
 };
 
-/* Expunges from the accounts that the verb's parameters select. Outputs the lists "accounts" and "unreached". */
+/* Expunges from the accounts that the verb's parameters select. Outputs all of the result except its totals. */
 MUST_CHECK enum err verb_expunge_many(struct verb *v, const struct verb_expunge_filter *filter,
                                       struct verb_expunge_outcome *out);
