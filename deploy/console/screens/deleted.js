@@ -23,12 +23,13 @@ export function deletedMail(address) {
     await all.reload();
   }
 
-  /** @param {Group[]} groups */
-  const groupTable = (groups) => table([
+  /** @param {Group[]} groups @param {true} [removed] */
+  const groupTable = (groups, removed) => table([
     { title: t('common.folder'), cell: (g) => text(folderName(g.mailbox)) },
     { title: t('deleted.when'), cell: (g) => when(g.until) },
     { title: t('deleted.amount'), cell: (g) => `${t('count.messages', { count: g.messages })}, ${bytes(g.bytes)}` },
-    { title: t('common.actions'), kind: 'actions', cell: ({ mailbox, since, until }) => button(t('deleted.restore_all'), () => bringBack({ mailbox, since, until }),
+    { title: t('common.actions'), kind: 'actions', cell: ({ mailbox, since, until }) => button(t('deleted.restore_all'),
+      () => bringBack({ mailbox, since, until, removed }),
       { icon: 'restore', name: t('deleted.restore_all_named', { folder: folderName(mailbox), time: dateTime(until) }) }) },
   ], groups);
 
@@ -45,7 +46,14 @@ export function deletedMail(address) {
     ],
   });
 
-  const all = live(async () => {
+  /** Only administrators see the harmful messages that were removed from the mailbox. */
+  async function removedCard() {
+    // A cluster that is being upgraded refuses the request.
+    const { groups } = await api.get(path`/users/${address}/deleted`, { removed: true }).catch(() => ({ groups: [] }));
+    return groups.length > 0 && card({ title: t('deleted.removed'), lead: t('deleted.removed_lead') }, groupTable(groups, true));
+  }
+
+  async function ownCards() {
     const { retention_ms, groups } = await api.get(path`/users/${address}/deleted`);
     const kept = t('deleted.kept', { duration: duration(retention_ms / 1000) });
     if (groups.length === 0) {
@@ -59,7 +67,9 @@ export function deletedMail(address) {
       // Administrators may bring mail back, but not see who wrote what.
       (address === me.mailbox || may('operator')) && card({ title: t('deleted.single') }, messageTable()),
     ];
-  });
+  }
+
+  const all = live(() => Promise.all([ownCards(), may('domain') && removedCard()]));
   return all;
 }
 

@@ -58,17 +58,37 @@ export const long = {
 
   async administratorRemovesAPhishingMessage(tab, world) {
     const [ann, bob] = ['ann', 'bob'].map((name) => `${name}@phished.example`);
-    await world.customer('phished', ['ann', 'bob']);
-    for (const [from, to] of [['billing@evil.example', ann], ['billing@evil.example', bob], ['friend@elsewhere.example', bob]]) {
-      assert.ok(await world.deliver(from, to));
-    }
+    const used = async (user) => (await world.get(`/users/${user}`)).used_messages;
+    await world.customer('phished', ['ann', 'bob', 'boss']);
+    await world.put('/administrators/boss@phished.example', { role: 'tenant', scope: 'phished' });
+    await world.deliver_to_all('emil@elsewhere.example', [ann, bob]);
+    assert.ok(await world.deliver('emil@elsewhere.example', bob, 'The real minutes'));
     await tab.go(await world.link('domain', 'phished.example'));
     await tab.go('#/domains/phished.example/policies');
-    await tab.ask('Find messages', 'Search', { Sender: 'billing@evil.example' });
-    await tab.sees('Remove 2 messages?');
+    await tab.ask('Find messages', 'Search', { Sender: 'nobody@elsewhere.example' });
+    await tab.sees('No message matches.');
+    await tab.sees('The mailbox belongs to an administrator with more rights than you have. Tell that person.');
+    await tab.check('phishing-nothing');
+    await tab.press('Done');
+    await tab.ask('Find messages', 'Search', { Sender: 'Emil <emil@elsewhere.example>' });
+    await tab.sees('2 different messages match. Choose what to remove.');
+    await tab.submit('Remove');
+    await tab.sees('Choose at least one message.');
+    await tab.top.locator('.field', { hasText: '2 copies' }).getByRole('checkbox').check();
     await tab.check('phishing-dialog');
     await tab.submit('Remove');
     await tab.sees('2 messages were removed.');
-    assert.deepEqual([(await world.get(`/users/${ann}`)).used_messages, (await world.get(`/users/${bob}`)).used_messages], [0, 1]);
+    await tab.press('Done');
+    assert.deepEqual([await used(ann), await used(bob)], [0, 1]);
+
+    await tab.go(await world.link('tenant', 'phished'));
+    await tab.go(`#/users/${ann}/deleted`);
+    await tab.sees('Removed as harmful');
+    await tab.check('phishing-removed');
+    await tab.top.getByRole('button', { name: 'Bring all back' }).click();
+    await tab.sees('1 message is back.');
+    await tab.go('#/domains/phished.example/policies');
+    await tab.ask('Find messages', 'Search', { Sender: 'emil@elsewhere.example', 'Where to search': { choose: 'tenant' } });
+    await tab.sees('Found in 2 mailboxes');
   },
 };
