@@ -190,7 +190,7 @@ MAILED = re.compile(r"POST /users/.*/(invitation|recovery) to$")
 FREE = re.compile("|".join([
     r" (search|after|external_id|password|mailbox|folders?|into|reason|message_id)$",
     r"/(aliases/.*|forward) targets$", r"/senders (allowed|blocked)$", r"/vacation (subject|text)$", r"(/tokens|/app-passwords|/scripts/.*) name$",
-    r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$", r"/expunge from$",
+    r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$", r"/expunge (from|ids)$",
     r"/(invitation|recovery\S*) language$", MAILED.pattern,
     r"/rules/\S* (name|from|from_is|to|to_is|subject|list|forward|rename)$", r"/activate-rules instead_of$",
     r"/brand name$",

@@ -112,7 +112,8 @@ export async function domainScreen({ params: [name, part], reload }) {
   const href = path`#/domains/${domain.domain}`;
   /** @type {[href: string, title: string, content: () => import('../lib/dom.js').Child][]} */
   const parts = [[href, t('domain.dns'), () => dnsRecords(domain.domain)], [`${href}/limits`, t('limits.title'), () => limitsCards(domain.domain)]];
-  parts.push([`${href}/policies`, t('domain.policies'), () => [autoexpungeCard, restrictionsCard, journalCard, phishingCard].map((make) => make(domain.domain))]);
+  parts.push([`${href}/policies`, t('domain.policies'), () => [
+    ...[autoexpungeCard, restrictionsCard, journalCard].map((make) => make(domain.domain)), phishingCard(domain.domain, domain.tenant)]]);
   const routing = () => may('provider') &&
     card({}, setting(t('moved.routing'), domain.follow_mx ? t('moved.follows') : t('moved.local'), routingButton(domain, reload)));
   if (may('tenant')) parts.push([`${href}/settings`, t('domain.settings'), () => [settingsCard(domain), keysCard(domain), routing(), removalCard(domain)]]);
