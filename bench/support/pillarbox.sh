@@ -18,6 +18,7 @@ pillarbox_start() {
   local d=$data/$name
   local setting key environment=() # an older program would refuse these keys as options
   if [ "$name" = pillarbox_scan ]; then environment=(PILLARBOX_STORAGE_TEXT_INDEX=false); fi
+  if [ "$name" = pillarbox_large ]; then environment=(PILLARBOX_STORAGE_UNDELETE_RETENTION=0); fi # It measures the reuse of freed space.
   if [ "$name" = cluster_epoll ]; then environment=(PILLARBOX_FRONTEND_IO_BACKEND=epoll); fi
   for setting in "${to_sink[@]}" "${incoming[@]}"; do
     key=${setting%%=*} key=${key//./_}

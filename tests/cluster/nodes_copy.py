@@ -18,7 +18,8 @@ USER = USERS[0]
 MESSAGES, MESSAGE_BYTES = 16, 200000
 MAIL_BYTES = MESSAGES * MESSAGE_BYTES
 SENT, USED = "pillarbox_copy_sent_bytes", "pillarbox_store_used_bytes"
-SETTINGS = {"storage.shards": 1, "storage.text_index": "false", "storage.copy_rate": "256 KiB", "storage.sole_log": "1 MiB"}
+SETTINGS = {"storage.shards": 1, "storage.text_index": "false", "storage.copy_rate": "256 KiB", "storage.sole_log": "1 MiB",
+            "storage.undelete_retention": "0"}
 FAST = {"storage.copy_rate": "64 MiB"}
 
 

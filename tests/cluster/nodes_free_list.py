@@ -30,7 +30,8 @@ USED = "pillarbox_store_used_bytes"
 
 class Fragmented(Cluster):
     def __init__(self, free_gb, run_pages):
-        settings = ["storage.map_size=15 TiB", "storage.text_index=false", "storage.log_retention=1 s", "cluster.first_replicas=3"]
+        settings = ["storage.map_size=15 TiB", "storage.text_index=false", "storage.log_retention=1 s", "cluster.first_replicas=3",
+                    "storage.undelete_retention=0"]
         super().__init__(os.environ.get("PB_RELEASE_BIN") or pillarbox.binary(), 4, settings, frontends=1)
         self.free_gb, self.run_pages = free_gb, run_pages
 

@@ -48,7 +48,8 @@ class ArchiveCase(unittest.TestCase):
         self.addCleanup(self.backups.close)
         self.url, self.chains = self.backups.url("prod"), str(self.scratch / "chains")
         (self.scratch / "key").write_text(secrets.token_hex(32) + "\n")
-        self.settings = {**archive_rig.keys(str(self.scratch), self.bucket), "storage.shards": 1, "storage.sole_log": "64 MiB"}
+        self.settings = {**archive_rig.keys(str(self.scratch), self.bucket), "storage.shards": 1, "storage.sole_log": "64 MiB",
+                         "storage.undelete_retention": "0"}
 
     def backups_go_to_a_bucket(self):
         self.settings |= {"backup.key_file": self.scratch / "key", "backup.credentials_file": self.backups.credentials(str(self.scratch / "credentials"))}

@@ -192,6 +192,8 @@ class Users(Ctl):
 
 
 class NothingKept(Ctl):
+    settings = {"storage.undelete_retention": "0"}
+
     def test_expunge_says_when_mail_cannot_come_back(self):
         user = self.new_user("gone")
         self.deliver(user, mail.made(1))

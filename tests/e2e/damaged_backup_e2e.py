@@ -31,7 +31,7 @@ def named(text, word):
 
 class Case(case.ServerCase):
     users = ("alice",)
-    settings = {"storage.sole_log": "64 MiB", "storage.shards": "1"}
+    settings = {"storage.sole_log": "64 MiB", "storage.shards": "1", "storage.undelete_retention": "0"}
 
     def path(self, *names):
         return os.path.join(self.server.folder, *names)

@@ -100,6 +100,8 @@ class LargePages(Index):
 
 
 class Searching(Index):
+    settings = {"storage.undelete_retention": "0"}  # A message that can be undeleted stays in the index.
+
     def test_answers_are_the_same_with_none_some_and_all_mail_indexed(self):
         user = self.new_user("half")
         client = self.wire_imap(user, "INBOX")
@@ -324,7 +326,7 @@ class FullDisk(SmallDisk, Index):
 class Share(SmallDisk, Index):
     disk_bytes = 900 << 20
     # The reserve must exceed the blocks that the store allocates in advance, as the default does.
-    settings = {"storage.reserve": "32 MiB", "storage.log_retention": "1 s", **case.NO_WARNINGS}
+    settings = {"storage.reserve": "32 MiB", "storage.log_retention": "1 s", "storage.undelete_retention": "0", **case.NO_WARNINGS}
 
     def test_the_index_returns_after_the_store_has_filled_the_disk_and_was_emptied(self):
         client = self.wire_imap("alice")

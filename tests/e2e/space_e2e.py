@@ -20,7 +20,7 @@ def addresses(numbers):
 class Space(case.ServerCase):
     users = ("alice",)
     numbers = ports.block()
-    settings = {**addresses(numbers), "storage.sole_log": "1 MiB", "storage.text_index": "false"}
+    settings = {**addresses(numbers), "storage.sole_log": "1 MiB", "storage.text_index": "false", "storage.undelete_retention": "0"}
 
     def used_bytes(self):
         return int(self.server.ctl("status", "--json").stdout.split('"used_bytes":')[1].split(",")[0])

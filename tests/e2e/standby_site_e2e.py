@@ -96,7 +96,7 @@ class SitesCase(unittest.TestCase):
         self.key.write_text(secrets.token_hex(32) + "\n")
         self.credentials = self.s3.credentials(str(self.scratch / "credentials"))
         unreachable = Remote()
-        self.first = self.site(2, unreachable.settings())
+        self.first = self.site(2, {**unreachable.settings(), "storage.undelete_retention": "0"})
         unreachable.close()
         self.first.add_domain()
         for user in ("alice", "bob"):

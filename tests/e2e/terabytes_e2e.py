@@ -180,7 +180,7 @@ class Ageing(SparseCase):
     users = 160 if IS_LARGE else 32
     # Freed pages wait about two seconds for checkpoints. Without this limit on the pace, they would be a third of a small store.
     replaced_bytes_per_s = 0.03 * mail_bytes
-    settings = {"storage.shards": str(users), "storage.text_index": "false", "storage.sole_log": "1 MiB",
+    settings = {"storage.shards": str(users), "storage.text_index": "false", "storage.sole_log": "1 MiB", "storage.undelete_retention": "0",
                 "storage.map_size": f"{4 * mail_bytes // MIB} MiB", "storage.reserve": "1 MiB"}
 
     def message(self):
