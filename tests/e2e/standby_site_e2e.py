@@ -23,6 +23,7 @@ import older
 import pillarbox
 import s3_mock
 from backup_case import inbox
+from list_case import users_table
 from polling import eventually
 from remote import Remote
 from wire import Imap, ManageSieve, Smtp
@@ -323,6 +324,31 @@ class Mishaps(SitesCase):
         second.says("cluster", "late-mail", self.first.data)
         eventually(lambda: second.subjects("alice") == ["reminder", "saved"], "the scheduled message")
         self.assertEqual(second.subjects("alice", "Sent"), ["reminder"])
+
+    def test_late_mail_gives_each_member_of_a_half_served_list_one_copy(self):
+        members = [f"member{n}" for n in range(600)]
+        self.first.ctl("account", "import", "-", stdin=users_table([address(m) for m in members]))
+        self.first.ctl("alias", "add", address("all"), *map(address, members))
+        self.first.ctl("journal", "set", address(members[0]), "--to", "archiver@remote.test")
+        self.rotate()
+        second = self.standby_site()
+
+        def copies(site):
+            return [user["used_messages"] for user in json.loads(site.ctl("user", "list", "--usage", "--json").stdout) if "member" in str(user)]
+
+        self.first.kill9()
+        self.first.settings["storage.flush_delay_ms"] = 400  # The site is lost between two steps of the list.
+        self.first.restart()
+        self.first.deliver("news", "all")
+        eventually(lambda: any(copies(self.first)), "the first step")
+        self.first.kill9()
+        self.promote(second, "--force")
+        second.says("cluster", "late-mail", self.first.data)
+        self.assertEqual((second.queue()[address("all")], max(copies(second))), ("held", 1))
+        second.says("queue", "release", "--state", "held", "--kind", "own,forwarded,notice")
+        eventually(lambda: not second.queue() and all(copies(second)), "the other members' copies")
+        self.assertEqual(copies(second), [1] * len(members))
+        self.assertEqual(len(self.remote.messages_to("archiver@remote.test")), 1)
 
     def test_deleted_mail_gives_its_space_back(self):
         self.rotate()

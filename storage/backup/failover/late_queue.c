@@ -1,4 +1,5 @@
 /* The late messages that are in no folder yet: those in a queue, and those in handoffs. */
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "storage/apply/delivery/handoff_due.h"
@@ -6,16 +7,25 @@
 #include "storage/apply/delivery/outcome.h"
 #include "storage/apply/delivery/sending.h"
 #include "storage/backup/failover/late_shard.h"
+#include "storage/queue/list_steps.h"
 
 #define HELD_MS (UINT64_C(7) * 24 * 3600 * 1000)
 #define HOLD_REASON "late mail of the old site"
+#define ENVELOPE_BYTES (12 * 1024) /* Room in a log entry for the fields of a queued message. */
 
 static struct late_item item_of(uint64_t account, const char *name)
 {
     return (struct late_item){.account = {account}, .name = name, .op = PB__OP_LATE_MAIL__INIT};
 }
 
-/* The old site has counted it against the sender's limits. */
+/* Returns how many served members fit into one log entry beside the message. That is more than one list can have. */
+static size_t served_max(const struct late_message *m)
+{
+    const size_t attached_bytes = size_min(m->body.bytes, BODY_INLINE_MAX);
+    return (REPL_ENTRY_BYTES_MAX - attached_bytes - MESSAGE_RECORD_MAX - ENVELOPE_BYTES) / sizeof(uint64_t);
+}
+
+/* Passes the mail on without its limits, because the old site has already counted it against them. */
 static enum err mail_give(const struct late_shard *s, const struct late_message *m, struct late_item item,
                           const Pb__QueueMail *from)
 {
@@ -26,6 +36,8 @@ static enum err mail_give(const struct late_shard *s, const struct late_message 
     mail.message = from->message;
     mail.parcels = from->parcels;
     mail.n_parcels = from->n_parcels;
+    mail.served = from->served;
+    mail.n_served = size_min(from->n_served, served_max(m));
     mail.release_ms = from->release_ms;
     mail.lifetime_ms = HELD_MS;
     if (!journal_is_copy(from)) {
@@ -99,7 +111,26 @@ static enum err parcels_read(const struct late_shard *s, struct parcel_id from, 
     return store_optional(e);
 }
 
-/* What waits for a remote or frozen account is incoming mail. */
+/* Reads the list members whom the old site has served. Their copies are recovered separately, from folders, handoffs
+ * and queues, so the recovered message must skip them. */
+static enum err served_read(const struct late_shard *s, struct parcel_id message, Pb__QueueMail *io)
+{
+    struct list_step_id step = {message.account, message.email, 0};
+    struct slice members;
+    enum err e;
+    SCOPED_BUF(served, SIZE_MAX / 2);
+    for (; (e = list_step_get(&s->store, step, &members)) == OK; step.number++) {
+        TRY(buf_append_slice(&served, members));
+    }
+    if (served.len > 0) {
+        io->served = arena_dup(s->arena, served.base, served.len);
+        TRY_ALLOC(io->served);
+        io->n_served = served.len / sizeof(*io->served);
+    }
+    return store_optional(e);
+}
+
+/* A message that waits for a remote or frozen account is recovered as incoming mail. */
 static enum err queued_give(const struct late_shard *s, struct parcel_id first, const char *name)
 {
     Pb__QueueMail mail = PB__QUEUE_MAIL__INIT;
@@ -121,6 +152,7 @@ static enum err queued_give(const struct late_shard *s, struct parcel_id first, 
         return copies_give(s, &m, item_of(mail.account, name), &(Pb__OutcomeCopy *){&copy}, 1, row.accepted_ms);
     }
     mail.release_ms = row.first_due_ms;
+    TRY(served_read(s, first, &mail));
     return mail_give(s, &m, item_of(mail.account, name), &mail);
 }
 
