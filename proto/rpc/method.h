@@ -81,6 +81,7 @@
     X(CROSS_COPY_END, cross_copy_end, 74, OpCrossCopyEnd, RESULT(cross_copy_end, OpCrossCopyEndResult))                \
     X(CROSS_COPY_START, cross_copy_start, 75, OpCrossCopyStart, NONE)                                                  \
     X(CROSS_COPY_FINISH, cross_copy_finish, 76, OpCrossCopyFinish, RESULT(cross_copy_end, OpCrossCopyEndResult))       \
+    X(COPY_END, copy_end, 77, OpCopyEnd, RESULT(copy, OpCopyResult))                                                   \
     X(UNDELETE, undelete, 80, OpUndelete, RESULT(undelete, OpUndeleteResult))                                          \
     X(KEPT_DROP, kept_drop, 81, OpKeptDrop, NONE)                                                                      \
     X(LAST_LOGIN_SET, last_login_set, 82, OpLastLoginSet, NONE)                                                        \
@@ -243,6 +244,7 @@
     X(STORE)                                                                                                           \
     X(EXPUNGE)                                                                                                         \
     X(COPY)                                                                                                            \
+    X(COPY_END)                                                                                                        \
     X(MOVE)                                                                                                            \
     X(CROSS_COPY_OPEN)                                                                                                 \
     X(CROSS_COPY_START)                                                                                                \
