@@ -43,6 +43,8 @@ static enum err copy_within(struct backend *b, const struct copy_request *req, s
     op.to = (char *)(uintptr_t)req->folder;
     op.copy_id = id_bytes(req->copy_id);
     op.last = req->last;
+    op.staged = req->staged;
+    op.continues = req->staged && req->continues;
     return account_call(b, req->from, rpc_copy(&op, out), arena);
 }
 
@@ -76,6 +78,7 @@ static enum err cross_open(const struct cross *c)
     op.copy_id = id_bytes(c->req->copy_id);
     op.continues = c->req->continues;
     op.last = c->req->last;
+    op.staged = c->req->staged;
     op.uidnext = c->req->uidnext;
     return account_call(c->backend, c->req->to, rpc_cross_copy_open(&op), c->arena);
 }
@@ -219,17 +222,34 @@ enum err copy_call(struct backend *b, const struct copy_request *req, struct are
     return copy_within(b, req, arena, out);
 }
 
-enum err copy_undo_call(struct backend *b, const struct copy_request *req, struct arena *arena,
-                        const Pb__OpCopyResult **out)
+/* --- the end of a staged COPY --- */
+
+static Pb__OpCopyEnd copy_end_of(const struct copy_request *req)
+{
+    Pb__OpCopyEnd op = PB__OP_COPY_END__INIT;
+    op.account = req->to->id.v;
+    op.copy_id = id_bytes(req->copy_id);
+    return op;
+}
+
+enum err copy_commit_call(struct backend *b, const struct copy_request *req, struct arena *arena,
+                          const Pb__OpCopyResult **out)
+{
+    Pb__OpCopyEnd op = copy_end_of(req);
+    op.to = (char *)(uintptr_t)req->folder;
+    return account_call(b, req->to, rpc_copy_end(&op, out), arena);
+}
+
+enum err copy_settle_call(struct backend *b, const struct copy_request *req)
 {
     struct account_ref target = without_actor(req->to);
-    Pb__OpCopy op = PB__OP_COPY__INIT;
-    op.account = target.id.v;
-    op.copy_id = id_bytes(req->copy_id);
-    op.undo = true;
-    if (req->from->id.v == target.id.v) {
-        op.mailbox = req->mailbox.v;
-        op.uids = req->uids;
+    Pb__OpCopyEnd op = copy_end_of(req);
+    op.settle = true;
+    for (bool filling = true; filling;) {
+        const Pb__OpCopyResult *r;
+        SCOPED_ARENA(scratch, SCRATCH_BYTES_MAX);
+        TRY(account_call(b, &target, rpc_copy_end(&op, &r), &scratch));
+        filling = r->filling;
     }
-    return account_call(b, &target, rpc_copy(&op, out), arena);
+    return OK;
 }

@@ -11,7 +11,8 @@ struct copy_request {
     struct account_ref *to;
     const char *folder;
     bool move;
-    const struct u128 *copy_id; /* of a COPY in several steps, which ends with the `last` one; else NULL */
+    const struct u128 *copy_id; /* of a COPY in several steps; else NULL */
+    bool staged;                /* The copies stay invisible until copy_commit_call. Needs FEATURE_ATOMIC_COPY. */
     bool continues;             /* it is not the first step */
     bool last;
     uint32_t uidnext; /* not 0, between accounts: ERR_STALE unless the folder has this UIDNEXT. Needs FEATURE_LEAVERS */
@@ -21,8 +22,10 @@ struct copy_request {
  * or moved, unless storage has fallen silent. */
 MUST_CHECK enum err copy_call(struct backend *b, const struct copy_request *req, struct arena *arena,
                               const Pb__OpCopyResult **out);
-/* Removes the last OP_UIDS_MAX copies that the steps have made, whatever has become of a guest's rights. The result's
- * `to_mailbox` is 0 when none was left. req->uids covers the originals: within an account the call fails with ERR_STALE
- * if one of them was expunged or marked \Deleted since it was copied. */
-MUST_CHECK enum err copy_undo_call(struct backend *b, const struct copy_request *req, struct arena *arena,
-                                   const Pb__OpCopyResult **out);
+/* Makes the copies of all staged steps visible at once. The result has all their UIDs, and is allocated in the arena.
+ */
+MUST_CHECK enum err copy_commit_call(struct backend *b, const struct copy_request *req, struct arena *arena,
+                                     const Pb__OpCopyResult **out);
+/* Cleans up after a staged COPY, whether or not it is committed, and even if a guest has lost its rights. If this call
+ * fails, the destination's leader does the same work by itself. */
+MUST_CHECK enum err copy_settle_call(struct backend *b, const struct copy_request *req);

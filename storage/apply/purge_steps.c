@@ -6,7 +6,7 @@
 #include "storage/apply/account/purge_queue.h"
 #include "storage/apply/context/dedupe.h"
 #include "storage/apply/context/staging.h"
-#include "storage/apply/copy/copy_record.h"
+#include "storage/apply/copy/copy_staging.h"
 #include "storage/apply/copy/cross_receipt.h"
 #include "storage/apply/delivery/pending.h"
 #include "storage/apply/queue/queue_transit.h"
@@ -446,7 +446,7 @@ struct copy_found {
     struct copy_record record;
 };
 
-/* Takes a copy that was given up. Copies of a removed account go with it. */
+/* Takes the record if it is due. The records of a removed account are deleted with that account. */
 static enum err take_copy(struct op_context *ox, struct slice rest, struct slice value, struct copy_found *out)
 {
     struct account_row row;
@@ -470,7 +470,7 @@ static enum err take_copy(struct op_context *ox, struct slice rest, struct slice
     return OK;
 }
 
-/* The first copy that was given up; account 0 when there is none. */
+/* Finds the first record that is due. The account is 0 if there is none. */
 static enum err find_copy(struct op_context *ox, struct copy_found *out)
 {
     struct key prefix;
@@ -497,6 +497,10 @@ static enum err end_copy(struct op_context *ox)
     TRY(find_copy(ox, found));
     if (found->account == 0) {
         return OK;
+    }
+    if (found->record.staging != 0) {
+        TRY(op_account(ox, found->account, &a));
+        return copy_staging_settle(ox, a, found->id, &found->record);
     }
     if (ox->head.level >= LEVEL_COPY_STEPS) {
         ox->changed = true;

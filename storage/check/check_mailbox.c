@@ -1,5 +1,6 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "storage/apply/copy/copy_record.h"
 #include "storage/check/check_internal.h"
 #include "storage/mailbox/imported.h"
 #include "storage/mailbox/keyword.h"
@@ -22,6 +23,7 @@ struct check_mailbox {
     /* The sets of the summary, as the messages say. They cover the UIDs below summary_uid. */
     struct uidset summary[SUMMARY_SETS];
     uint32_t summary_uid;
+    bool has_record; /* The record of a large COPY names it as its staging mailbox. */
 };
 
 static void check_mailbox_fini(struct check_mailbox *m)
@@ -289,6 +291,49 @@ static bool uses_wrong(const struct check_mailbox *m)
     return memcmp(m->uses, none, sizeof(none)) != 0;
 }
 
+/* --- large copies --- */
+
+/* Counts the messages that a committed COPY has given to the mailbox, but whose rows are still in its staging mailbox.
+ */
+static enum err count_reserved(struct check_mailbox *m, const struct copy_record *record)
+{
+    struct mailbox_row staging;
+    bool found;
+    TRY(check_found(mailbox_get(&m->a->run->store, m->a->id, record->staging, &staging), &found));
+    if (!found || staging.messages != record->runs[0].last - record->runs[0].first + 1) {
+        return OK; /* The caller reports the wrong counters. */
+    }
+    m->have.filling++;
+    m->have.messages += staging.messages;
+    m->have.size_bytes += staging.size_bytes;
+    m->have.unseen += staging.unseen;
+    m->have.deleted += staging.deleted;
+    if (record->runs[0].first >= m->row.recent_uid) {
+        m->have.recent += staging.messages;
+    }
+    return OK;
+}
+
+/* Reads the account's records of large copies that concern the mailbox. Damaged records are reported with the shard. */
+static enum err copy_records_read(struct check_mailbox *m)
+{
+    struct copy_record record;
+    struct u128 id;
+    enum err e;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    TRY(copy_records_open(&sc, &m->a->run->store, m->a->id));
+    while ((e = copy_records_next(&sc, &id, &record)) == OK) {
+        m->has_record = m->has_record || record.staging == m->id;
+        if (record.mailbox == m->id && copy_record_is_filling(&record)) {
+            TRY(count_reserved(m, &record));
+        }
+    }
+    if (e == ERR_CORRUPT) {
+        return OK;
+    }
+    return store_optional(e);
+}
+
 /* --- one mailbox --- */
 
 static void compare(struct check_mailbox *m)
@@ -304,6 +349,7 @@ static void compare(struct check_mailbox *m)
         "the number of rows of expunge history is wrong",
         "the number of keywords is wrong",
         "the number of messages with a keyword is wrong",
+        "the number of unfinished COPY commands is wrong",
     };
     const bool wrong[] = {
         m->have.messages != m->row.messages,     m->have.unseen != m->row.unseen,
@@ -311,6 +357,7 @@ static void compare(struct check_mailbox *m)
         m->have.size_bytes != m->row.size_bytes, m->changes != m->change_rows,
         m->overflows != m->overflow_rows,        m->history_rows != m->row.history_rows,
         m->keyword_rows != m->row.keywords,      uses_wrong(m),
+        m->have.filling != m->row.filling,
     };
     struct key k;
     prefix_of(m, &k, ACCOUNT_MAILBOXES);
@@ -365,7 +412,7 @@ static enum err mailbox_row(void *ctx, const struct key *prefix, struct slice re
         m.id = get_be32(rest.p);
         TRY(check_found(mailbox_get(&m.a->run->store, m.a->id, m.id, &m.row), &found));
     }
-    if (!found || (m.row.state != MAILBOX_LIVE && m.row.state != MAILBOX_DELETED)) {
+    if (!found || m.row.state < MAILBOX_LIVE || m.row.state > MAILBOX_STAGING) {
         check_problem_row(m.a->run, prefix, rest, "a mailbox row cannot be read");
         return OK;
     }
@@ -380,7 +427,16 @@ static enum err mailbox_row(void *ctx, const struct key *prefix, struct slice re
     if (m.row.state == MAILBOX_DELETED) {
         return check_deleted(&m);
     }
+    if (m.row.filling > 0 || m.row.state == MAILBOX_STAGING) {
+        TRY(copy_records_read(&m));
+    }
     compare(&m);
+    if (m.row.state == MAILBOX_STAGING) {
+        if (!m.has_record && check_is_whole(m.a)) {
+            check_problem_row(m.a->run, prefix, rest, "a staging mailbox belongs to no COPY");
+        }
+        return OK;
+    }
     TRY(compare_summary(&m));
     m.a->live_messages += m.have.messages;
     m.a->live_bytes += m.have.size_bytes;

@@ -252,9 +252,9 @@ enum err housekeeping_purge_due(struct kv_txn *t, const uint8_t prefix[5], uint6
     out->op.idle = out->idle;
     TRY(pending_expiry_due(&d.store, wall_ms, &out->due)); /* a step for the shard itself */
     TRY(dir_alias_parts_expiry_due(&d.store, wall_ms, &out->due));
+    TRY(check_table(&d, SHARD_COPIES, check_copy)); /* These come first, because readers may be waiting. */
     TRY(check_table(&d, SHARD_PURGE, check_queue));
     TRY(check_table(&d, SHARD_STAGED, check_staged));
-    TRY(check_table(&d, SHARD_COPIES, check_copy));
     TRY(check_accounts(&d, h));
     out->due = out->due || out->op.n_idle > 0;
     return OK;

@@ -103,6 +103,22 @@ enum err message_skip_uids(struct mailbox_work *w, uint32_t uidnext)
     return OK;
 }
 
+enum err message_reserve(struct mailbox_work *w, const struct mailbox_row *staging)
+{
+    const uint32_t first = w->row->uidnext;
+    TRY(summary_edit_change(w->summary, w->row, first, first + staging->messages - 1, 0, SUMMARY_OF_GONE));
+    w->row->uidnext += staging->messages;
+    w->row->messages += staging->messages;
+    w->row->recent += staging->messages;
+    w->row->unseen += staging->unseen;
+    w->row->deleted += staging->deleted;
+    w->row->size_bytes += staging->size_bytes;
+    mailbox_changed(w);
+    w->acct->used_messages += staging->messages;
+    w->acct->used_bytes += staging->size_bytes;
+    return OK;
+}
+
 enum err message_insert(struct mailbox_work *w, uint32_t uid, const struct message_row *row,
                         const struct flagset *flags)
 {

@@ -29,7 +29,10 @@ MUST_CHECK enum err message_add(struct mailbox_work *w, const struct message_row
                                 uint32_t *out_uid);
 /* For an import: raises UIDNEXT to this one. The UIDs below it count as gone, and none of them is \Recent. */
 MUST_CHECK enum err message_skip_uids(struct mailbox_work *w, uint32_t uidnext);
-/* For an import: as message_add, under a UID below UIDNEXT that no message has. */
+/* Gives the next UIDs to the messages of a staging mailbox, and adds these messages to the counters and the quota. The
+ * UIDs count as gone in the summary until message_insert stores their rows. */
+MUST_CHECK enum err message_reserve(struct mailbox_work *w, const struct mailbox_row *staging);
+/* As message_add, but under a UID below UIDNEXT that no message has. */
 MUST_CHECK enum err message_insert(struct mailbox_work *w, uint32_t uid, const struct message_row *row,
                                    const struct flagset *flags);
 /* Replaces the flags; the row gets the modseq. */

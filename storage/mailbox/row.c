@@ -100,6 +100,17 @@ enum err mailbox_get_live(const struct store *s, struct account_id a, uint64_t m
     return OK;
 }
 
+enum err mailbox_get_complete(const struct store *s, struct account_id a, uint64_t mailbox, struct mailbox_row *out)
+{
+    struct mailbox_row row;
+    TRY(mailbox_get_live(s, a, mailbox, &row));
+    if (row.filling > 0) {
+        return ERR_UNAVAILABLE;
+    }
+    *out = row;
+    return OK;
+}
+
 enum err mailbox_put(const struct store *s, struct account_id a, uint32_t mailbox, const struct mailbox_row *row)
 {
     struct key k;

@@ -47,6 +47,7 @@ struct account_row {
 enum mailbox_state {
     MAILBOX_LIVE = 1,
     MAILBOX_DELETED = 2, /* hidden; its rows go by OpPurge */
+    MAILBOX_STAGING = 3, /* Hidden. It holds the copies of a large COPY (storage/apply/copy/copy_staging.h). */
 };
 
 struct mailbox_row {
@@ -68,7 +69,8 @@ struct mailbox_row {
     uint64_t size_bytes;
     uint64_t expunge_floor; /* expunge history is complete above this modseq */
     uint32_t history_rows;
-    uint32_t counted; /* 1: it counts the messages of each keyword */
+    uint16_t counted; /* 1: it counts the messages of each keyword */
+    uint16_t filling; /* Number of committed COPY commands whose rows have not all arrived yet. */
     /* The rest is stored only when it is not zero. */
     uint32_t summarized; /* its summary covers the UIDs below this one (summary.h) */
     uint32_t imported;   /* the account's Remote.period in which an import has made it; 0: none has */
@@ -189,6 +191,9 @@ MUST_CHECK enum err mailbox_get(const struct store *s, struct account_id a, uint
 /* ERR_NOTFOUND unless the mailbox is live. Takes the id of the wire. */
 MUST_CHECK enum err mailbox_get_live(const struct store *s, struct account_id a, uint64_t mailbox,
                                      struct mailbox_row *out);
+/* The same for a caller that reads the mailbox's messages. ERR_UNAVAILABLE while some of their rows are missing. */
+MUST_CHECK enum err mailbox_get_complete(const struct store *s, struct account_id a, uint64_t mailbox,
+                                         struct mailbox_row *out);
 MUST_CHECK enum err mailbox_put(const struct store *s, struct account_id a, uint32_t mailbox,
                                 const struct mailbox_row *row);
 

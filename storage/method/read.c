@@ -10,7 +10,7 @@ enum err method_mailbox(const struct store *s, uint64_t account, uint64_t mailbo
 {
     struct account_id a = {account};
     TRY(account_get_live(s, a, out_account));
-    return mailbox_get_live(s, a, mailbox, out_mailbox);
+    return mailbox_get_complete(s, a, mailbox, out_mailbox);
 }
 
 enum err method_body_range(const struct store *s, const struct email_row *email, uint32_t offset, uint32_t length,

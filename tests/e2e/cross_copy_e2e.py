@@ -161,7 +161,7 @@ class InSteps(Pair):
 
     settings = {**case.NO_WARNINGS, "storage.undelete_retention": "1 h"}
     COUNT = 2560
-    COPY, MOVE = 52, 53  # proto/rpc/method.h
+    COPY, MOVE, COPY_END = 52, 53, 77  # proto/rpc/method.h
     THIRD_STEP = b"\x1a\x05\x01\xd1\x0f\xaf\x04"  # the field with the UIDs 2001:2560
 
     @classmethod
@@ -218,15 +218,20 @@ class Failures(InSteps):
             self.other.must(command)
         self.copier.must("COPY 1:* Bin")
 
-    def test_a_refused_copy_is_undone_before_its_answer(self):
-        self.copier.must("STORE 7 +FLAGS (\\Deleted)")
+    def test_a_refused_copy_has_shown_nothing(self):
+        self.other.must("SELECT Archive")
         with self.before_third_step():
-            self.assertEqual(self.count("Archive"), 2000)
-            self.other.must("UID MOVE 2001 Trash")
-            self.other.must("SELECT Archive")
-            self.other.must("UID MOVE 1 Trash")
+            self.assertEqual((self.count("Archive"), self.other.must("NOOP")), (0, []))
             self.use_up_quota()
         self.assertEqual((self.answer(), self.count("Archive")), ("NO [OVERQUOTA]", 0))
+
+    def test_the_copies_follow_mail_that_arrives_meanwhile(self):
+        with self.before_third_step():
+            self.other.append("Archive", message("early"))
+            self.expunge("1,2001")
+        _, text, _ = self.copier.finish(b"c")
+        self.assertRegex(text, r"COPYUID \d+ 1:2000,2002:2560 2:2560\]")
+        self.assertEqual(self.subjects(self.user, "Archive")[:3], ["early", "0", "1"])
 
     def test_a_destination_that_is_renamed_or_deleted_keeps_nothing(self):
         with self.before_third_step():
@@ -236,48 +241,24 @@ class Failures(InSteps):
             self.other.must("DELETE Old")
         self.assertEqual((self.answer(), self.count("INBOX")), ("NO [TRYCREATE]", self.COUNT))
 
-    def test_the_copies_stay_if_an_original_is_marked_as_deleted(self):
-        with self.before_third_step():
-            self.other.must("STORE 1 +FLAGS (\\Deleted)")
-            self.use_up_quota()
-        self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
-        self.server.await_log(f"imap.copy_incomplete.*{self.user}")
-
-    def test_the_copies_stay_if_an_original_is_expunged_while_the_undo_is_on_its_way(self):
-        with contextlib.ExitStack() as step:
-            step.enter_context(self.before_third_step())
-            self.use_up_quota()
-            with self.proxy.holding(self.COPY, b"", step.close):
-                self.expunge("1:2000")
-        self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
-
-    def test_the_copies_stay_if_an_original_is_marked_while_the_undo_is_on_its_way(self):
-        with contextlib.ExitStack() as step:
-            step.enter_context(self.before_third_step())
-            self.use_up_quota()
-            with self.proxy.holding(self.COPY, b"", step.close):
-                self.other.must("STORE 2000 +FLAGS (\\Deleted)")
-        self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
-
-    def test_the_copies_stay_if_the_source_is_deleted(self):
+    def test_a_source_that_is_deleted_leaves_no_copies(self):
         self.other.must("RENAME INBOX Source")
         self.copier = self.wire_imap(self.user, "Source")
         with self.before_third_step():
             self.other.must("DELETE Source")
-        self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
+        self.assertEqual((self.copier.finish(b"c")[0], self.count("Archive")), ("NO", 0))
 
-    def test_the_copies_in_a_share_stay_if_an_original_is_expunged(self):
+    def test_a_share_gets_all_copies_or_none(self):
         owner = self.new_user("sharer")
         self.server.ctl("share", "add", owner, self.user, "--all", "--rights", "write")
         second_step = b"\x22\x04\x01\xe9\x07\x00"  # of OpCrossCopyStart: the UID 1001
-        for first, answer, left in (None, "NO [OVERQUOTA]", 0), (1, "BYE", 1000):
+        for quota, answer, copies in ("1000", "NO [OVERQUOTA]", 0), ("1001", "OK [COPYUID", 1001):
             self.server.ctl("user", "quota", owner, "0", "0")
             command = f'c COPY 1:1001 "Other Users/{owner}/Archive"\r\n'.encode()
             with self.proxy.holding(CROSS_COPY_START, second_step, lambda: self.copier.send(command)):
-                self.use_up_quota(owner)
-                if first:
-                    self.expunge(first)
-            self.assertEqual((self.answer(), self.count("Archive", owner)), (answer, left))
+                self.assertEqual(self.count("Archive", owner), 0)
+                self.server.ctl("user", "quota", owner, "0", quota)
+            self.assertEqual((self.answer(), self.count("Archive", owner)), (answer, copies))
 
     def test_a_copy_goes_on_without_its_client(self):
         with self.before_third_step():
@@ -293,6 +274,57 @@ class Failures(InSteps):
 
 
 class Crashes(InSteps):
+    def visible(self, folder):
+        """Counts the messages that a session can really select and find."""
+        return len(self.wire_imap(self.user, folder).must("UID SEARCH ALL")[0].split()) - 2
+
+    def before_commit(self, folder):
+        return self.proxy.holding(self.COPY_END, b"", lambda: self.copier.send(f"c COPY 1:* {folder}\r\n".encode()))
+
+    def test_a_crash_leaves_no_copy_before_the_commit_and_all_after_it(self):
+        for _ in range(3):  # The commit itself moves only 10,000 rows.
+            self.copier.must("COPY 1:* INBOX")
+        with self.before_commit("Archive"):
+            self.restart()
+        self.assertEqual((self.count("Archive"), self.visible("Archive")), (0, 0))
+        self.copier = self.wire_imap(self.user, "INBOX")
+        with contextlib.ExitStack() as commit:
+            commit.enter_context(self.before_commit("Archive"))
+            with self.proxy.holding(self.COPY_END, b"", commit.close):
+                self.restart()
+        self.assertEqual((self.count("Archive"), self.visible("Archive")), (8 * self.COUNT, 8 * self.COUNT))
+        self.server.kill9()
+        status, said = self.server.check()
+        self.server.restart()
+        self.assertEqual(status, 0, said)
+
+    def test_a_crash_in_a_move_leaves_each_message_in_one_folder(self):
+        with self.before_third_step("MOVE 1:* Archive", self.MOVE):
+            self.restart()
+        self.wire_imap(self.user, "INBOX").must("MOVE 1:* Archive")
+        self.assertEqual((self.visible("INBOX"), self.visible("Archive")), (0, self.COUNT))
+
+    def test_only_an_unanswered_commit_ends_the_session(self):
+        self.restart(**{"frontend.rpc_timeout": "3 s"})
+        self.addCleanup(self.restart, **{"frontend.rpc_timeout": "30 s"})
+        self.copier = self.wire_imap(self.user, "INBOX")
+        with self.before_third_step():
+            self.assertEqual(self.answer(), "NO [UNAVAILABLE]")
+        with self.before_commit("Archive"):
+            self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 0))
+        self.server.await_log(f"imap.copy_in_doubt.*{self.user}")
+
+
+class DuringAnUpgrade(InSteps):
+    settings = {**InSteps.settings, "cluster.level_max": "11"}
+
+    def test_a_refused_copy_that_has_shown_messages_ends_the_session(self):
+        with self.before_third_step():
+            self.use_up_quota()
+        self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
+
+
+class OlderLevels(InSteps):
     settings = {**InSteps.settings, "cluster.level_max": "9"}
 
     def purges_pass(self):

@@ -1,8 +1,7 @@
-#include "frontend/imap/copy/imap_copy_undo.h"
+#include "frontend/imap/copy/imap_copy.h"
 #include "frontend/imap/sieve/imap_sieve_event.h"
 #include "frontend/imap/copy/imap_junk.h"
 #include "frontend/imap/mailboxes/imap_quota.h"
-#include "frontend/imap/selected/imap_select.h"
 #include "proto/base/log.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
@@ -25,42 +24,47 @@ static enum err copy_steps(struct imap_session *s, struct copy_request req, cons
     return OK;
 }
 
-/* A NO would say that the destination is as it was. So the command gets no answer, as after a crash. */
-static void end_incomplete(struct imap_session *s, struct imap_command *cmd, const struct imap_failed_copy *c,
-                           enum err why)
+/* Returns whether storage has refused the request. After any other error, storage may have carried it out. */
+static bool copy_is_refusal(enum err e)
 {
-    log_warn("imap.copy_incomplete", "a COPY failed, and the messages that it had already copied could not be removed",
-             LOG_STR("user", s->account.name), LOG_STR("mailbox", c->req.folder),
-             LOG_U64("messages", uidset_count(&c->copied->dest)), LOG_STR("step", err_text(c->error)),
-             LOG_STR("ip", conn_peer_ip(s->conn)), LOG_U64("conn", conn_id(s->conn)), LOG_ERR(why));
-    imap_bye(s, "[UNAVAILABLE] The COPY is incomplete: some of the messages may be in the destination", "unavailable");
+    return e == ERR_QUOTA || e == ERR_LIMIT || e == ERR_NOTFOUND || e == ERR_STALE || e == ERR_PERM ||
+           e == ERR_LOCKED || e == ERR_FULL || e == ERR_INVAL || e == ERR_UNSUPPORTED;
+}
+
+/* Ends the session without a reply to the command, as a crash would. A NO would promise that nothing was copied. */
+static void copy_end_in_doubt(struct imap_session *s, struct imap_command *cmd, const struct copy_request *req,
+                              enum err why)
+{
+    log_warn("imap.copy_in_doubt", "a large COPY failed, but the destination may have got its messages",
+             LOG_STR("user", s->account.name), LOG_STR("mailbox", req->folder), LOG_STR("ip", conn_peer_ip(s->conn)),
+             LOG_U64("conn", conn_id(s->conn)), LOG_ERR(why));
+    imap_bye(s, "[UNAVAILABLE] The COPY was interrupted; check the destination before you repeat it", "unavailable");
     cmd->reply = (struct imap_reply){.status = IMAP_STATUS_NO, .silent = true};
 }
 
-/* RFC 3501, 6.4.7: COPY copies all or nothing. More than OP_UIDS_MAX messages are copied in steps under one id, which
- * are undone if one fails. The quota is checked first, so that the usual refusal shows no copies at all. */
+/* RFC 9051, 6.4.7: COPY copies all messages or none. So more than OP_UIDS_MAX messages are staged in steps, and then
+ * committed together. The quota is checked first, which saves that work in the most common refusal. */
 static enum err copy_large(struct imap_session *s, struct imap_command *cmd, struct copy_request req,
                            const struct uidset *uids, struct imap_copied *copied)
 {
     const struct u128 id = rng_u128(rng_system());
-    const Pb__MailboxInfo *source;
     req.copy_id = &id;
-    enum err e = imap_selected_info(s, cmd->arena, &source);
-    if (e == ERR_NOTFOUND) { /* no reason for TRYCREATE */
-        return ERR_STALE;
-    }
-    TRY(e);
+    req.staged = backend_has(s->cfg->backend, FEATURE_ATOMIC_COPY);
     TRY(imap_quota_check_room(s, &(struct imap_location){req.to, req.folder}, uids));
-    struct imap_failed_copy failed = {.req = req, .copied = copied, .source_modseq = source->highestmodseq};
-    failed.error = copy_steps(s, req, uids, copied);
-    if (failed.error == OK) {
+    enum err e = copy_steps(s, req, uids, copied);
+    const bool commits = e == OK && req.staged;
+    if (commits) {
+        e = imap_copy_commit(s, &req, copied);
+    }
+    if (e == OK) {
         return OK;
     }
-    e = imap_copy_undo(s, &failed);
-    if (e != OK) {
-        end_incomplete(s, cmd, &failed, e);
+    if (copied->dest.n > 0 || (!copy_is_refusal(e) && (commits || !req.staged))) {
+        copy_end_in_doubt(s, cmd, &req, e);
+    } else if (req.staged && copy_is_refusal(e)) {
+        (void)!copy_settle_call(s->cfg->backend, &req); /* The client needs the first error. */
     }
-    return failed.error;
+    return e;
 }
 
 static enum err copy_messages(struct imap_session *s, struct imap_command *cmd, const struct uidset *uids)

@@ -71,6 +71,17 @@ enum err imap_copy_step(struct imap_session *s, struct copy_request req, const s
     return copied_add(io, r);
 }
 
+enum err imap_copy_commit(struct imap_session *s, const struct copy_request *req, struct imap_copied *io)
+{
+    const Pb__OpCopyResult *r;
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    TRY(copy_commit_call(s->cfg->backend, req, &arena, &r));
+    if (r->filling) {
+        (void)!copy_settle_call(s->cfg->backend, req); /* The COPY has succeeded in any case. */
+    }
+    return copied_add(io, r);
+}
+
 void imap_copy_keep_alive(struct imap_session *s, const struct copy_request *req, uint32_t left)
 {
     if (left > 0 && req->to->id.v != req->from->id.v) {

@@ -29,6 +29,8 @@ void imap_copied_fini(struct imap_copied *c);
 /* Copies or moves up to OP_UIDS_MAX messages, and adds them to `io`. */
 MUST_CHECK enum err imap_copy_step(struct imap_session *s, struct copy_request req, const struct uidset *uids,
                                    struct imap_copied *io);
+/* Commits the staged steps, and adds the UIDs of their copies to `io`. */
+MUST_CHECK enum err imap_copy_commit(struct imap_session *s, const struct copy_request *req, struct imap_copied *io);
 /* After a step. Between accounts a command can take longer than clients wait for a silent server. */
 void imap_copy_keep_alive(struct imap_session *s, const struct copy_request *req, uint32_t left);
 /* "COPYUID 38505 304,319 3956:3957" in the arena; NULL when nothing was copied, the user may not read the destination,

@@ -37,8 +37,7 @@ static enum err copy_record_get(const struct store *s, struct account_id a, cons
     return copy_record_decode(v, out);
 }
 
-static enum err copy_record_put(const struct store *s, struct account_id a, const uint8_t id[16],
-                                const struct copy_record *r)
+enum err copy_record_put(const struct store *s, struct account_id a, const uint8_t id[16], const struct copy_record *r)
 {
     struct key k;
     record_key(&k, s, a, id);
@@ -50,6 +49,26 @@ enum err copy_record_del(const struct store *s, struct account_id a, const uint8
     struct key k;
     record_key(&k, s, a, id);
     return store_del_must(s, &k);
+}
+
+enum err copy_records_open(struct scan *sc, const struct store *s, struct account_id a)
+{
+    struct key prefix;
+    key_shard(&prefix, s, SHARD_COPIES);
+    key_u64(&prefix, a.v);
+    return scan_open(sc, s, &prefix);
+}
+
+enum err copy_records_next(struct scan *sc, struct u128 *out_id, struct copy_record *out)
+{
+    struct slice rest;
+    struct slice value;
+    TRY(scan_next(sc, &rest, &value));
+    if (rest.n != sizeof(out_id->b)) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    memcpy(out_id->b, rest.p, rest.n);
+    return copy_record_decode(value, out);
 }
 
 static enum err copy_record_room(const struct copy_record *r, uint32_t first)
@@ -90,7 +109,7 @@ enum err copy_step_load(struct op_context *ox, struct account_id a, ProtobufCBin
 
 enum err copy_step_check(const struct copy_step *s, const struct op_mailbox *to)
 {
-    if (s->recorded && (s->record.undoing || s->record.mailbox != to->id)) {
+    if (s->recorded && (s->record.staging != 0 || s->record.undoing || s->record.mailbox != to->id)) {
         return ERR_STALE;
     }
     return copy_record_room(&s->record, to->row.uidnext);

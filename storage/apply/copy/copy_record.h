@@ -1,10 +1,11 @@
-/* The durable record of a COPY in several steps (RFC 3501, 6.4.7: all or nothing). Each step adds the UIDs it made; the
- * last one deletes the record. An undo turns the record to undoing: then steps are refused, and what was made is
- * removed again, 1,000 messages an entry, until nothing is left and the record goes.
+/* The record of a COPY in several steps. Its key is SHARD_COPIES, the destination's account and the copy's id.
  *
- * After ten minutes without an entry OpPurge deletes the record, and the copies stay: users have seen them. Below
- * LEVEL_COPY_STEPS it undoes the copy instead, and also goes on with an undo that has begun.
- * Rows: SHARD_COPIES account copy-id. */
+ * A staged COPY (copy_staging.h) has a staging mailbox. Its record has no runs until the commit, and then one run with
+ * the reserved UIDs whose rows have not arrived yet.
+ *
+ * Below LEVEL_ATOMIC_COPY, each step is visible at once and adds its UIDs to the runs, and the last step deletes the
+ * record. An undo refuses further steps and removes the copies, 1,000 in each entry. After ten minutes without an
+ * entry, OpPurge deletes such a record and leaves the copies. Below LEVEL_COPY_STEPS it undoes the COPY instead. */
 #pragma once
 
 #include "storage/apply/context/op.h"
@@ -22,16 +23,29 @@ struct copy_record {
     uint32_t mailbox;  /* destination */
     uint32_t undoing;
     uint32_t n;
-    uint32_t zero;
+    uint32_t staging;                    /* The id of the staging mailbox, or 0 if the COPY is not staged. */
     struct copy_run runs[COPY_RUNS_MAX]; /* of destination UIDs, ascending */
 };
 
+MUST_CHECK enum err copy_record_put(const struct store *s, struct account_id a, const uint8_t id[16],
+                                    const struct copy_record *r);
 MUST_CHECK enum err copy_record_del(const struct store *s, struct account_id a, const uint8_t id[16]);
 MUST_CHECK enum err copy_record_decode(struct slice value, struct copy_record *out);
-/* Is it time for an OpPurge of this level to end it? */
+/* Opens a scan of the account's records. The rest of each key is a copy's id. */
+MUST_CHECK enum err copy_records_open(struct scan *sc, const struct store *s, struct account_id a);
+/* Returns the next record of that scan and its id. ERR_NOTFOUND at the end, ERR_CORRUPT. */
+MUST_CHECK enum err copy_records_next(struct scan *sc, struct u128 *out_id, struct copy_record *out);
+
+/* Returns whether the record belongs to a staged COPY that is committed. */
+static inline bool copy_record_is_filling(const struct copy_record *r)
+{
+    return r->staging != 0 && r->n > 0;
+}
+
+/* Returns whether an OpPurge of this level has work with the record. */
 static inline bool copy_record_due(const struct copy_record *r, uint64_t now_ms, uint8_t level)
 {
-    return (r->undoing != 0 && level < LEVEL_COPY_STEPS) ||
+    return copy_record_is_filling(r) || (r->undoing != 0 && level < LEVEL_COPY_STEPS) ||
            (now_ms > r->entry_ms && now_ms - r->entry_ms > COPY_IDLE_MS);
 }
 
@@ -46,7 +60,7 @@ struct copy_step {
 /* For prepare; `out` is zeroed. ERR_INVAL. */
 MUST_CHECK enum err copy_step_load(struct op_context *ox, struct account_id a, ProtobufCBinaryData copy_id,
                                    struct copy_step *out);
-/* ERR_STALE (the copy is being undone, or goes to another mailbox), ERR_LIMIT. */
+/* Checks a visible step. ERR_STALE (the COPY is staged, is being undone, or goes to another mailbox), ERR_LIMIT. */
 MUST_CHECK enum err copy_step_check(const struct copy_step *s, const struct op_mailbox *to);
 /* Records n copies from UID `first` on. The last step deletes the record. */
 MUST_CHECK enum err copy_step_commit(struct op_context *ox, struct copy_step *s, const struct op_mailbox *to,

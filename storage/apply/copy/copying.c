@@ -23,12 +23,12 @@ static size_t keywords_used(const struct op_rows *rows, uint16_t used[KEYWORDS_M
     return n;
 }
 
-/* given: the source's table; NULL: it is read if it is needed. */
-static enum err plan_keywords(struct op_context *ox, const struct keyword_table *given, struct op_copying *c)
+enum err op_copying_plan_keywords(struct op_context *ox, const struct keyword_table *given, struct op_copying *c)
 {
     uint16_t used[KEYWORDS_MAX];
     struct keyword_table table;
     size_t n = keywords_used(&c->rows, used);
+    c->keywords = (struct op_keywords){.n = 0};
     if (n == 0 || (c->rights & RIGHT_WRITE) == 0) {
         return OK;
     }
@@ -58,7 +58,7 @@ static enum err plan_keywords(struct op_context *ox, const struct keyword_table 
 enum err op_copying_plan_rows(struct op_context *ox, const struct keyword_table *table, struct op_copying *c)
 {
     TRY(op_uid_room(c->to, (uint32_t)c->rows.n));
-    return plan_keywords(ox, table, c);
+    return op_copying_plan_keywords(ox, table, c);
 }
 
 enum err op_copying_plan(struct op_context *ox, struct op_account *a, uint64_t mailbox, ProtobufCBinaryData uids,
@@ -95,11 +95,9 @@ static void map_flags(const struct op_copying *c, const struct flagset *in, stru
     }
 }
 
-enum err op_copying_commit(struct op_context *ox, struct op_copying *c, uint32_t *out_first)
+enum err op_copying_store(struct op_context *ox, const struct op_copying *c, struct mailbox_work *w,
+                          uint32_t reserved_uid)
 {
-    struct mailbox_work w = op_work(ox, c->to);
-    *out_first = c->to->row.uidnext;
-    TRY(op_keywords_commit(ox, c->to, &c->keywords));
     for (size_t i = 0; i < c->rows.n; i++) {
         const struct op_row *r = &c->rows.list[i];
         struct message_row row = r->row;
@@ -108,28 +106,46 @@ enum err op_copying_commit(struct op_context *ox, struct op_copying *c, uint32_t
         map_flags(c, &r->flags, &flags);
         row.save_s = op_wall_s(ox);
         if (!c->moving) {
-            TRY(email_ref_take(&ox->store, w.account, row.email));
+            TRY(email_ref_take(&ox->store, w->account, row.email));
         }
-        TRY(message_add(&w, &row, &flags, &uid));
+        if (reserved_uid != 0) {
+            TRY(message_insert(w, reserved_uid + (uint32_t)i, &row, &flags));
+        } else {
+            TRY(message_add(w, &row, &flags, &uid));
+        }
     }
     return OK;
+}
+
+enum err op_copying_commit(struct op_context *ox, struct op_copying *c, uint32_t *out_first)
+{
+    struct mailbox_work w = op_work(ox, c->to);
+    *out_first = c->to->row.uidnext;
+    TRY(op_keywords_commit(ox, c->to, &c->keywords));
+    return op_copying_store(ox, c, &w, 0);
+}
+
+enum err op_copying_describe(struct op_context *ox, const struct op_mailbox *to, uint32_t rights, uint32_t first,
+                             Pb__OpCopyResult *io)
+{
+    struct uidset *dest = op_set(ox);
+    if (first != 0) {
+        TRY(uidset_add_range(dest, first, to->row.uidnext - 1));
+        TRY(op_script_event(ox, to, &io->event));
+    }
+    io->to_mailbox = to->id;
+    io->uidvalidity = (rights & RIGHT_READ) != 0 ? to->row.uidvalidity : 0; /* RFC 4315, 3 */
+    io->modseq = to->account->modseq;
+    return op_pack_uids(ox, dest, &io->dest_uids);
 }
 
 enum err op_copying_answer(struct op_context *ox, const struct op_copying *c, uint32_t first, Pb__OpCopyResult *out)
 {
     Pb__OpCopyResult answer = PB__OP_COPY_RESULT__INIT;
     struct uidset *source;
-    struct uidset *dest = op_set(ox);
     TRY(op_rows_uids(ox, &c->rows, &source));
-    if (c->rows.n > 0) {
-        TRY(uidset_add_range(dest, first, first + (uint32_t)c->rows.n - 1));
-        TRY(op_script_event(ox, c->to, &answer.event));
-    }
     TRY(op_pack_uids(ox, source, &answer.source_uids));
-    TRY(op_pack_uids(ox, dest, &answer.dest_uids));
-    answer.to_mailbox = c->to->id;
-    answer.uidvalidity = (c->rights & RIGHT_READ) != 0 ? c->to->row.uidvalidity : 0; /* RFC 4315, 3 */
-    answer.modseq = c->to->account->modseq;
+    TRY(op_copying_describe(ox, c->to, c->rights, first, &answer));
     *out = answer;
     return OK;
 }

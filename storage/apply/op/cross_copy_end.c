@@ -2,8 +2,7 @@
  * OpCopy does, with the receipt's emails in place of a source. ERR_INVAL, ERR_NOTFOUND (account). */
 #include "proto/base/plant.h"
 #include "storage/apply/context/quota.h"
-#include "storage/apply/copy/copy_record.h"
-#include "storage/apply/copy/copying.h"
+#include "storage/apply/copy/copy_staging.h"
 #include "storage/apply/copy/cross_cause.h"
 #include "storage/apply/copy/cross_receipt.h"
 
@@ -11,6 +10,7 @@ struct cross_copy_end_plan {
     struct receipt_work work;
     struct op_copying copying;
     struct copy_step step;
+    struct op_mailbox *staging; /* NULL unless the step is staged. */
 };
 
 static enum err message_flags(const Pb__CrossCopyMessage *m, size_t n_keywords, struct flagset *out)
@@ -88,6 +88,9 @@ static enum err commit_check(struct op_context *ox, const Pb__OpCrossCopyEnd *re
     if (row->continues && !p->step.recorded) {
         return ERR_STALE;
     }
+    if (row->staged) {
+        return copy_staging_plan(ox, &p->step, &table, c, &p->staging);
+    }
     return copy_step_check(&p->step, c->to);
 }
 
@@ -116,6 +119,9 @@ static enum err messages_store(struct op_context *ox, struct cross_copy_end_plan
         TRY(store_del_must(&ox->store, &k));
     }
     TRY(receipt_drop_emails(ox, &p->work.name));
+    if (p->staging != NULL) {
+        return copy_staging_add(ox, &p->step, &p->copying, p->staging);
+    }
     if (rows->n > 0) {
         TRY(op_copying_commit(ox, &p->copying, out_first));
     }

@@ -2,6 +2,9 @@
  * ERR_EXISTS, ERR_INVAL, ERR_UNAVAILABLE (too many are under way). */
 #include "storage/apply/account/remote_op.h"
 #include "storage/apply/copy/cross_receipt.h"
+#include "storage/mailbox/pb_check.h"
+
+#define OPEN_FIELD_STAGED 8
 
 struct cross_copy_open_plan {
     struct cross_key name;
@@ -34,16 +37,22 @@ static enum err cross_copy_open_commit(struct op_context *ox, const void *reques
     row.copy_id = req->copy_id;
     row.last = req->last;
     row.continues = req->continues;
+    row.staged = req->staged && ox->head.level >= LEVEL_ATOMIC_COPY;
     if (ox->head.level >= LEVEL_LEAVERS) {
         row.uidnext = req->uidnext;
     }
     return receipt_put(ox, &p->name, &row);
 }
 
+static uint8_t cross_copy_open_level(struct slice request)
+{
+    return pb_has_field(request, OPEN_FIELD_STAGED) ? LEVEL_ATOMIC_COPY : LEVEL_CROSS_COPY;
+}
+
 STORAGE_OP(cross_copy_open) = {
     .method = METHOD_CROSS_COPY_OPEN,
     .grows = true,
-    .level = LEVEL_CROSS_COPY,
+    .level_of = cross_copy_open_level,
     .access = {.needs = {{.name = "to", .all = RIGHT_INSERT}}},
     .plan_bytes = sizeof(struct cross_copy_open_plan),
     .prepare = cross_copy_open_prepare,

@@ -24,7 +24,12 @@ static enum err mailbox_delete_check(struct op_context *ox, struct mailbox_delet
     TRY(tree_find(&ox->store, p->account->id, &p->path, &p->at, &p->parent));
     TRY(tree_has_children(&ox->store, p->account->id, p->at.node, &p->has_children));
     if (p->at.mailbox != 0) {
-        return store_required(op_mailbox(ox, p->account, p->at.mailbox, &p->mailbox));
+        TRY(store_required(op_mailbox(ox, p->account, p->at.mailbox, &p->mailbox)));
+        if (p->mailbox->row.filling > 0) { /* The missing rows could not be kept for undelete. */
+            ox->unrecorded = true;
+            return ERR_UNAVAILABLE;
+        }
+        return OK;
     }
     if (p->has_children) {
         return ERR_NONEMPTY;

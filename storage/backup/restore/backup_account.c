@@ -7,6 +7,7 @@
 #include "replication/log/body.h"
 #include "replication/offline/load.h"
 #include "storage/apply/context/staging.h"
+#include "storage/apply/copy/copy_staging.h"
 #include "storage/apply/restoring_settle.h"
 #include "storage/apply/backup_entries.h"
 #include "storage/backup/backup_io.h"
@@ -320,6 +321,7 @@ static enum err shard_search(const struct backup_account_config *cfg, const stru
         return OK;
     }
     TRY(restoring_account_settle(&f.store, io->shard, &here, 0));
+    TRY(copy_staging_fill_all(&f.store, io->account));
     TRY(bodies_want(&f, io->account));
     return bodies_fill(&f, why);
 }
@@ -348,6 +350,7 @@ enum err backup_accounts_fill(const struct backup_account_config *cfg, struct ba
         TRY(store_optional(restoring_account_get(&f.store, io->shard, account, &found)));
         if (found.whole) {
             TRY(backup_numbers_add(&io->whole, account.v));
+            TRY(copy_staging_fill_all(&f.store, account));
             TRY(bodies_want(&f, account));
         }
     }

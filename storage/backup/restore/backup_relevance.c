@@ -88,9 +88,9 @@ static enum backup_relevance op_relevance(const struct entry_head *head, const v
     default:
         break;
     }
-    if ((head->method == METHOD_COPY && copy->copy_id.len > 0) ||
+    if (head->method == METHOD_COPY_END || (head->method == METHOD_COPY && copy->copy_id.len > 0) ||
         (head->method == METHOD_CROSS_COPY_OPEN && open->copy_id.len > 0)) {
-        return shared_if(named); /* a step of the whole shard may undo it */
+        return shared_if(named); /* An OpPurge of the whole shard may end the COPY. */
     }
     if (head->method == METHOD_ARCHIVE_EMAIL && archived->body != NULL && archived->body->staged_index != 0) {
         return shared_if(named); /* its reservation is the shard's */

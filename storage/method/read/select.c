@@ -99,7 +99,7 @@ static enum err select_run(struct read_context *rc, const ProtobufCMessage *requ
     answer.info = &info;
     TRY(account_get_live(&s, a, &acct));
     TRY(select_find_mailbox(rc, &s, req, &acct, &mailbox));
-    TRY(mailbox_get_live(&s, a, mailbox, &row));
+    TRY(mailbox_get_complete(&s, a, mailbox, &row));
     TRY(fill_mailbox(rc, &s, req, mailbox, &row, &answer));
     return pb_pack(&answer.base, meta);
 }

@@ -14,7 +14,8 @@ void write_queue_init(struct write_queue *q)
 static bool is_bulk(const struct account_write *w)
 {
     return w->method == METHOD_STORE || w->method == METHOD_EXPUNGE || w->method == METHOD_COPY ||
-           w->method == METHOD_MOVE || w->method == METHOD_MAILBOX_DELETE || w->method == METHOD_PURGE;
+           w->method == METHOD_COPY_END || w->method == METHOD_MOVE || w->method == METHOD_MAILBOX_DELETE ||
+           w->method == METHOD_PURGE;
 }
 
 static struct list *bucket_of(struct write_queue *q, const struct account_write *w)

@@ -38,6 +38,7 @@ const std::map<int, Needs> kOpen = {
     {METHOD_STORE, {"r", "swt"}},
     {METHOD_EXPUNGE, {"re"}},
     {METHOD_COPY, {"r"}},
+    {METHOD_COPY_END, {nullptr}},
     {METHOD_MOVE, {"rte"}},
     {METHOD_CROSS_COPY_START, {"r"}},
     {METHOD_CROSS_COPY_OPEN, {nullptr}},

@@ -165,6 +165,26 @@ inline std::vector<Entry> shard_entries()
     copy.last = false;
     copy.undo = true;
     e.push_back({METHOD_COPY, pack(copy), kAlice, ""});
+    static std::string staged_id(16, 's');
+    copy.undo = false;
+    copy.staged = true;
+    copy.copy_id = bin(staged_id);
+    const Entry staged = {
+        .method = METHOD_COPY, .op = pack(copy), .account = kAlice, .body = "", .level = LEVEL_ATOMIC_COPY};
+    e.push_back(staged);
+    for (bool settle : {false, true}) {
+        Pb__OpCopyEnd end = PB__OP_COPY_END__INIT;
+        end.account = kAlice;
+        end.copy_id = copy.copy_id;
+        end.to = copy.to;
+        end.settle = settle;
+        e.push_back({.method = METHOD_COPY_END,
+                     .op = pack(end),
+                     .account = kAlice,
+                     .body = "",
+                     .level = LEVEL_ATOMIC_COPY,
+                     .before = {staged}});
+    }
 
     Pb__OpMove move = PB__OP_MOVE__INIT;
     move.account = kAlice;
