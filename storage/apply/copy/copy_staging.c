@@ -21,6 +21,9 @@ static enum err staging_load(struct op_context *ox, struct op_account *a, uint32
     if (id != 0) {
         TRY(store_required(mailbox_get(&ox->store, a->id, id, &m->row)));
     }
+    if (m->row.state != MAILBOX_STAGING || m->row.uidnext <= m->row.messages) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
     *out = m;
     return OK;
 }
@@ -148,7 +151,7 @@ static enum err fill_batch(struct op_context *ox, struct op_mailbox *staging, st
     SCOPED_UIDSET(uids);
     TRY(uidset_add_range(&uids, first, first + n - 1));
     TRY(op_rows_collect(ox, staging, &uids, &c.rows));
-    if (c.rows.n != n) {
+    if (c.rows.n != n || io_reserved->first == 0 || (uint64_t)io_reserved->first + n > to->row.uidnext) {
         return ERR_HERE(ERR_CORRUPT);
     }
     TRY(fill_plan_keywords(ox, &c));
