@@ -18,7 +18,8 @@
     "backup.read_back bucket.proxy_url cluster.copy imap.idle_keepalive smtp.bare_line_ends "                          \
     "limits.list_recipients_day rspamd.forward_junk storage.checkpoint_interval storage.scrub_rate "                   \
     "limits.count_local limits.user_spam_hour submission.milters submission.on_filter_failure submission.on_spam "     \
-    "submission.rspamd_url storage.autoexpunge_interval storage.autoexpunge_rate storage.busy_percent "
+    "submission.rspamd_url storage.autoexpunge_interval storage.autoexpunge_rate storage.busy_percent "                \
+    "storage.api_socket "
 
 void server_config_level_set(const struct config *c)
 {
