@@ -1,9 +1,7 @@
 #include "proto/rpc/server_internal.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
 #include <time.h>
 
@@ -50,41 +48,53 @@ static enum err inproc_listen(struct rpc_server *srv, const char *url, struct in
     return e;
 }
 
+static enum err stream_listen(struct rpc_server *srv, struct server_listener listener, struct buf *why)
+{
+    const int error = server_stream_listen(srv, listener);
+    if (error != 0) {
+        return rpc_socket_error(error, "listen", listener.url, why);
+    }
+    return OK;
+}
+
 static enum err listen_one(struct rpc_server *srv, const char *url, bool pub, struct buf *why)
 {
     if (!rpc_url_is_inproc(url)) {
-        int error = server_stream_listen(srv, url, pub, RPC_CALLER_LOCAL);
-        if (error == 0) {
-            return OK;
-        }
-        return rpc_socket_error(error, "listen", url, why);
+        return stream_listen(srv, (struct server_listener){url, pub, RPC_CALLER_LOCAL}, why);
     }
     return inproc_listen(srv, url, pub ? &srv->hints : &srv->port, why);
+}
+
+static enum err listen_at_file(struct rpc_server *srv, const struct rpc_socket_file *file, struct buf *why)
+{
+    char url[PATH_MAX];
+    if (slice_str(file->path).n == 0) {
+        return OK;
+    }
+    (void)snprintf(url, sizeof(url), IPC_SCHEME "%s", file->path);
+    return stream_listen(srv, (struct server_listener){.url = url, .unix_caller = file->caller}, why);
 }
 
 static enum err listen_in_folder(struct rpc_server *srv, const struct rpc_socket_folder *folder, const char *name,
                                  struct buf *why)
 {
-    static const char scheme[] = "ipc://";
     char url[PATH_MAX];
     if (slice_str(folder->path).n == 0) {
         return OK;
     }
-    (void)snprintf(url, sizeof(url), "%s%s/%s", scheme, folder->path, name); /* no socket has a path that is cut */
-    int error = server_stream_listen(srv, url, strcmp(name, "events") == 0, folder->caller);
-    if (error == 0 && chmod(url + strlen(scheme), 0660) != 0) {
-        error = errno;
-    }
-    if (error != 0) {
-        return rpc_socket_error(error, "listen", url, why);
-    }
-    return OK;
+    (void)snprintf(url, sizeof(url), IPC_SCHEME "%s/%s", folder->path, name); /* no socket has a path that is cut */
+    const struct server_listener listener = {
+        .url = url, .pub = strcmp(name, "events") == 0, .unix_caller = folder->caller, .for_group = true};
+    return stream_listen(srv, listener, why);
 }
 
 static enum err listen_all(struct rpc_server *srv, const struct rpc_server_config *cfg, struct buf *why)
 {
     for (size_t i = 0; i < cfg->n_pub_urls; i++) {
         TRY(listen_one(srv, cfg->pub_urls[i], true, why));
+    }
+    for (size_t i = 0; i < cfg->n_files; i++) {
+        TRY(listen_at_file(srv, &cfg->files[i], why));
     }
     for (size_t i = 0; i < cfg->n_urls; i++) {
         TRY(listen_one(srv, cfg->urls[i], false, why));

@@ -44,8 +44,15 @@ struct rpc_socket_folder {
     enum rpc_caller caller;
 };
 
+/* A unix socket for calls, which only the server's own user may use. */
+struct rpc_socket_file {
+    const char *path; /* NULL or "": none */
+    enum rpc_caller caller;
+};
+
+/* If a full disk keeps a unix socket from being created, the server starts without it and creates it later. */
 struct rpc_server_config {
-    const char *const *urls; /* at least one; two of inproc are ERR_INVAL */
+    const char *const *urls; /* two of inproc are ERR_INVAL */
     size_t n_urls;
     const char *const *pub_urls; /* hints */
     size_t n_pub_urls;
@@ -56,6 +63,8 @@ struct rpc_server_config {
     uint32_t greeting_ms;      /* time limit for TLS and greeting of a new connection. Default 5,000 */
     const struct rpc_socket_folder *folders;
     size_t n_folders;
+    const struct rpc_socket_file *files;
+    size_t n_files;
     /* If true, subscribers can limit their hints to the accounts that they watch (hint_filter.h). The request handler
      * must then call rpc_server_watch for each request that carries a subscriber's token. */
     bool filters_hints;

@@ -38,7 +38,16 @@ struct rpc_server {
 void server_request_run(struct server_request *r);
 
 /* --- server_stream.c --- errno */
-MUST_CHECK int server_stream_listen(struct rpc_server *srv, const char *url, bool pub, enum rpc_caller unix_caller);
+#define IPC_SCHEME "ipc://"
+
+struct server_listener {
+    const char *url;
+    bool pub;
+    enum rpc_caller unix_caller;
+    bool for_group; /* The unix socket's group may connect too. */
+};
+
+MUST_CHECK int server_stream_listen(struct rpc_server *srv, struct server_listener listener);
 /* Once, after the last server_stream_listen. */
 MUST_CHECK int server_stream_start(struct rpc_server *srv);
 void server_stream_publish(struct rpc_server *srv, const struct rpc_hint *h);

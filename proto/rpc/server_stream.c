@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <stddef.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/list.h"
+#include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/rng.h"
@@ -14,7 +16,7 @@
 #include "proto/rpc/transport/refusal.h"
 #include "proto/rpc/transport/stream.h"
 
-#define LISTENERS_MAX 16
+#define LISTENERS_MAX 24
 /* Maximum number of hints that wait to be sent to one subscriber. Further hints are dropped. */
 #define HINTS_QUEUED 1024
 /* Maximum number of accounts that all subscribers together may register for hints. That many take about 100 MB. */
@@ -43,14 +45,15 @@ enum source_kind { SOURCE_PORT, SOURCE_PEER };
 
 struct port {
     enum source_kind kind; /* first */
-    int fd;
+    int fd;                /* -1 until the socket has been created */
     char *url;
     bool pub;
     bool secure;
     bool local; /* a unix socket */
+    bool for_group;
     enum rpc_caller unix_caller;
     struct rpc_refusal refusal;
-    bool starved; /* accepting failed for want of descriptors or memory: tried again a little later */
+    bool starved; /* Creating the socket or accepting failed for lack of a resource, and will be retried. */
 };
 
 /* An accepted connection. Freed by the I/O thread once it is closed and no request of it is with the handler. */
@@ -428,14 +431,35 @@ static void unidentified_expire(struct stream_server *ss)
     (void)pthread_mutex_unlock(&ss->mutex);
 }
 
+/* Creates the port's socket. Returns 0 or an errno. */
+static int port_open(struct stream_server *ss, struct port *port)
+{
+    int fd;
+    int error = rpc_socket_listen(port->url, &fd);
+    if (error != 0) {
+        return error;
+    }
+    if (port->for_group && chmod(port->url + strlen(IPC_SCHEME), 0660) != 0) {
+        error = errno;
+    } else {
+        error = rpc_poller_add(&ss->poller, fd, port);
+    }
+    if (error != 0) {
+        rpc_socket_close(fd);
+        return error;
+    }
+    port->fd = fd;
+    return 0;
+}
+
 static bool ports_retry(struct stream_server *ss)
 {
     bool starved = false;
-    for (uint32_t i = 0; i < ss->n_ports; i++) {
-        if (ss->ports[i].starved) {
-            port_accept(ss, &ss->ports[i]);
-            starved = starved || ss->ports[i].starved;
+    for (struct port *port = ss->ports; port < ss->ports + ss->n_ports; port++) {
+        if (port->starved && (port->fd >= 0 || port_open(ss, port) == 0)) {
+            port_accept(ss, port);
         }
+        starved = starved || port->starved;
     }
     return starved;
 }
@@ -464,7 +488,7 @@ static void *io_main(void *arg)
 {
     struct stream_server *ss = arg;
     struct rpc_poll_event ev[EVENTS_MAX];
-    bool starved = false;
+    bool starved = ports_retry(ss);
     while (!io_done(ss)) {
         int n = rpc_poller_wait(&ss->poller, ev, EVENTS_MAX, io_wait_ms(ss, starved));
         for (int i = 0; i < n; i++) {
@@ -509,7 +533,7 @@ static int streams_open(struct rpc_server *srv)
     return 0;
 }
 
-int server_stream_listen(struct rpc_server *srv, const char *url, bool pub, enum rpc_caller unix_caller)
+int server_stream_listen(struct rpc_server *srv, struct server_listener listener)
 {
     int error;
     if (srv->streams == NULL && (error = streams_open(srv)) != 0) {
@@ -520,20 +544,26 @@ int server_stream_listen(struct rpc_server *srv, const char *url, bool pub, enum
         return EINVAL;
     }
     struct port *port = &ss->ports[ss->n_ports];
-    port->kind = SOURCE_PORT;
-    port->pub = pub;
-    port->unix_caller = unix_caller;
-    port->local = !rpc_url_is_tcp(url);
-    port->secure = srv->cfg.tls != NULL && rpc_url_is_tcp(url);
-    if ((error = rpc_socket_listen(url, &port->fd)) != 0) {
-        return error;
-    }
-    if ((port->url = mem_strdup(url)) == NULL) {
-        rpc_socket_close(port->fd);
+    *port = (struct port){.kind = SOURCE_PORT,
+                          .fd = -1,
+                          .url = mem_strdup(listener.url),
+                          .pub = listener.pub,
+                          .secure = srv->cfg.tls != NULL && rpc_url_is_tcp(listener.url),
+                          .local = !rpc_url_is_tcp(listener.url),
+                          .for_group = listener.for_group,
+                          .unix_caller = listener.unix_caller};
+    if (port->url == NULL) {
         return ENOMEM;
     }
     ss->n_ports++;
-    return rpc_poller_add(&ss->poller, port->fd, port);
+    error = port_open(ss, port);
+    if (!port->local || (error != ENOSPC && error != EDQUOT)) {
+        return error;
+    }
+    log_warn("rpc.socket_delayed", "the disk is too full for a socket; it will be created when space is available",
+             LOG_STR("url", port->url));
+    port->starved = true;
+    return 0;
 }
 
 int server_stream_start(struct rpc_server *srv)
@@ -638,7 +668,9 @@ void server_stream_close(struct rpc_server *srv)
         peer_free(LIST_ENTRY(it, struct peer, node));
     }
     for (uint32_t i = 0; i < ss->n_ports; i++) {
-        rpc_socket_close(ss->ports[i].fd);
+        if (ss->ports[i].fd >= 0) {
+            rpc_socket_close(ss->ports[i].fd);
+        }
         mem_free(ss->ports[i].url);
     }
     hint_filter_fini(&ss->filter);

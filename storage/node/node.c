@@ -39,7 +39,6 @@
 #include "storage/node/scrub/scrub.h"
 #include "storage/node/writer/writer.h"
 
-#define URLS_MAX 16
 #define READERS 2
 
 struct node {
@@ -383,18 +382,16 @@ static void requests_unmake(struct node *n)
 
 static enum err server_open(struct node *n)
 {
-    char socket[1100];
-    const char *urls[URLS_MAX + 1];
-    size_t count = 0;
-    snprintf(socket, sizeof(socket), "ipc://%s/ctl.sock", n->data_dir);
-    urls[count++] = socket;
-    for (size_t i = 0; i < n->cfg->n_rpc_urls && count < URLS_MAX; i++) {
-        urls[count++] = n->cfg->rpc_urls[i];
-    }
+    char ctl[sizeof(n->data_dir) + 16];
+    char api[sizeof(n->data_dir) + 16];
+    snprintf(ctl, sizeof(ctl), "%s/ctl.sock", n->data_dir);
+    snprintf(api, sizeof(api), "%s/api.sock", n->data_dir);
+    const struct rpc_socket_file files[] = {
+        {ctl, RPC_CALLER_LOCAL}, {api, RPC_CALLER_API}, {n->cfg->api_socket, RPC_CALLER_API}};
     const struct rpc_socket_folder folders[] = {{n->cfg->mx_sockets, RPC_CALLER_MX},
                                                 {n->cfg->relay_sockets, RPC_CALLER_RELAY}};
-    struct rpc_server_config rc = {.urls = urls,
-                                   .n_urls = count,
+    struct rpc_server_config rc = {.urls = n->cfg->rpc_urls,
+                                   .n_urls = n->cfg->n_rpc_urls,
                                    .pub_urls = n->cfg->pub_urls,
                                    .n_pub_urls = n->cfg->n_pub_urls,
                                    .user = &n->requests,
@@ -402,6 +399,8 @@ static enum err server_open(struct node *n)
                                    .tls = n->cfg->rpc_tls,
                                    .folders = folders,
                                    .n_folders = sizeof(folders) / sizeof(folders[0]),
+                                   .files = files,
+                                   .n_files = sizeof(files) / sizeof(files[0]),
                                    .filters_hints = true};
     return rpc_server_open(&rc, &n->rpc, n->why);
 }

@@ -42,6 +42,21 @@ class Life(unittest.TestCase):
             self.assertIn(words, r.stderr)
             self.assertIsNone(pillarbox.DEFECT.search(r.stderr))
 
+    def test_a_local_socket_has_the_rights_of_an_api_certificate(self):
+        own = os.path.join(self.server.folder, "api-socket")
+        self.server.settings["storage.api_socket"] = own
+        self.server.start()
+        for path, used in ("", self.server.data + "/api.sock"), (own, own):
+            a = api.Api(self.server, {"storage.api_socket": path}).start()
+            operator = a.token("operator")
+            self.assertIn(f'"storage":"ipc://{used}"', a.log())
+            self.assertEqual(os.stat(used).st_mode & 0o777, 0o600)
+            operator.put("/tenants/t", {})
+            operator.get("/cluster")
+            for method, route, body in ("PUT", "/cluster/replicas", {"replicas": 3}), ("POST", "/scrub/start", {}), ("POST", "/shards", {}):
+                self.assertEqual(operator.call(method, route, body).status, 403, route)
+            a.stop()
+
     def test_it_waits_for_storage_serves_by_tls_and_proxy_and_drains(self):
         systemd = Systemd(os.path.join(self.server.folder, "notify"))
         self.addCleanup(systemd.close)

@@ -6,6 +6,7 @@ skipped, and says so.
 """
 # Covers: storage/kv storage/check replication/log
 
+import contextlib
 import json
 import os
 import random
@@ -21,7 +22,7 @@ import mail
 import pillarbox
 import wire
 from polling import DEADLINE_S, eventually
-from small_disk import SmallDisk
+from small_disk import SmallDisk, mount_xfs
 
 DISK_BYTES = 48 << 20
 MESSAGE_BYTES = 100000
@@ -103,6 +104,52 @@ class FullDisk(SmallDisk, Disk):
         code, text = self.server.check()
         self.assertEqual(code, 0, text)
         self.server.restart()
+
+
+class FullXfs(SmallDisk, Disk):
+    """Another program fills the disk while the server is stopped. XFS then creates no file, not even in place of a deleted one."""
+    settings = {"storage.reserve": "8 MiB", "storage.map_size": "1 GiB"}
+
+    @classmethod
+    def mount(cls):
+        return mount_xfs(cls.server.data, os.path.join(cls.server.folder, "image"))
+
+    def setUp(self):
+        self.other = os.path.join(self.server.data, "other-program")
+        self.addCleanup(os.remove, self.other)
+        eventually(lambda: self.deliver_code(mail.made(1, 5000)) == 250, "mail is accepted")
+        self.stored = self.uids(self.imap("alice", "INBOX"))
+
+    def stop(self):
+        for p in reversed(self.server.processes):
+            self.assertEqual(p.terminate(), 0)
+
+    def start_on_a_full_disk(self):
+        with open(self.other, "ab", 0) as f:
+            for step in 1 << 24, 1 << 20, 1 << 16, 1 << 12:
+                with contextlib.suppress(OSError):
+                    for _ in range(10000):
+                        os.posix_fallocate(f.fileno(), os.fstat(f.fileno()).st_size, step)
+        self.assertRaises(OSError, open, self.other + "-2", "x")
+        self.server.restart()
+        client = self.imap("alice", "INBOX")
+        self.assertEqual(self.uids(client), self.stored)
+        self.assertTrue(self.body_of(client, self.stored[-1]).endswith(mail.made(1, 5000)))
+
+    def test_mail_is_read_and_ctl_works_after_a_crash_and_after_a_stop(self):
+        for end in self.server.kill9, self.stop:
+            end()
+            self.start_on_a_full_disk()
+            self.assertIn("FULL", self.server.ctl("status").stdout)
+            self.assertTrue(os.path.exists(os.path.join(self.server.data, "running.yaml")))
+
+    def test_without_a_reserve_mail_is_read_and_the_sockets_follow_when_there_is_space(self):
+        self.stop()
+        os.truncate(os.path.join(self.server.data, "start.reserve"), 0)
+        self.start_on_a_full_disk()
+        self.server.await_log("rpc.socket_delayed")
+        os.truncate(self.other, 0)
+        eventually(lambda: self.server.ctl("status", check=False).returncode == 0, "ctl reaches the node")
 
 
 class FailedFlush(Disk):

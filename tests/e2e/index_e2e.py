@@ -273,7 +273,7 @@ class OlderMail(Index):
         self.server.ctl("backup", backup)
         self.stop()
         self.assertEqual(self.server.check()[0], 0)
-        shutil.copytree(self.server.data, copy, ignore=shutil.ignore_patterns("text.mdb", "ctl.sock"))
+        shutil.copytree(self.server.data, copy, ignore=shutil.ignore_patterns("text.mdb", "*.sock"))
         self.server.start()
         self.go_back(lambda: self.restore(backup, self.server.data))
         self.server.await_log("the index belongs to another store")

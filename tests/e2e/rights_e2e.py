@@ -57,6 +57,9 @@ def search_for(field):
 
 # For the methods of which a kind may make only some requests. An empty request is tried too.
 SAMPLES = {
+    "fetch": [{"columns": FETCH_CONTENT}],
+    "metadata": [{"names": ["/shared/imapsieve/script"]}],
+    "metadata_set": [{"changes": [{"name": "/shared/imapsieve/script", "remove": True}]}],
     "map": [{"since": {"requester_rpc": "tcp://127.0.0.1:9"}}],
     "settings": [setting("SRS", "*"), setting("TOTP", "ann@example.test")],
     "setting_set": [{"setting": setting("SRS_SENDER", "")}, {"setting": setting("DKIM", "")}],

@@ -60,11 +60,15 @@ static bool storage_is_remote(const struct config *c)
 static enum err storage_connect(struct api_role *r, struct buf *why)
 {
     const struct config *c = r->config;
-    r->storage = arena_printf(&r->texts, "ipc://%s/ctl.sock", c->data_dir);
     if (storage_is_remote(c)) {
         r->storage = c->frontend_storage;
         TRY(cluster_certificates_open(&r->cluster, c, false, why));
+    } else if (c->storage_api_socket[0] != '\0') {
+        r->storage = arena_printf(&r->texts, "ipc://%s", c->storage_api_socket);
+    } else {
+        r->storage = arena_printf(&r->texts, "ipc://%s/api.sock", c->data_dir);
     }
+    TRY_ALLOC(r->storage);
     TRY(gateways_open(r->storage, r->cluster.to_nodes, &r->gateways, why));
     const struct backend_gateway_config cfg = {.shared = r->gateways, .timeout_ms = CALL_MS};
     return backend_open_gateway(&cfg, &r->backend, why);

@@ -20,6 +20,7 @@
 #include "deploy/program/service/fallback.h"
 #include "deploy/program/service/notify.h"
 #include "deploy/program/service/signals.h"
+#include "deploy/program/service/start_reserve.h"
 #include "frontend/health/admin.h"
 #include "frontend/net/server.h"
 #include "proto/base/explain.h"
@@ -84,6 +85,7 @@ static enum err node_start_when_space(const struct node_config *cfg, struct node
     bool said = false;
     enum err e;
     notify_status("opening the store", slice_str(cfg->data_dir));
+    start_reserve_release(cfg->data_dir);
     while ((e = node_start(cfg, out, why)) == ERR_FULL) {
         if (!said) {
             log_warn("storage.full", "not enough disk space to open the store; retrying until space is available",
@@ -163,8 +165,7 @@ static struct mx_config mx_config_of(const struct config *c)
 
 enum err storage_start(const struct config *c, bool in_process, struct storage *s, struct buf *why)
 {
-    char rpc_copy[1024];
-    char pub_copy[1024];
+    char rpc_copy[1024], pub_copy[1024];
     const char *rpc[STORAGE_URLS_MAX + 1];
     const char *pub[STORAGE_URLS_MAX + 1];
     size_t n_rpc = storage_urls_split(c->storage_listen, rpc_copy, sizeof(rpc_copy), rpc);
@@ -226,6 +227,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .pods = relay_pods_of(c),
         .mx_sockets = c->storage_mx_sockets,
         .relay_sockets = c->storage_relay_sockets,
+        .api_socket = c->storage_api_socket,
         .mx = mx_config_of(c),
         .rpc_tls = s->rpc_tls,
         .peer_tls = s->peer_tls,

@@ -10,6 +10,7 @@
 #include "deploy/program/service/notify.h"
 #include "deploy/program/service/reload.h"
 #include "deploy/program/service/signals.h"
+#include "deploy/program/service/start_reserve.h"
 #include "deploy/program/service/watchdog.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -175,6 +176,9 @@ static void serving_run(struct serving *v)
 void service_run(struct service *s)
 {
     confinement_complete();
+    if (s->data_dir != NULL) {
+        start_reserve_take(s->data_dir);
+    }
     struct serving v = {.service = s, .control = control_listen(s->options->file, s->data_dir)};
     if (v.control < 0) {
         log_warn("service.control", "`pillarbox reload` cannot reach this process; send SIGHUP to reload it instead",

@@ -138,6 +138,7 @@ struct node_config {
     /* Folders in which to create the sockets for MX frontends and relays (the keys storage.mx_sockets and
      * storage.relay_sockets). Each may be NULL. */
     const char *mx_sockets, *relay_sockets;
+    const char *api_socket; /* Path of a socket for the API, in addition to <data_dir>/api.sock. It may be NULL. */
     struct mx_config mx;
     /* The archive's buckets and settings, or NULL if the archive is disabled. */
     const struct node_archive *archive;

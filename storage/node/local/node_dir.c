@@ -169,7 +169,7 @@ static enum err file_put(const char *path, const char *name, const char *text, b
     if (e == OK) {
         e = file_name(fresh, file, replace);
     }
-    if (!replace) {
+    if (!replace || e != OK) {
         (void)unlink(fresh);
     }
     if (e != OK) {
