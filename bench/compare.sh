@@ -19,7 +19,7 @@
 #   --day-load N       runs the row `day` at N arrivals a second, instead of looking for the highest load
 #   --large-mb N       the store of the row `large`, which runs only with --only large (30000)
 #   --one-node         the server `cluster` has one storage node: shows what calls cost without replication
-#   --mx               the server `cluster` is confined, and takes SMTP by an MX frontend
+#   --mx               the server `cluster` receives SMTP through an MX frontend
 #   --tuned            also Dovecot with login processes that serve many connections (service_count = 0)
 #   --flush-delay-ms N Pillarbox sleeps N ms in each flush (one in a commit), to stand for an ordinary disk
 #   --bin FILE         another Pillarbox than build/release/program/pillarbox

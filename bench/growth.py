@@ -207,7 +207,7 @@ def messages(m: Meter, c: Client, sizes: Sizes) -> None:
 
 def measure(program: str, sizes: Sizes) -> dict[str, Count]:
     server = pillarbox.Server({"frontend.rpc_timeout": "10 min"}, io_backend="epoll", split=False, program=program)
-    os.environ.pop("PILLARBOX_CONFINE_ENABLED", None)  # valgrind needs files and calls of its own
+    os.environ["PILLARBOX_CONFINE_ENABLED"] = "false"  # valgrind needs files and calls of its own
     server.environment = QUIET
     try:
         user = fill(server.start(), sizes)

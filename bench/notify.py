@@ -20,6 +20,8 @@ import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "tests", "support"))
+if os.getuid() != 0:  # Only root can read the memory figures of a confined process in /proc.
+    os.environ["PILLARBOX_CONFINE_ENABLED"] = "false"
 os.environ.setdefault("PB_BIN", os.path.join(ROOT, "build", "release", "program", "pillarbox"))
 
 from wire import Imap  # type: ignore  # noqa: E402

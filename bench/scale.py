@@ -28,6 +28,8 @@ from concurrent.futures import ThreadPoolExecutor
 from hashlib import sha256
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+if os.getuid() != 0:  # Only root can read the memory figures of a confined process in /proc.
+    os.environ["PILLARBOX_CONFINE_ENABLED"] = "false"
 PROGRAM = os.environ.setdefault("PB_BIN", os.path.join(ROOT, "build", "release", "program", "pillarbox"))
 NET, PORTS = "127.0.39", 19000
 SHARDS, USERS, READERS = 192, 3840, 192  # of `nodes`; a frontend has forgotten an address before it comes again

@@ -19,7 +19,7 @@ three_nodes_start() {
   local d=$data/$1
   # The nodes share this machine's CPUs, so they divide the share of busy accounts, as sizing.md advises.
   if [[ $1 != *before* ]]; then set -- "$@" --set "storage.busy_percent=$((25 / $(nodes_of "$1")))"; fi
-  if [ "$1" = cluster ] && [ -n "${cluster_mx:-}" ]; then set -- "$@" --mx --set confine.enabled=true; fi
+  if [ "$1" = cluster ] && [ -n "${cluster_mx:-}" ]; then set -- "$@" --mx; fi
   in_cgroup "$1" "$d.log" env "${environment[@]}" PB_BIN="$(realpath "$(program_of "$1")")" PB_LOG_LEVEL=warn "$dev_cluster" start --dir "$d" \
     --nodes "$(nodes_of "$1")" --frontends 1 --insecure-auth --net "127.57.$(place_of "$1")" --port-base "$(port_of "$1" 0)" --flush-delay-ms "$flush_delay" \
     --set "dns.servers=127.0.0.1:$((base + 53))" "${@:2}"

@@ -34,7 +34,8 @@ def lines_to_examine(options: argparse.Namespace, path: str, lines: set[int]) ->
 def run_tests(tests: list[Test]) -> list[str]:
     """Returns the names of the tests that failed."""
     def attempt(test: Test) -> execute.Outcome:
-        test = plan.with_environment(test, PB_CONFINE="0")  # A confined process cannot write its counters.
+        # A confined process cannot write its counters.
+        test = plan.with_environment(test, PB_CONFINE="0", PILLARBOX_CONFINE_ENABLED="false")
         test.timeout_s *= SLOWDOWN
         return execute.run(test, LOGS / f"{test.name}.txt")
 

@@ -54,7 +54,7 @@ class ConfinedCase(ServiceCase):
         if ctypes.CDLL(None).syscall(LANDLOCK_CREATE_RULESET, None, ctypes.c_size_t(0), 1) < 2:
             self.skipTest("this kernel has no Landlock 2")
         os.environ.pop("PILLARBOX_CONFINE_ENABLED", None)
-        super().prepare({"confine.enabled": "true", "storage.shards": "1", "smtp.spool_dir": "spool", "auth.key_file": "login.key",
+        super().prepare({"storage.shards": "1", "smtp.spool_dir": "spool", "auth.key_file": "login.key",
                          "relay.password_file": "relay-password", **(settings or {})}, split)
         self.folder = pathlib.Path(self.server.folder)
         (self.folder / "spool").mkdir()
@@ -120,6 +120,15 @@ class Refusals(ConfinedCase):
         self.assertEqual(events(self.server, "confine.ready"), [])
         self.server.stop()
 
+    def test_a_kernel_that_kills_or_misapplies_the_sandbox_stops_no_server(self):
+        for fault, missing in ("kill", ["landlock", "seccomp"]), ("rules", ["landlock"]), ("none", []):
+            self.prepare()
+            self.serve("all", env={**probe_environment(), "PROBE_SANDBOX_FAULT": fault})
+            self.assertEqual([e["part"] for e in events(self.server, "confine.missing")], missing)
+            self.assertIn(f"pillarbox_confined {int(not missing)}\n", self.server.get("/metrics")[1])
+            self.server.add_domain()
+            self.server.stop()
+
     @unittest.skipUnless(os.getuid() == 0, "the other tests run without root already")
     def test_without_root(self):
         self.prepare()
@@ -146,6 +155,18 @@ class Working(ConfinedCase):
         folder.mkdir(parents=True)
         for made, name in zip(self.server.authority.issue("renewed", serial=serial), ("fullchain.pem", "privkey.pem")):
             os.rename(made, folder / name)
+
+    def test_a_file_of_the_store_may_be_a_link_to_another_disk(self):
+        self.prepare()
+        self.server.start()
+        self.server.add_domain()
+        self.assertEqual(self.server.processes.pop().terminate(), 0)
+        for name in "volume.mdb-wal0", "volume.mdb-wal1":
+            (self.folder / "data" / name).symlink_to((self.folder / "data" / name).rename(self.folder / name))
+        self.serve("all")
+        self.server.add_user("alice")
+        self.assertIn("pillarbox_confined 1\n", self.server.get("/metrics")[1])
+        self.server.stop()
 
     def test_certbots_links(self):
         self.prepare({"tls.certificate": "", "tls.directory": "live"})

@@ -1,6 +1,7 @@
 /* Preloaded into a server by tests/e2e/confine_e2e.py. In each TLS handshake, so on a thread that serves clients, it
  * tries what confinement decides on, and writes a line "probe NAME RESULT" for each. No attempt harms the server if it
- * succeeds. PROBE_LANDLOCK makes the kernel seem to have that version, and with 0 neither Landlock nor seccomp. */
+ * succeeds. PROBE_LANDLOCK makes the kernel seem to have that version, and with 0 neither Landlock nor seccomp.
+ * PROBE_SANDBOX_FAULT=kill kills a process that uses either, and =rules makes Landlock's rules have no effect. */
 #include <ares.h>
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -10,6 +11,7 @@
 #include <netdb.h>
 #include <resolv.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,6 +122,7 @@ int io_uring_submit_and_wait_timeout(struct io_uring *ring, struct io_uring_cqe 
 long syscall(long number, ...)
 {
     const char *version = getenv("PROBE_LANDLOCK");
+    const char *fault = getenv("PROBE_SANDBOX_FAULT");
     long a[6];
     va_list args;
     va_start(args, number);
@@ -127,6 +130,13 @@ long syscall(long number, ...)
         a[i] = va_arg(args, long);
     }
     va_end(args);
+    if (fault != NULL && strcmp(fault, "kill") == 0 &&
+        (number == SYS_landlock_restrict_self || number == SYS_seccomp)) {
+        raise(SIGKILL);
+    }
+    if (fault != NULL && strcmp(fault, "rules") == 0 && number == SYS_landlock_add_rule) {
+        return 0;
+    }
     if (version != NULL && version[0] == '0' && (number == SYS_landlock_create_ruleset || number == SYS_seccomp)) {
         errno = ENOSYS;
         return -1;

@@ -57,9 +57,9 @@ os.environ.update(PILLARBOX_RELAY_ENABLED="false", PILLARBOX_DNS_SERVERS=f"127.0
 # `ctl account import` keeps a key there, and frontends the lock files of their relays.
 STATE_HOME = tempfile.TemporaryDirectory(prefix="pb-state-")
 os.environ["XDG_STATE_HOME"] = os.environ["STATE_DIRECTORY"] = STATE_HOME.name
-# Only root can look into /proc of a confined process, as some tests do.
-if os.environ.get("PB_CONFINE", "1" if os.getuid() == 0 else "0") == "1":
-    os.environ["PILLARBOX_CONFINE_ENABLED"] = "true"
+# Servers are confined by default, but only root can look into /proc of a confined process, as some tests do.
+if os.environ.get("PB_CONFINE", "1" if os.getuid() == 0 else "0") != "1":
+    os.environ["PILLARBOX_CONFINE_ENABLED"] = "false"
 
 
 def binary():

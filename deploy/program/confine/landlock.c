@@ -28,7 +28,7 @@ static const struct {
     [PATH_FOLDER] = {LANDLOCK_ACCESS_FS_READ_FILE, ACCESS_READ},
     [PATH_SYSTEM] = {LANDLOCK_ACCESS_FS_READ_FILE, ACCESS_READ},
     [PATH_SOCKETS] = {0, ACCESS_SOCKETS},
-    [PATH_WRITE] = {0, ACCESS_WRITE},
+    [PATH_WRITE] = {LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_WRITE_FILE | ACCESS_TRUNCATE, ACCESS_WRITE},
     [PATH_OWN] = {0, ACCESS_WRITE},
 };
 
@@ -64,6 +64,15 @@ static void folder_make(const char *name)
     }
 }
 
+void landlock_prepare(const struct paths *p)
+{
+    for (const struct path *it = p->first; it != NULL; it = it->next) {
+        if (it->use == PATH_OWN) {
+            folder_make(it->name);
+        }
+    }
+}
+
 /* A path that gets no rule stays denied, and the role reports that if it needs the path. */
 static void path_allow(int ruleset, uint64_t handled, const struct path *path)
 {
@@ -90,9 +99,6 @@ static void ruleset_fill(int ruleset, uint64_t handled, const struct paths *p)
 {
     threads_allow(ruleset);
     for (const struct path *it = p->first; it != NULL; it = it->next) {
-        if (it->use == PATH_OWN) {
-            folder_make(it->name);
-        }
         path_allow(ruleset, handled, it);
     }
 }

@@ -1,9 +1,11 @@
 #include "deploy/program/confine/paths.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "deploy/config/config_load.h"
@@ -83,6 +85,42 @@ static enum err pairs_add(struct paths *p, struct slice list, enum path_use use)
     return OK;
 }
 
+/* The folder that contains a file. */
+static enum err parent_add(struct paths *p, struct slice name, enum path_use use)
+{
+    if (name.n == 0) {
+        return OK;
+    }
+    char *copy = arena_slice_str(&p->arena, name);
+    TRY_ALLOC(copy);
+    return paths_add(p, slice_str(dirname(copy)), use);
+}
+
+static void folder_close(DIR **folder)
+{
+    if (*folder != NULL) {
+        (void)closedir(*folder);
+    }
+}
+
+/* The data directory, and the store's files that an operator has moved to another disk and replaced by links. */
+static enum err data_dir_add(struct paths *p, struct slice name, enum path_use use)
+{
+    TRY(paths_add(p, name, use));
+    if (name.n == 0) {
+        return OK;
+    }
+    SCOPED(folder_close) DIR *folder = opendir(p->first->name);
+    for (const struct dirent *it; folder != NULL && (it = readdir(folder)) != NULL;) {
+        struct stat st;
+        if (strstr(it->d_name, ".mdb") != NULL && fstatat(dirfd(folder), it->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+            S_ISLNK(st.st_mode)) {
+            TRY(child_add(p, name, it->d_name, PATH_WRITE));
+        }
+    }
+    return OK;
+}
+
 /* The folders of the ipc:// addresses in a list. */
 static enum err urls_add(struct paths *p, struct slice list, enum path_use use)
 {
@@ -90,9 +128,7 @@ static enum err urls_add(struct paths *p, struct slice list, enum path_use use)
     while (list.n > 0) {
         const struct slice url = piece_take(&list, ',');
         if (slice_istarts_with(url, scheme)) {
-            char *name = arena_slice_str(&p->arena, slice_sub(url, strlen(scheme), url.n));
-            TRY_ALLOC(name);
-            TRY(paths_add(p, slice_str(dirname(name)), use));
+            TRY(parent_add(p, slice_sub(url, strlen(scheme), url.n), use));
         }
     }
     return OK;
@@ -125,12 +161,13 @@ static const struct path_key {
     enum path_use use;
     enum err (*add)(struct paths *p, struct slice value, enum path_use use);
 } path_keys[] = {
-    {"data_dir", CONFINE_STORAGE, PATH_OWN, paths_add},
+    {"data_dir", CONFINE_STORAGE, PATH_OWN, data_dir_add},
     {"confine.read_paths", EVERY_ROLE, PATH_FOLDER, list_add},
     {"storage.listen", CONFINE_STORAGE, PATH_SOCKETS, urls_add},
     {"storage.publish", CONFINE_STORAGE, PATH_SOCKETS, urls_add},
     {"storage.mx_sockets", CONFINE_STORAGE, PATH_SOCKETS, paths_add},
     {"storage.relay_sockets", CONFINE_STORAGE, PATH_SOCKETS, paths_add},
+    {"storage.api_socket", CONFINE_STORAGE, PATH_SOCKETS, parent_add},
     {"archive.credentials_file", CONFINE_STORAGE, PATH_FILE, credentials_add},
     {"archive.second_credentials_file", CONFINE_STORAGE, PATH_FILE, credentials_add},
     {"cluster.service_account", CONFINE_STORAGE, PATH_FOLDER, paths_add},
@@ -235,6 +272,16 @@ static bool landlock_denies(const char *name)
         return false;
     }
     return errno == EACCES && access(name, R_OK) == 0;
+}
+
+bool paths_are_denied(const struct paths *p)
+{
+    for (const struct path *it = p->first; it != NULL; it = it->next) {
+        if ((it->use == PATH_WRITE || it->use == PATH_OWN) && landlock_denies(it->name)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool paths_lack(const struct paths *p, const struct config *fresh)

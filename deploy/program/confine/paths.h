@@ -16,7 +16,7 @@ enum path_use {
     PATH_FOLDER,  /* the same for all names below it */
     PATH_SYSTEM,  /* is read, with all below it, but not through links that lead out of it */
     PATH_SOCKETS, /* a folder in which sockets are bound */
-    PATH_WRITE,   /* a folder that is read and written */
+    PATH_WRITE,   /* a folder or file that is read and written */
     PATH_OWN,     /* the same; it is made if it is missing */
 };
 
@@ -43,5 +43,8 @@ MUST_CHECK enum err paths_add(struct paths *p, struct slice name, enum path_use 
 
 /* Whether the name is that of a PATH_FILE, or lies in a PATH_FOLDER. It compares texts, and takes any input. */
 bool paths_allow(const struct paths *p, const char *name);
+/* In the confined process: whether Landlock denies a writable path despite its rule. This happens on file systems whose
+ * inodes are not stable, such as the shared folders of some virtual machines. */
+bool paths_are_denied(const struct paths *p);
 /* In the confined process: whether the keys that a reload applies name a file that only its confinement denies it. */
 bool paths_lack(const struct paths *p, const struct config *fresh);
