@@ -119,14 +119,11 @@ if [ ! -f "$data/tls.crt" ]; then
 fi
 
 args=(--set "data_dir=$data" --set "hostname=$host" --set "tls.certificate=$data/tls.crt" --set "tls.key=$data/tls.key"
-  --set "auth.insecure=$insecure" --set "storage.flush_delay_ms=$flush_delay" --set "storage.undelete_retention=7 d"
+  --set "auth.insecure=$insecure" --set "storage.flush_delay_ms=$flush_delay"
   --set "smtp.listen=127.0.0.1:$(port 525)" --set "submission.listen=127.0.0.1:$(port 587)"
   --set "submissions.listen=127.0.0.1:$(port 465)" --set "lmtp.listen=127.0.0.1:$(port 424)"
   --set "pop3.listen=127.0.0.1:$(port 110)" --set "pop3s.listen=127.0.0.1:$(port 995)"
   --set "imap.listen=127.0.0.1:$(port 143)" --set "imaps.listen=127.0.0.1:$(port 993)" --set "admin.listen=127.0.0.1:$(port 80)")
-# A new folder's server confines itself. One from an earlier run stays as it was.
-[ -f "$data/volume.mdb" ] || : >"$data/quickstart-confined"
-[ ! -f "$data/quickstart-confined" ] || args+=(--set confine.enabled=true)
 # Mail works without these three, so another program on one of their ports is no reason to stop.
 optional_port() {
   if listens "$(port "$1")"; then say "port $(port "$1") is in use, so the server starts without $2" >&3; else port "$1"; fi

@@ -261,13 +261,10 @@ class Restored(Case):
 
 
 class Restricted(Case):
-    def test_only_a_new_folder_is_confined(self):
+    def test_the_server_is_confined_and_keeps_deleted_mail(self):
         self.strace = []
-        data = os.path.join(self.folder, "my mail")
-        for value in ("true", "false"):
-            with self.quickstart(), open(data + "/running.yaml") as f:
-                self.assertEqual("confine.enabled: true" in f.read(), value == "true")
-            self.paste(f"rm -f '{data}/quickstart-confined'")  # as an earlier version left it
+        with self.quickstart(), open(os.path.join(self.folder, "my mail", "running.yaml")) as f:
+            self.assertRegex(f.read(), "(?s)confine.enabled: true.*storage.undelete_retention: 7 d")
 
     def deliver(self):
         with smtplib.SMTP("127.0.0.1", 2525, local_hostname="client.test") as c:

@@ -19,7 +19,7 @@ import ports
 from service_e2e import TIMEOUT_S, ServiceCase, run
 
 HOST = "mail.example.test"
-os.environ.pop("PILLARBOX_CONFINE_ENABLED", None)  # setup sets the key
+os.environ.pop("PILLARBOX_CONFINE_ENABLED", None)  # The tests need the default.
 
 
 class Setup(ServiceCase):
@@ -77,7 +77,7 @@ class Setup(ServiceCase):
         key = f"{self.etc}/self-signed-{HOST}.key"
         self.assertEqual(os.stat(key).st_mode & 0o777, 0o600)
         self.assertEqual(self.text(), self.original.replace("key:   #", f'key: "{key}"   #')
-                         + f'hostname: "{HOST}"\ntls.certificate: "{key[:-3]}pem"\nconfine.enabled: "true"\nrspamd.forward_junk: "false"\nlimits.count_local: "others"\n')
+                         + f'hostname: "{HOST}"\ntls.certificate: "{key[:-3]}pem"\n')
         self.assertIn("confine.enabled: true", self.text(os.path.join(self.server.data, "running.yaml")))
         self.process.systemd.forget()
         self.assertNotIn("STOPPING=1", self.process.systemd.heard)
@@ -135,13 +135,10 @@ class Setup(ServiceCase):
         self.assertRegex(self.text(), '(?s)self-signed.*acme.directory: "https://127.0.0.1.*acme.contact: "me@example.test"')
         self.server.stop()
 
-    def test_only_a_first_run_confines_and_not_against_the_file(self):
-        choice = "confine.enabled: false\n"
-        self.put(self.file, self.original + choice)
-        self.setup()
-        self.put(self.file, self.text().replace(choice, ""))
-        self.setup()
-        self.assertNotIn("confine", self.text())
+    def test_it_says_why_a_server_stays_one_process_unless_that_was_chosen(self):
+        self.assertIn("no separate MX frontend, because that needs a single server that runs as pillarbox.service", self.setup())
+        self.assertNotIn("MX frontend", self.setup("--single-process"))
+        self.assertIn("usage:", self.setup("--single-process", "--mx", "mx.example.test", status=2))
         self.server.stop()
 
     def test_mistakes_change_nothing(self):

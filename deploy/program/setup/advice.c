@@ -77,9 +77,24 @@ static void certificate_advise(const struct setup *s)
     }
 }
 
+static void single_process_advise(const struct setup *s)
+{
+    if (s->answers.single_process || s->renews || separate_is_in_force(s)) {
+        return;
+    }
+    if (s->single_because != NULL) {
+        printf("\nSetup has started no separate MX frontend, because that %s.\n", s->single_because);
+        return;
+    }
+    puts("\nThe process on port 25 can read stored mail. Run this command to give port 25 a process of its own:\n");
+    command_begin(s, "setup", "");
+    puts(" --mx NAME-FOR-MX-RECORDS");
+}
+
 static void mx_advise(const struct setup *s)
 {
     if (s->answers.mx == NULL) {
+        single_process_advise(s);
         return;
     }
     printf("\nOther servers deliver to %s, so publish this machine's address for that name too.\n", s->answers.mx);

@@ -24,7 +24,7 @@ static bool options_fit(const struct setup_answers *a)
     bool login = a->smarthost_user != NULL;
     return a->self_signed + own + acme <= 1 && own == (a->key_file != NULL) && (acme || a->acme_directory == NULL) &&
            !(a->direct && smarthost) && (smarthost || !login) && (login || a->smarthost_password_file == NULL) &&
-           (a->n_users > 0 || a->passwords_file == NULL);
+           (a->n_users > 0 || a->passwords_file == NULL) && !(a->single_process && a->mx != NULL);
 }
 
 bool answers_parse(struct setup *s, int argc, char **argv)
@@ -38,6 +38,7 @@ bool answers_parse(struct setup *s, int argc, char **argv)
     }
     a->hostname = ctl_option(&argc, argv, "--hostname");
     a->mx = ctl_option(&argc, argv, "--mx");
+    a->single_process = ctl_flag(&argc, argv, "--single-process");
     while (a->n_users < SETUP_USERS_MAX && (user = ctl_option(&argc, argv, "--user")) != NULL) {
         a->users[a->n_users++].address = user;
     }
@@ -57,8 +58,7 @@ bool answers_parse(struct setup *s, int argc, char **argv)
 
 /* --- names --- */
 
-/* Gives the name in the spelling of DNS. */
-static enum err dns_name_take(struct setup *s, const char *what, const char *text, const char **out)
+enum err answers_dns_name(struct setup *s, const char *what, const char *text, const char **out)
 {
     struct slice ascii;
     struct ip ip;
@@ -102,7 +102,7 @@ static enum err user_complete(struct setup *s, const char *domain, struct setup_
     if (!mail_address_has_at(slice_str(u->address))) {
         u->address = arena_printf(&s->arena, "%s@%s", u->address, s->answers.domain);
     } else {
-        TRY(dns_name_take(s, "domain", mail_address_domain(u->address), &theirs));
+        TRY(answers_dns_name(s, "domain", mail_address_domain(u->address), &theirs));
     }
     TRY_ALLOC(u->address);
     if (u->address[0] == '-' || strcmp(theirs, domain) != 0 || !address_is_good(u->address)) {
@@ -173,7 +173,7 @@ enum err answers_complete(struct setup *s)
 {
     struct setup_answers *a = &s->answers;
     const char *domain;
-    TRY(dns_name_take(s, "domain, such as example.org", a->domain, &domain));
+    TRY(answers_dns_name(s, "domain, such as example.org", a->domain, &domain));
     const char *hostname = hostname_default(s, domain);
     TRY_ALLOC(hostname);
     if (s->terminal) {
@@ -182,9 +182,9 @@ enum err answers_complete(struct setup *s)
     if (a->hostname != NULL) {
         hostname = a->hostname;
     }
-    TRY(dns_name_take(s, "host name, such as mail.example.org", hostname, &a->hostname));
+    TRY(answers_dns_name(s, "host name, such as mail.example.org", hostname, &a->hostname));
     if (a->mx != NULL) {
-        TRY(dns_name_take(s, "host name, such as mx.example.org", a->mx, &a->mx));
+        TRY(answers_dns_name(s, "host name, such as mx.example.org", a->mx, &a->mx));
     }
     for (size_t i = 0; i < a->n_users; i++) {
         TRY(user_complete(s, domain, &a->users[i]));

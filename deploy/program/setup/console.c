@@ -5,17 +5,15 @@
 #include "deploy/config/open_ports.h"
 #include "deploy/program/setup/steps.h"
 
-#define API_UNIT "pillarbox@api.service"
-
 void console_start(struct setup *s)
 {
     if (s->renews || !setup_server_is_installed(s) || s->config.api_listen[0] == '\0') {
         return;
     }
     s->console_started =
-        child_run((const char *[]){"systemctl", "--quiet", "enable", "--now", API_UNIT, NULL}, "", NULL) == OK;
+        child_run((const char *[]){"systemctl", "--quiet", "enable", "--now", SETUP_API_UNIT, NULL}, "", NULL) == OK;
     if (!s->console_started) {
-        puts("The console failed to start. Run `journalctl -u " API_UNIT "` to see why.");
+        puts("The console failed to start. Run `journalctl -u " SETUP_API_UNIT "` to see why.");
     }
 }
 
@@ -30,7 +28,7 @@ static void exposure_advise(const struct setup *s)
         "It listens on %.*s, so other machines can reach it and the HTTP API. To turn both off, empty api.listen in %s",
         (int)n, open, s->file);
     if (s->console_started) {
-        fputs(", and run `systemctl disable --now " API_UNIT "`", stdout);
+        fputs(", and run `systemctl disable --now " SETUP_API_UNIT "`", stdout);
     }
     puts(".");
 }

@@ -138,9 +138,13 @@ bool settings_undo(struct setup *s)
 
 /* --- keys --- */
 
-static enum err key_write(struct edit *e, const char *key, const char *value)
+/* For keys whose values are texts. */
+static enum err key_set(struct edit *e, const char *key, const char *value)
 {
     struct setup *s = e->setup;
+    if (strcmp(config_text(&s->config, config_key_find(key)), value) == 0) {
+        return OK;
+    }
     enum err edited = config_edit(e->text, key, value);
     if (edited != OK) {
         return EXPLAIN(
@@ -149,15 +153,6 @@ static enum err key_write(struct edit *e, const char *key, const char *value)
             s->file, key, value);
     }
     return OK;
-}
-
-/* For keys whose values are texts. */
-static enum err key_set(struct edit *e, const char *key, const char *value)
-{
-    if (strcmp(config_text(&e->setup->config, config_key_find(key)), value) == 0) {
-        return OK;
-    }
-    return key_write(e, key, value);
 }
 
 /* NULL: there is no memory. */
@@ -271,16 +266,6 @@ static enum err console_set(struct edit *e)
     return key_set(e, "api.listen", SETUP_API_LISTEN);
 }
 
-/* Sets a key for a new installation: only in the first run, and only if the operator's file lacks the word. */
-static enum err first_run_set(struct edit *e, const char *word, const char *key, const char *value)
-{
-    const struct slice before = buf_slice(&e->setup->before);
-    if (settings_have_tls(e->setup) || (before.n > 0 && memmem(before.p, before.n, word, strlen(word)) != NULL)) {
-        return OK;
-    }
-    return key_write(e, key, value);
-}
-
 /* --- the MX frontend --- */
 
 /* A certificate that is there stays, and goes to the MX frontend's user. */
@@ -306,7 +291,7 @@ static enum err mx_name_set(struct edit *e)
     struct setup *s = e->setup;
     const char *name = s->answers.mx;
     const char *text =
-        arena_printf(&s->arena, "# `pillarbox setup --mx` replaces this file.\nPILLARBOX_HOSTNAME=%s\n", name);
+        arena_printf(&s->arena, "# `pillarbox setup` replaces this file.\nPILLARBOX_HOSTNAME=%s\n", name);
     TRY_ALLOC(text);
     TRY(file_set(s, SETUP_MX_FILES ".env", slice_str(text), &(struct stat){.st_mode = PUBLIC_MODE}));
     if (s->config.public_mx[0] == '\0' || strcmp(s->config.public_mx, s->config.cluster_mx_hosts) == 0) {
@@ -318,13 +303,12 @@ static enum err mx_name_set(struct edit *e)
     return key_set(e, "cluster.mx_hosts", name);
 }
 
-/* By LMTP, the MX frontend's user would reach the server's own parser. A new server has no LMTP clients yet. */
 static enum err mx_set(struct edit *e)
 {
     if (e->setup->answers.mx == NULL) {
         return OK;
     }
-    if (!settings_have_tls(e->setup)) {
+    if (e->setup->closes_lmtp) {
         TRY(key_set(e, "lmtp.listen", ""));
     }
     TRY(mx_certificate_set(e));
@@ -423,9 +407,6 @@ enum err settings_write(struct setup *s)
     TRY(certificate_set(&e));
     TRY(acme_set(&e));
     TRY(console_set(&e));
-    TRY(first_run_set(&e, "confine", "confine.enabled", "true"));
-    TRY(first_run_set(&e, "forward_junk", "rspamd.forward_junk", "false"));
-    TRY(first_run_set(&e, "count_local", "limits.count_local", "others"));
     TRY(mx_set(&e));
     TRY(mx_acme_set(&e));
     if (slice_eq(buf_slice(&text), buf_slice(&s->before))) {

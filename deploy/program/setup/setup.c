@@ -20,13 +20,14 @@ const char setup_more[] =
     "otherwise it uses the defaults. A later run adds what is missing and changes no password.\n`--config` FILE: the "
     "configuration of a running server. The default is " INSTALLED_FOLDER "/" INSTALLED_NAME
     ", whose service is started if necessary. The command changes only the keys hostname, tls.*, acme.*, relay.* and, "
-    "on the first run, api.listen, confine.enabled, rspamd.forward_junk and limits.count_local.\nThe server is "
-    "restarted if a changed key "
-    "requires it.\n`--hostname` NAME: this server's name in DNS. The default is the configured host name. If there is "
-    "none, the default is the machine's name if that is within the domain, and mail.DOMAIN otherwise.\n`--mx` NAME: "
-    "runs the SMTP server on port 25 and the relay as separate system users, which cannot read stored mail. NAME is "
-    "this machine's name in MX records, and is stored in public.mx and cluster.mx_hosts. If smtp.authserv_id is empty, "
-    "it is set to the host name. A first run also clears lmtp.listen. The installed service is restarted.\n`--user` "
+    "on the first run, api.listen and the keys named under `--mx`. The server is restarted if a changed key requires "
+    "it.\nOn a new installation, the SMTP server on port 25 and the relay run as separate system users, which cannot "
+    "read stored mail, and LMTP is turned off unless you have configured it.\n`--hostname` NAME: this server's name in "
+    "DNS. The default is the configured host name. If there is none, the default is the machine's name if that is "
+    "within the domain, and mail.DOMAIN otherwise.\n`--mx` NAME: this machine's name in MX records. The default is "
+    "mx.DOMAIN. It is stored in public.mx and cluster.mx_hosts, and an empty smtp.authserv_id is set to the host name. "
+    "On a server that runs as one process, this option also starts the separate processes.\n`--single-process`: runs "
+    "port 25 and the relay in the process that stores the mail.\n`--user` "
     "NAME: creates the account NAME@DOMAIN. `--passwords` FILE has one password per line for these users; - means "
     "standard input. Without that file and without a terminal, passwords are generated and printed.\n`--self-signed`: "
     "creates a self-signed certificate, which mail programs will ask the user to trust. This is the default if the "
@@ -54,7 +55,7 @@ static enum err setup_configure(struct setup *s)
     TRY(settings_write(s));
     TRY(separate_share_password(s));
     TRY(setup_server_update(s));
-    return separate_start(s);
+    return separate_apply(s);
 }
 
 static enum err setup_undo(struct setup *s, enum err cause)
@@ -73,14 +74,13 @@ static enum err setup_steps(struct setup *s)
     s->renews = !s->terminal && s->answers.certificate_file != NULL && settings_have_tls(s);
     TRY(setup_server_find(s));
     TRY(answers_complete(s));
-    TRY(separate_check(s));
+    TRY(separate_plan(s));
     TRY(settings_check_unedited(s));
-    const bool closes_lmtp = s->answers.mx != NULL && !settings_have_tls(s);
     enum err e = setup_configure(s);
     if (e != OK) {
         return setup_undo(s, e);
     }
-    if (closes_lmtp) { /* The package has started the server with LMTP, so health would miss it. ctl reports errors. */
+    if (s->closes_lmtp) { /* Health would otherwise report that LMTP is down. ctl prints its own errors. */
         (void)!child_ctl(s, (const char *[4]){"service", "retire", "lmtp"}, "", NULL);
     }
     return accounts_add(s);

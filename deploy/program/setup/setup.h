@@ -4,7 +4,8 @@
 #include "deploy/program/launch/command.h"
 
 #define SETUP_ARGS                                                                                                     \
-    "DOMAIN [--config FILE] [--hostname NAME] [--user NAME]... [--passwords FILE] "                                    \
+    "DOMAIN [--config FILE] [--hostname NAME] [--mx NAME | --single-process] "                                         \
+    "[--user NAME]... [--passwords FILE] "                                                                             \
     "[--self-signed | --certificate FILE --key FILE | --acme CONTACT [--acme-directory URL]] "                         \
     "[--direct | --smarthost HOST [--smarthost-user NAME --smarthost-password FILE]]"
 

@@ -14,6 +14,8 @@
 #define SETUP_MX_USER "pillarbox-mx"
 #define SETUP_RELAY_USER "pillarbox-relay"
 #define SETUP_MX_FILES INSTALLED_FOLDER "/mx" /* .pem, .key and .env, as its unit names them */
+#define SETUP_PACKAGE_LMTP_LISTEN "127.0.0.1:2424"
+#define SETUP_API_UNIT "pillarbox@api.service"
 #define SETUP_API_LISTEN "*:8443"
 #define SETUP_ACME_DIRECTORY "https://acme-v02.api.letsencrypt.org/directory"
 
@@ -27,7 +29,8 @@ struct setup_user {
 struct setup_answers {
     const char *domain;
     const char *hostname;
-    const char *mx;
+    const char *mx; /* If it is set after separate_plan, this run starts the MX frontend and the relay. */
+    bool single_process;
     struct setup_user users[SETUP_USERS_MAX];
     size_t n_users;
     const char *passwords_file;
@@ -52,15 +55,17 @@ struct setup_replaced {
 
 struct setup {
     struct setup_answers answers;
-    const char *file;      /* the configuration, as it was named */
-    bool file_named;       /* by --config */
-    bool terminal;         /* questions may be asked */
-    bool password_changed; /* the smarthost's, which the server reads only at its start */
-    bool renews;           /* a script gives a new certificate to a server that has one */
-    bool console_started;  /* systemd runs the API */
-    bool separated;        /* this run has linked the drop-in for the MX frontend and the relay */
-    struct config config;  /* what the file says now */
-    struct buf before;     /* the file's text at the start */
+    const char *file;           /* the configuration, as it was named */
+    bool file_named;            /* by --config */
+    bool terminal;              /* questions may be asked */
+    bool password_changed;      /* the smarthost's, which the server reads only at its start */
+    bool renews;                /* a script gives a new certificate to a server that has one */
+    bool console_started;       /* systemd runs the API */
+    bool separated;             /* this run has linked the drop-in for the MX frontend and the relay */
+    bool closes_lmtp;           /* this run empties lmtp.listen */
+    const char *single_because; /* Why a new server stays one process without --single-process, or NULL. */
+    struct config config;       /* what the file says now */
+    struct buf before;          /* the file's text at the start */
     struct setup_replaced replaced[SETUP_REPLACED_MAX];
     size_t n_replaced;
     struct buf why;
@@ -72,6 +77,8 @@ struct setup {
 bool answers_parse(struct setup *s, int argc, char **argv);
 /* Asks for what is missing, fills in defaults, reads the files with passwords, and checks it all. */
 MUST_CHECK enum err answers_complete(struct setup *s);
+/* Converts the name to its spelling in DNS. `what` describes it in the error message. */
+MUST_CHECK enum err answers_dns_name(struct setup *s, const char *what, const char *text, const char **out);
 
 /* questions.c */
 MUST_CHECK enum err questions_ask(struct setup *s, const char *default_hostname);
@@ -97,12 +104,14 @@ MUST_CHECK enum err setup_server_find(struct setup *s);
 MUST_CHECK enum err setup_server_update(struct setup *s);
 
 /* separate.c */
-/* Refuses --mx where it would not work, or would protect nothing. */
-MUST_CHECK enum err separate_check(struct setup *s);
+/* Whether systemd runs the MX frontend and the relay beside the server. */
+bool separate_is_in_force(const struct setup *s);
+/* Decides whether this run separates the processes, and names the MX frontend. Refuses --mx where it would not work. */
+MUST_CHECK enum err separate_plan(struct setup *s);
 /* Lets a relay with a user of its own read the smarthost's password. */
 MUST_CHECK enum err separate_share_password(struct setup *s);
-/* With --mx: restarts the server with the MX frontend and the relay beside it. */
-MUST_CHECK enum err separate_start(struct setup *s);
+/* Restarts the server with the MX frontend and the relay beside it, or as one process, if this run changes that. */
+MUST_CHECK enum err separate_apply(struct setup *s);
 /* After settings_undo: makes it one process again, if it was before this run. */
 void separate_undo(struct setup *s);
 
