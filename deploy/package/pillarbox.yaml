@@ -3,9 +3,6 @@
 
 data_dir: /var/lib/pillarbox
 
-# Expunged messages and removed accounts can be brought back for this long.
-storage.undelete_retention: 7 d
-
 # Mail from other servers. It is answered "try again later" until there is a domain.
 smtp.listen: "*:25"
 

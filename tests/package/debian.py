@@ -29,10 +29,19 @@ def package():
 
 
 def older_package(deb, program):
-    """The same package with a lower version and another program, which may load LMDB, nng and raft as shared libraries."""
+    """The same package with a lower version and another program, which may load LMDB, nng and raft as shared libraries.
+
+    If the program's source tree has the script that installs the units and the configuration, the package gets those files too."""
     tree, made = SCRATCH + "/older", SCRATCH + "/pillarbox_older.deb"
     shutil.rmtree(tree, ignore_errors=True)  # An earlier test may have packaged another release.
     output("dpkg-deb", "--raw-extract", deb, tree)
+    script = os.path.normpath(program + "/../../../../deploy/package/install.cmake")
+    if os.path.exists(script):
+        for folder in "/etc/pillarbox", "/usr/lib/systemd":
+            shutil.rmtree(tree + folder)
+        output("env", "DESTDIR=" + tree, "cmake", "-DCMAKE_INSTALL_PREFIX=/usr", "-Dprogram=" + os.path.abspath(program), "-P", script)
+        with open(tree + "/DEBIAN/conffiles", "w") as f:
+            f.writelines(f"/etc/pillarbox/{name}\n" for name in os.listdir(tree + "/etc/pillarbox"))
     output("strip", "-o", tree + "/usr/bin/pillarbox", program)
     for library in (word for word in output("ldd", program).split() if "/libraft.so" in word):
         if "libraft" not in output("dpkg-deb", "--field", deb, "Depends"):

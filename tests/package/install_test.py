@@ -56,6 +56,8 @@ class Install(Case):
         for role in ("mx", "relay"):
             self.assertRegex(text(f"{self.folder}/usr/local/lib/systemd/system/pillarbox-{role}.service"), f'(?s)" {role} --config.*User=pillarbox-{role}\n')
         self.assertIn("CPUWeight=", text(self.folder + "/usr/local/lib/systemd/system/pillarbox@api.service.d/weight.conf"))
+        for name in "pillarbox@api.service.d/restricted.conf", "pillarbox.service.d/api-socket.conf", "pillarbox@storage.service.d/api-socket.conf":
+            self.assertIn("API_SOCKET=/run/pillarbox-api/rpc\n", text(f"{self.folder}/usr/local/lib/systemd/system/{name}"))
         with open(config, "a") as f:
             f.write("hostname: mine.example\n")
         with open(self.folder + "/etc/pillarbox/backup.env", "a") as f:

@@ -24,6 +24,17 @@ HOST = "mail.example.org"
 CERTIFICATE = f"/etc/pillarbox/self-signed-{HOST}.pem"
 ALICE, PASSWORD = "alice@example.org", "correct-horse-battery"
 CURL = f"curl -sS --max-time 60 --cacert {CERTIFICATE} --ssl-reqd --user {ALICE}:{PASSWORD}"
+# Three senders note the subject of each message that the server has acknowledged.
+LOAD = f"""for sender in 1 2 3; do
+  for i in $(seq 5000); do
+    printf 'Subject: %s\\r\\n\\r\\nText.\\r\\n' load-$sender-$i |
+      curl -sv --max-time 60 smtp://localhost/localhost --mail-from friend@elsewhere.example --mail-rcpt {ALICE} -T - 2>>load.log &&
+      echo load-$sender-$i >>acknowledged
+    sleep 0.1
+  done &
+done
+wait
+"""
 
 
 def block(page, words):
@@ -62,6 +73,20 @@ class Case(unittest.TestCase):
     def subjects(self):
         return re.findall(r'ENVELOPE \((?:NIL|"[^"]*") "([^"]*)"', self.sh(f"{CURL} imaps://{HOST}:993/INBOX -X 'FETCH 1:* ENVELOPE'"))
 
+    def owner(self, port):
+        pid = re.search(r"pid=(\d+)", self.sh(f"ss -Hltnp sport = :{port}"))[1]
+        return self.sh(f"id -nu $(awk '/^Uid/ {{print $2}}' /proc/{pid}/status)").strip()
+
+    def api_is_restricted(self):
+        token = re.search(r"pb_\S+", self.sh("pillarbox ctl token add test --role operator"))[0]
+        curl = f"curl -sk -o /dev/null -w '%{{http_code}}' -H 'Authorization: Bearer {token}' https://127.0.0.1:8443/v1"
+        eventually(lambda: self.sh(curl + "/cluster", check=False) == "200", "the API answers")
+        self.assertEqual(self.sh(curl + "/scrub/start -X POST"), "403")
+        seen = f"/proc/{self.unit('MainPID', 'pillarbox@api')}/root"
+        self.sh(f"test -S {seen}/run/pillarbox-api/rpc")
+        for socket in "/var/lib/pillarbox/ctl.sock", "/run/pillarbox-mx/rpc", "/run/pillarbox-relay/rpc":
+            self.sh(f"test ! -e {seen}{socket}")
+
     def events(self, priority):
         lines = self.sh(f"journalctl --sync; journalctl --identifier pillarbox --priority {priority}..{priority} --output cat").splitlines()
         return [json.loads(line)["event"] for line in lines if line.startswith("{")]
@@ -88,6 +113,7 @@ class FirstDay(Case):
         me = self.sh("curl -sSk https://127.0.0.1:8443/v1/login -H 'Content-Type: application/json' -d @-", input=json.dumps({"link": link}))
         self.assertEqual(json.loads(me)["role"], "operator")
         self.assertNotIn(link, self.sh("journalctl --sync; journalctl --output cat"))
+        self.api_is_restricted()
 
     def test_a_new_server_defers_mail_and_has_its_manual(self):
         self.assertIn("pillarbox setup", self.install())
@@ -116,7 +142,7 @@ class FirstDay(Case):
         for url in (f"imap://{HOST}:143/INBOX;UID=1", f"pop3://{HOST}:110/1", f"pop3s://{HOST}:995/1"):
             self.assertIn("Subject: 25", self.sh(f"{CURL} '{url}'"))
         listening = self.sh("ss -Hltn").split()
-        self.assertEqual({word for word in listening if re.fullmatch(r"127.*:\d+", word)}, {"127.0.0.1:2424", "127.0.0.1:2080"})
+        self.assertEqual({word for word in listening if re.fullmatch(r"127.*:\d+", word)}, {"127.0.0.1:2080", "127.0.0.1:2082", "127.0.0.1:2083"})
         self.assertEqual({int(word.rpartition(":")[2]) for word in listening if re.fullmatch(r"(\*|0.0.0.0|\[::\]):\d+", word)},
                          {25, 587, 465, 143, 993, 110, 995, 4190, 8443})
         self.assertIn('pillarbox_io_backend{backend="io_uring"} 1', self.sh("curl -sS 127.0.0.1:2080/metrics"))
@@ -131,7 +157,7 @@ class Service(Case):
     def setUp(self):
         super().setUp()
         self.install()
-        self.set_up()
+        self.set_up("--single-process")
         self.deliver("kept")
 
     def test_reload_counts_at_once_and_a_refused_file_harms_nothing(self):
@@ -192,16 +218,12 @@ class Separate(Case):
         super().setUp()
         self.install()
 
-    def owner(self, port):
-        pid = re.search(r"pid=(\d+)", self.sh(f"ss -Hltnp sport = :{port}"))[1]
-        return self.sh(f"id -nu $(awk '/^Uid/ {{print $2}}' /proc/{pid}/status)").strip()
-
     def serving(self):
         eventually(lambda: {self.unit("ActiveState", name) for name in self.UNITS} == {"active"}, "all three serve")
         return {self.unit("MainPID", name) for name in self.UNITS}
 
     def test_each_user_reads_only_its_own_secrets(self):
-        self.set_up("--mx mx.example.org")
+        self.set_up()
         self.assertRegex(self.sh("pillarbox ctl service list"), r"lmtp\s+retired")
         self.sh("pillarbox setup example.org --smarthost 127.0.0.1:9 --smarthost-user us --smarthost-password -", input="secret\n")
         self.assertEqual([self.owner(port) for port in (993, 25, 2083)], list(self.UNITS))
@@ -223,9 +245,10 @@ class Separate(Case):
         self.assertIn('acme.hosts: "mx.example.org"', self.sh("cat " + CONFIG))
         self.assertEqual((self.owner(80), self.owner(25)), ("pillarbox", "pillarbox-mx"))
         self.assertNotIn("confine.refused", self.events("err"))
+        self.api_is_restricted()
 
     def test_a_server_is_switched_upgraded_rebooted_and_switched_back(self):
-        self.set_up()
+        self.set_up("--single-process")
         self.deliver("one")
         self.assertIn("MX 10 mx.example.org.", self.sh(self.SWITCH))
         before = self.serving()
@@ -234,14 +257,14 @@ class Separate(Case):
         self.box.reboot()
         self.serving()
         self.deliver("three")
-        self.sh(block(INSTALL, "separate.conf"))
+        self.sh(block(INSTALL, "example.org --single-process"))
         self.deliver("one again")
         self.assertEqual((self.owner(25), self.subjects()), ("pillarbox", ["one", "three", "one again"]))
         self.sh(self.SWITCH + "apt-get purge pillarbox")
         self.assertEqual(self.sh("ss -Hltn; find /etc/systemd -name 'pillarbox*'"), "")
 
     def test_a_switch_that_cannot_work_leaves_the_server_as_it_was(self):
-        self.set_up()
+        self.set_up("--single-process")
         self.sh(f"pillarbox setup example.org --certificate {CERTIFICATE} --key {CERTIFICATE[:-3]}key")
         before = self.sh("cat " + CONFIG)
         for line, words in (("storage.listen: tcp://127.0.0.1:2100", "needs a server without"), ("relay.enabled: false", "starts a relay"), ("", "needs a certificate")):
@@ -256,7 +279,7 @@ class Backup(Case):
     def setUp(self):
         super().setUp()
         self.install()
-        self.set_up()
+        self.set_up("--single-process")
         self.deliver("kept")
 
     def timer(self):
@@ -336,18 +359,47 @@ class Beginnings(Case):
         self.install()
         self.assertEqual(self.sh("ls -A /var/lib/pillarbox; ss -Hltn"), "")
 
-    def test_an_upgrade_keeps_mail_and_configuration(self):
-        self.upgrade_from(older.LEVEL)
-
-    def test_an_upgrade_from_level_9_keeps_mail_and_configuration(self):
-        self.upgrade_from(9)
-
-    def upgrade_from(self, level):
+    def install_older(self, level):
         program, why = older.build(level)
         if program is None:
             self.skipTest(why)
         self.box.put(debian.older_package(DEB, program), ".")
         self.sh("apt-get install ./pillarbox_older.deb")
+
+    def test_an_upgrade_under_load_loses_no_mail(self):
+        self.upgrade_under_load("", "pillarbox")
+
+    def test_an_upgrade_of_separate_processes_under_load_loses_no_mail(self):
+        self.upgrade_under_load("--mx mx.example.org", "pillarbox-mx")
+
+    def await_more_deliveries(self):
+        wanted = len(self.acknowledged()) + 20
+        eventually(lambda: len(self.acknowledged()) >= wanted, "more messages are acknowledged")
+
+    def acknowledged(self):
+        return set(self.sh("touch acknowledged; cat acknowledged").split())
+
+    def upgrade_under_load(self, options, owner):
+        self.install_older(older.LEVEL)
+        self.set_up(options)
+        mine, pid = self.sh("cat " + CONFIG), self.unit("MainPID")
+        self.sh("cat >load.sh; systemd-run --unit load --working-directory /root bash load.sh", input=LOAD)
+        self.await_more_deliveries()
+        self.assertIn("1 upgraded", self.sh(block(UPGRADING, "force-confold")))
+        self.assertNotEqual(self.unit("MainPID"), pid)
+        self.await_more_deliveries()
+        self.sh("pillarbox setup example.org")
+        self.await_more_deliveries()
+        self.sh("systemctl stop load")
+        self.sh(f"pillarbox ctl mail export {ALICE} maildir")
+        self.assertEqual(self.acknowledged() - set(self.sh("grep -rho 'load-[0-9-]*' maildir").split()), set())
+        self.assertNotRegex(self.sh("cat load.log"), r"(?m)^< 5\d\d")
+        self.assertEqual((self.sh("cat " + CONFIG), self.owner(25)), (mine, owner))
+        self.assertIn("pillarbox_confined 1", self.sh("curl -sS 127.0.0.1:2080/metrics"))
+        self.api_is_restricted()
+
+    def test_an_upgrade_from_level_9_keeps_mail_and_configuration(self):
+        self.install_older(9)
         self.sh(f"""openssl req -x509 -newkey rsa:2048 -nodes -subj /CN={HOST} -out {CERTIFICATE} -keyout /etc/pillarbox/old.key
             chown pillarbox /etc/pillarbox/old.key
             printf 'tls.certificate: {CERTIFICATE}\\ntls.key: /etc/pillarbox/old.key\\n' >>{CONFIG}
