@@ -1,7 +1,6 @@
 #include <string.h>
 
-#include "proto/base/networks.h"
-#include "frontend/net/net_metrics.h"
+#include "frontend/smtp/checks/lmtp_networks.h"
 #include "frontend/smtp/message/smtp_verdict.h"
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_data.h"
@@ -80,24 +79,6 @@ static enum err server_drained(struct smtp_session *s)
     return smtp_reply_close(s, 421, "4.3.2", "shutting down");
 }
 
-static bool lmtp_is_unlisted(const struct smtp_session *s)
-{
-    if (s->role != SMTP_ROLE_LMTP || s->cfg->lmtp_networks == NULL) {
-        return false;
-    }
-    struct network_address client = network_address_of(conn_peer_addr(s->conn));
-    return !smtp_session_has_address(s) || !networks_have(s->cfg->lmtp_networks, &client);
-}
-
-static enum err lmtp_refuse(struct smtp_session *s)
-{
-    static uint64_t logged_ms;
-    if (net_log_due(&logged_ms, smtp_session_mono_ms(s))) {
-        log_warn("lmtp.refused", "a client outside of lmtp.networks was refused", LOG_STR("ip", conn_peer_ip(s->conn)));
-    }
-    return smtp_reply_close(s, 554, "5.7.1", "your address is not in lmtp.networks");
-}
-
 static enum err server_open(struct conn *c, void *session)
 {
     struct smtp_session *s = session;
@@ -109,9 +90,9 @@ static enum err server_open(struct conn *c, void *session)
     if (conn_draining(c)) {
         return server_drained(s);
     }
-    s->unlisted = lmtp_is_unlisted(s);                /* by who connects, not by whom XCLIENT names later */
+    s->unlisted = lmtp_networks_exclude(s);           /* by who connects, not by whom XCLIENT names later */
     if (s->unlisted && smtp_session_has_address(s)) { /* a health check has none, and is greeted */
-        return lmtp_refuse(s);
+        return lmtp_networks_refuse(s);
     }
     struct smtp_status st = smtp_abuse_client(s);
     if (st.code != 250) {

@@ -1,3 +1,4 @@
+#include "frontend/smtp/checks/lmtp_networks.h"
 #include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_queue.h"
 #include "frontend/smtp/checks/smtp_sender.h"
@@ -90,7 +91,10 @@ static enum err mail_run(struct smtp_session *s, struct slice args)
     if (s->role == SMTP_ROLE_SUBMISSION && !s->authenticated) {
         return smtp_reply(s, 530, "5.7.0", "authentication required");
     }
-    if (s->unlisted || (s->role == SMTP_ROLE_MX && !smtp_session_has_address(s))) {
+    if (s->unlisted) {
+        return lmtp_networks_defer_mail(s);
+    }
+    if (s->role == SMTP_ROLE_MX && !smtp_session_has_address(s)) {
         return smtp_reply(s, 451, "4.3.5", "the client's address is not known");
     }
     struct smtp_status st = mail_begin(s, args);
