@@ -21,6 +21,7 @@ static const struct {
 } causes[OUTAGE_CAUSES] = {
     [OUTAGE_CONNECTIONS] = {"connections", MINUTE_MS / 2, MINUTE_MS / 2},
     [OUTAGE_FILES] = {"files", MINUTE_MS / 2, MINUTE_MS / 2},
+    [OUTAGE_LMTP_NETWORKS] = {"lmtp_networks", 90 * MINUTE_MS, RETRY_MS}, /* Postfix retries within 67 minutes */
     [OUTAGE_FILTER] = {"filter", 5 * MINUTE_MS, 60 * MINUTE_MS},
     [OUTAGE_RESOLVER] = {"resolver", RETRY_MS, RETRY_MS},
     [OUTAGE_SMARTHOST] = {"smarthost", RETRY_MS, RETRY_MS},

@@ -10,6 +10,7 @@
 enum outage_cause {
     OUTAGE_CONNECTIONS,    /* the limit of connections is reached */
     OUTAGE_FILES,          /* accept() lacks a descriptor or memory */
+    OUTAGE_LMTP_NETWORKS,  /* LMTP defers another host's mail, since lmtp.networks is empty */
     OUTAGE_FILTER,         /* mail is deferred, since a filter gives no verdict */
     OUTAGE_RESOLVER,       /* mail is deferred for a failed look-up; it is shown only while OUTAGE_DNS lasts */
     OUTAGE_SMARTHOST,      /* a smarthost grants no session, or refuses all mail */

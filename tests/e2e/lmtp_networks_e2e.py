@@ -1,25 +1,25 @@
 #!/usr/bin/env python3
-"""Who may use LMTP, and the warning where everybody may."""
+"""Who may use LMTP, with and without lmtp.networks."""
 # Covers: frontend/smtp/**
 
 import socket
 import subprocess
+import time
 
 import case
-import pillarbox
+import health
 import ports
 import wire
 from polling import eventually
 
 LISTED, STRANGER, BALANCER = "127.0.0.5", "127.0.0.6", "127.0.0.7"
 V4, V6, MAPPED, PROXIED = ports.block()[:4]
+REPORT_S = 3.5  # A frontend reports its outages every 3 seconds.
 PROXY_V2 = b"\r\n\r\n\0\r\nQUIT\n"
 
 
-class Listed(case.ServerCase):
+class LmtpCase(case.ServerCase):
     users = ("alice",)
-    settings = {"lmtp.listen": f"127.0.0.1:{V4}, [::1]:{V6}, *:{MAPPED}", "lmtp.proxy_listen": f"127.0.0.1:{PROXIED}",
-                "lmtp.networks": f"{LISTED}, {BALANCER}, 192.0.2.0/24, 2001:db8::/32", "proxy.networks": BALANCER, "smtp.xclient_networks": f"{LISTED}, {STRANGER}"}
 
     def connect(self, source: str, port: int, header: bytes = b"") -> wire.Smtp:
         c = wire.Smtp(0, sock=socket.create_connection(("::1" if ":" in source else "127.0.0.1", port), 60, (source, 0)))
@@ -29,6 +29,11 @@ class Listed(case.ServerCase):
     def assert_delivers(self, c: wire.Smtp) -> None:
         commands = ("LHLO mta.test", "MAIL FROM:<>", f"RCPT TO:<{self.address('alice')}>", "DATA", "Subject: s\r\n\r\ntext\r\n.")
         self.assertEqual([c.reply()[0]] + [c.ask(command)[0] for command in commands], [220, 250, 250, 250, 354, 250])
+
+
+class Listed(LmtpCase):
+    settings = {"lmtp.listen": f"127.0.0.1:{V4}, [::1]:{V6}, *:{MAPPED}", "lmtp.proxy_listen": f"127.0.0.1:{PROXIED}",
+                "lmtp.networks": f"{LISTED}, {BALANCER}, 192.0.2.0/24, 2001:db8::/32", "proxy.networks": BALANCER, "smtp.xclient_networks": f"{LISTED}, {STRANGER}"}
 
     def assert_refused(self, c: wire.Smtp) -> None:
         self.assertEqual(c.reply(), (554, ["554 5.7.1 your address is not in lmtp.networks"]))
@@ -41,7 +46,8 @@ class Listed(case.ServerCase):
         self.assert_refused(self.connect("::1", V6))
         eventually(lambda: '"event":"lmtp.refused"' in self.server.logs(), "the log")
         self.assertEqual(self.connect(STRANGER, self.server.ports["smtp"]).reply()[0], 220)
-        self.assertNotIn("lmtp.open", self.server.logs())
+        time.sleep(REPORT_S)
+        self.assertEqual(health.named(health.well(self.server), "lmtp_deferred"), [])
 
     def test_behind_a_balancer_its_client_counts(self) -> None:
         for ends in ("TCP4 192.0.2.9 10.0.0.1", "TCP6 2001:db8::9 ::1", "TCP6 ::ffff:192.0.2.9 ::1"):
@@ -67,18 +73,26 @@ class Listed(case.ServerCase):
         self.assertRegex(r.stderr, "10.0.0.0/33.*lmtp.networks")
 
 
-class Open(case.unittest.TestCase):
-    def test_each_start_warns_beyond_loopback_and_all_clients_get_in(self) -> None:
-        server = pillarbox.Server()
-        self.addCleanup(server.stop)
-        port = server.ports["lmtp"]
-        for listen, warnings in ((f"127.0.0.1:{port}", 0), (f"*:{port}", 1), (f"*:{port}", 2)):
-            server.settings["lmtp.listen"] = listen
-            server.kill9()
-            server.restart()
-            wire.Smtp.greeted(port, "LHLO").close()
-            eventually(lambda: server.logs().rpartition('"event":"lmtp.open"')[2].count('.ready"'), "the log of this start")
-            self.assertEqual(server.logs().count('"event":"lmtp.open"'), warnings)
+class Unlisted(LmtpCase):
+    settings = {**Listed.settings, "lmtp.networks": ""}
+
+    def test_loopback_delivers_and_other_hosts_are_deferred_and_reported(self) -> None:
+        for source, port in ((STRANGER, V4), (STRANGER, MAPPED), ("::1", V6)):
+            self.assert_delivers(self.connect(source, port))
+        self.assert_delivers(self.connect(BALANCER, PROXIED, b"PROXY TCP4 127.0.0.1 127.0.0.1 54321 24\r\n"))
+        check = self.connect(BALANCER, PROXIED, b"PROXY UNKNOWN\r\n")
+        self.assertEqual(check.reply()[0], 220)
+        self.assertNotIn("lmtp.refused", self.server.logs())
+
+        for ends in ("TCP4 192.0.2.9 10.0.0.1", "TCP6 2001:db8::9 ::1", "TCP6 ::ffff:192.0.2.9 ::1"):
+            c = self.connect(BALANCER, PROXIED, f"PROXY {ends} 54321 24\r\n".encode())
+            self.assertRegex(c.reply()[1][0], "^421 4.7.1 .*list the delivering servers in lmtp.networks")
+            self.assertTrue(c.closed())
+        unix = self.connect(BALANCER, PROXIED, PROXY_V2 + b"\x21\x31\0\xd8" + bytes(216))
+        self.assertEqual([unix.reply()[0], unix.ask("LHLO mta.test")[0], unix.ask("MAIL FROM:<>")[0]], [220, 250, 451])
+        self.server.await_log('"event":"lmtp.refused".*192.0.2.9.*list the mail servers')
+        finding = health.finds(self.server, "PillarboxLmtpDeferred", "lmtp.networks is empty", severity="warning")
+        self.assertIn("List the delivering servers in lmtp.networks", finding["action"])
 
 
 if __name__ == "__main__":

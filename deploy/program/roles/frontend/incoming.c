@@ -59,6 +59,14 @@ static enum err submission_filters_open(const struct config *c, struct incoming 
     return filters_open(&filters, &in->submission_filters, why);
 }
 
+static enum err lmtp_networks_read(const struct config *c, struct incoming *in, struct buf *why)
+{
+    if (c->lmtp_networks[0] == '\0') {
+        return networks_parse("127.0.0.0/8, ::1", &in->lmtp_networks, why);
+    }
+    return networks_read("lmtp.networks", c->lmtp_networks, &in->lmtp_networks, why);
+}
+
 /* What a configuration can have wrong. */
 static enum err networks_and_filters_open(const struct config *c, struct incoming *in, struct buf *why)
 {
@@ -71,7 +79,7 @@ static enum err networks_and_filters_open(const struct config *c, struct incomin
     TRY(host_names_check(c, why));
     TRY(networks_read("smtp.filter_networks", c->smtp_filter_networks, &in->filter_networks, why));
     TRY(networks_read("smtp.xclient_networks", c->smtp_xclient_networks, &in->xclient_networks, why));
-    TRY(networks_read("lmtp.networks", c->lmtp_networks, &in->lmtp_networks, why));
+    TRY(lmtp_networks_read(c, in, why));
     TRY(submission_filters_open(c, in, why));
     return filters_open(&filters, &in->filters, why);
 }
@@ -115,7 +123,8 @@ enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_
     in->spool = spool_place_of(c);
     smtp->filter_networks = &in->filter_networks;
     smtp->xclient_networks = &in->xclient_networks;
-    smtp->lmtp_networks = c->lmtp_networks[0] != '\0' ? &in->lmtp_networks : NULL;
+    smtp->lmtp_networks = &in->lmtp_networks;
+    smtp->lmtp_networks_unset = c->lmtp_networks[0] == '\0';
     smtp->spool = &in->spool;
     smtp->verify_dns = c->smtp_verify ? in->dns : NULL;
     smtp->verify_ms = c->smtp_verify_ms;
