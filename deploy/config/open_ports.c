@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "proto/base/explain.h"
 #include "proto/base/log.h"
 
 #define HOST_BYTES_MAX 64 /* longer ones are names */
@@ -71,36 +72,18 @@ static const char *find_in(const char *const *lists, size_t n, size_t *out_bytes
     return found;
 }
 
-enum err open_ports_storage(const struct config *c, bool new_directory, struct buf *why)
+enum err open_ports_storage(const struct config *c, struct buf *why)
 {
     const char *const lists[] = {c->storage_listen, c->storage_publish, c->cluster_peer_listen};
     size_t n = 0;
-    if (c->cluster_certificate[0] != '\0') {
-        if (c->cluster_frontend_ca[0] != '\0' && c->cluster_operator_ca[0] == '\0') {
-            log_warn("cluster.operators", "anyone who has a frontend's certificate can perform all operations of `ctl`",
-                     LOG_STR("remedy", "set cluster.operator_ca to a separate CA for operators"));
-        }
-        return OK;
-    }
-    if (c->cluster_plain) {
-        return OK;
-    }
     const char *open = find_in(lists, sizeof(lists) / sizeof(lists[0]), &n);
-    if (open == NULL) {
+    if (open == NULL || c->cluster_certificate[0] != '\0' || c->cluster_plain) {
         return OK;
     }
-    if (!new_directory) {
-        log_warn("cluster.plain", "a storage port without TLS is open to anyone who can reach it",
-                 LOG_SLICE("address", slice_make(open, n)),
-                 LOG_STR("remedy", "set cluster.certificate, or cluster.plain = true if the network is trusted"));
-        return OK;
-    }
-    enum err e = buf_printf(why,
-                            "%.*s: a storage port beyond loopback needs cluster.certificate; if the network is "
-                            "trusted, you can set cluster.plain = true instead",
-                            (int)n, open);
-    (void)e; /* the error is enough */
-    return ERR_PERM;
+    return EXPLAIN(why, ERR_PERM,
+                   "%.*s: a storage port beyond loopback needs cluster.certificate; if the network is trusted, you can "
+                   "set cluster.plain = true instead",
+                   (int)n, open);
 }
 
 bool open_ports_logins_need_tls(const struct config *c)
@@ -126,7 +109,7 @@ bool open_ports_logins_need_tls(const struct config *c)
     return offered && !c->insecure_auth;
 }
 
-static void passwords_check(const struct config *c)
+void open_ports_frontend(const struct config *c)
 {
     const char *const lists[] = {
         c->submission_listen,       c->pop3_listen,       c->imap_listen,       c->managesieve_listen,
@@ -140,26 +123,4 @@ static void passwords_check(const struct config *c)
         log_warn("auth.insecure", "passwords are accepted without TLS from other machines",
                  LOG_SLICE("address", slice_make(open, n)), LOG_STR("remedy", "auth.insecure = false"));
     }
-}
-
-/* A balancer leads others to a port on loopback, too. */
-static void lmtp_check(const struct config *c)
-{
-    size_t n = strlen(c->lmtp_proxy_listen);
-    const char *open = open_ports_find(c->lmtp_listen, &n);
-    if (open == NULL) {
-        open = c->lmtp_proxy_listen;
-    }
-    if (n > 0 && c->lmtp_networks[0] == '\0') {
-        log_warn("lmtp.open",
-                 "LMTP listens beyond loopback, and anyone who can reach it can store mail without any check",
-                 LOG_SLICE("address", slice_make(open, n)),
-                 LOG_STR("remedy", "list your mail servers in lmtp.networks, or turn LMTP off: lmtp.listen = \"\""));
-    }
-}
-
-void open_ports_frontend(const struct config *c)
-{
-    passwords_check(c);
-    lmtp_check(c);
 }

@@ -369,7 +369,6 @@ static enum err requests_make(struct node *n)
                                        .transfers = {n->cfg->transfers.ctx, n->cfg->transfers.take},
                                        .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
                                        .busy = n->cfg->busy,
-                                       .operators = n->cfg->operators,
                                        .frontend_here = n->cfg->frontend_here,
                                        .mx = n->cfg->mx};
     return requests_open(&n->requests, &rc);

@@ -5,12 +5,14 @@
 import contextlib
 import os
 import pathlib
+import smtplib
 import socket
 import stat
 import subprocess
 import time
 
 import case
+import health
 import mail
 import pillarbox
 import ports
@@ -233,17 +235,31 @@ class OneProcess(case.unittest.TestCase):
 
 
 class WithoutOperators(case.unittest.TestCase):
-    """A cluster from before there was cluster.operator_ca."""
+    def test_a_frontends_certificate_serves_mail_and_administers_nothing(self):
+        server = TlsServer()
+        server.operators = False
+        self.addCleanup(server.abandon)
+        server.start().add_domain()
+        user = server.add_user("alice")
+        with smtplib.LMTP("127.0.0.1", server.ports["lmtp"], "mta.test") as lmtp:
+            lmtp.sendmail("sender@far.test", [user], mail.made(1))
+        health.well(server)
+        for words in (["token", "add", "mine", "--role", "operator"], ["backup", f"{server.folder}/backup"], ["user", "remove", user], ["health"]):
+            r = server.ctl_over_tcp("frontend-1", *words)
+            self.assertIn(r.returncode, (1, 3), r.stdout)
+            self.assertEqual(r.stdout.count("set cluster.operator_ca on the storage nodes"), 1, r.stdout)
+        self.assertIn(user, server.ctl("user", "list").stdout)
+        health.finds(server, "PillarboxOperatorRefused")
+        server.stop()
 
-    def test_a_frontends_certificate_goes_on_being_an_operators_and_the_log_warns(self):
+    def test_an_api_server_with_a_frontends_certificate_is_reported(self):
         server = TlsServer()
         server.operators = False
         self.addCleanup(server.abandon)
         server.start()
-        r = server.ctl_over_tcp("frontend-1", "domain", "add", "example.test")
-        self.assertEqual(r.returncode, 0, r.stdout)
-        server.await_log('"event":"cluster.operators"')
-        server.stop()
+        argv = [server.program, "api", *server.options(), *server.identity("frontend-1"), "--set", f"api.listen=127.0.0.1:{ports.block()[0]}"]
+        self.addCleanup(pillarbox.Process("api", argv, server.folder).terminate)
+        self.assertIn("cluster.api_ca", health.finds(server, "operator_refused")["action"])
 
 
 if __name__ == "__main__":

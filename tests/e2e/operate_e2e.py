@@ -487,11 +487,11 @@ class Configuration(case.unittest.TestCase):
             self.assertEqual(r.returncode, 1, r.stderr)
             self.assertIn("storage.publish", r.stderr)
 
-    def test_a_plain_storage_port_beyond_loopback_has_to_be_wanted_in_a_new_data_directory(self):
+    def test_a_plain_storage_port_beyond_loopback_has_to_be_wanted(self):
         with case.pillarbox.tempfile.TemporaryDirectory() as folder:
             # Nobody's address, so that no node serves.
             ports = ["--set", "storage.listen=tcp://192.0.2.1:2100", "--set", "storage.publish=tcp://192.0.2.1:2101"]
-            for data, more, words in (("new", [], "needs cluster.certificate; if the network"), ("old", [], '"event":"cluster.plain"'),
+            for data, more, words in (("new", [], "needs cluster.certificate; if the network"), ("old", [], "needs cluster.certificate"),
                                       ("told", ["--set", "cluster.plain=true"], "Cannot assign requested address")):
                 if data == "old":
                     subprocess.run([pillarbox.binary(), "ctl", "--data", f"{folder}/old", "cluster", "init"], check=True, stdout=subprocess.DEVNULL,

@@ -71,7 +71,7 @@ enum err storage_tls(const struct config *c, struct storage *s, struct buf *why)
         return EXPLAIN(why, ERR_INVAL, "data_dir is empty: a storage node needs a data directory");
     }
     TRY(config_check_storage(c, why));
-    TRY(open_ports_storage(c, cluster_is_new(c), why));
+    TRY(open_ports_storage(c, why));
     TRY(cluster_certificates_open(&s->certificates, c, true, why));
     s->rpc_tls = s->certificates.to_callers;
     s->peer_tls = s->certificates.to_nodes;
@@ -221,7 +221,6 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .level_max = (uint8_t)c->cluster_level_max,
         .is_copy = c->cluster_copy,
         .peer_listen = c->cluster_peer_listen,
-        .operators = c->cluster_operator_ca[0] != '\0',
         .frontend_here = in_process,
         .self_started = cluster_starts_by_itself(c),
         .pods = relay_pods_of(c),

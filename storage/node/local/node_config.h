@@ -125,9 +125,6 @@ struct node_config {
     bool is_copy; /* True if the cluster is a test copy of another cluster (the key cluster.copy). */
     /* The URL on which the node accepts connections from other nodes. If it is NULL or empty, the node runs alone. */
     const char *peer_listen;
-    /* True if rpc_tls has a separate CA for operators' certificates. Frontends are then restricted to the RPC
-     * methods that they need. */
-    bool operators;
     /* True if this process also runs a frontend. Calls from within the process then have only a frontend's rights. */
     bool frontend_here;
     /* True if the cluster was created automatically rather than by an operator. As long as such a cluster has no

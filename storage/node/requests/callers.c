@@ -22,11 +22,25 @@
 
 METRIC_COUNTER(metric_refused, "pillarbox_rpc_forbidden_total",
                "Number of RPC requests refused because that kind of caller is not allowed to make them.");
+METRIC_COUNTER(metric_operator_refused, "pillarbox_rpc_operator_refused_total",
+               "Number of requests of ctl, backups and API servers that were refused because they used a frontend's "
+               "certificate.");
 
-/* Operators without a CA of their own have the same certificates as frontends. */
+void callers_init(struct callers *c, const struct node_common *node, bool frontend_here, const char *mx_hosts)
+{
+    *c = (struct callers){.node = node, .frontend_here = frontend_here, .mx_hosts = mx_hosts};
+    metric_register(&metric_operator_refused); /* so that the alert rule sees the first refusal */
+}
+
 static bool is_frontend(const struct callers *c, const struct rpc_request *r)
 {
-    return (r->caller == RPC_CALLER_PROCESS && c->frontend_here) || (r->caller == RPC_CALLER_FRONTEND && c->operators);
+    return (r->caller == RPC_CALLER_PROCESS && c->frontend_here) || r->caller == RPC_CALLER_FRONTEND;
+}
+
+/* A frontend calls each leader itself. Only ctl, the API and a node that joins ask for a request to be passed on. */
+bool callers_frontend_administers(const struct rpc_request *r)
+{
+    return r->caller == RPC_CALLER_FRONTEND && r->head.forward && r->head.method != METHOD_NODE_CLAIM;
 }
 
 /* Whether a MAP request names an address from which this node is to fetch tables. */
@@ -42,14 +56,6 @@ static bool is_nodes_map(const struct rpc_request *r)
     return since != NULL && since->requester_rpc[0] != '\0';
 }
 
-/* A frontend's certificate cannot speak Raft, so its claim would give the cluster a member that never answers. Nor is a
- * frontend a source of tables. */
-static bool is_frontend_as_node(const struct rpc_request *r)
-{
-    return r->caller == RPC_CALLER_FRONTEND &&
-           (r->head.method == METHOD_NODE_CLAIM || (r->head.method == METHOD_MAP && is_nodes_map(r)));
-}
-
 static const char *refusal_text(enum rpc_caller caller)
 {
     if (caller == RPC_CALLER_MX) {
@@ -61,7 +67,8 @@ static const char *refusal_text(enum rpc_caller caller)
     if (caller == RPC_CALLER_API) {
         return "refused a request from the API that only operators may make";
     }
-    return "refused a request from a frontend that only operators may make";
+    return "refused a request from a frontend that only operators may make; ctl and backups need a certificate of "
+           "cluster.operator_ca";
 }
 
 /* Logs one refusal a second at most: a frontend that keeps asking must not fill the disk. */
@@ -158,7 +165,7 @@ static bool caller_may(const struct callers *c, struct rpc_request *r)
     if (r->caller == RPC_CALLER_API) { /* it is checked here for the node that the request is passed on to */
         return api_may_call(r->head.method, r->meta) && !(r->head.method == METHOD_MAP && is_nodes_map(r));
     }
-    if (!is_frontend(c, r) && !is_frontend_as_node(r)) {
+    if (!is_frontend(c, r)) {
         return true;
     }
     r->head.forward = false; /* the next node would take it for a request of this one */
@@ -188,6 +195,8 @@ static enum err restricted_allow(const struct callers *c, struct rpc_request *r,
 
 enum err callers_allow(struct callers *c, struct rpc_request *r, bool *out_mx_mail)
 {
+    /* A refused health check is not counted, because it shows its refusal to the monitoring that runs it. */
+    const bool counted = callers_frontend_administers(r) && r->head.method != METHOD_HEALTH;
     enum err e;
     *out_mx_mail = false;
     if (callers_restricted(r) != RESTRICTED_NONE) {
@@ -196,6 +205,7 @@ enum err callers_allow(struct callers *c, struct rpc_request *r, bool *out_mx_ma
         e = grant_if(caller_may(c, r));
     }
     if (e == ERR_PERM) {
+        metric_add(&metric_operator_refused, counted);
         log_refusal(c, r);
     }
     return e;

@@ -18,13 +18,18 @@
 
 struct callers {
     const struct node_common *node;
-    /* True if operators have their own CA, so that their certificates can be told from those of frontends. */
-    bool operators;
     bool frontend_here; /* True if calls from within this process have only a frontend's rights. */
     const char *mx_hosts;
     uint64_t refused_ms; /* When a forbidden request was last logged. Accessed atomically. */
 };
 
+#define CALLERS_OPERATOR_REMEDY                                                                                        \
+    "a frontend's certificate permits only serving mail; set cluster.operator_ca on the storage nodes, and give ctl "  \
+    "and backups a certificate of that CA; give an API server a certificate of cluster.api_ca"
+
+void callers_init(struct callers *c, const struct node_common *node, bool frontend_here, const char *mx_hosts);
+/* Returns whether the request comes from ctl or an API server that uses a frontend's certificate. */
+bool callers_frontend_administers(const struct rpc_request *r);
 /* Returns whether the request comes from an MX frontend, from a relay with restricted rights, or from neither. */
 enum restricted callers_restricted(const struct rpc_request *r);
 /* Checks whether the client that sent the request has the right to do so. Returns ERR_PERM if not, or a decoding

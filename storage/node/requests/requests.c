@@ -38,8 +38,7 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     r->node = cfg->cluster->node;
     r->table = cfg->cluster->table;
     r->relays = cfg->relays;
-    r->callers = (struct callers){
-        .node = r->node, .operators = cfg->operators, .frontend_here = cfg->frontend_here, .mx_hosts = cfg->mx.hosts};
+    callers_init(&r->callers, r->node, cfg->frontend_here, cfg->mx.hosts);
     r->balancer = cfg->balancer;
     r->transfers = cfg->transfers;
     r->cluster = cfg->cluster;
@@ -120,8 +119,11 @@ void requests_take(void *requests, struct rpc_request *r)
 {
     struct requests *all = requests;
     bool mx_mail = false;
+    const bool administers = callers_frontend_administers(r); /* before callers_allow clears the flag `forward` */
     enum err e = requests_request_admit(all, r, &mx_mail);
-    if (e != OK) {
+    if (e == ERR_PERM && administers) {
+        rpc_request_reply(r, e, 0, slice_str(""), slice_str(CALLERS_OPERATOR_REMEDY));
+    } else if (e != OK) {
         rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
     } else if (mx_mail) {
         mx_mail_take(all->mx_mail, r);

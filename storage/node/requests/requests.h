@@ -56,10 +56,7 @@ struct requests_config {
     struct maintenance_calls transfers; /* Receives BACKUP_TRANSFER requests, unless its `take` is NULL. */
     uint32_t readers;                   /* Number of reader threads. */
     struct busy_limits busy;
-    /* `operators` and `frontend_here` set the struct callers fields of those names, which limit the rights of
-     * frontends. */
-    bool operators;
-    bool frontend_here;
+    bool frontend_here; /* As in struct callers. */
     struct mx_config mx;
 };
 

@@ -109,11 +109,24 @@ static void read_lines_store(struct verb *v, enum method method)
     }
 }
 
+/* A node may attach the remedy to a refusal. A command of ctl may have many calls refused, and prints the remedy
+ * once. A transfer reports its own failures. */
+static void remedy_tell(struct verb *v, enum method method, struct slice remedy)
+{
+    static bool told;
+    if (remedy.n > 0 && method != METHOD_BACKUP_TRANSFER &&
+        (v->caller->client_address != NULL || !__atomic_exchange_n(&told, true, __ATOMIC_RELAXED))) {
+        verb_warn_plain(v, "%.*s", (int)remedy.n, (const char *)remedy.p);
+    }
+}
+
 static void call_after(void *caller, const struct backend_request *req, const struct backend_reply *reply,
                        enum err status, bool out_of_time)
 {
     struct verb *v = caller;
-    (void)reply;
+    if (status == ERR_PERM) {
+        remedy_tell(v, req->call.method, reply->attach);
+    }
     if (verb_audit_answered(v->audit, req->call.method, status)) {
         read_lines_store(v, req->call.method);
     }

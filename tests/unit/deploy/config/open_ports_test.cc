@@ -30,7 +30,7 @@ TEST(OpenPorts, FindsTheFirstAddressBeyondLoopback)
     }
 }
 
-TEST(OpenPorts, ANewDataDirectoryWantsToBeTold)
+TEST(OpenPorts, APlainStoragePortBeyondLoopbackNeedsClusterPlain)
 {
     struct config c;
     memset(&c, 0, sizeof(c));
@@ -39,13 +39,12 @@ TEST(OpenPorts, ANewDataDirectoryWantsToBeTold)
     c.storage_listen = "tcp://127.0.0.1:2100, tcp://10.0.0.1:2100";
     struct buf why;
     buf_init(&why, 1000);
-    EXPECT_EQ(ERR_PERM, open_ports_storage(&c, true, &why));
+    EXPECT_EQ(ERR_PERM, open_ports_storage(&c, &why));
     EXPECT_EQ(0, strncmp((const char *)buf_slice(&why).p, "tcp://10.0.0.1:2100: ", 21));
-    EXPECT_EQ(OK, open_ports_storage(&c, false, &why));
     c.cluster_plain = true;
-    EXPECT_EQ(OK, open_ports_storage(&c, true, &why));
+    EXPECT_EQ(OK, open_ports_storage(&c, &why));
     c.cluster_plain = false;
     c.cluster_certificate = "node.pem";
-    EXPECT_EQ(OK, open_ports_storage(&c, true, &why));
+    EXPECT_EQ(OK, open_ports_storage(&c, &why));
     buf_fini(&why);
 }
