@@ -72,6 +72,7 @@ class OneServer(case.ServerCase):
         health.finds(server, "no_backup")
         verdict = health.well(server)
         self.assertEqual((verdict["majority"], verdict["last_backup"]), (True, None))
+        eventually(lambda: f"\npillarbox_backup_age_max_seconds {26 * 3600}\n" in server.get("/metrics")[1], "the default age of backups")
         version = server.ctl("status", "--json").stdout
         self.assertEqual([(p["role"], p["name"], p["up"], p["version"] in version) for p in verdict["processes"]],
                          [("storage", name, True, True), ("frontend", name, True, True)])
@@ -82,8 +83,9 @@ class OneServer(case.ServerCase):
         self.assertEqual(server.ctl("health", "--ignore-warnings", check=False).returncode, 1)
         r = server.ctl("health", check=False)
         self.assertEqual((r.returncode, r.stderr), (1, ""))
-        self.assertRegex(r.stdout, r"^status    critical\n(.+\n)+\ncritical  The queue of 4 shards is stopped.\n(  .*\n){2}  run     pillarbox ctl queue start\n")
-        server.ctl(*stopped["command"].split()[2:])
+        self.assertRegex(r.stdout, r"^status    critical\n(.+\n)+\ncritical  The queue of 4 shards is stopped.\n(  .*\n){2}  run     pillarbox ctl queue status\n")
+        self.assertRegex(stopped["action"], "queue drop`.*Then run `pillarbox ctl queue start`")
+        server.ctl("queue", "start")
         health.well(server)
 
 

@@ -62,7 +62,8 @@ class Users(LimitCase):
         self.assertRegex(self.server.ctl("queue", "status").stdout, rf"held account: {user} .*{reason} \(queued recipients: 101\)")
         self.assertIn(reason, self.server.ctl("limit", "show", user).stdout)
         self.assertIn("account-held", self.events(first))
-        health.finds(self.server, "PillarboxAccountHeld", user)
+        advice = health.finds(self.server, "PillarboxAccountHeld", user)["action"]
+        self.assertRegex(advice, "user secure ADDRESS.*queue drop --from ADDRESS.*queue release --from ADDRESS")
 
         # Nothing short of a release of the account lets its mail out.
         self.server.kill9()

@@ -139,6 +139,32 @@ tests:
       - {eval_time: 119m, exp_samples: [], expr: *firing}
       - {eval_time: 120m, exp_samples: [{labels: '{alertname="PillarboxBackupMissing"}', value: 1}], expr: *firing}
 
+  - name: the default limit leaves a new cluster time for its first backup, and a test copy needs none
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox", instance="a"}', values: 0x121}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox", instance="a"}', values: 93600x121}
+      - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox-2", instance="c"}', values: 0x121}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox-2", instance="c"}', values: 1200x121}
+      - {series: 'pillarbox_cluster_copy{job="pillarbox-2", instance="c"}', values: 1x121}
+    promql_expr_test:
+      - {eval_time: 121m, exp_samples: [], expr: *firing}
+
+  - name: a frontend's certificate is refused an operator's request, also before the first scrape
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_rpc_operator_refused_total{job="pillarbox", instance="a"}', values: 0 0 1x70}
+      - {series: 'pillarbox_rpc_operator_refused_total{job="pillarbox", instance="b"}', values: 0x72}
+      - {series: 'pillarbox_rpc_operator_refused_total{job="pillarbox", instance="c"}', values: _ _ 1x70}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="PillarboxOperatorRefused", instance="a"}', value: 1}
+          - {labels: '{alertname="PillarboxOperatorRefused", instance="c"}', value: 1}
+      - {eval_time: 65m, exp_samples: [], expr: *firing}
+
   - name: a standby site loads and later lags, and not for one node that is behind or in an ordinary cluster
     interval: 1m
     input_series:
@@ -296,6 +322,7 @@ tests:
       - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="once", cause="smarthost"}', values: 1x5}
       - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="connections", cause="connections"}', values: 1+60x3 stale}
       - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="files", cause="files"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="lmtp", cause="lmtp_networks"}', values: 1+60x3 stale}
       - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="filter", cause="filter"}', values: 1+60x3 stale}
       - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="resolver", cause="resolver"}', values: 1+60x3 stale}
       - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="smarthost", cause="smarthost"}', values: 1+60x3 stale}
@@ -317,6 +344,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="PillarboxConnectionsRefused", instance="connections"}', value: 1}
           - {labels: '{alertname="PillarboxConnectionsRefused", instance="files"}', value: 1}
+          - {labels: '{alertname="PillarboxLmtpDeferred", instance="lmtp"}', value: 1}
           - {labels: '{alertname="PillarboxFilterDown", instance="filter"}', value: 1}
           - {labels: '{alertname="PillarboxResolverDown", instance="resolver"}', value: 1}
           - {labels: '{alertname="PillarboxSmarthostDown", instance="smarthost"}', value: 1}

@@ -2,6 +2,13 @@
 
 #include <stddef.h>
 
+#define BACKUP_ACTION                                                                                                  \
+    "Run `pillarbox ctl backup rotate FOLDER` every hour. If that is scheduled, look at its output; in Kubernetes, "   \
+    "at "                                                                                                              \
+    "the CronJob's last pod. If you take backups in another way, set storage.backup_age_max to 0."
+
+/* An operator may follow advice word for word. Advice that sends or deletes mail must name the step that comes first.
+ */
 const struct health_check health_checks[CHECKS] = {
     [CHECK_NO_STORAGE] =
         {"no_storage", "PillarboxNoStoragePod", HEALTH_CRITICAL, "nodes",
@@ -52,6 +59,12 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_CONNECTIONS_REFUSED] = {"connections_refused", "PillarboxConnectionsRefused", HEALTH_CRITICAL, "frontends",
                                    "All clients and other mail servers that connect to this process are refused.", NULL,
                                    NULL},
+    [CHECK_LMTP_DEFERRED] =
+        {"lmtp_deferred", "PillarboxLmtpDeferred", HEALTH_CRITICAL, "frontends",
+         "All users whose mail arrives by LMTP from another host. That host keeps the mail, and tries again later.",
+         "List the delivering servers in lmtp.networks, and restart the process. The log event "
+         "lmtp.refused shows their addresses. If none of them is yours, list 127.0.0.1 and ::1.",
+         NULL},
     [CHECK_FILTER_DOWN] = {"filter_down", "PillarboxFilterDown", HEALTH_CRITICAL, "frontends",
                            "All users whose mail passes through this filter. The senders are told to try again later.",
                            "Start the filter. The log event filter.failed shows which filter failed, and why. This "
@@ -96,7 +109,9 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_REPLICAS_DISPUTED] =
         {"replicas_disputed", "PillarboxReplicasDisputed", HEALTH_CRITICAL, "damage",
          "New mail for the users of these shards is deferred.",
-         "Start the nodes that are down, or choose a replica with `pillarbox ctl shard repair SHARD --from NODE`.",
+         "Start the nodes that are down. If no majority agrees even then, run `pillarbox ctl scrub start --wait`, and "
+         "choose a node without damage for `pillarbox ctl shard repair SHARD --from NODE`. That deletes all mail that "
+         "only the other replicas have, so first copy their data directories.",
          "pillarbox ctl scrub status"},
     [CHECK_ARCHIVE_PACKS_LOST] =
         {"archive_packs_lost", "PillarboxArchivePacksLost", HEALTH_CRITICAL, "archive",
@@ -134,17 +149,19 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_MAIL_GIVEN_UP] =
         {"mail_given_up", "PillarboxMailGivenUp", HEALTH_CRITICAL, "queue",
          "The recipients of that mail. The log event handoff.refused shows the recipients and the reason.",
-         "Check who was notified of the failure, and ask the senders to send the mail again.",
+         "Check who was notified of the failure, and ask the senders to send the mail again to those recipients only.",
          "pillarbox ctl trace --since 1h"},
     [CHECK_HANDOFFS_STUCK] = {"handoffs_stuck", "PillarboxHandoffsStuck", HEALTH_CRITICAL, "queue",
                               "The recipients in that shard get this mail late. Nothing is lost.",
                               "The suggested command shows which shard the mail is waiting for, and `pillarbox ctl "
                               "cluster status` shows what is wrong with that shard.",
                               "pillarbox ctl queue list --state handoff"},
-    [CHECK_QUEUE_STOPPED] = {"queue_stopped", "PillarboxQueueStopped", HEALTH_CRITICAL, "queue", NULL,
-                             "An operator, a restore or a recovery has stopped the queue, and `pillarbox ctl queue "
-                             "status` shows why. The suggested command resumes sending.",
-                             "pillarbox ctl queue start"},
+    [CHECK_QUEUE_STOPPED] =
+        {"queue_stopped", "PillarboxQueueStopped", HEALTH_CRITICAL, "queue", NULL,
+         "The suggested command shows why the queue is stopped. After a restore or a recovery, the "
+         "older mail may have been sent already. Review it with `pillarbox ctl queue list`, and drop what must not be "
+         "sent twice: see `pillarbox ctl help queue drop`. Then run `pillarbox ctl queue start`.",
+         "pillarbox ctl queue status"},
     [CHECK_QUEUE_WITHOUT_RELAY] = {"queue_without_relay", "PillarboxQueueWithoutRelay", HEALTH_CRITICAL, "queue", NULL,
                                    "Start a relay, or check relay.enabled.", "pillarbox ctl queue list"},
     [CHECK_UNKNOWN] = {"unknown", NULL, HEALTH_WARNING, "nodes", "Unknown.", NULL, "pillarbox ctl cluster status"},
@@ -197,14 +214,18 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_KUBERNETES_SILENT] = {"kubernetes_silent", "PillarboxKubernetesApiSilent", HEALTH_WARNING, "nodes",
                                  "Nobody yet. If the StatefulSet were scaled down, this node would not be drained.",
                                  "Look for kubernetes.silent in the node's log.", NULL},
-    [CHECK_BACKUP_OLD] =
-        {"backup_old", "PillarboxBackupOld", HEALTH_WARNING, "backup",
-         "All users: a restore would lose the mail that has arrived since the last backup.",
-         "Look at the output of `pillarbox ctl backup rotate FOLDER`; in Kubernetes, at the CronJob's last pod.", NULL},
-    [CHECK_BACKUP_MISSING] =
-        {"backup_missing", "PillarboxBackupMissing", HEALTH_WARNING, "backup",
-         "All users: there is nothing to restore their mail from.",
-         "Look at the output of `pillarbox ctl backup rotate FOLDER`; in Kubernetes, at the CronJob's last pod.", NULL},
+    [CHECK_OPERATOR_REFUSED] =
+        {"operator_refused", "PillarboxOperatorRefused", HEALTH_WARNING, "certificates",
+         "Backups, `ctl --node` and API servers fail if they use a frontend's certificate. Mail is not affected.",
+         "Set cluster.operator_ca on the storage nodes, and give ctl and backups a certificate of that CA. Give an API "
+         "server a certificate of cluster.api_ca. The log event rpc.forbidden shows the caller's address. If the "
+         "caller is not yours, look for an intruder on that frontend.",
+         NULL},
+    [CHECK_BACKUP_OLD] = {"backup_old", "PillarboxBackupOld", HEALTH_WARNING, "backup",
+                          "All users: a restore would lose the mail that has arrived since the last backup.",
+                          BACKUP_ACTION, NULL},
+    [CHECK_BACKUP_MISSING] = {"backup_missing", "PillarboxBackupMissing", HEALTH_WARNING, "backup",
+                              "All users: there is nothing to restore their mail from.", BACKUP_ACTION, NULL},
     [CHECK_BACKUP_STORAGE_CLASS] =
         {"backup_storage_class", "PillarboxBackupStorageClass", HEALTH_WARNING, "backup",
          "All users: a restore from that backup chain fails until the storage provider has made its objects readable "
@@ -287,7 +308,8 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_MAIL_HELD] = {"mail_held", "PillarboxMailHeld", HEALTH_WARNING, "queue",
                          "The recipients do not receive the held mail until it is released.",
                          "The suggested command shows why the mail is held. If relay.hold is set, clear it and restart "
-                         "the process. Then release or drop the mail: see `pillarbox ctl help queue release`.",
+                         "the process. First drop spam, and mail that was sent before a failover: see `pillarbox ctl "
+                         "help queue drop`. Then release the rest: see `pillarbox ctl help queue release`.",
                          "pillarbox ctl queue list --state held"},
     [CHECK_MAIL_UNDELIVERABLE] =
         {"mail_undeliverable", "PillarboxMailUndeliverable", HEALTH_WARNING, "queue",
@@ -295,8 +317,10 @@ const struct health_check health_checks[CHECKS] = {
          "Inspect the mail, and release or drop it.", "pillarbox ctl queue list --site \"undeliverable mail\""},
     [CHECK_ACCOUNT_HELD] =
         {"account_held", "PillarboxAccountHeld", HEALTH_WARNING, "accounts", NULL,
-         "The account's password may have been stolen. The suggested command shows why the account is held. Run "
-         "`pillarbox ctl user secure ADDRESS`, and then `pillarbox ctl queue release --from ADDRESS`.",
+         "The account's password may have been stolen. The suggested command shows why the account is held, and "
+         "`pillarbox ctl queue list --from ADDRESS` shows its mail. If that is spam, run `pillarbox ctl user secure "
+         "ADDRESS` and `pillarbox ctl queue drop --from ADDRESS`, which deletes all of the account's queued mail. Then "
+         "run `pillarbox ctl queue release --from ADDRESS`, which sends all mail that you have not dropped.",
          "pillarbox ctl queue status"},
     [CHECK_JOURNAL_LATE] = {"journal_late", NULL, HEALTH_WARNING, "queue",
                             "The customer's archive lacks recent mail. The mail itself is delivered as usual.",
@@ -331,15 +355,16 @@ const struct health_check health_checks[CHECKS] = {
                             "If the primary site is lost, see `pillarbox ctl help cluster promote`.", NULL},
     [CHECK_DRILL] = {"drill", NULL, HEALTH_NOTE, "backup",
                      "All users: during the drill, this standby site is not available for a failover.",
-                     "When the drill is over, empty the data directories, and follow the backup bucket again with "
+                     "When the drill is over, empty the data directories of this standby site, and follow the backup "
+                     "bucket again with "
                      "`restore --follow`.",
                      NULL},
     [CHECK_TEST_COPY] = {"test_copy", NULL, HEALTH_NOTE, "backup",
                          "The users of this cluster: it sends no mail, and takes no scheduled backups.",
-                         "If this cluster serves real users, remove cluster.copy and restart the nodes.", NULL},
+                         "If this cluster has replaced the original, first drop the queued mail that the original has "
+                         "sent: see `pillarbox ctl help queue drop`. Then remove cluster.copy and restart the nodes.",
+                         NULL},
     [CHECK_NO_BACKUP] = {"no_backup", NULL, HEALTH_NOTE, "backup",
                          "All users, if the storage nodes' data is lost and you have no other backup.",
-                         "Run `pillarbox ctl backup rotate FOLDER` every hour, and set storage.backup_age_max to be "
-                         "warned when it fails.",
-                         NULL},
+                         "Run `pillarbox ctl backup rotate FOLDER` every hour.", NULL},
 };

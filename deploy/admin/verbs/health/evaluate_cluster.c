@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
+#include "proto/base/calendar.h"
 #include "proto/base/minmax.h"
 #include "storage/apply/failover/failover_row.h"
 
@@ -286,6 +287,17 @@ static bool backup_is_known(const struct health_survey *s)
     return false;
 }
 
+/* A limit above a day, such as the default, leaves a new cluster a day for its first backup. The cluster's age is
+ * not stored, so the longest uptime of a node stands for it. */
+static bool first_backup_is_due(const struct health_survey *s, uint64_t age_max_s)
+{
+    bool due = age_max_s <= DAY_S;
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        due = due || n->said->self->uptime_ms / 1000 > DAY_S;
+    }
+    return due;
+}
+
 static void backup_evaluate(const struct health_survey *s, struct findings *f)
 {
     const uint64_t taken_s = health_max(s, FIGURE_BACKUP_S);
@@ -294,13 +306,25 @@ static void backup_evaluate(const struct health_survey *s, struct findings *f)
     if (!backup_is_known(s) || (verb_failover(s->map) != FAILOVER_NONE && verb_failover(s->map) != FAILOVER_PROMOTED)) {
         return;
     }
-    if (taken_s == 0 && age_max_s == 0) {
+    const bool expected = age_max_s > 0 && health_max(s, FIGURE_IS_COPY) == 0; /* A test copy takes no backups. */
+    if (taken_s == 0 && !(expected && first_backup_is_due(s, age_max_s))) {
         finding_add(f, CHECK_NO_BACKUP, "No scheduled backup has ever been made.");
     } else if (taken_s == 0) {
         finding_add(f, CHECK_BACKUP_MISSING, "Backups are expected, and none has ever succeeded.");
-    } else if (age_max_s > 0 && age_s > age_max_s) {
+    } else if (expected && age_s > age_max_s) {
         finding_add(f, CHECK_BACKUP_OLD, "The last backup is %s old, and storage.backup_age_max is %s.",
                     findings_duration(f, age_s), findings_duration(f, age_max_s));
+    }
+}
+
+static void callers_evaluate(const struct health_node *n, struct findings *f)
+{
+    const Pb__Process *self = n->answer->self;
+    if (health_rises(self, FIGURE_OPERATOR_REFUSED, EVALUATE_HOUR_S) > 0) {
+        finding_add(f, CHECK_OPERATOR_REFUSED,
+                    "%s has refused an operator's request that used a frontend's certificate, within the last hour.",
+                    n->title)
+            ->command = advice_log_command(f, self->pod, n->name);
     }
 }
 
@@ -314,6 +338,7 @@ void evaluate_cluster(const struct health_survey *s, struct findings *f)
             absent_evaluate(s, n, f);
         } else {
             node_evaluate(s, n, f);
+            callers_evaluate(n, f);
             risks_evaluate(s, n->answer->self, f);
         }
     }

@@ -21,6 +21,8 @@ static const struct {
         {CHECK_CONNECTIONS_REFUSED,
          "has reached its limit of open files or of memory, and cannot accept more connections",
          "Raise the open-files or memory limit of the process, or add a frontend. See net.accept in its log."},
+    [OUTAGE_LMTP_NETWORKS] = {CHECK_LMTP_DEFERRED, "defers LMTP mail from other hosts, because lmtp.networks is empty",
+                              NULL},
     [OUTAGE_FILTER] = {CHECK_FILTER_DOWN, "defers mail, because Rspamd or a milter returns no verdict", NULL},
     [OUTAGE_RESOLVER] = {CHECK_RESOLVER_DOWN, "defers mail, since its resolver does not answer", NULL},
     [OUTAGE_SMARTHOST] = {CHECK_SMARTHOST_DOWN, "cannot reach a smarthost, or is refused by it", NULL},

@@ -92,6 +92,33 @@ class Health : public ::testing::Test
     enum health_severity worst = HEALTH_NOTE;
 };
 
+TEST_F(Health, ALimitAboveADayLeavesADayForTheFirstBackupAndZeroOrATestCopyExpectsNone)
+{
+    Pb__Figure taken = PB__FIGURE__INIT, limit = PB__FIGURE__INIT, copy = PB__FIGURE__INIT;
+    Pb__Figure *figures[] = {&taken, &limit, &copy};
+    const int64_t hour_s = 3600, now_s = static_cast<int64_t>(map.wall_ms / 1000);
+    frontend(0, 1, 0);
+    taken.id = FIGURE_BACKUP_S;
+    limit.id = FIGURE_BACKUP_AGE_MAX_S;
+    copy.id = FIGURE_IS_COPY;
+    selves[0].figures = figures;
+    selves[0].n_figures = 3;
+    limit.value = 6 * hour_s;
+    EXPECT_EQ(Ids{"backup_missing"}, evaluated());
+    limit.value = 26 * hour_s;
+    EXPECT_EQ(Ids{"no_backup"}, evaluated());
+    selves[1].uptime_ms = 25 * hour_s * 1000;
+    EXPECT_EQ(Ids{"backup_missing"}, evaluated());
+    taken.value = now_s - 25 * hour_s;
+    EXPECT_EQ(Ids{}, evaluated());
+    taken.value = now_s - 27 * hour_s;
+    EXPECT_EQ(Ids{"backup_old"}, evaluated());
+    copy.value = 1;
+    EXPECT_EQ(Ids{"test_copy"}, evaluated());
+    copy.value = limit.value = 0;
+    EXPECT_EQ(Ids{}, evaluated());
+}
+
 TEST_F(Health, TheLatestReportCountsAndAnEndThatOneNodeHasHeard)
 {
     frontend(0, 1, 60000);
