@@ -284,6 +284,9 @@ void config_assign(struct config_loader *l, const char *where, const char *key, 
         config_problem(l, where, text);
         return;
     }
+    if (l->given != NULL) {
+        l->given[k - config_keys] = true;
+    }
     if (variables_expand(value, &expanded) != OK || !value_set(l->c, k, (const char *)buf_slice(&expanded).p)) {
         allowed_text(k, allowed, sizeof(allowed));
         snprintf(text, sizeof(text), "bad value '%.200s' for %s: the value must be %s", value, key, allowed);

@@ -116,7 +116,10 @@ static enum err all_load(struct config_loader *l, const char *file, const struct
     if (file != NULL) {
         TRY(config_file_load(l, file));
     }
+    bool *given = l->given;
+    l->given = NULL;
     config_image_load(l);
+    l->given = given;
     env_load(l);
     env_check(l);
     sets_load(l, sets, n_sets);
@@ -127,13 +130,14 @@ static enum err all_load(struct config_loader *l, const char *file, const struct
     return OK;
 }
 
-enum err config_load(struct config *c, const char *file, const struct config_override *sets, size_t n_sets,
-                     struct buf *why)
+enum err config_load_given(struct config *c, const char *file, const struct config_override *sets, size_t n_sets,
+                           bool *given, struct buf *why)
 {
     memset(c, 0, sizeof(*c));
     arena_init(&c->arena, CONFIG_BYTES_MAX);
     SCOPED_BUF(warnings, WARNINGS_BYTES_MAX);
     struct config_loader l = {.c = c, .why = why, .warnings = &warnings};
+    l.given = given;
     enum err e = all_load(&l, file, sets, n_sets);
     if (e != OK) {
         config_fini(c);
@@ -141,4 +145,10 @@ enum err config_load(struct config *c, const char *file, const struct config_ove
     }
     (void)!buf_append_slice(why, buf_slice(&warnings)); /* warnings may be lost */
     return OK;
+}
+
+enum err config_load(struct config *c, const char *file, const struct config_override *sets, size_t n_sets,
+                     struct buf *why)
+{
+    return config_load_given(c, file, sets, n_sets, NULL, why);
 }

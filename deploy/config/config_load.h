@@ -14,7 +14,13 @@ struct config_loader {
     unsigned problems;
     unsigned settings; /* values in the file */
     size_t *lines;     /* where the file has each key; 0: nowhere yet */
+    bool *given;       /* for each key, whether it has been assigned; may be NULL */
 };
+
+/* As config_load. It also sets the element of `given` for each of config_keys that the file, the environment or
+ * --set has. The container image's listeners do not count. `given` may be NULL. */
+MUST_CHECK enum err config_load_given(struct config *c, const char *file, const struct config_override *sets,
+                                      size_t n_sets, bool *given, struct buf *why);
 
 /* NULL: there is none. */
 const struct config_key *config_key_find(const char *name);

@@ -9,17 +9,11 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
-#define NOTE_NAME "running.yaml"
-#define NOTE_DRAFT_NAME NOTE_NAME ".new"
+#define NOTE_DRAFT_NAME SERVER_CONFIG_RUNNING ".new"
 #define NOTE_BYTES_MAX (1024 * 1024)
 /* The last release's ctl does not know these keys, or their default values. It rejects a file that has one, and would
  * then miss all other keys, such as backup.key_file. */
-#define KEYS_SINCE_LAST_RELEASE                                                                                        \
-    "backup.read_back bucket.proxy_url cluster.copy imap.idle_keepalive smtp.bare_line_ends "                          \
-    "limits.list_recipients_day rspamd.forward_junk storage.checkpoint_interval storage.scrub_rate "                   \
-    "limits.count_local limits.user_spam_hour submission.milters submission.on_filter_failure submission.on_spam "     \
-    "submission.rspamd_url storage.autoexpunge_interval storage.autoexpunge_rate storage.busy_percent "                \
-    "storage.api_socket "
+#define KEYS_SINCE_LAST_RELEASE "storage.api_socket "
 
 void server_config_level_set(const struct config *c)
 {
@@ -73,7 +67,7 @@ static enum err note_write(const struct config *c, const char *path)
 void server_config_note(const struct config *c)
 {
     char path[PATH_MAX];
-    snprintf(path, sizeof(path), "%s/" NOTE_NAME, c->data_dir);
+    snprintf(path, sizeof(path), "%s/" SERVER_CONFIG_RUNNING, c->data_dir);
     enum err e = note_write(c, path);
     if (e != OK && unlink(path) == 0) { /* The old file is outdated, and a full disk may need its space. */
         e = note_write(c, path);
@@ -91,7 +85,7 @@ enum err server_config_load(const struct config_options *o, const char *data_dir
     char path[PATH_MAX];
     const char *file = o->file;
     if (file == NULL && data_dir != NULL) {
-        snprintf(path, sizeof(path), "%s/" NOTE_NAME, data_dir);
+        snprintf(path, sizeof(path), "%s/" SERVER_CONFIG_RUNNING, data_dir);
         if (access(path, F_OK) == 0) {
             file = path;
         }

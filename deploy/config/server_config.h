@@ -5,6 +5,7 @@
 #include "deploy/config/config.h"
 
 #define CONFIG_SETS_MAX 256
+#define SERVER_CONFIG_RUNNING "running.yaml" /* the saved configuration */
 
 /* --config and --set of the command line. */
 struct config_options {

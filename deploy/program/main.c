@@ -48,6 +48,9 @@ const struct command commands[] = {
      "run an administrative command; `pillarbox ctl help` lists the commands", NULL, ctl_command_run, NULL},
     {"reload", "[--config FILE | --data DIR | --pid PID]", "make a running server reload its configuration",
      reload_command_more, reload_command_run, NULL},
+    {"upgrade-check", CONFIG_ARGS " [--data DIR | --node URL] [--json]",
+     "name the steps that a running installation needs before an upgrade to this release", upgrade_check_more,
+     upgrade_check_command_run, NULL},
     {"prestop", CONFIG_ARGS " [--patience TIME]",
      "in Kubernetes, drain a storage node whose pod is being removed by a scale-down", prestop_more, prestop_run, NULL},
     {"probe", "URL...", "test whether a server answers over SMTP, IMAP or POP3, with TLS", probe_command_more,
@@ -79,7 +82,7 @@ static void commands_print(FILE *out)
 {
     fputs("usage: pillarbox COMMAND " CONFIG_ARGS " [arguments]\n\n", out);
     for (const struct command *c = commands; c->name != NULL; c++) {
-        fprintf(out, "  %-10s %s\n", c->name, c->help);
+        fprintf(out, "  %-13s %s\n", c->name, c->help);
     }
     fputs("\nRun `pillarbox COMMAND --help` for details.\n", out);
 }

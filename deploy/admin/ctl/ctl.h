@@ -32,6 +32,9 @@ struct ctl {
 
 /* Runs a command line from which --config and --set have been taken. Returns the exit status. */
 int ctl_main(const struct config *config, const struct config_options *options, int argc, char **argv);
+/* The same for a command that is not in ctl's table. The caller prints the usage if the status is 2. */
+int ctl_run_command(const struct config *config, const struct config_options *options, const struct verb_def *cmd,
+                    int argc, char **argv);
 
 /* Fills in `caller`, from the fields that are set. Without `out` only notes can be printed. */
 void ctl_caller_init(struct ctl *c);

@@ -137,12 +137,61 @@ static void node_choose(const struct ctl *c, char *urls, struct rpc_tls *tls)
     }
 }
 
-int ctl_main(const struct config *config, const struct config_options *options, int argc, char **argv)
+/* The values of --data and --node, or NULL. */
+struct ctl_target {
+    const char *data;
+    const char *node;
+};
+
+static struct ctl_target target_take(int *argc, char **argv)
+{
+    const char *data = ctl_option(argc, argv, "--data");
+    return (struct ctl_target){.data = data, .node = ctl_option(argc, argv, "--node")};
+}
+
+/* If cmd is NULL, the first words name the command. */
+static int target_run(const struct config *config, const struct config_options *options, struct ctl_target target,
+                      const struct verb_def *cmd, int argc, char **argv)
 {
     char url[1200];
+    struct ctl c = {.config = config,
+                    .options = options,
+                    .data_dir = target.data != NULL ? target.data : config->data_dir,
+                    .by_data = target.data != NULL,
+                    .by_url = target.node != NULL,
+                    .default_shards = config->storage_shards,
+                    .dedupe_ms = config->storage_dedupe_ms,
+                    .map_bytes = config->storage_map_bytes};
+    struct verb verb = {.url = url};
+    ctl_caller_init(&c);
+    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c.data_dir);
+    if (target.node != NULL) {
+        snprintf(url, sizeof(url), "%s", target.node);
+        if (!tls_open(config, &verb)) {
+            return cmd != NULL ? EXIT_USAGE : 1;
+        }
+        node_choose(&c, url, verb.tls);
+    }
+    int rc = cmd != NULL ? command_run(&verb, &c, cmd, argc, argv) : main_run(&verb, &c, argc, argv);
+    if (rc == 1 && verb.unanswered) {
+        fprintf(stderr, "pillarbox ctl: no answer from %s: is the node running?\n", url);
+    }
+    verb_close(&verb);
+    return rc;
+}
+
+int ctl_run_command(const struct config *config, const struct config_options *options, const struct verb_def *cmd,
+                    int argc, char **argv)
+{
+    signal(SIGPIPE, SIG_IGN);
+    const struct ctl_target target = target_take(&argc, argv);
+    return target_run(config, options, target, cmd, argc, argv);
+}
+
+int ctl_main(const struct config *config, const struct config_options *options, int argc, char **argv)
+{
     signal(SIGPIPE, SIG_IGN); /* a closed pipe must not end a command between two of its writes */
-    const char *data = ctl_option(&argc, argv, "--data");
-    const char *node = ctl_option(&argc, argv, "--node");
+    const struct ctl_target target = target_take(&argc, argv);
     bool asked = help_asked(&argc, argv);
     if (argc > 0 && strcmp(argv[0], "help") == 0) {
         return ctl_help(argc - 1, argv + 1);
@@ -153,28 +202,5 @@ int ctl_main(const struct config *config, const struct config_options *options, 
     if (argc == 0) {
         return ctl_help_overview();
     }
-    struct ctl c = {.config = config,
-                    .options = options,
-                    .data_dir = data != NULL ? data : config->data_dir,
-                    .by_data = data != NULL,
-                    .by_url = node != NULL,
-                    .default_shards = config->storage_shards,
-                    .dedupe_ms = config->storage_dedupe_ms,
-                    .map_bytes = config->storage_map_bytes};
-    struct verb verb = {.url = url};
-    ctl_caller_init(&c);
-    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c.data_dir);
-    if (node != NULL) {
-        snprintf(url, sizeof(url), "%s", node);
-        if (!tls_open(config, &verb)) {
-            return 1;
-        }
-        node_choose(&c, url, verb.tls);
-    }
-    int rc = main_run(&verb, &c, argc, argv);
-    if (rc == 1 && verb.unanswered) {
-        fprintf(stderr, "pillarbox ctl: no answer from %s: is the node running?\n", url);
-    }
-    verb_close(&verb);
-    return rc;
+    return target_run(config, options, target, NULL, argc, argv);
 }

@@ -8,6 +8,8 @@ int ctl_command_run(const struct command *self, int argc, char **argv);
 int openapi_command_run(const struct command *self, int argc, char **argv);
 int probe_command_run(const struct command *self, int argc, char **argv);
 int reload_command_run(const struct command *self, int argc, char **argv);
+int upgrade_check_command_run(const struct command *self, int argc, char **argv);
 
 extern const char probe_command_more[];
 extern const char reload_command_more[];
+extern const char upgrade_check_more[];

@@ -1,10 +1,12 @@
-/* `pillarbox ctl`: finds and loads the configuration, and leaves the rest to deploy/admin/ctl. */
+/* `pillarbox ctl` and `pillarbox upgrade-check`: they find and load the configuration, and leave the rest to
+ * deploy/admin. */
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "deploy/admin/ctl/ctl.h"
 #include "deploy/admin/ctl/ctl_words.h"
+#include "deploy/admin/upgrade/check.h"
 #include "deploy/config/installed.h"
 #include "deploy/program/commands/commands.h"
 #include "deploy/program/launch/launch.h"
@@ -66,25 +68,52 @@ static int ctl_run_with(const struct config *c, const struct config_options *o, 
     return ctl_main(c, o, argc, argv);
 }
 
+/* Returns false after printing why the configuration cannot be loaded. */
+static bool ctl_config_load(const char *command, bool may_be_installed, struct config_options *o, struct config *out)
+{
+    SCOPED_BUF(why, LAUNCH_REPORT_BYTES_MAX); /* ctl does not warn; the server does */
+    const char *file = o->file;
+    if (file == NULL && may_be_installed) {
+        file = o->installed = installed_find(o);
+    }
+    return (file == NULL || !installed_denied(command, file, R_OK)) && launch_load(file, o, out, &why);
+}
+
+static bool names_node(int argc, char **argv)
+{
+    return word_index(argc, argv, "--data") < argc || word_index(argc, argv, "--node") < argc;
+}
+
 int ctl_command_run(const struct command *self, int argc, char **argv)
 {
     struct config_options o = {0};
-    struct config c;
-    SCOPED_BUF(why, LAUNCH_REPORT_BYTES_MAX); /* ctl does not warn; the server does */
-    (void)self;
+    SCOPED(config_fini) struct config c = {0};
     ctl_options_parse(&argc, argv, &o);
-    const char *file = o.file;
-    bool named = word_index(argc, argv, "--data") < argc || word_index(argc, argv, "--node") < argc;
-    if (file == NULL && !named && reads_installed(argc, argv)) {
-        file = o.installed = installed_find(&o);
-    }
-    if (file != NULL && installed_denied("ctl", file, R_OK)) {
+    if (!ctl_config_load(self->name, !names_node(argc, argv) && reads_installed(argc, argv), &o, &c)) {
         return 2;
     }
-    if (!launch_load(file, &o, &c, &why)) {
+    return ctl_run_with(&c, &o, argc, argv);
+}
+
+const char upgrade_check_more[] =
+    "Run this command of the new program while the last release is still running. It changes nothing. Give it the "
+    "server's configuration file, environment and --set options. It takes the remaining keys from running.yaml in the "
+    "data directory, and reaches the cluster as `pillarbox ctl` does. In a cluster, run it once with each different "
+    "configuration.\n"
+    "The exit status is 0 if no step is required, and 1 if mail or backups would stop without a step. It is 2 if the "
+    "options or the configuration are wrong, and 3 if the check is incomplete.\n";
+
+int upgrade_check_command_run(const struct command *self, int argc, char **argv)
+{
+    struct config_options o = {0};
+    SCOPED(config_fini) struct config c = {0};
+    ctl_options_parse(&argc, argv, &o);
+    if (!ctl_config_load(self->name, !names_node(argc, argv), &o, &c)) {
         return 2;
     }
-    int rc = ctl_run_with(&c, &o, argc, argv);
-    config_fini(&c);
+    const int rc = ctl_run_command(&c, &o, &upgrade_check, argc, argv);
+    if (rc == 2) {
+        fprintf(stderr, "usage: pillarbox %s %s\n", self->name, self->args);
+    }
     return rc;
 }
