@@ -30,6 +30,7 @@ pb_library(pb_backup_driver DIRS deploy/admin/backup deploy/admin/backup/restore
 
 pb_library(pb_ctl DIRS deploy/admin/ctl LINK pb_backup_driver pb_migration pb_verbs pb_storage_check)
 pb_table(pb_ctl deploy/admin/ctl/cmd verb_def ctl)
+pb_library(pb_upgrade DIRS deploy/admin/upgrade LINK pb_ctl)
 
 set(console ${CMAKE_SOURCE_DIR}/deploy/console)
 set(console_c ${CMAKE_BINARY_DIR}/gen/deploy/console_files.c)

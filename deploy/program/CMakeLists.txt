@@ -10,7 +10,7 @@ pb_library(pb_roles_frontend DIRS deploy/program/roles/frontend LINK pb_connecti
 pb_library(pb_roles_storage DIRS deploy/program/roles/storage LINK pb_verbs)
 pb_library(pb_roles DIRS deploy/program/roles
            LINK pb_roles_frontend pb_roles_storage pb_scaling pb_certificates pb_api pb_webhooks pb_health pb_pop3 pb_managesieve)
-pb_library(pb_commands DIRS deploy/program/commands LINK pb_roles)
+pb_library(pb_commands DIRS deploy/program/commands LINK pb_roles pb_upgrade)
 pb_library(pb_setup DIRS deploy/program/setup LINK pb_service pb_certificates pb_ctl)
 pb_library(pb_manual DIRS deploy/program/manual LINK pb_ctl pb_api)
 

@@ -136,6 +136,13 @@ groups:
           summary: "{{ $labels.instance }} refuses new clients, because it has reached its limit of {{ $labels.cause }}"
           description: Raise frontend.connections_max or the limit of open files, or add a frontend.
 
+      - alert: PillarboxLmtpDeferred
+        expr: pillarbox_outage_seconds{cause="lmtp_networks"} > 180
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} defers LMTP mail from other hosts, because lmtp.networks is empty"
+          description: List the delivering servers in lmtp.networks, and restart the process. The log event lmtp.refused shows their addresses.
+
       - alert: PillarboxFilterDown
         expr: pillarbox_outage_seconds{cause="filter"} > 180
         labels: {severity: critical}
@@ -222,19 +229,19 @@ groups:
           summary: "{{ $labels.instance }} cannot read its StatefulSet's scale from the Kubernetes API"
           description: If the StatefulSet were scaled down, this node would not be drained. Look for kubernetes.silent in the node's log.
 
-  # A standby site, a site in a drill and a replaced site take no backups.
+  # A standby site, a site in a drill, a replaced site and a test copy take no backups.
   - name: pillarbox-backup
     rules:
       - alert: PillarboxBackupOld
         expr: |
           time() - (max without (instance) (pillarbox_backup_last_success_timestamp_seconds) > 0)
             > (max without (instance) (pillarbox_backup_age_max_seconds) > 0)
-            unless on (job) (pillarbox_standby_site_lag_max_seconds > 0 or pillarbox_cluster_drill == 1 or pillarbox_cluster_replaced == 1)
+            unless on (job) (pillarbox_standby_site_lag_max_seconds > 0 or pillarbox_cluster_drill == 1 or pillarbox_cluster_replaced == 1 or pillarbox_cluster_copy == 1)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The last backup is {{ $value | humanizeDuration }} old"
-          description: Look at the output of `pillarbox ctl backup rotate`; in Kubernetes, at the CronJob's last pod.
+          description: Run `pillarbox ctl backup rotate` every hour. If that is scheduled, look at its output; in Kubernetes, at the CronJob's last pod. If you take backups in another way, set storage.backup_age_max to 0.
 
       - alert: PillarboxBackupStorageClass
         expr: max without (instance) (pillarbox_backup_cold_locations) > 0
@@ -244,16 +251,18 @@ groups:
           summary: A backup is in a storage class that a restore cannot read
           description: "`pillarbox ctl health` shows which backup is affected. Remove the bucket's lifecycle rule. Then move the objects back to a readable class, or take a new full backup."
 
+      # A limit above a day, such as the default, leaves a new cluster a day for its first backup.
       - alert: PillarboxBackupMissing
         expr: |
           max without (instance) (pillarbox_backup_last_success_timestamp_seconds) == 0
             and max without (instance) (pillarbox_backup_age_max_seconds) > 0
-            unless on (job) (pillarbox_standby_site_lag_max_seconds > 0 or pillarbox_cluster_drill == 1 or pillarbox_cluster_replaced == 1)
+            and max without (instance) (pillarbox_backup_age_max_seconds <= 86400 or max_over_time(pillarbox_backup_age_max_seconds[1d] offset 1d))
+            unless on (job) (pillarbox_standby_site_lag_max_seconds > 0 or pillarbox_cluster_drill == 1 or pillarbox_cluster_replaced == 1 or pillarbox_cluster_copy == 1)
         for: 2h
         labels: {severity: warning}
         annotations:
           summary: Backups are expected, and none has ever succeeded
-          description: Look at the output of `pillarbox ctl backup rotate`; in Kubernetes, at the CronJob's last pod.
+          description: Run `pillarbox ctl backup rotate` every hour. If that is scheduled, look at its output; in Kubernetes, at the CronJob's last pod. If you take backups in another way, set storage.backup_age_max to 0.
 
   - name: pillarbox-standby-site
     rules:
@@ -310,7 +319,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has damaged data, and no good copy is available to repair it"
-          description: "`pillarbox ctl scrub status` shows what is damaged. Start the nodes that are down, or restore the mail from a backup."
+          description: "`pillarbox ctl scrub status` shows what is damaged. Start the nodes that are down, or restore only the damaged mail with `pillarbox ctl restore --from FOLDER --damaged`."
 
       - alert: PillarboxReplicasDisputed
         expr: pillarbox_replicas_unsound{health="disputed"} > 0
@@ -318,7 +327,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The replicas of a shard that {{ $labels.instance }} leads differ, and no majority agrees"
-          description: Start the nodes that are down, or choose a replica with `pillarbox ctl shard repair`.
+          description: Start the nodes that are down. If no majority agrees even then, choose a replica without damage for `pillarbox ctl shard repair`. That deletes all mail that only the other replicas have, so first copy their data directories.
 
       - alert: PillarboxScrubOverdue
         expr: pillarbox_scrub_age_seconds > 2 * (pillarbox_scrub_interval_seconds > 0)
@@ -454,6 +463,13 @@ groups:
           summary: "The certificate for {{ $labels.name }} expires within two days, or has expired"
           description: Renew the certificate, or the intermediate certificate in its chain if that expires first. Frontends load the new files automatically. If the Helm chart created the certificate, run `helm upgrade`.
 
+      - alert: PillarboxOperatorRefused
+        expr: increase(pillarbox_rpc_operator_refused_total[1h]) > 0 or (pillarbox_rpc_operator_refused_total > 0 unless pillarbox_rpc_operator_refused_total offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused a backup, ctl or an API server that uses a frontend's certificate"
+          description: Set cluster.operator_ca on the storage nodes, and give ctl and backups a certificate of that CA. Give an API server a certificate of cluster.api_ca. The log event rpc.forbidden shows the caller's address.
+
       - alert: PillarboxCertificateNotYetValid
         expr: pillarbox_tls_certificate_start_timestamp_seconds > time() or pillarbox_cluster_certificate_start_timestamp_seconds > time()
         for: 5m
@@ -519,14 +535,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The queue of {{ $value }} shards is stopped"
-          description: An operator, a restore or a recovery has stopped the queue. `pillarbox ctl queue start` resumes sending.
+          description: "`pillarbox ctl queue status` shows why. After a restore or a recovery, the older mail may have been sent already. Review it with `pillarbox ctl queue list`, and drop what must not be sent twice. Then run `pillarbox ctl queue start`."
 
       - alert: PillarboxAccountHeld
         expr: increase(pillarbox_limit_holds_total[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: An account has exceeded a sending limit, and its mail is held
-          description: "The account's password may have been stolen. The log of {{ $labels.instance }} shows which account is held."
+          description: "The account's password may have been stolen. The log of {{ $labels.instance }} shows which account is held. If its mail is spam, run `pillarbox ctl user secure ADDRESS` and `pillarbox ctl queue drop --from ADDRESS` before you release the account."
 
       - alert: PillarboxMailHeld
         expr: sum without (instance) (pillarbox_queue_held_parcels) > 0 unless on (job) pillarbox_cluster_drill == 1
@@ -534,7 +550,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} parcels of outgoing mail are held in the queue"
-          description: "`pillarbox ctl queue list --state held` shows why the mail is held. If relay.hold is set, clear it and restart the process. Then release or drop the mail."
+          description: "`pillarbox ctl queue list --state held` shows why the mail is held. If relay.hold is set, clear it and restart the process. First drop spam, and mail that was sent before a failover. Then release the rest."
 
       - alert: PillarboxMailUndeliverable
         expr: sum without (instance) (pillarbox_queue_undeliverable) > 0
