@@ -18,6 +18,7 @@ struct ctl {
     uint64_t progress_ms; /* when it began, or was shown last; atomic */
     uint64_t progress_began_ms;
     bool progress_shown; /* atomic */
+    bool remedy_told;    /* atomic */
 
     const struct config *config; /* ctl's own; NULL outside of ctl_main */
     const struct config_options *options;

@@ -221,6 +221,7 @@ void ctl_caller_init(struct ctl *c)
                                      .user = c,
                                      .login = c->login,
                                      .host = c->host,
+                                     .remedy_told = &c->remedy_told,
                                      .secret = secret_ask,
                                      .read = input_read,
                                      .import_key = ctl_import_key,

@@ -11,6 +11,7 @@
 #include "deploy/admin/verbs/tokens/token.h"
 #include "deploy/admin/verbs/users/team.h"
 #include "proto/base/compare.h"
+#include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
 
 #define ROW_NUMBER_BYTES_MAX 20
@@ -145,13 +146,13 @@ static enum err import_id_visit(struct verb *v, const Pb__DirectoryItem *user, v
 {
     const struct step_search *search = step_search;
     const struct site_names *found = search->found;
-    const char *at = strrchr(user->name, '@');
+    const char *domain = mail_address_domain(user->name);
     (void)v;
-    if (at == NULL || user->import_id[0] == '\0' || strlen(user->import_id) > ROW_NUMBER_BYTES_MAX ||
-        (found->n > 0 && strcmp(found->list[found->n - 1], at + 1) == 0)) {
+    if (user->import_id[0] == '\0' || strlen(user->import_id) > ROW_NUMBER_BYTES_MAX ||
+        (found->n > 0 && strcmp(found->list[found->n - 1], domain) == 0)) {
         return OK;
     }
-    return site_names_add(search->site, search->found, "%s", at + 1);
+    return site_names_add(search->site, search->found, "%s", domain);
 }
 
 enum err steps_domains_with_short_ids(struct site *s, struct site_names *affected)

@@ -109,13 +109,12 @@ static void read_lines_store(struct verb *v, enum method method)
     }
 }
 
-/* A node may attach the remedy to a refusal. A command of ctl may have many calls refused, and prints the remedy
- * once. A transfer reports its own failures. */
+/* A node may attach the remedy to a refusal. A transfer reports its own failures. */
 static void remedy_tell(struct verb *v, enum method method, struct slice remedy)
 {
-    static bool told;
+    bool *told = v->caller->remedy_told;
     if (remedy.n > 0 && method != METHOD_BACKUP_TRANSFER &&
-        (v->caller->client_address != NULL || !__atomic_exchange_n(&told, true, __ATOMIC_RELAXED))) {
+        (told == NULL || !__atomic_exchange_n(told, true, __ATOMIC_RELAXED))) {
         verb_warn_plain(v, "%.*s", (int)remedy.n, (const char *)remedy.p);
     }
 }

@@ -112,6 +112,7 @@ struct verb_caller {
 
     const char *login; /* for the audit log */
     const char *host;
+    bool *remedy_told; /* If it is not NULL, the remedy for refused calls is reported only once. Atomic. */
 
     const struct verb_principal *principal; /* NULL: the operator */
     const char *client_address;             /* of the API's client; NULL for ctl */
