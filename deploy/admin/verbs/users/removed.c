@@ -113,7 +113,7 @@ static enum err tokens_check(struct verb *v, const char *name)
     return OK;
 }
 
-enum err verb_removed_name_check(struct verb *v, const char *name)
+enum err verb_removed_name_check(struct verb *v, const char *name, Pb__SettingKind expected)
 {
     Pb__Setting *settings[USER_KINDS_MAX];
     Pb__UserDirectory d = PB__USER_DIRECTORY__INIT;
@@ -125,7 +125,8 @@ enum err verb_removed_name_check(struct verb *v, const char *name)
         return ERR_EXISTS;
     }
     for (size_t i = 0; i < d.n_settings; i++) {
-        if (settings[i]->import_id == NULL) { /* an import reserves the name together with its id */
+        /* An import reserves the name together with its id. */
+        if (settings[i]->import_id == NULL && settings[i]->kind != expected) {
             return ERR_EXISTS;
         }
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
+#include "proto/schema/setting.pb-c.h"
 
 typedef enum err (*verb_removed_visit)(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *account,
                                        void *user);
@@ -12,8 +13,9 @@ MUST_CHECK enum err verb_removed_list(struct verb *v, const char *name, verb_rem
 /* Whether this one is kept. */
 MUST_CHECK enum err verb_removed_is_kept(struct verb *v, struct shard_id shard, struct account_id account, bool *out);
 /* Before an account is made for a name that the directory has already. ERR_EXISTS: the name has a forward, settings or
- * tokens, so it is no mere reservation. An interrupted removal may have left it, and a new user must not get those. */
-MUST_CHECK enum err verb_removed_name_check(struct verb *v, const char *name);
+ * tokens, so it is no mere reservation. An interrupted removal may have left it, and a new user must not get those.
+ * `expected` is a kind of setting that the caller stores before it creates the account, or SETTING_NONE. */
+MUST_CHECK enum err verb_removed_name_check(struct verb *v, const char *name, Pb__SettingKind expected);
 
 /* Packs the forward and the settings of a user, for OpAccountRemove; in the arena. */
 MUST_CHECK enum err verb_removed_directory_save(struct verb *v, const char *name, ProtobufCBinaryData *out);
