@@ -25,7 +25,7 @@ class Usual(TeamsCase):
     def test_teams_are_listed_through_renames_and_without_members(self):
         admin = self.office("a.test", "ann", "bob", "boss")
         for team in "help", "boss":
-            admin.post(f"/teams/{team}@a.test/members", {"members": ["ann"], "rights": "read", "no_send": True})
+            admin.post(f"/teams/{team}@a.test/members", {"members": ["ann"], "rights": "read", "no_send": True, "convert": team == "boss"})
         self.assertEqual(admin.post("/teams/bob@a.test/members", {"members": ["ann"], "only_new": True}, 409)["code"], "exists")
         self.assertEqual(admin.items("/teams/help@a.test/members"), [{"member": "ann@a.test", "rights": "lr", "sends": False}])
         self.assertEqual(self.teams(admin, "?limit=1"), {"boss": ["ann"], "help": ["ann"]})
@@ -34,6 +34,18 @@ class Usual(TeamsCase):
         for team in "desk", "boss":
             admin.delete(f"/teams/{team}@a.test/members/ann")
         self.assertEqual(self.teams(admin), {"desk": []})
+
+    def test_a_users_mailbox_becomes_a_team_only_on_request(self):
+        admin = self.office("hr.test", "ann", "bob", "deputy", "hr")
+        admin.put("/users/hr@hr.test/shares/deputy", {"all": True})
+        admin.put("/users/deputy@hr.test/identities", {"grants": ["hr@hr.test"]})
+        members = "/teams/hr@hr.test/members"
+        self.assertEqual(admin.post(members, {"members": ["bob"]}, 409)["code"], "not_a_team")
+        self.assertIn("--convert", self.server.ctl("team", "add", "HR@hr.test", "bob", check=False).stderr)
+        self.assertEqual(self.teams(admin), {"hr": ["deputy"]})
+        admin.post(members, {"members": ["bob"], "convert": True})
+        admin.post(members, {"members": ["ann"]})
+        self.assertEqual(self.teams(admin), {"hr": ["ann", "bob", "deputy"]})
 
     def test_a_team_without_a_mark_is_listed_but_no_mere_share_or_grant(self):
         admin = self.office("b.test", "ann", "granted", "old", "shared")

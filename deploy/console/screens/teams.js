@@ -21,25 +21,38 @@ const membersField = () => textArea('members', t('teams.members'), '',
 
 const accessFields = ({ rights = 'write', sends = true }) => [rightsField(rights), checkbox('sends', t('teams.may_send'), sends)];
 
-/** @param {string} team @param {import('../lib/form.js').Values} values @param {object} [more] */
-function store(team, values, more) {
-  const body = { members: values.list('members'), rights: values.text('rights'), no_send: !values.flag('sends'), ...more };
-  return api.post(path`/teams/${team}/members`, body).catch(noColleague('members'));
+/** @param {boolean} hidden until the server says that the mailbox is not a team's */
+const convertField = (hidden) => Object.assign(checkbox('convert', t('teams.convert'), false, t('teams.convert_hint')), { hidden });
+
+/** @param {string} team @param {import('../lib/form.js').Values} values @param {HTMLElement} convert the form's convertField @param {object} [more] */
+function store(team, values, convert, more) {
+  const body = { members: values.list('members'), rights: values.text('rights'), no_send: !values.flag('sends'), convert: values.flag('convert') || undefined, ...more };
+  return api.post(path`/teams/${team}/members`, body).catch((/** @type {import('../lib/api.js').ApiError} */ error) => {
+    if (error.code !== 'not_a_team') return noColleague('members')(error);
+    convert.hidden = false;
+    throw fieldError('convert', t('teams.not_a_team'));
+  });
 }
 
 /** @param {string} team @param {() => unknown} done */
 async function teamScreen(team, done) {
   /** @type {Member[]} */
   const members = await api.all(path`/teams/${team}/members`, { limit: 1000 });
-  const add = () => formDialog({
-    title: t('teams.add_members'), submit: t('teams.add_members'), message: t('teams.members_added'), done, save: (values) => store(team, values),
-  }, membersField(), accessFields({}));
+  function add() {
+    const convert = convertField(true);
+    formDialog({
+      title: t('teams.add_members'), submit: t('teams.add_members'), message: t('teams.members_added'), done, save: (values) => store(team, values, convert),
+    }, membersField(), accessFields({}), convert);
+  }
 
   /** @param {Member} m */
-  const edit = (m) => formDialog({
-    title: rich('common.edit_named', { name: text(m.member) }), submit: t('common.save'), message: t('common.saved'), done,
-    save: (values) => store(team, values, { members: [m.member] }),
-  }, accessFields(m));
+  function edit(m) {
+    const convert = convertField(true);
+    formDialog({
+      title: rich('common.edit_named', { name: text(m.member) }), submit: t('common.save'), message: t('common.saved'), done,
+      save: (values) => store(team, values, convert, { members: [m.member] }),
+    }, accessFields(m), convert);
+  }
 
   /** @param {Member} m */
   function remove({ member }) {
@@ -81,11 +94,14 @@ function addressRefused(error) {
 export default async function (view) {
   if (view.params[0]) return teamScreen(view.params[0], view.reload);
   const filter = domainFilter(view, '#/teams');
-  const add = () => formDialog({
-    title: t('teams.add_title'), submit: t('teams.add'), message: t('teams.added'),
-    save: (values) => store(filter.complete(values.text('address')), values, { only_new: true }).catch(addressRefused),
-    done: ({ team }) => location.assign(path`#/teams/${team}`),
-  }, addressField('address', t('common.address'), { placeholder: filter.example('support') }), membersField(), accessFields({}));
+  function add() {
+    const convert = convertField(false);
+    formDialog({
+      title: t('teams.add_title'), submit: t('teams.add'), message: t('teams.added'),
+      save: (values) => store(filter.complete(values.text('address')), values, convert, { only_new: !values.flag('convert') || undefined }).catch(addressRefused),
+      done: ({ team }) => location.assign(path`#/teams/${team}`),
+    }, addressField('address', t('common.address'), { placeholder: filter.example('support') }), membersField(), accessFields({}), convert);
+  }
 
   return page({ title: t('nav.teams'), actions: button(t('teams.add'), add, { icon: 'plus', kind: 'primary' }) }, card({}, pagedTable({
     route: '/teams',

@@ -35,6 +35,16 @@ export const long = {
     await tab.go('#/teams');
     await tab.sees(bob);
     await tab.check('teams');
+
+    await tab.go(`#/teams/${ann}`);
+    await tab.expecting(409, async () => {
+      await tab.ask('Add members', 'Add members', { Members: bob });
+      await tab.sees('This mailbox belongs to a user, and is not a team yet.');
+    });
+    assert.equal(await world.folder_seen_by(bob, `Other Users/${ann}/INBOX`), null);
+    await tab.submit('Add members', { 'Turn an existing mailbox into a team': true });
+    await tab.sees(bob);
+    assert.notEqual(await world.folder_seen_by(bob, `Other Users/${ann}/INBOX`), null);
   },
 
   async theLossOfATeamsLastReaderIsAnnouncedFirst(tab, world) {

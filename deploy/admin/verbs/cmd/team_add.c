@@ -37,8 +37,10 @@ static const struct verb_param team_add_params[] = {
      .check = team_add_folder_check, .member = "folders"},
     VERB_RIGHTS_PARAM,
     {"no_send", PARAM_FLAG, PARAM_OPTION, "Do not allow these members to send mail from the team's address."},
-    {"only_new", PARAM_FLAG, PARAM_OPTION,
-     "Fail if the address already has a mailbox, so that the members do not gain access to existing mail."},
+    {"only_new", PARAM_FLAG, PARAM_OPTION, "Fail if the address already has a mailbox, even if it is a team's."},
+    {"convert", PARAM_FLAG, PARAM_OPTION,
+     "Turn an existing user's mailbox into a team. The members can then read all mail that is already in it.",
+     .excludes = "only_new"},
     {NULL},
 };
 
@@ -122,6 +124,29 @@ static enum err alias_replace(struct verb *v, char *team, struct verb_texts memb
     return verb_batch_reserve(v, &maker, 1);
 }
 
+/* An existing mailbox becomes a team only if the caller asks for that. */
+static enum err existing_account_take(struct verb *v, const char *name)
+{
+    bool is_team;
+    if (verb_given(v, "only_new")) {
+        return verb_fail_on(v, ERR_EXISTS, "address", name, "this address has a mailbox already");
+    }
+    TRY(verb_team_is_marked(v, name, &is_team));
+    if (is_team || verb_given(v, "convert")) {
+        return OK;
+    }
+    verb_code(v, "not_a_team");
+    return verb_fail_on(v, ERR_EXISTS, "address", name,
+                        "this address belongs to a user and not to a team; use --convert to give the members all of "
+                        "that user's mail");
+}
+
+static enum err new_team_mark(struct verb *v, const char *name)
+{
+    return verb_team_mark(v, name, true);
+}
+
+/* A new account is marked before it is created, so that an interrupted command can be repeated. */
 static enum err account_ensure(struct verb *v, char *team, struct verb_texts members, bool *out_created)
 {
     struct shard_id shard;
@@ -134,8 +159,8 @@ static enum err account_ensure(struct verb *v, char *team, struct verb_texts mem
     if (e == OK) {
         e = verb_account_read(v, shard, account, &row);
     }
-    if (e == OK && verb_given(v, "only_new")) {
-        return verb_fail_on(v, ERR_EXISTS, "address", team, "this address has a mailbox already");
+    if (e == OK) {
+        return existing_account_take(v, team);
     }
     if (e != ERR_NOTFOUND) {
         return e;
@@ -144,7 +169,8 @@ static enum err account_ensure(struct verb *v, char *team, struct verb_texts mem
     u128_hex(&random, password);
     TRY(credentials_make(slice_str(password), rng_system(), &v->arena, &credentials));
     *out_created = true;
-    return verb_account_make(v, team, &credentials, NULL);
+    return verb_account_make_with(v, team, &credentials,
+                                  (struct verb_first_setting){PB__SETTING_KIND__SETTING_TEAM, new_team_mark});
 }
 
 static enum err member_add(struct verb *v, struct account_ref *team, const char *member, size_t *io_revoked)

@@ -36,6 +36,17 @@ enum err verb_team_member_sends(struct verb *v, const char *team, const char *me
     return OK;
 }
 
+enum err verb_team_is_marked(struct verb *v, const char *name, bool *out)
+{
+    Pb__Setting *mark = NULL;
+    const enum err e = verb_setting_get(v, KIND, name, &mark);
+    if (e != ERR_UNSUPPORTED) {
+        TRY(e);
+    }
+    *out = mark != NULL;
+    return OK;
+}
+
 /* Both edits say by ERR_EXISTS that there is nothing to do. */
 static enum err mark_edit(struct verb *v, Pb__OpSettingSet *op, void *mark)
 {
