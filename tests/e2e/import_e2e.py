@@ -332,7 +332,7 @@ class Panels(Import):
                 self.follow(panel, d, db, statements[panel])
 
 
-FOLLOW = ("--update", "--disable-missing", "--prune")
+FOLLOW = ("--update", "--disable-missing", "--prune", "--trust-ids")
 PW = ssha("pw")
 
 
@@ -431,7 +431,7 @@ class Following(Panel):
         eventually(lambda: self.session(anna, "new"), "a login of the new holder")
         self.assertEqual([self.session(anna, password) for password in ("pw", device)], [None, None])
         self.assertNotIn(ben.encode(), b"".join(self.session(anna, "new").list()[1]))
-        self.run_import(self.file(d, "anna 3", "ben 4"), "--update", "--prune", "--force")
+        self.run_import(self.file(d, "anna 3", "ben 4"), "--update", "--prune", "--trust-ids", "--force")
         self.assertEqual(self.disabled(d), ["anna.former", "ben.former"])
 
     def test_a_new_holder_does_not_get_the_source(self):
@@ -603,19 +603,63 @@ class RowNumbers(Panel):
     def test_a_list_whose_numbers_are_all_new_moves_no_mailbox(self):
         d, _ = self.start("id,email,password", plain, "a b c")
         text = re.sub(r"(?m)^(?=\d)", "10", self.numbered(d, "id,email,password", plain, "a b c"))
-        self.assertIn("now has another id", self.server.ctl("account", "import", "-", *FOLLOW, "--force", stdin=text, check=False).stderr)
+        self.assertIn("now has another id", self.server.ctl("account", "import", "-", *FOLLOW[:3], "--force", stdin=text, check=False).stderr)
 
-    def test_a_panel_swaps_and_renames_whatever_its_header_is(self):
-        for scheme, a, b, c in (ssha, "=1", "=2", "=3"), (plain, "=1", "=2", "=3"), (ssha, "", "", ""):
-            d, follow = self.start("id,E-mail,password", scheme, f"a{a} b{b} c{c}")
-            self.assertEqual(follow(f"b{a} a{b} n{c}").returncode, 0)
-            self.assertEqual(self.used(d), {"a": 2, "b": 1, "n": 3})
+    def test_a_newcomer_in_a_leavers_row_gets_no_mail(self):
+        for header in "id,address,password", "id,E-mail,password":
+            for scheme, a, b, c in (plain, "", "", ""), (ssha, "", "", ""), (plain, "=1", "=2", "=3"):
+                self.assert_refused(*self.start(header, scheme, f"a{a} b{b} c{c}"), f"a{a} b{b} n{c}")
 
-    def test_a_panel_with_one_clear_password_renames_and_needs_the_option_to_swap(self):
+    def test_gaps_and_the_form_of_the_ids_make_no_difference(self):
+        d = self.domain("gaps.test")
+
+        def listed(*names):
+            return table(("id", "address", "password"), *((i, f"{name}@{d}", plain("Start-2027")) for i, name in zip(("9", "B", "row 4 of 7"), names)))
+        self.run_import(listed("a", "b", "c"))
+        for names in "nbc", "anc", "abn":
+            refusal = self.server.ctl("account", "import", "-", *FOLLOW[:3], "--force", stdin=listed(*names), check=False)
+            self.assertEqual((refusal.returncode, list(self.used(d)), "--trust-ids" in refusal.stderr), (1, ["a", "b", "c"], True))
+
+    def test_users_with_their_own_salted_hashes_are_renamed(self):
+        d, follow = self.start("id,E-mail,password", ssha, "a=1 b=2 c=3")
+        self.assertEqual(follow("b=1 a=2 n=3").returncode, 0)
+        self.assertEqual(self.used(d), {"a": 2, "b": 1, "n": 3})
+
+    def test_trusted_ids_rename_users_who_share_a_password(self):
         d, follow = self.start("id,address,password", plain, "a b c")
-        follow("a b n")
         follow("b a n", "--trust-ids")
         self.assertEqual(self.used(d), {"a": 2, "b": 1, "n": 3})
+
+
+class Networks(Panel):
+    def passwd(self, d, **networks):
+        return "".join(f"{name}@{d}:{PW}::::::allow_nets={allowed}\n" for name, allowed in networks.items())
+
+    def allowed(self, user):
+        return json.loads(self.server.ctl("access", "show", user, "--json").stdout)["allowed_networks"]
+
+    def test_allow_nets_restricts_new_and_existing_users(self):
+        d = self.domain("nets.test")
+        self.sync(d, "old", options=())
+        text = self.passwd(d, near="127.0.0.0/8,local", far="192.0.2.0/24", old="192.0.2.1", odd="office")
+        self.assertEqual(self.run_import(text)[0], {"users_added": 3, "users_updated": 1, "weak_hashes": 3})
+        self.assertEqual([self.session(f"{name}@{d}", "pw") is not None for name in ("near", "far", "old", "odd")], [True, False, False, False])
+        self.assertEqual((self.disabled(d), self.run_import(text)[0]), (["odd"], {"users_unchanged": 4}))
+        moved = self.passwd(d, far="198.51.100.0/24")
+        self.assertIn("has other allowed networks here", self.run_import(moved)[1][0])
+        self.assertEqual(self.allowed(f"far@{d}"), ["192.0.2.0/24"])
+        self.run_import(moved, "--update")
+        self.assertEqual(self.allowed(f"far@{d}"), ["198.51.100.0/24"])
+
+    def test_no_account_exists_before_its_restriction(self):
+        d = self.domain("killed-nets.test")
+        for write in 2, 3:
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{write}"):
+                killed = self.server.ctl("account", "import", "-", stdin=self.passwd(d, **{f"u{write}": "192.0.2.1"}), check=False)
+            self.assertEqual((killed.returncode, self.session(f"u{write}@{d}", "pw")), (-signal.SIGKILL, None))
+        self.assertEqual(self.run_import(self.passwd(d, u2="192.0.2.2", u3="192.0.2.2"))[0]["users_added"], 2)
+        for user in f"u2@{d}", f"u3@{d}":
+            self.assertEqual((self.allowed(user), self.session(user, "pw")), (["192.0.2.2"], None))
 
 
 class RandomPanel:

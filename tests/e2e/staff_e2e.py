@@ -120,7 +120,8 @@ class Staff(recovery_e2e.Case):
         self.admin.post("/user-imports", {"file": inserted, "skip_columns": ["id"], **options})
         self.assertEqual(self.mailboxes(), {"ann": 0, "bea": 0, "carl": 1, "dora": 0})
         renamed = self.numbered("carl", "dora").replace("Carl;carl@", "Carl Meier;meier@")
-        self.admin.post("/user-imports", {"file": renamed, **options})
+        self.admin.post("/user-imports", {"file": renamed, **options}, 422)
+        self.admin.post("/user-imports", {"file": renamed, "trust_ids": True, **options})
         self.assertEqual(self.mailboxes(), {"ann": 0, "bea": 0, "meier": 1, "dora": 0})
 
     def test_row_numbers_are_recognised_with_a_prefix_and_without_names(self):
@@ -131,14 +132,22 @@ class Staff(recovery_e2e.Case):
             request = {"file": listed(id_format, "bea", *names), "update": True, "prune": True, "force": True}
             self.assertEqual(self.admin.post("/user-imports", request, 422)["code"], "renumbered_rows")
 
-    def test_a_remark_in_a_password_cell_opens_nothing(self):
-        cells = {"bob": "ask Anna", "cy": "wie bisher", "di": "correct horse battery staple"}
-        text = "E-mail;Password\n" + "".join(f"{local}@{self.domain};{cell}\n" for local, cell in cells.items())
-        done = self.admin.post("/user-imports", {"file": text, "invite": True, "scheme": "PLAIN"})
-        self.assertEqual([i["user"].split("@")[0] for i in done["invitations"]], ["bob", "cy"])
-        self.assertEqual([n["line"] for n in done["notes"] if "looks like a remark" in n["message"]], [2, 3])
-        for local, status in ("bob", 401), ("di", 200):
-            self.stranger.post("/login", {"address": f"{local}@{self.domain}", "password": cells[local]}, status)
+    def test_plain_text_is_a_password_only_if_the_caller_says_so(self):
+        def listed(local, cell):
+            return f"Name;E-mail;Password\n{local};{local}@{self.domain};{cell}\n"
+
+        def log_in(local, password, status):
+            self.stranger.post("/login", {"address": f"{local}@{self.domain}", "password": password}, status)
+        remark = "on maternity leave"
+        for options in {"staff": True}, {"staff": True, "scheme": "PLAIN"}, {"scheme": "PLAIN"}:
+            (problem,) = self.admin.post("/user-imports", {"file": listed("bob", remark), "dry_run": True, **options})["problems"]
+            self.assertRegex(problem["message"], "remark.*`plain_passwords`.*`invite`")
+        done = self.admin.post("/user-imports", {"file": listed("bob", remark), "invite": True, "scheme": "PLAIN"})
+        self.assertEqual((len(done["invitations"]), [n["line"] for n in done["notes"] if "`plain_passwords`" in n["message"]]), (1, [2]))
+        log_in("bob", remark, 401)
+        done = self.admin.post("/user-imports", {"file": listed("di", PASSWORD), "invite": True, "plain_passwords": True})
+        self.assertEqual(done["invitations"], [])
+        log_in("di", PASSWORD, 200)
 
     def test_a_new_person_does_not_get_the_mail_of_a_reused_address(self):
         user = f"am@{self.domain}"
@@ -147,10 +156,11 @@ class Staff(recovery_e2e.Case):
             return self.admin.post("/user-imports", {"file": f"Name;E-mail;Password\n{name};{user};{password}\n", "invite": True, "update": True})
         imported("Anna Meier")
         self.deliver(user, b"Subject: for Anna\r\n\r\n")
-        for password in "", "{PLAIN}" + PASSWORD:
-            done = imported("Axel Mann", password)
+        for name, password in ("Axel Mann", ""), ("Axel Meier", ""), ("Axel Meier", "{PLAIN}" + PASSWORD):
+            done = imported(name, password)
             self.assertEqual((done["invitations"], done["users_updated"]), ([], 0))
             self.assertIn("a person with another name", str(done["notes"]))
+        self.admin.patch(f"/users/{user}", {"name": "Anna Mann"})
         self.assertEqual([i["name"] for i in imported("Anna Mann")["invitations"]], ["Anna Mann"])
 
     def test_an_outdated_list_does_not_undo_a_departure(self):
@@ -218,7 +228,7 @@ class Staff(recovery_e2e.Case):
                    "invite": True, "update": True, "scheme": "PLAIN"}
         done = self.admin.post("/user-imports", request)
         self.assertEqual([i["user"] for i in done["invitations"]], [f"bob@{d}"])
-        for words in "only a placeholder", "a copy is kept", f"info@{d} has targets and no password":
+        for words in "a copy is kept", f"info@{d} has targets and no password":
             self.assertIn(words, str(done["notes"]))
         self.assertEqual(self.admin.post("/user-imports", request)["aliases_unchanged"], 3)
         for local in "bob", "sales", "info":

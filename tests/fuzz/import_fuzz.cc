@@ -76,6 +76,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         options.n_skip_lines = options.n_skip_columns = 1;
     }
     options.scheme = (data[0] & 16) != 0 ? "PLAIN" : nullptr;
+    options.plain_passwords = options.scheme != nullptr && options.domain != nullptr;
     options.columns = (data[0] & 128) != 0 ? "address,password,quota_mb" : nullptr;
     SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
     SCOPED(import_set_fini) struct import_set set;

@@ -31,16 +31,18 @@ enum import_format {
 struct import_options {
     enum import_format format;
     const char *encoding;
-    const char *columns; /* "address,password", for a table without a header */
-    const char *domain;  /* of names without one */
-    const char *scheme;  /* of passwords that name none */
-    uint64_t quota_unit; /* bytes, of numbers without a unit */
-    bool stored;         /* the names are to be removed, so they may be ones that no mail can reach */
-    bool follows;        /* the file is a panel's state: a row that is not active ends its alias, and ids must fit */
-    bool may_be_cut;     /* a last line without its line end is doubted */
-    bool staff;          /* the columns of staff lists count, and a table needs only that of the address */
-    size_t problems_max; /* A table with more problems is not read to its end. 0 means no limit. */
-    bool invites;        /* People in a staff list become users even if they have no password. */
+    const char *columns;  /* "address,password", for a table without a header */
+    const char *domain;   /* of names without one */
+    const char *scheme;   /* of passwords that name none */
+    uint64_t quota_unit;  /* bytes, of numbers without a unit */
+    bool stored;          /* the names are to be removed, so they may be ones that no mail can reach */
+    bool follows;         /* the file is a panel's state: a row that is not active ends its alias, and ids must fit */
+    bool may_be_cut;      /* a last line without its line end is doubted */
+    bool staff;           /* the columns of staff lists count, and a table needs only that of the address */
+    size_t problems_max;  /* A table with more problems is not read to its end. 0 means no limit. */
+    bool invites;         /* People in a staff list become users even if they have no password. */
+    bool plain_passwords; /* The caller confirms that the password column holds passwords, and no remarks. */
+    bool allows_senders;  /* A list of senders is an allowlist. Otherwise it is a blocklist. */
 
     const uint32_t *skip_lines; /* The first lines of a table's rows that are left out, in ascending order. */
     size_t n_skip_lines;
@@ -80,6 +82,7 @@ struct import_entry {
     bool unended;                /* the set's `unended_line` has it */
     const char *id;              /* the panel's, or IMPORT_NO_ID; NULL: not given */
     const char *staff_id;        /* The id in a staff list. It is compared with a stored id, and is never stored. */
+    const char *networks;        /* The comma-separated networks from which the user may log in. NULL if not given. */
     const char *invite_to;       /* the private address in a staff list; may be NULL */
     struct import_list inactive; /* the targets of its rows that are not active; only if the options follow a panel */
     char **targets;
@@ -104,7 +107,8 @@ struct import_set {
     size_t n_entries, n_domains, n_messages, n_bad;
     struct import_list columns; /* A table's header. The name is empty for a column that has no meaning here. */
     size_t n_without_address;   /* Number of rows of a staff list that were left out because they have no address. */
-    bool has_office_header;     /* The table has semicolons, as spreadsheets write them, or a column of a staff list. */
+    bool is_staff_table;        /* The table is read as a staff list, or has a column with people's names. */
+    bool password_ignored;      /* A note has said that the password column is ignored. */
     unsigned properties;        /* the set of those that some entry has */
     bool unreadable;            /* as a whole; a message says why */
     bool no_notes;              /* import_note adds nothing */

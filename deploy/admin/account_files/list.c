@@ -1,5 +1,5 @@
 /* Lists of addresses as people save them: one on each line, a column of a table, a mail program's "Name <address>", or
- * a Postfix table, whose right side is passed over. */
+ * a Postfix table. A line whose action contradicts the purpose of the list is refused. */
 #include "deploy/admin/account_files/reader.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/relayed.h"
@@ -75,6 +75,9 @@ struct list_reader {
     import_item_kind kind;
     struct import_list *list;
     struct import_lines lines;
+    bool has_actions;      /* Some line has had an action, so the file is an access table. */
+    bool after_action;     /* The previous line had an action, whose text may continue on an indented line. */
+    uint32_t unknown_line; /* The first line whose key is followed by a word that is no known action, or 0. */
 };
 
 /* Takes what stands before the next of these characters. Empty: there is nothing left. */
@@ -134,6 +137,102 @@ static enum err line_read(struct list_reader *r, struct slice line)
     return OK;
 }
 
+/* --- actions --- */
+
+enum list_action { LIST_NO_ACTION, LIST_ACCEPTS, LIST_REJECTS, LIST_OTHER_ACTION };
+
+/* The words with which Postfix, Sendmail, SpamAssassin and exported tables accept or reject an address. */
+static enum list_action verdict_of(struct slice word)
+{
+    if (slice_iamong(word, "OK PERMIT RELAY ACCEPT ALLOW ALLOWED WHITELIST whitelist_from whitelist_auth "
+                           "welcomelist_from welcomelist_auth ")) {
+        return LIST_ACCEPTS;
+    }
+    if (slice_iamong(word, "REJECT DISCARD DENY BLOCK BLOCKED BLACKLIST blacklist_from blocklist_from ")) {
+        return LIST_REJECTS;
+    }
+    return LIST_NO_ACTION;
+}
+
+/* The first word on the right side of a line of access(5). Restrictions and their classes have underscores. */
+static enum list_action action_of(struct slice word)
+{
+    uint64_t code = 0;
+    if (verdict_of(word) != LIST_NO_ACTION || mail_address_has_at(word)) {
+        return verdict_of(word);
+    }
+    if (word.n == 3 && slice_u64(word, &code) == OK && code >= 400 && code < 600) {
+        return code >= 500 ? LIST_REJECTS : LIST_OTHER_ACTION;
+    }
+    if (slice_iamong(word, "DUNNO DEFER HOLD FILTER REDIRECT BCC PREPEND WARN INFO SKIP ") ||
+        slice_find(word, '_') < word.n) {
+        return LIST_OTHER_ACTION;
+    }
+    return LIST_NO_ACTION;
+}
+
+/* Refuses the line unless the action means what the list means. Entries can be removed whatever their action is. */
+static enum err action_check(struct list_reader *r, enum list_action action, struct slice word)
+{
+    const bool accepts = r->set->options.allows_senders || r->kind == import_item_relayed;
+    if (r->set->options.stored || action == LIST_NO_ACTION || action == (accepts ? LIST_ACCEPTS : LIST_REJECTS)) {
+        return OK;
+    }
+    if (action == LIST_OTHER_ACTION || r->kind == import_item_relayed) {
+        return import_bad(r->set, r->lines.number, "the line says %s, which this list cannot express; remove the line",
+                          import_shown(r->set, word));
+    }
+    return import_bad(
+        r->set, r->lines.number,
+        "the line says %s, which is the opposite of this command; move the line to a file for `sender %s`",
+        import_shown(r->set, word), accepts ? "block" : "allow");
+}
+
+/* Checks a line without a Postfix action for a verdict in a cell of its own, or before the address. */
+static enum err verdicts_check(struct list_reader *r, struct slice line)
+{
+    struct slice words = line;
+    const struct slice first = word_take(&words);
+    if (words.n > 0 && slice_find(line, '<') == line.n) {
+        TRY(action_check(r, verdict_of(first), first));
+    }
+    for (struct slice cell = part_take(&line, ",;\t\""); cell.n > 0; cell = part_take(&line, ",;\t\"")) {
+        TRY(action_check(r, verdict_of(cell), cell));
+    }
+    return OK;
+}
+
+/* Reads a line of a Postfix table, or else any other line. The text behind an action is never an entry. */
+static enum err entry_line_read(struct list_reader *r, struct slice line, bool indented)
+{
+    struct slice rest = line;
+    const struct slice key = part_take(&rest, " \t");
+    const struct slice word = part_take(&rest, " \t,");
+    const bool has_key =
+        import_find_any(key, ",;\"<") == key.n && (import_find_any(key, "@.") < key.n || !mail_address_has_at(line));
+    const enum list_action action = has_key ? action_of(word) : LIST_NO_ACTION;
+    if (action == LIST_NO_ACTION && indented && r->after_action) {
+        return import_note(r->set, r->lines.number,
+                           "the line continues the one before it, and is not added to the list");
+    }
+    r->after_action = action != LIST_NO_ACTION;
+    if (key.p[0] == '!') {
+        return import_bad(r->set, r->lines.number,
+                          "%s is an exception, which this list cannot contain; remove the line",
+                          import_shown(r->set, key));
+    }
+    if (action != LIST_NO_ACTION) {
+        r->has_actions = true;
+        TRY(action_check(r, action, word));
+        return import_list_add(r->set, r->kind, r->lines.number, key, r->list);
+    }
+    if (has_key && word.n > 0 && r->unknown_line == 0) {
+        r->unknown_line = r->lines.number;
+    }
+    TRY(verdicts_check(r, line));
+    return line_read(r, line);
+}
+
 static struct slice without_comment(struct slice line)
 {
     for (size_t i = 0; i < line.n; i++) {
@@ -144,6 +243,17 @@ static struct slice without_comment(struct slice line)
     return import_trim(line);
 }
 
+/* A list that was copied from a web page may have no-break spaces between its words. */
+static void no_break_spaces_replace(struct buf *io_file)
+{
+    uint8_t *text = io_file->base;
+    for (size_t i = io_file->off; i + 1 < io_file->off + io_file->len; i++) {
+        if (text[i] == 0xc2 && text[i + 1] == 0xa0) {
+            text[i] = text[i + 1] = ' ';
+        }
+    }
+}
+
 enum err import_list_read(struct import_set *s, import_item_kind kind, struct buf *io_file, struct import_list *io)
 {
     struct slice line;
@@ -151,16 +261,23 @@ enum err import_list_read(struct import_set *s, import_item_kind kind, struct bu
     if (e != OK) {
         return import_go_on(e);
     }
+    no_break_spaces_replace(io_file);
     struct list_reader r = {.set = s, .kind = kind, .list = io, .lines.rest = buf_slice(io_file)};
     for (bool first = true; import_line_take(&r.lines, &line); first = first && line.n == 0) {
         arena_reset(&s->scratch);
+        const bool indented = import_find_any(line, " \t") == 0;
         line = without_comment(line);
         if (first && line.n > 0 && import_find_any(line, "@.") == line.n && mail_address_has_at(r.lines.rest)) {
             TRY(import_note(s, r.lines.number, "%s is treated as a heading, and is not added to the list",
                             import_shown(s, line)));
-        } else {
-            TRY(line_read(&r, line));
+        } else if (line.n > 0) {
+            TRY(import_go_on(entry_line_read(&r, line, indented)));
         }
+    }
+    if (r.has_actions && r.unknown_line != 0 && !s->options.stored) {
+        return import_go_on(import_bad(s, r.unknown_line,
+                                       "the file is an access table, but the action of this line is not known; remove "
+                                       "the line, or put # before a remark"));
     }
     return OK;
 }

@@ -30,6 +30,14 @@ static enum err quota_rule_take(struct import_set *s, struct slice rule, struct 
     return OK;
 }
 
+/* An empty list allows no login. If a line has two lists, a login must pass both, which one list cannot express. */
+static void networks_field_take(struct slice list, struct import_row *row)
+{
+    struct slice *cell = &row->cells[FIELD_NETWORKS];
+    const bool conflicts = cell->n > 0 && !slice_eq(*cell, list);
+    *cell = list.n == 0 || conflicts ? slice_str("none") : list;
+}
+
 static enum err extra_take(struct import_set *s, struct slice value, struct import_row *row)
 {
     struct slice name = piece_cut(&value, '=');
@@ -50,7 +58,7 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
                               import_shown(s, name));
         }
     } else if (slice_iamong(name, "allow_nets allow_real_nets ")) {
-        row->cells[FIELD_NETWORKS] = import_or(value, name);
+        networks_field_take(value, row);
     } else if (slice_ieq_str(name, "login_names")) {
         row->cells[FIELD_OF(PROPERTY_LOGIN_NAMES)] = value;
     } else if (slice_ieq_str(name, "nopassword")) {

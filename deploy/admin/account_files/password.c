@@ -7,6 +7,7 @@
 #include "proto/message/utf8.h"
 
 #define FORMATTED_BYTES_MAX (HASH_CLEAR_BYTES_MAX + 64)
+#define STAFF_PASSWORD_BYTES_MIN 8
 
 /* "1.23E+11", "1,23457E+15" */
 static bool is_scientific(struct slice text)
@@ -35,6 +36,23 @@ static bool is_hex_digest(struct slice text)
     return n == text.n && (n == 32 || n == 40 || n == 64 || n == 128);
 }
 
+/* Whether it begins with "{SCHEME}" or as a hash of crypt(5) does. A clear password may begin with "{" too. */
+static bool names_scheme(struct slice text)
+{
+    struct password_hash ignored;
+    return hash_parse(text, NULL, &ignored) != ERR_NOTFOUND;
+}
+
+/* Whether a clear text may stand for a missing password. Programs write a few known marks. People write anything, so a
+ * text in a staff list must be long enough for a password, and must not repeat one character. */
+static bool is_stand_in(const struct import_set *s, struct slice text)
+{
+    if (import_staff_is_placeholder(text) || slice_iamong(text, "x NP NULL \\N None ")) {
+        return true;
+    }
+    return s->is_staff_table && (text.n < STAFF_PASSWORD_BYTES_MIN || memcmp(text.p, text.p + 1, text.n - 1) == 0);
+}
+
 static enum err clear_check(struct import_set *s, const struct import_row *r, struct slice cell,
                             const struct password_hash *h)
 {
@@ -50,6 +68,11 @@ static enum err clear_check(struct import_set *s, const struct import_row *r, st
     if (import_find_any(clear, "\r\n") < clear.n || strstr(h->text, UTF8_REPLACEMENT) != NULL) {
         return import_bad(s, r->line,
                           "the password contains a line break, or a character that was lost through a wrong encoding");
+    }
+    if (!names_scheme(cell) && is_stand_in(s, import_trim(cell))) {
+        return import_bad(s, r->line,
+                          "the password may be only a placeholder; leave it out, or write %s before it if it is right",
+                          "{PLAIN}");
     }
     if (is_hex_digest(cell)) {
         return import_note(s, r->line,
@@ -107,13 +130,6 @@ static enum err password_field(struct import_set *s, const struct import_row *r,
         }
     }
     return OK;
-}
-
-/* Whether it begins with "{SCHEME}" or as a hash of crypt(5) does. A clear password may begin with "{" too. */
-static bool names_scheme(struct slice text)
-{
-    struct password_hash ignored;
-    return hash_parse(text, NULL, &ignored) != ERR_NOTFOUND;
 }
 
 /* Takes the marks with which passwd(1), usermod(8), pw(8) and their like lock a hash. */
@@ -198,6 +214,35 @@ static enum err password_parse(struct import_set *s, const struct import_row *r,
     return clear_check(s, r, text, out);
 }
 
+/* Whether the text could be a remark: nothing marks it as a password or a hash, and the caller has not vouched for it.
+ */
+static bool may_be_remark(const struct import_set *s, enum import_field field, struct slice text)
+{
+    const char *scheme = s->options.scheme;
+    if (s->options.plain_passwords || !(s->is_staff_table || s->options.invites) || names_scheme(text)) {
+        return false;
+    }
+    return field == FIELD_CLEAR || scheme == NULL || is_clear_scheme(slice_str(scheme));
+}
+
+/* Ignores the cell if the user can be invited instead, and otherwise refuses the row. */
+static enum err remark_handle(struct import_set *s, uint32_t line)
+{
+    if (!s->options.invites) {
+        return import_bad(
+            s, line,
+            "the password cell may hold a remark instead of a password; use --plain-passwords if the "
+            "column holds only passwords, --scheme if it holds hashes, or --invite to let the users choose their own");
+    }
+    if (s->password_ignored) {
+        return OK;
+    }
+    s->password_ignored = true;
+    return import_note(s, line,
+                       "plain text in the password column is ignored, because it may be a remark; use "
+                       "--plain-passwords if the column holds only passwords");
+}
+
 enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out)
 {
     enum import_field field;
@@ -219,6 +264,9 @@ enum err import_password(struct import_set *s, const struct import_row *r, struc
     if (text.n == 0) {
         out->password = IMPORT_NO_PASSWORD;
         return OK;
+    }
+    if (!locked && may_be_remark(s, field, text)) {
+        return remark_handle(s, r->line);
     }
     TRY(password_parse(s, r, field, text, &h));
     if (h.kind == HASH_CLEAR && (locked || r->shadow) && !slice_istarts_with(text, "{")) {

@@ -114,6 +114,8 @@ bool import_address_is_plain(struct slice address);
 /* Of the property's cell. unit: of a number that names none; 0: it is not known. */
 MUST_CHECK enum err import_number(struct import_set *s, const struct import_row *r, enum property_id id, uint64_t unit,
                                   struct property_value *out);
+/* Converts a cell of allow_nets. Sets *out to NULL if no access restriction can express it. */
+MUST_CHECK enum err import_networks(struct import_set *s, struct slice cell, const char **out);
 /* These set their fields of the entry. */
 MUST_CHECK enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out);
 MUST_CHECK enum err import_quotas(struct import_set *s, const struct import_row *r, struct import_entry *out);
@@ -133,10 +135,8 @@ MUST_CHECK enum err import_staff_finish(struct import_set *s);
 
 /* Whether the text consists of dashes, dots and the like, or is what a spreadsheet shows after a failed lookup. */
 bool import_staff_is_placeholder(struct slice text);
-/* Whether the text stands for a missing address or password, as "-", "n/a" and "none" do. */
+/* Whether the text stands for a missing address, as "-", "n/a" and "none" do. */
 bool import_staff_says_none(struct slice text);
-/* Whether a password cell holds a remark, such as "ask Anna" or "wie bisher". A cell with a {SCHEME} never does. */
-bool import_staff_is_remark(struct slice text);
 
 /* --- staff_addresses.c --- */
 

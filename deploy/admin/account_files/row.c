@@ -305,6 +305,19 @@ static enum err value_merge(struct import_set *s, uint32_t line, const struct pr
     return import_bad(s, line, "%s has %s %s in line %u", e->address, property_other(p), p->words, e->line);
 }
 
+static enum err networks_merge(struct import_set *s, uint32_t line, const char *networks, struct import_entry *e)
+{
+    if (networks == NULL) {
+        return OK;
+    }
+    if (e->networks != NULL && strcmp(e->networks, networks) != 0) {
+        return import_bad(s, line, "%s has other allowed networks in line %u", e->address, e->line);
+    }
+    e->networks = arena_strdup(&s->arena, networks);
+    TRY_ALLOC(e->networks);
+    return OK;
+}
+
 static enum err user_merge(struct import_set *s, uint32_t line, const struct import_entry *said, struct import_entry *e)
 {
     if (said->password != NULL && e->password != NULL && strcmp(said->password, e->password) != 0) {
@@ -313,6 +326,7 @@ static enum err user_merge(struct import_set *s, uint32_t line, const struct imp
     PROPERTY_FOREACH (p, PROPERTIES_QUOTA | PROPERTIES_ORDINARY) {
         TRY(value_merge(s, line, p, said->values[p->id], e));
     }
+    TRY(networks_merge(s, line, said->networks, e));
     if (said->password == NULL || e->password != NULL) {
         return OK;
     }
@@ -346,10 +360,14 @@ static enum err cells_parse(struct import_set *s, const struct import_row *r, st
     if (r->cells[FIELD_NETWORKS].n == 0) {
         return OK;
     }
+    TRY(import_networks(s, r->cells[FIELD_NETWORKS], &out->networks));
+    if (out->networks != NULL) {
+        return OK;
+    }
     *disabled = (struct property_value){1, .number = true};
     return import_note(s, r->line,
-                       "the user is disabled, since logins cannot be limited to the networks of allow_nets; `user "
-                       "enable` allows logins from anywhere");
+                       "the user is disabled, because allow_nets cannot be converted to an access restriction; set the "
+                       "networks with `access set`, and then enable the user");
 }
 
 static enum err row_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)

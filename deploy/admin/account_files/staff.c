@@ -54,31 +54,17 @@ static enum err name_compose(struct import_set *s, struct import_row *io)
 
 /* --- cells that stand for nothing --- */
 
-static bool consists_of(struct slice text, uint8_t letter)
+/* Google hides every password as "****". A single "*" means a user without a password, unless users are invited. */
+static bool is_password_placeholder(const struct import_set *s, struct slice text)
 {
-    size_t n = 0;
-    while (n < text.n && ascii_lower(text.p[n]) == letter) {
-        n++;
+    size_t marks = 0;
+    while (marks < text.n && (text.p[marks] == '*' || text.p[marks] == '!')) {
+        marks++;
     }
-    return n == text.n;
-}
-
-static enum err password_placeholder_clear(struct import_set *s, uint32_t line, struct slice *io_cell)
-{
-    const struct slice text = import_trim(*io_cell);
-    if (text.n > 2 && consists_of(text, '*')) { /* Google hides every password in this way, so it gets no note. */
-        io_cell->n = 0;
-    } else if (text.n > 0 && (import_staff_says_none(text) || consists_of(text, 'x'))) {
-        io_cell->n = 0;
-        return import_note(s, line, "the password is only a placeholder, so the row is treated as having no password");
-    } else if (import_staff_is_remark(text)) {
-        io_cell->n = 0;
-        return import_note(s, line,
-                           "the password looks like a remark, so the row is treated as having no password; if the text "
-                           "really is the password, write %s before it",
-                           "{PLAIN}");
+    if (slice_eq_str(text, IMPORT_NO_PASSWORD)) {
+        return s->options.invites;
     }
-    return OK;
+    return marks == text.n || import_staff_is_placeholder(text);
 }
 
 static bool holds_addresses(enum import_field field)
@@ -87,17 +73,21 @@ static bool holds_addresses(enum import_field field)
            (field >= FIELD_PRINCIPAL && field <= FIELD_FORWARD);
 }
 
-static enum err placeholders_clear(struct import_set *s, struct import_row *io)
+static bool cell_is_placeholder(const struct import_set *s, enum import_field field, struct slice cell)
+{
+    if (import_is_password(field)) {
+        return is_password_placeholder(s, import_trim(cell));
+    }
+    return import_staff_is_placeholder(cell) || (holds_addresses(field) && import_staff_says_none(cell));
+}
+
+static void placeholders_clear(const struct import_set *s, struct import_row *io)
 {
     for (enum import_field field = FIELD_ADDRESS; field < FIELD_N; field++) {
-        struct slice *cell = &io->cells[field];
-        if (import_is_password(field)) {
-            TRY(password_placeholder_clear(s, io->line, cell));
-        } else if (import_staff_is_placeholder(*cell) || (holds_addresses(field) && import_staff_says_none(*cell))) {
-            cell->n = 0;
+        if (cell_is_placeholder(s, field, io->cells[field])) {
+            io->cells[field].n = 0;
         }
     }
-    return OK;
 }
 
 /* --- states --- */
@@ -155,7 +145,7 @@ enum err import_staff_row_add(struct import_set *s, struct import_row *io)
     if (contains(cells[FIELD_PRINCIPAL], slice_str("#EXT#"))) {
         return import_note(s, io->line, "a guest user of Microsoft 365 is left out");
     }
-    TRY(placeholders_clear(s, io));
+    placeholders_clear(s, io);
     TRY(import_staff_addresses_choose(s, io, &microsoft));
     if (microsoft.n > 0) {
         return import_note(s, io->line, "%s is left out, because only Microsoft can receive mail for that address",

@@ -234,13 +234,11 @@ static enum err columns_assign(struct import_set *s, struct table *t)
     return postal_columns_ignore(t);
 }
 
-/* The manual's queries for panels call the column "address". An office calls it "E-mail" or the like. */
-static bool is_office_column(enum import_field field, struct slice name)
+/* A table with people's names is a staff list, even if the caller has not said so. */
+static bool names_people(struct slice column)
 {
-    if (field == FIELD_ADDRESS) {
-        return !slice_iamong(name, "address source ");
-    }
-    return field == FIELD_IGNORED && import_staff_field(name) != FIELD_IGNORED;
+    const enum import_field field = import_staff_field(column);
+    return field == FIELD_FIRST_NAME || field == FIELD_LAST_NAME || field == FIELD_OF(PROPERTY_NAME);
 }
 
 static enum err columns_take(struct import_set *s, uint32_t line, struct table *t)
@@ -256,8 +254,8 @@ static enum err columns_take(struct import_set *s, uint32_t line, struct table *
             return import_bad(s, line, "the columns %s and %s mean the same: rename the one that is to be ignored",
                               import_shown(s, names[field]), import_shown(s, name));
         }
-        if (t->separator == ';' || (!t->skipped[i] && is_office_column(field, name))) {
-            s->has_office_header = true;
+        if (t->staff || names_people(name)) {
+            s->is_staff_table = true;
         }
         names[field] = name;
         t->unnamed[i] = name.n == 0 && !t->skipped[i];

@@ -28,6 +28,8 @@ const REWORDED = [
   [/'(.*)'.*`quota_unit`/, (value) => t('import.no_unit', { value })],
   [/'(.*)'.*`domain` to specify/, (value) => t('import.no_domain', { value })],
   [/'(.*)'.*`create_domains`/, (domain) => t('import.unknown_domain', { domain })],
+  [/may hold a remark instead of a password/, () => t('import.remark')],
+  [/plain text in the password column is ignored/, () => t('import.passwords_ignored')],
   [/`scheme`/, () => t('import.no_scheme')],
   [/^(\S+) has another id here/, (address) => t('import.other_id', { address })],
   [/^(\S+) has a different id in the cluster/, (address) => t('import.other_id', { address })],
@@ -135,7 +137,7 @@ export function importDialog(domain, done) {
         prune_aliases: values.flag('prune') || undefined,
         force: values.flag('prune') || undefined, // the preview names the aliases that are removed
         staff: true,
-        scheme: values.flag('scheme') ? 'PLAIN' : undefined,
+        plain_passwords: values.flag('plain_passwords') || undefined,
         domain: domain ?? undefined,
         ...(values.flag('invite') && { invite: true, language }),
       };
@@ -147,7 +149,7 @@ export function importDialog(domain, done) {
   h('code', { class: 'sample' }, t('import.sample')),
   field('file', t('import.file'), { type: 'file', required: true, hint: t('import.file_hint') }),
   checkbox('invite', t('import.invite'), true, t('import.invite_hint')),
-  checkbox('scheme', t('import.plain'), true, t('import.plain_hint')),
+  checkbox('plain_passwords', t('import.plain'), false, t('import.plain_hint')),
   checkbox('update', t('import.update'), false),
   checkbox('prune', t('import.prune'), false,
     t('import.prune_hint')));

@@ -73,6 +73,9 @@ static const struct verb_param account_import_params[] = {
      "Domain to append to user and alias names in the imported file that have no domain."},
     {"scheme", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
      "Password scheme to assume for passwords that have no {SCHEME} prefix.", .label = "NAME", .check = scheme_check},
+    {"plain_passwords", PARAM_FLAG, PARAM_OPTION,
+     "Use the plain text in a staff list's password column as passwords. Give this option only if the column holds no "
+     "remarks. It implies --scheme PLAIN."},
     {"quota_unit", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,
      "Unit to assume for quotas that have no unit: B, KiB, MiB, GiB or TiB.", .label = "UNIT", .check = unit_check},
     {"source", PARAM_WORD, PARAM_OPTION,
@@ -98,7 +101,8 @@ static const struct verb_param account_import_params[] = {
      "or address of more than 5 % of the users.",
      .needs = "disable_missing|prune|prune_aliases"},
     {"trust_ids", PARAM_FLAG, PARAM_OPTION,
-     "Match the file's entries to existing users by the ids in the file, even if those ids look like mere row numbers.",
+     "Rename and replace mailboxes by the ids in the file, even if no password hash confirms that an id stays with its "
+     "user. Give this option only for a hosting panel's export, and never for row numbers.",
      .needs = "disable_missing|prune"},
     {"staff", PARAM_FLAG, PARAM_OPTION,
      "Read the file as a staff list, that is, a spreadsheet of people who need mailboxes. No invitations are sent "
@@ -553,24 +557,29 @@ static enum err import_end(struct verb *v, struct verb_import *job, struct summa
                      job->dry_run ? "would be" : "are", job->set.n_bad);
 }
 
+static struct import_options import_options_of(struct verb *v)
+{
+    const bool prune = verb_given(v, "prune");
+    const bool plain_passwords = verb_given(v, "plain_passwords");
+    const bool staff = verb_given(v, "invite") || verb_given(v, "staff");
+    return (struct import_options){.format = (enum import_format)verb_number(v, "format"),
+                                   .encoding = verb_text(v, "encoding"),
+                                   .columns = verb_text(v, "columns"),
+                                   .domain = verb_text(v, "domain"),
+                                   .scheme = verb_text_or(v, "scheme", plain_passwords ? "PLAIN" : NULL),
+                                   .plain_passwords = plain_passwords,
+                                   .quota_unit = verb_number(v, "quota_unit"),
+                                   .follows = prune || (verb_given(v, "update") && verb_given(v, "disable_missing")),
+                                   .may_be_cut = prune,
+                                   .staff = staff,
+                                   .invites = verb_given(v, "invite"),
+                                   .problems_max = staff && !verb_given(v, "skip_bad") ? STAFF_PROBLEMS_MAX : 0};
+}
+
 static enum err account_import_run(struct verb *v)
 {
     const bool prune = verb_given(v, "prune");
-    const bool invite = verb_given(v, "invite");
-    const bool staff = invite || verb_given(v, "staff");
-    const bool follows = prune || (verb_given(v, "update") && verb_given(v, "disable_missing"));
-    const struct import_options options = {.format = (enum import_format)verb_number(v, "format"),
-                                           .encoding = verb_text(v, "encoding"),
-                                           .columns = verb_text(v, "columns"),
-                                           .domain = verb_text(v, "domain"),
-                                           .scheme = verb_text(v, "scheme"),
-                                           .quota_unit = verb_number(v, "quota_unit"),
-                                           .follows = follows,
-                                           .may_be_cut = prune,
-                                           .staff = staff,
-                                           .invites = invite,
-                                           .problems_max =
-                                               staff && !verb_given(v, "skip_bad") ? STAFF_PROBLEMS_MAX : 0};
+    const struct import_options options = import_options_of(v);
     SCOPED(job_fini)
     struct verb_import job = {.update = verb_given(v, "update"),
                               .create_domains = verb_given(v, "create_domains"),
@@ -579,8 +588,8 @@ static enum err account_import_run(struct verb *v)
                               .reused_names = verb_given(v, "reused_names"),
                               .prune = prune,
                               .prunes_aliases = prune || verb_given(v, "prune_aliases"),
-                              .invite = invite,
-                              .follows = follows,
+                              .invite = options.invites,
+                              .follows = options.follows,
                               .trusts_ids = verb_given(v, "trust_ids"),
                               .dry_run = verb_given(v, "dry_run"),
                               .messages_lock = PTHREAD_MUTEX_INITIALIZER};

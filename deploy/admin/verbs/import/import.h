@@ -17,14 +17,18 @@ enum verb_import_change {
     CHANGE_PROPERTY_NEW = 1 << 4, /* some are `lacking`, besides those that are merged */
     CHANGE_ALIAS_NEW = 1 << 5,
     CHANGE_TARGETS = 1 << 6,
-    CHANGE_DIGEST = 1 << 7,  /* the password is the same, and the next run is to know that without a hash */
-    CHANGE_SOURCE = 1 << 8,  /* a user who exists becomes remote */
-    CHANGE_ID_NEW = 1 << 9,  /* the user has no id, and adopts the file's */
-    CHANGE_ID = 1 << 10,     /* the user forgets its id or that it was missing, or a reserved name gets an id */
-    CHANGE_ORIGIN = 1 << 11, /* the alias is as the file says, and counts as imported from then on */
-    CHANGE_HOLDER = 1 << 12, /* the user may be another person, and is not displaced: nothing is changed */
+    CHANGE_DIGEST = 1 << 7,        /* the password is the same, and the next run is to know that without a hash */
+    CHANGE_SOURCE = 1 << 8,        /* a user who exists becomes remote */
+    CHANGE_ID_NEW = 1 << 9,        /* the user has no id, and adopts the file's */
+    CHANGE_ID = 1 << 10,           /* the user forgets its id or that it was missing, or a reserved name gets an id */
+    CHANGE_ORIGIN = 1 << 11,       /* the alias is as the file says, and counts as imported from then on */
+    CHANGE_HOLDER = 1 << 12,       /* the user may be another person, and is not displaced: nothing is changed */
+    CHANGE_NETWORKS_NEW = 1 << 13, /* The user gets a restriction to the entry's networks. */
+    CHANGE_NETWORKS = 1 << 14,     /* The user is restricted to other networks than the entry's. */
 };
-#define CHANGES_OF_USER (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_SOURCE | CHANGE_PROPERTY | CHANGE_PROPERTY_NEW)
+#define CHANGES_OF_NETWORKS (CHANGE_NETWORKS_NEW | CHANGE_NETWORKS)
+#define CHANGES_OF_USER                                                                                                \
+    (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_SOURCE | CHANGE_PROPERTY | CHANGE_PROPERTY_NEW | CHANGES_OF_NETWORKS)
 
 #define IMPORT_HAS_MAIL "has already had mail here, so it is not linked to the source (the old server)"
 
@@ -56,6 +60,7 @@ struct verb_import_found {
     bool has_mail;     /* so it cannot get that */
     enum verb_import_former former;
     bool login_was_anothers;
+    bool has_networks;                /* The entry has networks, and the caller's rule for the user has some too. */
     bool has_left;                    /* A staff list names a leaver. */
     bool is_other_person;             /* A staff list would let somebody else into the mailbox. */
     bool unrecognised;                /* the user was missing, and the entry's password is not known to be its own */
@@ -119,7 +124,7 @@ struct verb_import {
     bool update, create_domains, pending, disable_missing, prune, invite, dry_run;
     bool prunes_aliases; /* Imported aliases that the file lacks are removed. `prune` implies this. */
     bool follows;        /* the file is the whole state of a panel's domains */
-    bool trusts_ids;     /* The ids are followed even if they look like row numbers. */
+    bool trusts_ids;     /* The ids are followed even if they may be row numbers. */
     bool has_ids;        /* the cluster keeps ids, and the origins of aliases */
     bool renames_done;   /* this is the comparison after them, so no holder leaves */
     const char *source;  /* NULL: none */
@@ -244,6 +249,11 @@ MUST_CHECK enum err verb_import_settings_compare(struct verb *v, struct verb_imp
 struct verb_import_holder *verb_import_holder_at(const struct verb_import *job, size_t i);
 /* By the address as an entry would have it. NULL: there is none. */
 struct verb_import_holder *verb_import_holder_find(const struct verb_import *job, const char *address);
+/* Returns the domain's holder who has the id and was, or was not, missing from an earlier import. May return NULL. */
+struct verb_import_holder *verb_import_holder_by_id(const struct verb_import *job, const struct import_domain *d,
+                                                    const char *id, bool was_missing);
+/* Returns the entry that the user at this address has after the import's renames, or NULL. */
+const struct import_entry *verb_import_entry_of_user(const struct verb_import *job, const char *address);
 /* Finds each entry's user, and the holders. */
 MUST_CHECK enum err verb_import_users_find(struct verb *v, struct verb_import *job);
 /* The next step: decides which holders go to the address that has their id, and which are displaced. */
@@ -271,6 +281,13 @@ MUST_CHECK enum err verb_import_aliases_remove(struct verb *v, struct verb_impor
 /* After the writes, also if they have failed: warns of the removed aliases whose mail goes to shorter names. */
 void verb_import_removals_warn(struct verb *v, const struct verb_import *job);
 
+/* --- import_networks.c --- */
+
+/* Compares the entries' networks with the caller's access rules. Call it after verb_import_holders_place. */
+MUST_CHECK enum err verb_import_networks_compare(struct verb *v, struct verb_import *job);
+/* Waits until the frontends know the restrictions, if the import is about to let a restricted user log in. */
+MUST_CHECK enum err verb_import_networks_await(struct verb *v, struct verb_import *job);
+
 /* --- import_readers.c --- */
 
 /* Warns of each team or shared mailbox that the plan leaves without a reader. Call it before anything is written. */
@@ -278,11 +295,9 @@ void verb_import_readers_warn(struct verb *v, const struct verb_import *job);
 
 /* --- import_renumbered.c --- */
 
-/* Refuses a staff list whose renumbered rows would move mailboxes. Call it before verb_import_holders_place. Reports
- * its failure. */
+/* Fails if a mailbox would be renamed by an id that may be a row number. Call it after verb_import_holders_place.
+ * Reports its failure. */
 MUST_CHECK enum err verb_import_renumbering_check(struct verb *v, struct verb_import *job);
-/* Reports whether the two names belong to different people. */
-bool verb_import_is_other_person(const char *name, const char *other);
 
 /* --- import_staff.c: these do nothing unless the file is a staff list --- */
 

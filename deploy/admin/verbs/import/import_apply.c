@@ -16,6 +16,7 @@
 #include "deploy/admin/verbs/users/left_rights.h"
 #include "deploy/admin/verbs/accounts/quota.h"
 #include "deploy/admin/verbs/users/removed.h"
+#include "deploy/admin/verbs/users/restrictions.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/minmax.h"
 #include "proto/message/mail_address.h"
@@ -178,16 +179,21 @@ static const char *user_reserve(struct verb *v, size_t i, void *user)
     return r->job->has_ids && e->id != NULL && strcmp(e->id, IMPORT_NO_ID) != 0 ? e->id : "";
 }
 
+static struct verb_batch_maker user_maker(struct round *r, uint32_t threads)
+{
+    return (struct verb_batch_maker){.threads = threads,
+                                     .user = r,
+                                     .name = user_name,
+                                     .quota = user_quota,
+                                     .row = user_row,
+                                     .reserve = user_reserve,
+                                     .replaces_aliases = r->job->follows && r->job->has_ids};
+}
+
 /* A refusal concerns a whole batch. So the users are tried in ever smaller groups, until one is refused alone. */
 static enum err free_names_make(struct verb *v, struct round *r)
 {
-    const struct verb_batch_maker maker = {.threads = VERB_CALLERS,
-                                           .user = r,
-                                           .name = user_name,
-                                           .quota = user_quota,
-                                           .row = user_row,
-                                           .reserve = user_reserve,
-                                           .replaces_aliases = r->job->follows && r->job->has_ids};
+    const struct verb_batch_maker maker = user_maker(r, VERB_CALLERS);
     size_t n = r->n;
     for (r->first = 0; r->first < r->n; n = size_min(n, r->n - r->first)) {
         struct import_entry *e = r->users[r->first].entry;
@@ -218,7 +224,9 @@ static enum err reserved_make(struct verb *v, const struct round *r, size_t i)
     row.quota_bytes = quota.bytes;
     row.quota_messages = quota.messages;
     TRY(verb_import_stored_name(v, r->job, r->reserved[i].entry, &row.name));
-    TRY(verb_removed_name_check(v, row.name));
+    const bool is_restricted = r->reserved[i].entry->networks != NULL;
+    TRY(verb_removed_name_check(v, row.name,
+                                is_restricted ? PB__SETTING_KIND__SETTING_ACCESS : PB__SETTING_KIND__SETTING_NONE));
     TRY(verb_quota_reserved(v, row.name, found->account, &row.quota_bytes));
     TRY(row_fill(v, r->job, &r->reserved[i], &row));
     TRY(verb_namespace_inherit(v, NULL, &row));
@@ -331,6 +339,32 @@ static enum err users_make(struct verb *v, struct verb_import *job)
         }
     }
     return round_run(v, &r);
+}
+
+/* --- access restrictions --- */
+
+/* A setting needs only a reserved name, so a new user is restricted before the account exists. */
+static enum err networks_store(struct verb *v, struct verb_import *job, struct import_entry *e, const char *name)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    if (found->account.v == 0) {
+        struct round r = {.job = job, .users = &(struct new_user){.entry = e}};
+        const struct verb_batch_maker maker = user_maker(&r, 1);
+        TRY(verb_batch_reserve(v, &maker, 1));
+        TRY(verb_account(v, name, &found->shard, &found->account));
+    }
+    return verb_access_networks_set(v, name, e->networks);
+}
+
+/* If the restriction is refused, the later stages must not create or enable the user. */
+static enum err networks_write(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
+{
+    struct import_entry *entry = import_entry_at(&job->set, e->index);
+    const enum err stored = networks_store(v, job, entry, name);
+    if (stored != OK) {
+        entry->bad = true;
+    }
+    return stored;
 }
 
 /* --- ids --- */
@@ -531,6 +565,8 @@ enum err verb_import_apply(struct verb *v, struct verb_import *job)
         {"domains added", 0, .run = domains_make},
         {"ids adopted", CHANGE_ID_NEW, .run = ids_adopt},
         {"ids changed", CHANGE_ID, .write = id_write},
+        {"users restricted", CHANGES_OF_NETWORKS, .write = networks_write},
+        {"restrictions in effect", 0, .run = verb_import_networks_await},
         {"users added", CHANGE_USER_NEW, .run = users_make},
         {"aliases removed", 0, .run = verb_import_aliases_remove},
         {"users updated", CHANGES_OF_PASSWORD | CHANGE_SOURCE, PROPERTIES_IN_ACCOUNT, .write = user_update},

@@ -35,7 +35,8 @@ unsigned verb_import_changes(const struct verb_import *job, size_t i)
     if (job->update) {
         return changes;
     }
-    return changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SOURCE | CHANGE_PROPERTY_NEW | CHANGE_ID_NEW);
+    return changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SOURCE | CHANGE_PROPERTY_NEW | CHANGE_ID_NEW |
+                      CHANGE_NETWORKS_NEW);
 }
 
 unsigned verb_import_properties(const struct verb_import *job, size_t i)

@@ -45,8 +45,8 @@ struct verb_import_holder *verb_import_holder_find(const struct verb_import *job
     return NULL;
 }
 
-static struct verb_import_holder *holder_by_id(const struct verb_import *job, const struct import_domain *d,
-                                               const char *id, bool was_missing)
+struct verb_import_holder *verb_import_holder_by_id(const struct verb_import *job, const struct import_domain *d,
+                                                    const char *id, bool was_missing)
 {
     for (struct hmap_node *n = hmap_first(&job->holders.by_id, text_hash(id) + d->index); n != NULL; n = hmap_next(n)) {
         struct verb_import_holder *h = HMAP_ENTRY(n, struct verb_import_holder, by_id);
@@ -55,6 +55,15 @@ static struct verb_import_holder *holder_by_id(const struct verb_import *job, co
         }
     }
     return NULL;
+}
+
+const struct import_entry *verb_import_entry_of_user(const struct verb_import *job, const char *address)
+{
+    const struct verb_import_holder *h = verb_import_holder_find(job, address);
+    if (h != NULL && h->leaves) {
+        return h->moves_to;
+    }
+    return import_entry_find(&job->set, address);
 }
 
 /* --- the directory --- */
@@ -91,7 +100,7 @@ static enum err holder_add(const struct listing *l, const Pb__DirectoryItem *use
     TRY(buf_append(&all->list, &h, sizeof(void *)));
     all->n++;
     TRY(hmap_insert(&all->by_address, &h->by_address, text_hash(h->address)));
-    struct verb_import_holder *namesake = holder_by_id(l->job, h->domain, h->id, h->was_missing);
+    struct verb_import_holder *namesake = verb_import_holder_by_id(l->job, h->domain, h->id, h->was_missing);
     if (namesake != NULL) {
         namesake->n_claims++;
     } else if (h->id[0] != '\0') {
@@ -219,9 +228,9 @@ static void ids_match(struct verb_import *job)
         if (e->id == NULL) {
             continue;
         }
-        struct verb_import_holder *h = holder_by_id(job, e->domain, e->id, false);
+        struct verb_import_holder *h = verb_import_holder_by_id(job, e->domain, e->id, false);
         if (h == NULL) {
-            h = holder_by_id(job, e->domain, e->id, true);
+            h = verb_import_holder_by_id(job, e->domain, e->id, true);
         }
         if (h != NULL) {
             h->moves_to = e;

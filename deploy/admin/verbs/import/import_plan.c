@@ -305,6 +305,9 @@ static enum err differences_note(struct verb_import *job, const struct import_en
         }
         noted = p->words;
     }
+    if ((changes & CHANGE_NETWORKS) != 0) {
+        TRY(difference_note(job, e, "other", "allowed networks"));
+    }
     if ((changes & CHANGE_TARGETS) != 0) {
         TRY(difference_note(job, e, "other", "targets"));
     }
@@ -417,6 +420,9 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
     if (e->password != NULL && !found->is_user) {
         found->changes |= CHANGE_USER_NEW;
     }
+    if (e->networks != NULL && (found->is_user ? !found->has_networks : e->password != NULL)) {
+        found->changes = (found->changes & ~(unsigned)CHANGE_NETWORKS) | CHANGE_NETWORKS_NEW;
+    }
     if (e->n_targets > (size_t)to_itself && !found->is_alias) { /* panels give each user an alias to itself */
         found->changes |= CHANGE_ALIAS_NEW;
     }
@@ -451,11 +457,12 @@ enum err verb_import_compare(struct verb *v, struct verb_import *job)
     memset(job->found, 0, job->set.n_entries * sizeof(*job->found));
     job->counts = (struct verb_import_counts){.users = 0};
     TRY(verb_import_users_find(v, job));
-    TRY(verb_import_renumbering_check(v, job));
     TRY(verb_import_holders_place(v, job));
+    TRY(verb_import_renumbering_check(v, job));
     TRY(verb_import_leavers_find(v, job));
     TRY(verb_import_aliases_find(v, job));
     TRY(verb_import_settings_compare(v, job));
+    TRY(verb_import_networks_compare(v, job));
     TRY(verb_import_formers_find(v, job));
     job->progress = verb_progress_begin(v, "addresses compared", job->set.n_entries);
     enum err e = entries_compare(v, job);

@@ -71,7 +71,7 @@ static enum err stored_visit(struct verb *v, const Pb__Setting *setting, void *u
     TRY(import_address_fold(&v->arena, slice_str(setting->name), &address));
     const struct verb_import_holder *h = verb_import_holder_find(job, address);
     const bool leaves = h != NULL && h->leaves;
-    const struct import_entry *e = leaves ? h->moves_to : import_entry_find(&job->set, address);
+    const struct import_entry *e = verb_import_entry_of_user(job, address);
     if (p->id == PROPERTY_LOGIN_NAMES && leaves && e == NULL) { /* a displaced mailbox loses its names */
         login_pass_on(job, has);
     } else if (p->id == PROPERTY_LOGIN_NAMES) {

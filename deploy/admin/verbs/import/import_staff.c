@@ -56,7 +56,7 @@ static enum err other_person_find(struct verb *v, const struct import_entry *e, 
     TRY(verb_account_read(v, found->shard, found->account, &account));
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_DISPLAY_NAME, account->name, &stored));
     if (stored != NULL && account->used_messages + account->kept_messages > 0 &&
-        verb_import_is_other_person(stored->display_name->text, e->values[PROPERTY_NAME].texts[0])) {
+        !slice_ieq_str(slice_str(stored->display_name->text), e->values[PROPERTY_NAME].texts[0])) {
         found->is_other_person = true;
         found->invited = false;
         found->changes |= CHANGE_HOLDER;

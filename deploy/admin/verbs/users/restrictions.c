@@ -138,10 +138,15 @@ static enum access_party access_party_of(const struct verb *v)
     return ACCESS_PROVIDER;
 }
 
+const Pb__AccessRule *verb_access_own_rule(const struct verb *v, const Pb__Setting *setting)
+{
+    return access_rule_of(access_of(setting), access_party_of(v));
+}
+
 /* Outputs the members of a PUT, so that a client can send back what it has read. */
 static enum err access_own_rule_give(struct verb *v, const Pb__Setting *setting)
 {
-    const Pb__AccessRule *rule = access_rule_of(access_of(setting), access_party_of(v));
+    const Pb__AccessRule *rule = verb_access_own_rule(v, setting);
     const char *protocols = access_protocol_words(v, rule);
     TRY_ALLOC(protocols);
     VERB_FIELDS(v, {"protocols", .text = protocols, .none = !rule->has_protocols},
@@ -185,6 +190,7 @@ enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner
 struct access_editing {
     const struct verb_access_edit *edit;
     enum access_party party;
+    bool processes_checked; /* The caller has called verb_access_require. */
     Pb__Access access;
     Pb__AccessRule rule;
 };
@@ -199,6 +205,11 @@ static const char *access_rule_words(struct verb *v, enum access_party party, co
         return "";
     }
     return arena_printf(&v->arena, "set_by=%s protocols=%s networks=%s", party_names[party], protocols, rule->networks);
+}
+
+enum err verb_access_require(struct verb *v)
+{
+    return health_require_processes(v, HEALTH_ACCESS_ROLES, LEVEL_ACCESS, "would ignore the restrictions");
 }
 
 /* Applies the change to the stored setting. Returns ERR_EXISTS if the setting stays the same. */
@@ -218,13 +229,22 @@ static enum err access_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     if (access_rule_equal(old, &e->rule)) {
         return ERR_EXISTS;
     }
-    if (!access_rule_is_empty(&e->rule)) {
-        TRY(health_require_processes(v, HEALTH_ACCESS_ROLES, LEVEL_ACCESS, "would ignore the restrictions"));
+    if (!access_rule_is_empty(&e->rule) && !e->processes_checked) {
+        TRY(verb_access_require(v));
     }
     *(e->party == ACCESS_PROVIDER ? &e->access.provider : &e->access.customer) = &e->rule;
     op->setting->access = &e->access;
     verb_audit(v, op->setting->name, access_rule_words(v, e->party, old), access_rule_words(v, e->party, &e->rule));
     return OK;
+}
+
+static enum err access_write(struct verb *v, const char *name, struct access_editing *editing)
+{
+    const enum err e = verb_setting_change(v, ACCESS, name, access_edit, editing);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
 }
 
 enum err verb_access_change(struct verb *v, const struct verb_setting_owner *owner, const struct verb_access_edit *edit)
@@ -236,11 +256,16 @@ enum err verb_access_change(struct verb *v, const struct verb_setting_owner *own
                    v, ROLE_TENANT)) { /* The default also applies to the mailboxes of stronger administrators. */
         return verb_fail(v, ERR_PERM, "domain", "only a tenant's administrator can change the default of a domain");
     }
-    const enum err e = verb_setting_change(v, ACCESS, owner->name, access_edit, &editing);
-    if (e == ERR_EXISTS) {
-        return OK;
-    }
-    return e;
+    return access_write(v, owner->name, &editing);
+}
+
+enum err verb_access_networks_set(struct verb *v, const char *user, const char *networks)
+{
+    struct verb_access_edit edit = {.sets_networks = true, .values = PB__ACCESS_RULE__INIT};
+    struct access_editing editing = {.edit = &edit, .party = access_party_of(v), .processes_checked = true};
+    edit.values.networks = (char *)(uintptr_t)networks;
+    TRY(verb_administrator_guard(v, "file", user));
+    return access_write(v, user, &editing);
 }
 
 /* --- guards --- */

@@ -36,6 +36,14 @@ struct verb_access_edit {
 MUST_CHECK enum err verb_access_change(struct verb *v, const struct verb_setting_owner *owner,
                                        const struct verb_access_edit *edit);
 
+/* Returns the caller's rule in the setting, or an empty rule. The setting may be NULL. */
+const Pb__AccessRule *verb_access_own_rule(const struct verb *v, const Pb__Setting *setting);
+/* Fails if a process of the cluster would ignore restrictions. */
+MUST_CHECK enum err verb_access_require(struct verb *v);
+/* Sets the networks of the caller's rule for a user, whose name need only be reserved. Call verb_access_require once
+ * before. */
+MUST_CHECK enum err verb_access_networks_set(struct verb *v, const char *user, const char *networks);
+
 /* These functions fail with ERR_PERM if a customer would escape the provider's restrictions. Call the first before a
  * user or a domain is removed or renamed, and the second before a user is moved into another domain. */
 MUST_CHECK enum err verb_access_removal_guard(struct verb *v, const char *param, const char *name);

@@ -145,7 +145,7 @@ enum err verb_senders_run(struct verb *v, const struct verb_senders_kind *kind)
     const Pb__ResolvedTarget *account;
     struct verb_senders given = {.blocked.n = 0};
     SCOPED(import_set_fini) struct import_set set = {.n_bad = 0};
-    import_set_init(&set, &(struct import_options){.stored = kind->removes});
+    import_set_init(&set, &(struct import_options){.stored = kind->removes, .allows_senders = kind->allows});
     TRY(verb_items_read(v, "sender", import_item_sender, &set, kind->allows ? &given.allowed : &given.blocked));
     TRY(verb_account_find(v, verb_text(v, "user"), &account));
     return verb_senders_change(v, account->name, kind->edit, &given);

@@ -327,32 +327,53 @@ TEST(ImportStaff, AliasesMayStandInSeveralColumns)
     EXPECT_EQ(entries_of("alias,targets\nx@a.test,al@a.test", as_staff()), "x@a.test >al@a.test\n");
 }
 
-TEST(ImportStaff, APlaceholderIsNoPassword)
+TEST(ImportStaff, APlaceholderIsNoPasswordEvenInAColumnOfPasswords)
 {
-    for (std::string cell :
-         {"-", "--", "–", "n/a", "N/A", "#NV", "#N/A", "k. A.", "?", "keins", "xxx", "0", "********"}) {
-        EXPECT_EQ(entries_of("E-Mail;Passwort\nal@a.test;" + cell, as_staff()), "al@a.test\n") << cell;
+    struct import_options vouched = as_staff();
+    vouched.plain_passwords = true;
+    const std::string file = "E-Mail;Passwort\nal@a.test;";
+    for (std::string cell : {"-", "--", "–", "n/a", "N/A", "#NV", "#N/A", "k. A.", "?", "!", "********", "NULL"}) {
+        EXPECT_EQ(entries_of(file + cell, vouched), "al@a.test\n") << cell;
     }
-    EXPECT_EQ(entries_of("E-Mail;Passwort;Kontingent;Ziel\nal@a.test;-a-;-;n/a\nbo@a.test;*;0\ncy@a.test;{PLAIN}-",
-                         as_staff()),
-              "al@a.test {PLAIN}-a-\nbo@a.test * bytes=0\ncy@a.test {PLAIN}-\n");
+    for (std::string cell : {"keins", "tbd", "x", "0", "xxxxxxxxxx"}) {
+        expect_refused(file + cell, 2, "only a placeholder", vouched);
+    }
+    EXPECT_EQ(
+        entries_of("E-Mail;Passwort;Kontingent;Ziel\nal@a.test;Start 2027;-;n/a\nbo@a.test;*;0\ncy@a.test;{PLAIN}-",
+                   vouched),
+        "al@a.test {PLAIN}Start 2027\nbo@a.test * bytes=0\ncy@a.test {PLAIN}-\n");
     expect_refused("address;password\nal@a.test;#NV", 2, "spreadsheet", with_scheme("PLAIN"));
 }
 
-TEST(ImportStaff, ARemarkIsNoPassword)
+TEST(ImportValues, AProgramsPlaceholderIsNoPassword)
 {
-    for (std::string cell :
-         {"ask Anna", "wie bisher", "see e-mail", "Same as before", "T.B.D.", "unverändert", "per SMS",
-          "bei Frau Meier erfragen", "will be set later", "(Anna has it)", "siehe Mail vom 3.4."}) {
-        const std::string file = "E-Mail;Passwort\nal@a.test;";
-        EXPECT_EQ(entries_of(file + cell, as_staff()), "al@a.test\n") << cell;
-        EXPECT_EQ(entries_of(file + "{PLAIN}" + cell, as_staff()), "al@a.test {PLAIN}" + cell + "\n");
-        EXPECT_EQ(entries_of(file + cell, with_scheme("PLAIN")), "al@a.test {PLAIN}" + cell + "\n");
+    for (std::string mark : {"x", "NP", "NULL", "\\N", "None", "-", "n/a"}) {
+        expect_refused("al@a.test:" + mark + "::\nbo@a.test:*", 1, "only a placeholder", with_scheme("PLAIN"));
     }
-    for (std::string cell : {"correct horse battery staple", "another long password", "owls see in the dark",
-                             "See4ever!", "password", "(x7Kq)", "Start 2027"}) {
-        EXPECT_EQ(entries_of("E-Mail;Passwort\nal@a.test;" + cell, as_staff()), "al@a.test {PLAIN}" + cell + "\n");
+    expect_refused("{\"address\":\"al@a.test\",\"password\":\"null\"}", 1, "only a placeholder", with_scheme("PLAIN"));
+    EXPECT_EQ(entries_of("address,password\nal@a.test,pw\nbo@a.test,!\ncy@a.test,NULL", with_scheme("PLAIN")),
+              "al@a.test {PLAIN}pw\nbo@a.test *\ncy@a.test\n");
+}
+
+TEST(ImportStaff, PlainTextIsAPasswordOnlyIfTheCallerSaysSo)
+{
+    struct import_options invited = as_staff();
+    invited.invites = true;
+    struct import_options vouched = invited;
+    vouched.plain_passwords = true;
+    for (std::string column : {"Passwort", "Plain password"}) {
+        const std::string file = "Name;E-Mail;" + column + "\nAl;al@a.test;";
+        for (std::string cell : {"ask Anna", "pendiente", "on maternity leave", "correct horse battery staple"}) {
+            EXPECT_EQ(entries_of(file + cell, invited), "al@a.test\n") << cell;
+            expect_refused(file + cell, 2, "--plain-passwords", as_staff());
+            expect_refused(file + cell, 2, "--plain-passwords", with_scheme("PLAIN"));
+            EXPECT_EQ(entries_of(file + cell, vouched), "al@a.test {PLAIN}" + cell + "\n");
+            EXPECT_EQ(entries_of(file + "{PLAIN}" + cell, invited), "al@a.test {PLAIN}" + cell + "\n");
+        }
     }
+    File mixed("E-Mail;Passwort\nal@a.test;" + hash + "\nbo@a.test;later\ncy@a.test;later\ndi@a.test;*", invited);
+    EXPECT_EQ(mixed.entries(), "al@a.test HASH\nbo@a.test\ncy@a.test\ndi@a.test\n");
+    EXPECT_EQ(mixed.set.n_messages, 1u);
 }
 
 TEST(ImportStaff, OrdinaryListsAreRead)
@@ -503,17 +524,32 @@ TEST(ImportPasswd, ALockedHashNeverBecomesAPassword)
               "al@a.test {PLAIN}!!wow\nbo@a.test {PLAIN}!\n");
 }
 
-TEST(ImportPasswd, AnAccountThatWasRestrictedOrHasExpiredIsDisabled)
+TEST(ImportPasswd, AllowNetsBecomesARestrictionOrDisablesTheUser)
 {
-    for (std::string line :
-         {"al@a.test:" + hash + "::::::allow_nets=10.0.0.0/8,::1", "al@a.test:" + hash + "::::::allow_real_nets=",
-          "address,password,active,allow_nets\nal@a.test," + hash + ",1,10.0.0.0/8",
-          "{\"address\":\"al@a.test\",\"password\":\"" + hash + "\",\"allow_nets\":\"::1\"}"}) {
+    const std::string user = "al@a.test:" + hash + "::::::";
+    const std::pair<std::string, const char *> restricted[] = {
+        {user + "allow_nets=10.0.0.0/8,local,[::1]/128", "10.0.0.0/8,::1/128"},
+        {user + "allow_real_nets=::/0,0.0.0.0/0", "::/0,0.0.0.0/0"},
+        {"address,password,active,allow_nets\nal@a.test," + hash + ",1,\"10.0.0.0/8, ::1\"", "10.0.0.0/8,::1"},
+        {"{\"address\":\"al@a.test\",\"password\":\"" + hash + "\",\"allow_nets\":\"::1\"}", "::1"}};
+    for (const auto &[line, networks] : restricted) {
         File f(line);
-        EXPECT_EQ(f.entries(), "al@a.test HASH disabled\n") << line;
-        EXPECT_NE(f.messages(false).find("allow_nets"), std::string::npos) << line;
+        ASSERT_EQ(f.entries() + f.messages(false), "al@a.test HASH\n") << line;
+        EXPECT_STREQ(import_entry_at(&f.set, 0)->networks, networks);
     }
+    for (const std::string &field :
+         {"allow_real_nets="s, "allow_nets=local"s, "allow_nets=any"s, "allow_nets=::/0"s, "allow_nets=::1,office"s,
+          "allow_nets=::1 allow_real_nets=10.0.0.0/8"s, "allow_nets=" + repeated("::1,", 257)}) {
+        File f(user + field);
+        EXPECT_EQ(f.entries(), "al@a.test HASH disabled\n") << field;
+        EXPECT_NE(f.messages(false).find("allow_nets"), std::string::npos) << field;
+    }
+    expect_refused(user + "allow_nets=::1\n" + user + "allow_nets=::2", 2, "other allowed networks");
     expect_refused("al@a.test:*:::allow_nets=10.0.0.0/8", 1, "seventh colon");
+}
+
+TEST(ImportPasswd, AnAccountThatHasExpiredIsDisabled)
+{
     EXPECT_EQ(entries_of("al@a.test:" + hash + ":19000:0:99999:7::1:\nbo@a.test:" + hash + ":19000:0:99999:7::99999:"),
               "al@a.test HASH disabled\nbo@a.test HASH\n");
 }
@@ -580,6 +616,32 @@ TEST(Import, ListsAreReadAsPeopleSaveThem)
     EXPECT_EQ(list_of(import_item_relayed, "Al\nBo OK\nb.test!x\n", with_domain()), "al@a.test bo@a.test 3! ");
     EXPECT_EQ(list_of(import_item_relayed, "ProxyAddresses\nSMTP:Al@a.test;smtp:bo@b.test\n", with_domain()),
               "al@a.test bo@b.test ");
+}
+
+TEST(Import, NoLineOfAnAccessTableIsInverted)
+{
+    const std::pair<const char *, const char *> blocked[] = {
+        {"a.test\u00a0REJECT\nal@a.test OK\nb.test\tok\n", "@a.test 2! 3! "},
+        {"a.test REJECT go away, or ask abuse@b.test\n  or help@b.test\nc.test 554 no\nd.test DISCARD",
+         "@a.test @c.test @d.test "},
+        {"a.test DUNNO\nb.test 450 later\nal@c.test REDIRECT bo@d.test\ne.test permit_mynetworks\nf.test HOLD",
+         "1! 2! 3! 4! 5! "},
+        {"a.test REJECT\nb.test permissive\n", "@a.test @b.test 2! "},
+        {"al@a.test,allow\nwhitelist_from bo@a.test\n!cy@a.test\n\"di@a.test\";\"OK\"\ned@a.test;block",
+         "ed@a.test 1! 2! 3! 4! "},
+        {"al@a.test\n\tOK\n", "al@a.test 2! "},
+        {"al@a.test since May\nInfo <info@a.test>\nbo@a.test first_last@a.test",
+         "al@a.test info@a.test bo@a.test first_last@a.test "}};
+    for (const auto &[text, items] : blocked) {
+        EXPECT_EQ(list_of(import_item_sender, text), items) << text;
+    }
+    const std::string table = "al@a.test OK\nbo@a.test REJECT\n";
+    struct import_options o = with_domain();
+    EXPECT_EQ(list_of(import_item_relayed, table, o), "al@a.test 2! ");
+    o.allows_senders = true;
+    EXPECT_EQ(list_of(import_item_sender, table, o), "al@a.test 2! ");
+    o.stored = true;
+    EXPECT_EQ(list_of(import_item_sender, table, o), "al@a.test bo@a.test ");
 }
 
 TEST(Import, WithoutMemoryNothingIsHalfRead)
