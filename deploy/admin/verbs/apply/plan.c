@@ -1,7 +1,9 @@
 #include "deploy/admin/verbs/apply/plan.h"
 
+#include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/json/binding.h"
 #include "deploy/admin/verbs/parallel.h"
+#include "frontend/auth/credentials_hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
@@ -158,6 +160,19 @@ static enum err step_try(struct verb *v, const struct verb_plan *p, const struct
     return e;
 }
 
+/* A customer's dry run must not tell whether a guess is a user's password, so it shows such a member as changed. */
+static bool may_be_password_guess(const struct verb *v, const struct verb_plan *p, const struct apply_step *s,
+                                  const char *member)
+{
+    const char *text = json_string_value(json_object_get(s->members, member));
+    struct password_hash h;
+    if (p->writes || !verb_is_scoped(v) || text == NULL) {
+        return false;
+    }
+    return strcmp(member, "password") == 0 || (strcmp(member, "password_hash") == 0 &&
+                                               hash_parse(slice_str(text), NULL, &h) == OK && hash_is_unsalted(&h));
+}
+
 /* A member may differ only in how it is written, and a password always does. */
 static void same_members_drop(struct verb *v, const struct verb_plan *p, struct apply_step *s)
 {
@@ -169,6 +184,9 @@ static void same_members_drop(struct verb *v, const struct verb_plan *p, struct 
         struct verb_nested_end end;
         const struct verb_param *param = verb_member_find(verb_state_kinds[s->kind].set, member);
         SCOPED(verb_json_unref) json_t *one = json_pack("{sO}", member, value);
+        if (may_be_password_guess(v, p, s, member)) {
+            continue;
+        }
         if ((param != NULL && param->type == PARAM_FLAG) || (step_try(v, p, s, one, &end) == OK && !end.writes)) {
             json_object_del(s->members, member);
         }
@@ -189,7 +207,8 @@ static enum err step_check(struct verb *v, size_t i, void *user)
     if (e != OK) {
         return verb_step_report(v, p, s, e, &end);
     }
-    if (!end.writes) {
+    if (!end.writes && !may_be_password_guess(v, p, s, "password") &&
+        !may_be_password_guess(v, p, s, "password_hash")) {
         s->action = STEP_NONE;
     }
     /* While the keys are due, a run with any member writes. */
