@@ -66,7 +66,7 @@ class Kills(QueueRig):
 
     def leaders_and_frontends_die(self) -> None:
         self.ports = [f["imap"] for f in self.cluster.status()["frontends"]]
-        self.cluster.ctl("team", "add", TEAM, *MEMBERS)
+        self.cluster.ctl("team", "add", TEAM, *MEMBERS, "--convert")
         with self.session(TEAM, self.ports[0]) as client:
             for number in range(MESSAGES):
                 client.append("INBOX", message(number))

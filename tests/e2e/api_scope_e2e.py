@@ -117,7 +117,7 @@ class Site:
 
     @cached_property
     def member(self):
-        self.post(f"/teams/{self.user}/members", {"members": [self.other]})
+        self.post(f"/teams/{self.user}/members", {"members": [self.other], "convert": True})
         return self.other
 
     @cached_property
@@ -141,6 +141,7 @@ VALUES = {
 SAMPLES = {
     r"/aliases/": lambda s: {"address": s.alias},
     r"POST /user-imports": lambda s: {"file": f"email,password\nimported@{s.domain},{HASH}\n", "format": "csv"},
+    r"POST /teams/": lambda s: {"convert": True},
     r"/administrators/": lambda s: {"address": s.administrator},
     r"PUT /administrators/": lambda s: {"role": "domain", "scope": s.domain},
     r"POST /tokens": lambda s: {"name": "new", "role": "user", "scope": s.user},

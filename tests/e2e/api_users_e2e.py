@@ -381,7 +381,7 @@ class Users(TenantCase):
                                                             "@panel-too.test,,,@panel.test\ntheirs@b.test,,,bob@b.test\n"})
         self.provider.put("/administrators/boss@panel.test", {"role": "provider"})
         file = head + "boss@panel.test,3,*,\nu@panel.test,4,*,\n@panel-too.test,,,\nbob@b.test,5,*,\n"
-        done = own.post("/user-imports", {"file": file, "update": True, "disable_missing": True, "prune": True, "force": True})
+        done = own.post("/user-imports", {"file": file, "update": True, "disable_missing": True, "prune": True, "trust_ids": True, "force": True})
         self.assertEqual((done["written"], [p["line"] for p in done["problems"]]), (True, [2, 5]), done)
         self.assertIn("more rights", done["problems"][0]["message"])
         self.assertEqual([(re.sub(r"\d", "", u["user"]), u["disabled"]) for u in own.items("/users")],
@@ -444,6 +444,11 @@ class Apply(TenantCase):
         for client, same in (self.provider, document), (own, state):
             self.assertEqual(self.writes(lambda: results.append(client.post("/apply?prune=true", same))), [])
             self.assertEqual((results[-1]["changes"], results[-1]["unchanged"]), ([], 7))
+
+        # A customer's dry run does not tell a right guess from a wrong one.
+        for member, guess in ("password", "first-pw"), ("password", "wrong-guess"), ("password_hash", "{PLAIN}first-pw"):
+            guessed = {"tenant": "acme", "users": [{"user": "ann@acme.test", member: guess, "quota_bytes": "1GiB"}]}
+            self.assertEqual(self.changes(own.post("/apply?dry_run=true", guessed)), [("change", "user", "ann@acme.test", member)])
 
         # At the limits: a quota rises before the other falls, and an alias becomes a user in the place of another.
         document["users"][0].update(quota_bytes="2GiB")

@@ -146,7 +146,7 @@ STEPS = [
     Step(f"share add {NEW} bob Sent", [(NEW, "", f"grantee={B} rights=lr mailbox=Sent")]),
     Step(f"share remove {NEW} bob Sent", [(NEW, f"grantee={B} rights=lr mailbox=Sent", "")]),
     Step("share anyone other.test --max 3", [("other.test", "", "anyone_max=3")]),
-    Step(f"team add {NEW} bob --folder Own --rights lrs", [(B, "", NEW), (NEW, "", "mailbox=Own"), (NEW, "", f"grantee={B} rights=lrs subtree=")]),
+    Step(f"team add {NEW} bob --convert --folder Own --rights lrs", [(B, "", NEW), (NEW, "", "mailbox=Own"), (NEW, "", f"grantee={B} rights=lrs subtree=")]),
     Step(f"team remove {NEW} bob", [(B, NEW, ""), (NEW, "", f"grantee={B} rights= subtree=")]),
     Step(f"sender block {NEW} a@x.test @y.test", [(NEW, "", "blocked=@y.test a@x.test")]),
     Step(f"sender allow {NEW} a@x.test", [(NEW, "blocked=a@x.test", "allowed=a@x.test")]),

@@ -199,6 +199,14 @@ class Recipients(SendingCase):
         self.assertEqual(self.codes(STRANGER, user), [550])
         self.assertRegex(transact(self.submission("alice"), "alice@example.test", [user], make_message()), "^550 5.7.1")
 
+    def test_an_access_table_is_not_inverted(self) -> None:
+        user = self.new_user("tables")
+        for verb, opposite in ("block", "OK"), ("allow", "REJECT"):
+            table = "spam.example REJECT\nfriend@spam.example OK\n"
+            refusal = self.server.ctl("sender", verb, user, "--file", "-", stdin=table, check=False)
+            self.assertIn(f"the line says '{opposite}'", refusal.stderr)
+        self.assertEqual(self.server.ctl("sender", "list", user).stdout, "")
+
     def test_lists_go_along_with_their_user(self) -> None:
         user, new = self.new_user("keeper"), "keeper@lists.test"
         self.domain("lists.test")
@@ -375,7 +383,7 @@ class Delimiters(SendingCase):
 
     def test_an_import_and_apply_warn_of_the_addresses_that_they_free(self) -> None:
         self.ctl("domain add panel.test --no-dkim")
-        run = "account import - --format csv --update --disable-missing --prune --force"
+        run = "account import - --format csv --update --disable-missing --prune --trust-ids --force"
         rows = "address,password,targets,id\nida@panel.test,{PLAIN}a long password,,1\n%s@panel.test,{PLAIN}a long password,,2\n"
         self.ctl(run, rows % "ida-a" + "ida-b@panel.test,,x@far.test,\nno-body@panel.test,,x@far.test,\n")
         self.assertEqual(self.warned(run, rows % "anke"), ["ida-a > ida", "ida-b > ida"])

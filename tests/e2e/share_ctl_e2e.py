@@ -221,7 +221,7 @@ class EachStep(Renaming):
     def test_all_works_after_each_step(self):
         info, zoe = self.domain("d0.test", "info", "zoe")
         password, orders, others = self.password(zoe), 0, 0
-        self.ctl("team", "add", info, "zoe", "--folder", "Orders")
+        self.ctl("team", "add", info, "zoe", "--convert", "--folder", "Orders")
         self.ctl("share", "remove", info, zoe, "Junk")
         self.ctl("share", "add", info, "anyone", "Junk")
         self.ctl("alias", "add", "sales@d0.test", zoe)
@@ -263,7 +263,7 @@ class EachStep(Renaming):
 class DomainRename(Renaming):
     def test_a_recipient_that_was_accepted_before_two_renames_keeps_its_rules(self):
         info, zoe = self.domain("slow.test", "info", "zoe")
-        self.ctl("team", "add", info, "zoe", "--folder", "Orders")
+        self.ctl("team", "add", info, "zoe", "--convert", "--folder", "Orders")
         self.server.ctl("sieve", "put", zoe, "--activate", stdin=f'require "fileinto"; fileinto "Other Users/{info}/Orders";')
         client = self.lmtp()
         client.ehlo()
@@ -285,7 +285,7 @@ class DomainRename(Renaming):
         owner.must("SETACL Drafts zoe lr")
         owner.must("SETACL Junk anyone lr")
         self.assertEqual(set(self.shares(guest)), {"info/Sent", "info/Drafts", "info/Junk"})
-        self.ctl("team", "add", f"info@{new}", "zoe", "--rights", "read")
+        self.ctl("team", "add", f"info@{new}", "zoe", "--convert", "--rights", "read")
         self.assertIn("info/INBOX", self.shares(guest))
         self.assertIn("is not finished", self.refusal("domain", "rename", new, "third.test"))
         self.server.ctl("user", "add", f"zoe@{new}", stdin="pw\n", check=False)

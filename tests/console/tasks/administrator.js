@@ -222,11 +222,15 @@ export const long = {
     const rows = ['address,password,quota,targets', 'office@import.example,a long secret,5 GB,', 'info@import.example,,,office@import.example'];
     await tab.press('Import');
     await tab.check('import');
-    await tab.submit('Check the file', { File: csv(...rows, 'sales@import.example,a long secret,much,') });
+    await tab.submit('Check the file', { File: csv(...rows) });
+    await tab.sees('Plain text in the password column is ignored');
+    await tab.press('Cancel');
+    const plain = { 'The password column holds passwords': true };
+    await tab.ask('Import', 'Check the file', { File: csv(...rows, 'sales@import.example,a long secret,much,'), ...plain });
     await tab.sees('Line 4');
     await tab.check('import-problems');
     await tab.press('Close');
-    await tab.ask('Import', 'Check the file', { File: csv(...rows) });
+    await tab.ask('Import', 'Check the file', { File: csv(...rows), ...plain });
     await tab.sees('The file is ready to import');
     await world.get('/users/office@import.example', 404);
     await tab.submit('Import');
@@ -256,7 +260,8 @@ export const long = {
     await tab.go(await world.link('domain', 'slow.example'));
     await tab.press('Users');
     // Hashing these passwords takes longer than the server lets a request wait.
-    await tab.ask('Import', 'Check the file', { File: csv('address,password', ...Array.from({ length: 50 }, (_, n) => `user${n},secret number ${n}`)) });
+    const list = csv('address,password', ...Array.from({ length: 50 }, (_, n) => `user${n},secret number ${n}`));
+    await tab.ask('Import', 'Check the file', { File: list, 'The password column holds passwords': true });
     await tab.sees('50 new');
     await tab.submit('Import');
     await tab.page.locator('dialog progress[value]').waitFor();
