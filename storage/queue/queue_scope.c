@@ -113,6 +113,8 @@ void queue_scope_hide_mailbox(Pb__TraceEvent *event)
 {
     text_forget(&event->account);
     text_forget(&event->folder);
+    event->junk_cause = PB__JUNK_CAUSE__JUNK_NONE;
+    event->not_forwarded = false;
     if (event->kind == EVENT_KIND(JUNK) || event->kind == EVENT_KIND(FORWARDED) ||
         (event->kind == EVENT_KIND(DISCARDED) && event->reason[0] == '\0')) {
         event->kind = EVENT_KIND(DELIVERED);

@@ -25,6 +25,8 @@ struct trace {
     uint64_t accepted_ms; /* of the message; 0: now */
     const char *account;  /* that the recipient has led to, if that has another name */
     const char *folder;
+    Pb__JunkCause junk_cause; /* This field and the next are as in TraceEvent. */
+    bool not_forwarded;
 
     bool for_users; /* the entry has LEVEL_TRACE_USERS, so the event has the message's author and `accounts` */
     const uint64_t *accounts; /* as TraceEvent.accounts. A row takes as many as it has room for */

@@ -305,7 +305,7 @@ class Queueing(QueueCase):
                  forward(alias, "target@far.test", reverse_path="boss@bank.test"), {**forward("boss@bank.test", "target@far.test"), "forwarded_for": alias},
                  queued_for("victim@far.test", "@far.test", plain), queued_for("victim@far.test", f"@{DOMAIN}", plain),
                  queued_for("ben@far.test", srs, plain, reverse_path=self.user), queued_for("ben@far.test", srs, plain, signing={"kind": 1}),
-                 queued_for("ben@far.test", "SRS0=x@far.test", plain)]
+                 queued_for("ben@far.test", "x@far.test", plain)]
         self.assertEqual([self.send(mail) for mail in (*wrong, good, queued_for("ben@far.test", srs, plain))], ["ERR_STALE"] * len(wrong) + ["OK"] * 2)
         self.left_for("target@far.test")
 

@@ -49,10 +49,13 @@ enum err delivery_trace_describe(struct op_context *ox, const struct delivery *d
         io->account = name;
     }
     if (status->mailbox != 0) {
-        return folder_describe(ox, a, status->mailbox, io);
-    }
-    if (!status->waits && d->outcomes != NULL) {
+        TRY(folder_describe(ox, a, status->mailbox, io));
+    } else if (!status->waits && d->outcomes != NULL) {
         io->kind = kind_of_outcome(d->outcomes[recipient]);
+    }
+    if (io->kind == PB__TRACE_EVENT__KIND__JUNK && ox->head.level >= LEVEL_FORGERIES) {
+        io->junk_cause = r->junk_cause;
+        io->not_forwarded = r->not_forwarded;
     }
     return OK;
 }

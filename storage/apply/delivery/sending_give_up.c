@@ -37,6 +37,11 @@ enum err sending_copy_message(struct op_context *ox, const struct delivery *d, c
 {
     const Pb__QueueMessage *told = d->told;
     TRY(message_of(ox, d->req, address, out));
+    if (ox->head.level >= LEVEL_FORGERIES && told != NULL) {
+        out->unproven_authors = told->unproven_authors;
+    } else if (ox->head.level >= LEVEL_FORGERIES && d->req->origin != NULL) {
+        out->unproven_authors = d->req->origin->unproven_authors;
+    }
     if (told == NULL || (told->flags & QUEUE_FLAG_OWNER_TOLD) != 0) {
         return OK;
     }

@@ -19,7 +19,8 @@ static enum err message_make(struct op_context *ox, const struct delivery *d, co
     out->author = d->mail.author;
     out->prefix = pb_bytes(slice_str(field));
     out->flags |= QUEUE_FLAG_LOCAL | QUEUE_FLAG_REMOTE;
-    if (r->expendable) {
+    /* By this flag a relay knows that `mailbox` is the Junk folder. */
+    if (r->expendable || (ox->head.level >= LEVEL_FORGERIES && r->junk_cause != PB__JUNK_CAUSE__JUNK_NONE)) {
         out->flags |= QUEUE_FLAG_EXPENDABLE;
     }
     if (strlen(r->mailbox) <= NAME_BYTES_MAX) {

@@ -200,7 +200,8 @@ static enum err relayed_check(const struct check *k)
     return asked_if(r->n_targets == 1 && r->targets[0]->relayed && r->targets[0]->forwarder == 0 && r->n_aliases == 0);
 }
 
-/* The frontend has the SRS key, so such mail can name any recipient. No domain of ours vouches for it. */
+/* The frontend has the SRS key, so such mail can name any recipient. No domain of ours vouches for it. The SRS
+ * addresses at the relays' host names, which are in no hosted domain, share one rate. */
 static enum err returned_check(const struct check *k, struct mx_charge *out)
 {
     const Pb__QueueMessage *m = k->mail->message;
@@ -208,8 +209,8 @@ static enum err returned_check(const struct check *k, struct mx_charge *out)
     TRY(asked_if(mail_address_is_srs(slice_str(m->originator)) && m->reverse_path[0] == '\0' && m->signing == NULL));
     TRY(asked_if(k->mail->n_parcels == 1 && k->mail->parcels[0]->n_rcpts == 1));
     TRY(resolve(k, arena_printf(k->arena, "postmaster@%s", mail_address_domain(m->originator)), &r));
-    out->name = r->domain;
-    return asked_if(r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL);
+    out->name = r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? "*" : r->domain;
+    return OK;
 }
 
 /* --- scripts --- */

@@ -420,6 +420,37 @@ TEST_F(Traces, replicas_have_the_same_rows_however_they_batch_and_abort)
     EXPECT_EQ(s.state(), batching.state());
 }
 
+TEST_F(Traces, the_cause_of_junk_is_recorded_from_its_level_on)
+{
+    const Mail mail = simple_mail(1);
+    Pb__OpDeliver op = PB__OP_DELIVER__INIT;
+    Pb__BodySource body = PB__BODY_SOURCE__INIT;
+    Pb__Recipient r = PB__RECIPIENT__INIT;
+    Pb__Recipient *recipients[] = {&r};
+    r.account = 11;
+    r.address = text("alias@example.test");
+    r.special_use = SPECIAL_USE_JUNK;
+    r.junk_cause = PB__JUNK_CAUSE__JUNK_DMARC;
+    r.not_forwarded = true;
+    body.size = static_cast<uint32_t>(mail.raw.size());
+    op.recipients = recipients;
+    op.n_recipients = 1;
+    op.body = &body;
+    op.record = bin(mail.record);
+    op.traced = true;
+    s.level = LEVEL_FORGERIES - 1;
+    ASSERT_EQ(OK, s.create_account(r.account));
+    ASSERT_EQ(OK, s.apply(METHOD_DELIVER, &op.base, r.account, mail.raw).status);
+    s.level = LEVEL_FORGERIES;
+    ASSERT_EQ(OK, s.apply(METHOD_DELIVER, &op.base, r.account, mail.raw).status);
+    std::vector<std::pair<Pb__JunkCause, bool>> causes;
+    each_event("", [&](const Pb__TraceEvent *event) {
+        EXPECT_EQ(PB__TRACE_EVENT__KIND__JUNK, event->kind);
+        causes.emplace_back(event->junk_cause, event->not_forwarded != 0);
+    });
+    EXPECT_EQ((decltype(causes){{PB__JUNK_CAUSE__JUNK_NONE, false}, {PB__JUNK_CAUSE__JUNK_DMARC, true}}), causes);
+}
+
 TEST_F(Traces, the_check_finds_a_row_that_is_missing_or_damaged)
 {
     append(3);
