@@ -19,6 +19,7 @@ struct dns {
     uint32_t waiting;                                              /* atomic */
     uint32_t of_client[SHARE_COUNTERS], of_domain[SHARE_COUNTERS]; /* atomic: look-ups of dns_lookup_for */
     uint32_t queued;                                               /* atomic: the length of `questions` */
+    bool has_answered, has_failed;                                 /* atomic */
     struct lookup_cache answers;                                   /* by type and name */
     pthread_t thread;
     struct dns_channel *channel; /* the thread closes it when it has seen `stopped` */
@@ -174,6 +175,19 @@ static enum err answer_wait(struct dns *d, struct lookup_cache_item *item)
     return e;
 }
 
+static void note_result(struct dns *d, enum err e)
+{
+    bool *seen = e == OK ? &d->has_answered : &d->has_failed;
+    if ((e == OK || e == ERR_UNAVAILABLE) && !__atomic_load_n(seen, __ATOMIC_RELAXED)) {
+        __atomic_store_n(seen, true, __ATOMIC_RELAXED);
+    }
+}
+
+bool dns_has_only_failed(const struct dns *d)
+{
+    return __atomic_load_n(&d->has_failed, __ATOMIC_RELAXED) && !__atomic_load_n(&d->has_answered, __ATOMIC_RELAXED);
+}
+
 static enum err look_up(struct dns *d, const char *name, enum dns_type type, bool may_wait, struct arena *arena,
                         struct dns_answer *out)
 {
@@ -182,7 +196,9 @@ static enum err look_up(struct dns *d, const char *name, enum dns_type type, boo
     if (!may_wait && !lookup_cache_filled(item)) {
         return ERR_OVERLOAD;
     }
-    TRY(answer_wait(d, item));
+    const enum err e = answer_wait(d, item);
+    note_result(d, e);
+    TRY(e);
     TRY(dns_answer_copy(item->value, arena, out));
     out->ttl_s = (uint32_t)((lookup_cache_left_ms(item) + 999) / 1000);
     return OK;

@@ -36,6 +36,8 @@ MUST_CHECK enum err dns_lookup(struct dns *d, const char *name, enum dns_type ty
  * answers. client: any number that stands for it. */
 MUST_CHECK enum err dns_lookup_for(struct dns *d, uint64_t client, const char *name, enum dns_type type,
                                    struct arena *arena, struct dns_answer *out);
+/* Whether the resolver has refused or failed a look-up, and has never answered one, as on a host without DNS. */
+bool dns_has_only_failed(const struct dns *d);
 /* Sends the question and does not wait, so that several look-ups take the time of one. Does nothing while many
  * questions wait for their turn. */
 void dns_prefetch(struct dns *d, const char *name, enum dns_type type);

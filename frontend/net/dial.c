@@ -303,6 +303,14 @@ const char *dial_failure(const struct dial *d)
     return d->failure;
 }
 
+struct sockaddr_storage dial_own_address(const struct dial *d)
+{
+    struct sockaddr_storage own = {.ss_family = AF_INET};
+    socklen_t bytes = sizeof(own);
+    (void)getsockname(d->fd, (struct sockaddr *)&own, &bytes);
+    return own;
+}
+
 uint64_t dial_traffic_bytes(const struct dial *d)
 {
     int unacknowledged = 0;

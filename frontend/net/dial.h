@@ -66,3 +66,5 @@ void dial_abandon(struct dial *d);
 void dial_cancel(struct dial *d);
 /* Why the last call failed: "Connection refused". */
 const char *dial_failure(const struct dial *d);
+/* The local address of the connection. It is 0.0.0.0 if the kernel does not tell it. */
+struct sockaddr_storage dial_own_address(const struct dial *d);

@@ -34,7 +34,7 @@ struct route_hop {
     const char *host;
     struct sockaddr_storage address;
     struct sockaddr_storage source; /* AF_UNSPEC: any */
-    const char *helo;
+    const char *helo;               /* Empty: EHLO gives the connection's own address instead of a name. */
     enum route_tls tls;
     struct tls_peer peer;
     const char *user, *password; /* NULL: no AUTH. Never sent without TLS */
