@@ -168,8 +168,8 @@ static enum err fits_mapped_name(const struct folder_search *s, const Pb__Mailbo
     return found_if(slice_eq(buf_slice(&mapped), s->wanted));
 }
 
-enum err folders_find_similar(struct backend *b, const struct account_ref *a, const char *name, struct arena *arena,
-                              struct folder *out)
+static enum err find_similar_folder(struct backend *b, const struct account_ref *a, const char *name,
+                                    struct arena *arena, struct folder *out)
 {
     struct folder_search s = {.backend = b, .account = a, .arena = arena, .client_name = name};
     struct folder found;
@@ -180,6 +180,38 @@ enum err folders_find_similar(struct backend *b, const struct account_ref *a, co
     s.fits = fits_mapped_name;
     TRY(find_first_folder(&s, &found));
     TRY(found_if(s.n == 1));
+    *out = found;
+    return OK;
+}
+
+/* Whether the folder or one of its parents has a special use, or a usual name of one. */
+static enum err folder_is_special(struct backend *b, const struct account_ref *a, struct folder folder, bool *out)
+{
+    SCOPED_ARENA(arena, PAGE_BYTES_MAX);
+    char *path = arena_strdup(&arena, folder.name);
+    TRY_ALLOC(path);
+    bool special = folder.use != SPECIAL_USE_NONE || special_use_of_name(slice_str(path)) != SPECIAL_USE_NONE;
+    for (char *end = strrchr(path, '/'); end != NULL && !special; end = strrchr(path, '/')) {
+        struct folder parent = {.use = SPECIAL_USE_NONE};
+        *end = '\0';
+        const enum err e = folders_find_named(b, a, path, &arena, &parent);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
+        special = parent.use != SPECIAL_USE_NONE || special_use_of_name(slice_str(path)) != SPECIAL_USE_NONE;
+    }
+    *out = special;
+    return OK;
+}
+
+enum err folders_find_for_detail(struct backend *b, const struct account_ref *a, const char *name, struct arena *arena,
+                                 struct folder *out)
+{
+    struct folder found;
+    bool special;
+    TRY(find_similar_folder(b, a, name, arena, &found));
+    TRY(folder_is_special(b, a, found, &special));
+    TRY(found_if(!special));
     *out = found;
     return OK;
 }

@@ -12,9 +12,10 @@ struct folder {
 
 MUST_CHECK enum err folders_find_named(struct backend *b, const struct account_ref *a, const char *name,
                                        struct arena *arena, struct folder *out);
-/* For a subaddress: the one that the account's clients call exactly so, else the only one that differs only in case. */
-MUST_CHECK enum err folders_find_similar(struct backend *b, const struct account_ref *a, const char *name,
-                                         struct arena *arena, struct folder *out);
+/* For a subaddress: the one that the account's clients call exactly so, else the only one that differs only in case.
+ * Any sender can choose the detail, so special folders and their subfolders are never found. */
+MUST_CHECK enum err folders_find_for_detail(struct backend *b, const struct account_ref *a, const char *name,
+                                            struct arena *arena, struct folder *out);
 /* The best one that is marked for the use (proto/mail/special_use.h). */
 MUST_CHECK enum err folders_find_use(struct backend *b, const struct account_ref *a, uint32_t use, struct arena *arena,
                                      struct folder *out);

@@ -232,13 +232,16 @@ static void outage_update(struct filter *one, const struct filter_mail *mail, en
     }
 }
 
-static struct filter_outcome outcome_of_failure(const struct filter *one, const struct filter_mail *mail)
+/* A refusal that has arrived before the failure is not lifted by failing open. */
+static struct filter_outcome outcome_of_failure(const struct filter *one, const struct filter_mail *mail,
+                                                enum filter_action answered)
 {
     metric_inc(&one->kind->failures);
     if (one->kind == &rspamd_kind && mail->user == NULL) {
         rspamd_fields_remove(mail->content); /* they would pass for Rspamd's */
     }
-    return (struct filter_outcome){.action = one->cfg.fail_open ? FILTER_ACCEPT : FILTER_DEFER,
+    return (struct filter_outcome){.action =
+                                       one->cfg.fail_open && answered < FILTER_DEFER ? FILTER_ACCEPT : FILTER_DEFER,
                                    .by = one->kind->name,
                                    .code = 451,
                                    .enhanced = "4.7.1",
@@ -260,7 +263,7 @@ void filters_scan(struct filters *f, const struct filter_mail *mail, struct filt
         enum err e = filter_query(f, &f->list[i], mail, client_name, &one);
         outage_update(&f->list[i], mail, e);
         if (e != OK) {
-            one = outcome_of_failure(&f->list[i], mail);
+            one = outcome_of_failure(&f->list[i], mail, one.action);
         }
         if (one.action == FILTER_GREYLIST && mail->user != NULL) {
             one.action = FILTER_ACCEPT;

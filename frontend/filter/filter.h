@@ -39,6 +39,9 @@ struct filter_mail {
     const char *mechanism; /* With `user`: the SASL mechanism of the login. */
     const char *const *recipients;
     uint32_t n_recipients;
+    /* One for each recipient. A milter sets it if it quarantines the message, or refuses or deletes that recipient of a
+     * message from another server. */
+    bool *quarantined;
     const char *account; /* the name of the one account that gets a copy; NULL: there are none, or several */
     bool leaves;         /* a copy goes on to another server */
     const struct verdicts *verdicts; /* NULL: it is not verified */
@@ -52,8 +55,9 @@ enum filter_action { FILTER_ACCEPT, FILTER_JUNK, FILTER_GREYLIST, FILTER_DEFER, 
 
 struct filter_outcome {
     enum filter_action action;
-    bool spam;      /* Some filter has returned FILTER_JUNK, even if another has asked for greylisting. */
-    const char *by; /* "rspamd", "milter"; static */
+    bool spam;          /* Some filter has returned FILTER_JUNK, even if another has asked for greylisting. */
+    bool for_recipient; /* A submission is refused because of one recipient, and not because of its content. */
+    const char *by;     /* "rspamd", "milter"; static */
     /* The reply for DEFER and REJECT. */
     int code;
     char enhanced[12];
@@ -62,5 +66,5 @@ struct filter_outcome {
 };
 
 /* Blocks the fiber. The hardest action counts, and no filter is asked after one from DEFER on. A filter that fails
- * gives DEFER, unless it fails open. A submission is never greylisted. */
+ * gives DEFER, unless it fails open and has not answered. A submission is never greylisted. */
 void filters_scan(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out);

@@ -22,6 +22,6 @@ uint64_t filter_call_left_ms(const struct filter_call *call);
 void filter_text_set(char out[FILTER_TEXT_BYTES], struct slice text);
 
 /* Both block the fiber. `out` comes as ACCEPT with empty texts. An error has its reason in why, and leaves the message
- * as it was. */
+ * as it was. If the filter has answered, but cannot be obeyed, the action is then DEFER. */
 MUST_CHECK enum err milter_scan(const struct filter_call *call, struct filter_outcome *out, struct buf *why);
 MUST_CHECK enum err rspamd_scan(const struct filter_call *call, struct filter_outcome *out, struct buf *why);

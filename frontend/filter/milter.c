@@ -146,28 +146,37 @@ static enum err query_recipient(struct dialogue *d, const char *address, struct 
     return ask(d, MILTER_STEP_RCPT, out);
 }
 
-/* The client has heard 250 for each recipient, and gets one reply for all. If one is deferred, all are. If only some
- * are refused, all get the message: to leave them out would lose it without a word. */
+/* The client has heard 250 for each recipient, and gets one reply for all. A user reads that reply, so a submission is
+ * refused. Another server would return the message for all recipients, so it is quarantined for this one. */
+static void stop_recipient(struct dialogue *d, uint32_t index, const struct milter_packet *refusal)
+{
+    const char *address = d->mail->recipients[index];
+    if (d->mail->user == NULL) {
+        d->mail->quarantined[index] = true;
+    } else if (d->out->action != FILTER_REJECT) {
+        milter_packet_refusal(refusal, d->out);
+        milter_text_append(d->out->text, slice_str(": "));
+        milter_text_append(d->out->text, slice_str(address));
+        d->out->for_recipient = true;
+        d->over = true;
+    }
+    milter_text_append(d->out->note, slice_str(d->out->note[0] == '\0' ? "refused: " : "; refused: "));
+    milter_text_append(d->out->note, slice_str(address));
+}
+
+/* If one recipient is deferred, or all are refused, that is the reply to the message. */
 static enum err send_recipients(struct dialogue *d)
 {
-    struct filter_outcome refusal = *d->out;
     uint32_t refused = 0;
     for (uint32_t i = 0; i < d->mail->n_recipients && !d->over; i++) {
         struct milter_packet answer;
         TRY(query_recipient(d, d->mail->recipients[i], &answer));
-        if (answer.reply != MILTER_REFUSE) {
+        const bool permanent = answer.reply == MILTER_REFUSE && slice_istarts_with(answer.text, "5");
+        if (permanent && (++refused < d->mail->n_recipients || d->mail->user != NULL)) {
+            stop_recipient(d, i, &answer);
+        } else {
             TRY(follow(d, &answer));
-            continue;
         }
-        if (refusal.action != FILTER_DEFER) {
-            milter_packet_refusal(&answer, &refusal);
-        }
-        milter_text_append(d->out->note, slice_str(refused++ == 0 ? "refusal ignored for: " : ", "));
-        milter_text_append(d->out->note, slice_str(d->mail->recipients[i]));
-    }
-    if (refusal.action == FILTER_DEFER || refused == d->mail->n_recipients) {
-        *d->out = refusal;
-        d->over = true;
     }
     return OK;
 }
@@ -232,13 +241,45 @@ static enum err send_body(struct dialogue *d)
     return follow(d, &answer);
 }
 
+/* A milter should repeat the path as it was given. If it names no recipient, it may mean any of them. */
+static void delete_recipient(struct dialogue *d, struct slice path)
+{
+    const struct milter_packet refusal = {.reply = MILTER_REFUSE,
+                                          .text = slice_str("550 5.7.1 a filter has refused the recipient")};
+    bool found = false;
+    if (slice_istarts_with(path, "<")) {
+        path = slice_sub(path, 1, path.n - 1);
+    }
+    for (uint32_t i = 0; i < d->mail->n_recipients; i++) {
+        found = found || slice_ieq_str(path, d->mail->recipients[i]);
+    }
+    for (uint32_t i = 0; i < d->mail->n_recipients; i++) {
+        if (!found || slice_ieq_str(path, d->mail->recipients[i])) {
+            stop_recipient(d, i, &refusal);
+        }
+    }
+}
+
+static void quarantine_message(struct dialogue *d, struct slice reason)
+{
+    if (d->out->action < FILTER_JUNK) {
+        d->out->action = FILTER_JUNK;
+        filter_text_set(d->out->note, reason);
+    }
+    for (uint32_t i = 0; i < d->mail->n_recipients; i++) {
+        d->mail->quarantined[i] = true;
+    }
+}
+
 /* Leaves the first packet that asks for no change. */
 static enum err take_changes(struct dialogue *d, struct milter_draft *draft, struct milter_packet *io_packet)
 {
     while (io_packet->reply >= MILTER_QUARANTINE) {
         if (io_packet->reply == MILTER_QUARANTINE) {
-            d->out->action = FILTER_JUNK;
-            filter_text_set(d->out->note, io_packet->text);
+            quarantine_message(d, io_packet->text);
+        } else if (io_packet->reply == MILTER_RCPT_DELETE) {
+            delete_recipient(d, io_packet->text);
+            fiber_yield();
         } else {
             milter_draft_change(draft, io_packet);
             fiber_yield(); /* a change may walk the whole header */
@@ -260,6 +301,9 @@ static enum err send_end(struct dialogue *d)
     /* A sender can make changes fail, by fields that the milter removes. That must not lift a quarantine. */
     if (d->out->action > FILTER_JUNK || (d->out->action == FILTER_JUNK && draft.failure != OK)) {
         return OK;
+    }
+    if (draft.failure != OK) {
+        d->out->action = FILTER_DEFER;
     }
     return milter_draft_commit(&draft, d->link.why);
 }

@@ -95,7 +95,7 @@ static const struct letter {
     {'b', MILTER_BODY, read_body, ""},
     {'+', MILTER_ENVELOPE, NULL, ""},
     {'2', MILTER_ENVELOPE, NULL, ""},
-    {'-', MILTER_ENVELOPE, NULL, ""},
+    {'-', MILTER_RCPT_DELETE, read_text, ""},
     {'e', MILTER_ENVELOPE, NULL, ""},
 };
 

@@ -20,10 +20,11 @@ enum milter_reply {
     MILTER_REFUSE,
     /* These come before the answer to the end of the message. */
     MILTER_QUARANTINE,
+    MILTER_RCPT_DELETE,
     MILTER_FIELD_INSERT,
     MILTER_FIELD_CHANGE,
     MILTER_BODY,
-    MILTER_ENVELOPE /* a change of the sender or the recipients */
+    MILTER_ENVELOPE /* a change of the sender, or an added recipient */
 };
 
 /* The slices are views of the input, or static. */
@@ -33,7 +34,7 @@ struct milter_packet {
     uint32_t steps;
     uint32_t index;    /* FIELD_INSERT: how many fields stand before it. FIELD_CHANGE: which of that name, from 1 */
     struct slice name; /* of the field */
-    struct slice text; /* its value, a piece of the body, the reason for QUARANTINE, or REFUSE's reply with its code */
+    struct slice text; /* its value, a piece of the body, the reason for QUARANTINE, RCPT_DELETE's path, or a reply */
 };
 
 /* Takes a packet from the front of the input, if it is whole. ERR_PROTOCOL: it is malformed, unknown or too long. */

@@ -54,14 +54,16 @@ static enum err put_results(const struct local_dmarc_config *cfg, const struct v
     return spooled_field_insert(mail, 1, slice_str(MSG_AUTHRES_FIELD), buf_slice(&results));
 }
 
-static enum err apply_setting(struct backend *b, const struct local_dmarc_config *cfg, const char *recipient,
-                              const struct verdicts *v, struct local_dmarc_outcome *io)
+static enum err apply_setting(struct backend *b, const struct local_dmarc_config *cfg,
+                              const struct local_dmarc_mail *mail, const struct verdicts *v,
+                              struct local_dmarc_outcome *io)
 {
     const struct dmarc_disposition asked = dmarc_disposition_of(v, cfg->trusted_sealers);
     enum dmarc_policy setting = DMARC_POLICY_NONE;
     io->asked = asked.policy;
     if (!dmarc_disposition_is_none(asked)) {
-        TRY(dmarc_setting_get(b, recipient, &setting));
+        const enum dmarc_policy unset = dmarc_setting_default(cfg->dns, buf_slice(&mail->content->header));
+        TRY(dmarc_setting_get(b, mail->recipient, unset, &setting));
     }
     if (asked.undecided && setting != DMARC_POLICY_NONE) {
         io->reply = dmarc_deferral();
@@ -82,7 +84,7 @@ enum err local_dmarc_check(struct backend *b, const struct local_dmarc_config *c
     SCOPED_ARENA(arena, CHECKS_BYTES_MAX);
     if (verifies) {
         TRY(verify_spooled(cfg, mail, &arena, &v));
-        TRY(apply_setting(b, cfg, mail->recipient, &v, &outcome));
+        TRY(apply_setting(b, cfg, mail, &v, &outcome));
     }
     if (verifies || (mail->flags & QUEUE_FLAG_STORED) != 0) {
         spooled_results_drop(mail->content, cfg->authserv_id);

@@ -5,6 +5,7 @@
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/backend/tenant_hold.h"
 #include "frontend/mail/queued_signing.h"
+#include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/spool/spooled_message.h"
 #include "frontend/mail/local_count.h"
 #include "frontend/mail/submit_parcel.h"
@@ -21,6 +22,7 @@
 
 #define HOLD_BYTES_MAX 400
 #define SPAM_HOLD_REASON "the message is likely spam"
+#define MILTER_HOLD_REASON "a milter has quarantined the message or refused its recipient"
 #define REPORT_LIFETIME_MS (24u * 3600 * 1000) /* RFC 8460, 5.5 */
 #define REDIRECT_KEEPS_FLAGS (QUEUE_FLAG_UTF8 | QUEUE_FLAG_TLS_OPTIONAL | QUEUE_FLAG_REQUIRETLS)
 
@@ -148,10 +150,17 @@ static bool is_returned(const struct submit *s, const struct submit_mail *mail)
            mail_address_is_srs(slice_str(mail->originator));
 }
 
+/* An alias without a mailbox has no Junk folder in which a filter's mistake could be found. */
+static bool is_only_copy_of_alias(const struct submit *s, const struct submit_mail *mail)
+{
+    return s->kind == SUBMIT_FORWARD && mail->account.v == 0 && mail->delivered_to != NULL && !mail->relayed;
+}
+
 /* Spam, and the bounces of others: those that come to an SRS address, and those of which a mailbox has a copy. */
 static bool is_expendable(const struct submit *s, const struct submit_mail *mail)
 {
-    return (s->junk && !s->user_spam) || is_returned(s, mail) || (s->kept && s->reverse_path[0] == '\0');
+    return (s->junk && !s->user_spam && !is_only_copy_of_alias(s, mail)) || is_returned(s, mail) ||
+           (s->kept && s->reverse_path[0] == '\0');
 }
 
 static enum err row_set_notices(struct submit *s, const struct submit_mail *mail, struct row *row)
@@ -167,6 +176,11 @@ static enum err row_set_notices(struct submit *s, const struct submit_mail *mail
     return OK;
 }
 
+static uint64_t stored_authors(const struct submit *s)
+{
+    return backend_has(s->cfg->backend, FEATURE_FORGERIES) ? s->unproven_authors : 0;
+}
+
 /* The relay that writes the notice finds out whether a proven sender is ours. */
 void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver *op)
 {
@@ -176,6 +190,7 @@ void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver
     pb__origin__init(origin);
     origin->flags = s->flags | mx_flag(s);
     origin->envid = row_text(s->envid);
+    origin->unproven_authors = stored_authors(s);
     if (s->kind == SUBMIT_USER) {
         origin->login = row_text(s->submitter);
     } else {
@@ -405,6 +420,12 @@ static enum err prefix_put_trace(const struct submit *s, const struct submit_mai
     return OK;
 }
 
+/* Receivers may trust a seal of the author's own domain, whatever results it states. */
+static bool may_seal(const struct submit *s, const struct submit_mail *mail)
+{
+    return !forgery_is_aligned(s->unproven_authors, mail_address_domain(mail->originator));
+}
+
 static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail, Pb__QueueMessage *m)
 {
     SCOPED_BUF(prefix, QUEUE_PREFIX_BYTES_MAX);
@@ -413,7 +434,9 @@ static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail,
         m->flags |= QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8;
     }
     TRY(buf_append_slice(&prefix, buf_slice(&s->content->signatures)));
-    submit_content_seal(s->content, s->id, mail->originator, &s->seal_bytes_max, &prefix);
+    if (may_seal(s, mail)) {
+        submit_content_seal(s->content, s->id, mail->originator, &s->seal_bytes_max, &prefix);
+    }
     m->prefix = (ProtobufCBinaryData){.len = prefix.len, .data = arena_dup(s->arena, buf_slice(&prefix).p, prefix.len)};
     TRY_ALLOC(m->prefix.data);
     return OK;
@@ -447,7 +470,7 @@ static enum err row_set_signing(struct submit *s, const struct submit_mail *mail
     row->mail.forwarded_for = row_text(mail->forwarded_for);
     if (s->kind == SUBMIT_REPLY) {
         row->message.signing = &row->signing;
-    } else if (s->content->verdicts != NULL && s->content->verdicts->arc.sealable) {
+    } else if (s->content->verdicts != NULL && s->content->verdicts->arc.sealable && may_seal(s, mail)) {
         TRY(row_ask_for_seal(s, row));
     }
     return OK;
@@ -496,6 +519,7 @@ static enum err row_append(struct submit *s, const struct submit_mail *mail, str
     m->envid = row_text(s->envid);
     m->priority = s->priority;
     m->deliver_by_ms = s->deliver_by_ms;
+    m->unproven_authors = stored_authors(s);
     m->flags =
         s->content->flags | mx_flag(s) | (s->kind == SUBMIT_REDIRECT ? s->flags & REDIRECT_KEEPS_FLAGS : s->flags);
     if (!is_own_mail(s, mail)) {
@@ -515,7 +539,16 @@ static void row_set_times(const struct submit *s, Pb__QueueMail *mail)
     }
 }
 
-/* It gets those of the n recipients from `first` on that can share it. */
+/* If nobody releases a stranger's quarantined message, it must not be returned, because it may contain a virus. */
+static void row_set_quarantined(const struct submit *s, struct row *row)
+{
+    row->mail.hold = row_text(MILTER_HOLD_REASON);
+    if (s->junk && s->kind != SUBMIT_USER) {
+        row->message.flags |= QUEUE_FLAG_EXPENDABLE;
+    }
+}
+
+/* Adds a row for those of the n recipients from `first` on that can share one with it. */
 static enum err add_row(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first, size_t n)
 {
     struct row *row;
@@ -532,6 +565,9 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         TRY(row_set_passed_on(s, mail, first, n, row));
     }
     TRY(row_set_sender(s, mail, first, row));
+    if (first->quarantined) {
+        row_set_quarantined(s, row);
+    }
     if (!utf8_is_ascii(mail_address_split_str(row->message.reverse_path).local)) {
         row->message.flags |= QUEUE_FLAG_UTF8;
     }

@@ -40,6 +40,7 @@ struct submit {
     const char *reverse_path;             /* as it came; "": null */
     bool sender_proven;                   /* the reverse-path is not forged, so it may be sent notices */
     bool junk;                            /* a filter or a policy takes it for spam */
+    uint64_t unproven_authors;            /* As in forgery.h. */
     bool user_spam; /* The filters of submission have classified it as likely spam. It still bounces if it fails. */
     /* The user who has submitted or stored the message, or the one that a script answers. NULL or "": none has. */
     const char *submitter;

@@ -19,6 +19,9 @@ struct packing {
 
 bool submit_rcpts_share_row(const struct submit_rcpt *a, const struct submit_rcpt *b)
 {
+    if (a->quarantined != b->quarantined) {
+        return false;
+    }
     if (a->list || b->list) { /* The lists of one row share their progress, so a member of several gets one copy. */
         return a->list == b->list;
     }

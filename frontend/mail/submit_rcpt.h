@@ -39,6 +39,7 @@ struct submit_rcpt {
     struct submit_owner owner;
     char *foreign_alias; /* The alias that names the recipient, if another customer has chosen it. Otherwise NULL. */
     bool uncounted;      /* The domain of that alias is charged for the recipient, instead of the sender. */
+    bool quarantined;    /* A milter has stopped the message for this recipient, so its row is held. */
     bool counted;        /* With `local`: the recipient counts towards the sending limits (local_count.h). */
 };
 

@@ -12,7 +12,8 @@ enum submit_srs_mail { SUBMIT_SRS_BOUNCE, SUBMIT_SRS_REPLY };
 MUST_CHECK enum err submit_srs_follow(struct backend *b, enum submit_srs_mail mail, struct arena *arena,
                                       const char **io_address, const Pb__ReadResolveResult **io_r);
 
-/* For a parcel that is about to leave: if its recipients are private, gives the message a reverse-path that also names
- * their owner, allocated in the arena. Blocks the fiber, and fails as backend_call does. */
-MUST_CHECK enum err submit_srs_name_owner(struct backend *b, const Pb__QueueParcel *parcel, struct arena *arena,
-                                          Pb__QueueMessage *io);
+/* For a parcel that is about to leave: replaces the message's reverse-path, in the arena, if it must also name the
+ * owner of private recipients, or if it is aligned with an unproven author (forgery.h). hostname: the relay's. Blocks
+ * the fiber, and fails as backend_call does. */
+MUST_CHECK enum err submit_srs_choose_sender(struct backend *b, const Pb__QueueParcel *parcel, const char *hostname,
+                                             struct arena *arena, Pb__QueueMessage *io);

@@ -1,5 +1,6 @@
 #include "frontend/relay/relay_intake.h"
 
+#include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/site_hint.h"
 #include "frontend/mail/submit_srs.h"
 #include "frontend/relay/sending/relay_commit.h"
@@ -107,8 +108,28 @@ void relay_intake_keep_orphans(struct relay *r, Pb__QueueLeases *io_leases)
 
 /* --- routing --- */
 
+/* SPF checks the EHLO name of mail with the null sender. A connection that has given no name serves only such mail. */
+static enum err hide_aligned_helo(struct relay_parcel *p)
+{
+    const Pb__QueueMessage *m = p->work->message;
+    if (m->unproven_authors == 0 || m->reverse_path[0] != '\0') {
+        return OK;
+    }
+    struct route_hop *hops = arena_dup(&p->arena, p->route.hops, p->route.n_hops * sizeof(*hops));
+    TRY_ALLOC(hops);
+    for (struct route_hop *hop = hops; hop < hops + p->route.n_hops; hop++) {
+        if (forgery_is_aligned(m->unproven_authors, hop->helo)) {
+            hop->helo = "";
+            hop->reuse = ~hop->reuse;
+        }
+    }
+    p->route.hops = hops;
+    return OK;
+}
+
 static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
 {
+    const struct relay_config *config = &p->relay->config;
     const Pb__QueueWork *w = p->work;
     p->query = (struct route_query){.originator = w->message->originator,
                                     .domain = w->parcel->domain,
@@ -116,10 +137,11 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
                                     .attempt = w->ref->attempt,
                                     .bounce = w->message->reverse_path[0] == '\0',
                                     .kind = queue_kind_of(w->message)};
-    TRY(router_find(p->relay->config.router, &p->query, &p->arena, &p->route));
+    TRY(router_find(config->router, &p->query, &p->arena, &p->route));
     if (p->route.n_hops > 0) {
         TRY(relay_content_sign(p));
-        TRY(submit_srs_name_owner(p->relay->config.backend, w->parcel, &p->arena, w->message));
+        TRY(submit_srs_choose_sender(config->backend, w->parcel, config->hostname, &p->arena, w->message));
+        TRY(hide_aligned_helo(p));
     }
     relay_parcel_count_memory(p);
     w->message->prefix.len = relay_dkim_filter(w->message->prefix.data, w->message->prefix.len, p->route.dkim);

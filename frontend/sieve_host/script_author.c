@@ -1,6 +1,7 @@
 #include "frontend/sieve_host/script_author.h"
 
 #include "frontend/mail/identity.h"
+#include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/submit_content.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
@@ -77,8 +78,9 @@ static enum err check_kept_author(const struct script_plan *p, struct slice head
     return identity_note_pending(p->host->backend, p->host->account, a.address, &out->pending);
 }
 
-enum err script_author_check(const struct script_plan *p, struct slice header, uint32_t *out_flags)
+enum err script_author_check(const struct script_plan *p, struct script_version *io)
 {
+    const struct slice header = io->header;
     const bool stored = p->job->facts->occasion != SIEVE_AT_DELIVERY;
     struct identity_authors authors = {.domain = NULL};
     SCOPED_BUF(now, 2 * SPOOLED_HEADER_BYTES_MAX);
@@ -87,10 +89,14 @@ enum err script_author_check(const struct script_plan *p, struct slice header, u
     TRY(from_fields_of(p->job->message->header, &before));
     if (stored || !slice_eq(buf_slice(&now), buf_slice(&before))) {
         TRY(check_written_author(p, header, buf_slice(&now), &authors));
+        if (authors.foreign) {
+            io->unproven_authors = forgery_authors_of_user(buf_slice(&now), p->host->account->name, authors.domain);
+        }
     } else {
+        io->unproven_authors = p->mail->unproven_authors;
         TRY(check_kept_author(p, header, buf_slice(&now), &authors));
     }
-    *out_flags = (authors.foreign ? QUEUE_FLAG_UNVERIFIED : 0) | (authors.pending ? QUEUE_FLAG_PENDING : 0) |
-                 (stored ? QUEUE_FLAG_STORED : 0);
+    io->author_flags = (authors.foreign ? QUEUE_FLAG_UNVERIFIED : 0) | (authors.pending ? QUEUE_FLAG_PENDING : 0) |
+                       (stored ? QUEUE_FLAG_STORED : 0);
     return OK;
 }

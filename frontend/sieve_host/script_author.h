@@ -4,6 +4,6 @@
 
 #include "frontend/sieve_host/script_plan.h"
 
-/* header: as the redirect has it. *out_flags: QUEUE_FLAG_UNVERIFIED, _PENDING and _STORED, as they apply.
- * ERR_AUTH: the owner may not send it. */
-MUST_CHECK enum err script_author_check(const struct script_plan *p, struct slice header, uint32_t *out_flags);
+/* Sets the version's unproven authors, and its author_flags: QUEUE_FLAG_UNVERIFIED, _PENDING and _STORED, as they
+ * apply. ERR_AUTH: the owner may not send a message with its header. */
+MUST_CHECK enum err script_author_check(const struct script_plan *p, struct script_version *io);

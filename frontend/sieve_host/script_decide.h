@@ -23,6 +23,7 @@ struct script_mail {
     bool vouched;                    /* the sender is proven, and may be sent notices */
     bool user_spam;                  /* As in struct submit. */
     uint32_t flags;                  /* QUEUE_FLAG_*; a redirect keeps those about TLS and UTF-8 */
+    uint64_t unproven_authors;       /* As in forgery.h. */
     const char *signing_domain;      /* of a user's own message; NULL: a redirect is not signed */
     const struct verdicts *verdicts; /* NULL: it was not verified, and a redirect is not sealed */
     struct slice results;            /* with them: the value of our Authentication-Results field */
@@ -34,10 +35,9 @@ struct script_recipient {
     const char *address;               /* as it was named */
     const char *const *more_addresses; /* by which the same transaction has named it too */
     uint32_t n_more_addresses;
-    struct submit_owner forward_owner; /* Set if only this user's private forward has led the message here. */
-    const char *mailbox;               /* of a keep; "": INBOX */
-    bool junk;
-    bool blocked;                            /* The user has blocked the sender. */
+    struct submit_owner forward_owner;       /* Set if only this user's private forward has led the message here. */
+    const char *mailbox;                     /* of a keep; "": INBOX */
+    Pb__JunkCause junk;                      /* Why that is the Junk folder. JUNK_NONE, which is 0, if it is not. */
     struct upload_commit_shard commit_shard; /* of the caller's request */
     bool alone;                              /* nobody else gets the message, so its header may be changed in place */
     bool refusable;                          /* the caller can tell the sender of a reject itself */

@@ -41,6 +41,7 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
     row.address = (char *)(uintptr_t)d->address;
     row.mailbox = (char *)(uintptr_t)d->mailbox;
     row.special_use = folders_use_to_request(cfg->backend, d->junk ? SPECIAL_USE_JUNK : SPECIAL_USE_NONE);
+    screen_describe(submit_screen_config(cfg->submit), d->junk, &row);
     row.notice = d->notice;
     row.expendable = d->expendable;
     if (backend_has(cfg->backend, FEATURE_DELIVERED_TO)) {
@@ -95,6 +96,7 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
     struct script_mail m = mail_unauthenticated(cfg, d->id, d->reverse_path, mail);
     m.flags = d->flags;
     m.submitter = d->submitter;
+    m.unproven_authors = d->unproven_authors;
     m.user_spam = d->user_spam;
     m.vouched = (d->flags & (QUEUE_FLAG_NO_DSN | QUEUE_FLAG_OWNER_TOLD)) == 0;
     const struct script_recipient r = {.account = d->account,
@@ -103,7 +105,6 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
                                        .forward_owner = d->forward_owner,
                                        .mailbox = d->mailbox,
                                        .junk = d->junk,
-                                       .blocked = d->blocked,
                                        .commit_shard = d->commit_shard,
                                        .alone = true,
                                        .refusable = true,

@@ -9,17 +9,18 @@
 #include "proto/schema/queue.pb-c.h"
 
 struct script_delivery {
-    const char *id;           /* in the mail log */
-    const char *reverse_path; /* "": null */
-    const char *address;      /* the recipient as it was named */
-    uint32_t flags;           /* QUEUE_FLAG_* with which it was queued */
-    const char *submitter;    /* likewise; may be NULL */
+    const char *id;            /* in the mail log */
+    const char *reverse_path;  /* "": null */
+    const char *address;       /* the recipient as it was named */
+    uint32_t flags;            /* QUEUE_FLAG_* with which it was queued */
+    const char *submitter;     /* likewise; may be NULL */
+    uint64_t unproven_authors; /* As in the queued message. */
     struct account_ref account;
     struct recipient_fields fields;
     struct submit_owner forward_owner;       /* as in script_recipient */
     bool has_sieve;                          /* of its ResolvedTarget; without it no script is looked for */
     const char *mailbox;                     /* of a keep; "": INBOX */
-    bool junk;                               /* that is the Junk folder */
+    Pb__JunkCause junk;                      /* As in script_recipient. */
     struct upload_commit_shard commit_shard; /* whose entry commits it */
     Pb__QueueRef **settles;                  /* the queue's rows that this entry removes */
     size_t n_settles;
@@ -30,7 +31,6 @@ struct script_delivery {
     bool notice; /* these two as in Recipient */
     bool expendable;
     bool has_vacation; /* of its ResolvedTarget */
-    bool blocked;      /* The user has blocked the sender. */
     bool user_spam;    /* As in struct submit. */
     /* If this is not empty, no script runs, and the account gets at most one message a day with this key. */
     struct slice daily_key;

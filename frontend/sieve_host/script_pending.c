@@ -92,7 +92,7 @@ static enum err commit_outcome(const struct script_pending *pending_ids, struct 
 {
     struct script_plan *p = pending_ids->plan;
     const struct account_ref *account = owner.account;
-    const struct submit from = {.cfg = p->mail->cfg->submit, .kind = kind, .sender_proven = p->mail->vouched};
+    struct submit from = {.cfg = p->mail->cfg->submit, .kind = kind, .sender_proven = p->mail->vouched};
     Pb__Origin origin;
     Pb__Recipient row = PB__RECIPIENT__INIT;
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
@@ -105,11 +105,13 @@ static enum err commit_outcome(const struct script_pending *pending_ids, struct 
     TRY(script_pending_pack(outcome, &arena, &row.outcome));
     row.has_outcome = true;
     row.post = owner.post;
-    row.expendable = kind == SUBMIT_REPLY || p->recipient->junk;
+    row.expendable = kind == SUBMIT_REPLY || screen_is_expendable(p->recipient->junk, false);
     row.account = account->id.v;
     row.address = (char *)(uintptr_t)p->recipient->address;
     if (kind != SUBMIT_REPLY) {
         request_delivery_fields(p, content, &row);
+        screen_describe(submit_screen_config(from.cfg), p->recipient->junk, &row);
+        from.unproven_authors = p->mail->unproven_authors;
     }
     op.recipients = (Pb__Recipient *[]){&row};
     op.n_recipients = 1;

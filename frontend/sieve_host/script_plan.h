@@ -18,6 +18,7 @@ struct script_version {
     struct submit_rcpts to;     /* of its redirects */
     struct account_ref charged; /* whose limits count them; id 0: nobody's */
     uint32_t author_flags;      /* of script_author_check */
+    uint64_t unproven_authors;  /* likewise */
     bool downgraded;
 };
 

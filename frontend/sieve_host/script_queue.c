@@ -98,7 +98,8 @@ static enum err outcome_add_journal_copies(const struct submit *s, const char *o
     if (s->kind == SUBMIT_REDIRECT) { /* An archiver may keep only this copy of the Message-ID. */
         TRY(journals_add_sent_to(journals, (struct journal_rcpt){.address = owner}));
     }
-    TRY(journal_rows_build(journals, (struct journal_message){s->id, s->content->skip, s->flags}, s->arena, &copies));
+    const struct journal_message message = {s->id, s->content->skip, s->flags, s->unproven_authors};
+    TRY(journal_rows_build(journals, message, s->arena, &copies));
     io->mails = arena_calloc(s->arena, s->n_mails + copies.n_mails, sizeof(Pb__QueueMail *));
     TRY_ALLOC(io->mails);
     memcpy(io->mails, s->mails, s->n_mails * sizeof(Pb__QueueMail *));
@@ -162,7 +163,8 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     s.sender_proven = m->vouched;
     s.keeps_sender = submit_redirect_is_logins(&redirect, &mail);
     s.kept = kept;
-    s.junk = p->recipient->junk;
+    s.junk = p->recipient->junk > PB__JUNK_CAUSE__JUNK_DMARC; /* A contact form's message must not fail unnoticed. */
+    s.unproven_authors = v->unproven_authors;
     s.user_spam = m->user_spam;
     s.flags = m->flags;
     s.local_flags = v->author_flags;

@@ -98,11 +98,11 @@ enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *
 {
     TRY(find_earlier_redirect(p));
     if (p->redirected_before || returns_to_alias(p, action->to.address) ||
-        screen_keeps(submit_screen_config(p->mail->cfg->submit), p->recipient->junk, p->recipient->blocked)) {
+        screen_keeps(submit_screen_config(p->mail->cfg->submit), p->recipient->junk, false)) {
         p->must_keep = true;
         return OK;
     }
-    enum err e = script_author_check(p, v->header, &v->author_flags);
+    enum err e = script_author_check(p, v);
     if (e == OK) {
         e = script_queue_add(p, SUBMIT_REDIRECT, &action->to, &v->to);
     }
@@ -145,6 +145,7 @@ static enum err move_to_downgraded(struct script_plan *p, struct script_version 
                                                                .outcome = PB__OUTCOME__INIT,
                                                                .to = v->to,
                                                                .author_flags = v->author_flags,
+                                                               .unproven_authors = v->unproven_authors,
                                                                .downgraded = true};
         v->to = (struct submit_rcpts){.n = 0};
     }
@@ -153,6 +154,11 @@ static enum err move_to_downgraded(struct script_plan *p, struct script_version 
 
 enum err script_redirect_end(struct script_plan *p, const struct sieve_result *result, struct script_version *v)
 {
+    const bool has_copy = p->must_keep || script_plan_has_copies(p);
+    if (screen_keeps(submit_screen_config(p->mail->cfg->submit), p->recipient->junk, has_copy)) {
+        p->must_keep = true;
+        return OK;
+    }
     TRY(move_to_downgraded(p, v));
     if (v->to.n == 0) {
         return OK;
@@ -166,5 +172,5 @@ enum err script_redirect_end(struct script_plan *p, const struct sieve_result *r
         return OK;
     }
     TRY(e);
-    return script_queue_redirects(p, v, p->must_keep || script_plan_has_copies(p) || p->recipient->junk);
+    return script_queue_redirects(p, v, has_copy || p->recipient->junk > PB__JUNK_CAUSE__JUNK_DMARC);
 }

@@ -35,7 +35,7 @@ void follow(slice input, spooled_message *mail)
     while (milter_packet_take(&input, &p) == OK && p.reply != MILTER_INCOMPLETE) {
         if (p.reply == MILTER_REFUSE) {
             check_refusal(p);
-        } else if (p.reply > MILTER_QUARANTINE) {
+        } else if (p.reply > MILTER_RCPT_DELETE) {
             milter_draft_change(&draft, &p);
         }
     }

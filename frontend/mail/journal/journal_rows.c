@@ -87,6 +87,9 @@ static enum err copy_row_build(const struct journals *j, uint32_t index, struct 
     row->message.skip = m.skip;
     row->message.kind = PB__QUEUE_KIND__KIND_NOTICE;
     row->message.flags = COPY_FLAGS | (m.flags & QUEUE_FLAG_REQUIRETLS);
+    if (backend_has(j->cfg->backend, FEATURE_FORGERIES)) {
+        row->message.unproven_authors = m.unproven_authors;
+    }
     if (j->cfg->of_mx) {
         row->message.flags |= QUEUE_FLAG_MX;
     }

@@ -8,8 +8,9 @@
 /* The message that is copied. */
 struct journal_message {
     const char *id;
-    uint32_t skip;  /* As QueueMessage.skip. */
-    uint32_t flags; /* The message's own QUEUE_FLAG_*. */
+    uint32_t skip;             /* As QueueMessage.skip. */
+    uint32_t flags;            /* The message's own QUEUE_FLAG_*. */
+    uint64_t unproven_authors; /* As in forgery.h. */
 };
 
 /* Returns a row for each copy that is due and has not been committed, allocated in the arena. */

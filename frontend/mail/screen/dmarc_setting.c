@@ -1,15 +1,49 @@
 #include "frontend/mail/screen/dmarc_setting.h"
 
 #include "frontend/backend/settings.h"
+#include "frontend/verify/resolver.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
 #define LOOKUP_BYTES_MAX (1024 * 1024)
+#define AUTHORLESS_BYTES_MAX (16 * 1024)
 
-static enum dmarc_policy policy_of_setting(const Pb__Setting *setting)
+static bool begins_field(struct slice text, const char *name)
+{
+    if (!slice_istarts_with(text, name)) {
+        return false;
+    }
+    size_t at = strlen(name);
+    while (at < text.n && text.p[at] <= ' ') {
+        at++;
+    }
+    return at < text.n && text.p[at] == ':';
+}
+
+/* Mail programs differ on where a field begins, and some show Sender in place of a missing From. A long header may be
+ * incomplete. */
+static bool may_name_author(struct slice header)
+{
+    bool found = header.n > AUTHORLESS_BYTES_MAX;
+    for (size_t i = 0; i < header.n && !found; i++) {
+        const struct slice rest = slice_sub(header, i, header.n);
+        found = (i == 0 || header.p[i - 1] != '-') && (begins_field(rest, "From") || begins_field(rest, "Sender"));
+    }
+    return found;
+}
+
+enum dmarc_policy dmarc_setting_default(const struct dns *dns, struct slice header)
+{
+    if ((dns != NULL && dns_has_only_failed(dns)) || !may_name_author(header)) {
+        return DMARC_POLICY_NONE;
+    }
+    return DMARC_POLICY_QUARANTINE;
+}
+
+static enum dmarc_policy policy_of_setting(const Pb__Setting *setting, enum dmarc_policy unset)
 {
     if (setting == NULL || setting->incoming == NULL) {
-        return DMARC_POLICY_NONE;
+        return unset;
     }
     if (setting->incoming->dmarc == PB__INCOMING__POLICY__REJECT) {
         return DMARC_POLICY_REJECT;
@@ -21,7 +55,7 @@ static enum dmarc_policy policy_of_setting(const Pb__Setting *setting)
 }
 
 /* The directory says how the domain is spelled there. */
-enum err dmarc_setting_get(struct backend *b, const char *address, enum dmarc_policy *out)
+enum err dmarc_setting_get(struct backend *b, const char *address, enum dmarc_policy unset, enum dmarc_policy *out)
 {
     const Pb__ReadResolveResult *r = NULL;
     const Pb__Setting *setting = NULL;
@@ -32,6 +66,6 @@ enum err dmarc_setting_get(struct backend *b, const char *address, enum dmarc_po
         TRY(backend_resolve(b, slice_str(postmaster), &arena, &r));
         TRY(settings_get(b, PB__SETTING_KIND__SETTING_INCOMING, r->domain, &arena, &setting));
     }
-    *out = policy_of_setting(setting);
+    *out = policy_of_setting(setting, unset);
     return OK;
 }

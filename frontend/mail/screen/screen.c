@@ -26,7 +26,40 @@ enum err screen_is_spam_for(const struct screen *s, const char *user, bool *out)
     return OK;
 }
 
-enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, struct screen_result *out)
+Pb__JunkCause screen_cause_of(bool spam, enum sender_listed listed)
+{
+    if (listed == SENDER_LISTED_BLOCKED) {
+        return PB__JUNK_CAUSE__JUNK_BLOCKED;
+    }
+    return spam && listed != SENDER_LISTED_ALLOWED ? PB__JUNK_CAUSE__JUNK_SPAM : PB__JUNK_CAUSE__JUNK_NONE;
+}
+
+/* Contact forms fail DMARC too, and a user who forwards without a copy never looks into Junk. */
+bool screen_keeps(struct screen_config cfg, Pb__JunkCause junk, bool has_copy)
+{
+    if (junk == PB__JUNK_CAUSE__JUNK_DMARC) {
+        return cfg.keeps_junk && has_copy;
+    }
+    if (junk == PB__JUNK_CAUSE__JUNK_SPAM) {
+        return cfg.keeps_junk;
+    }
+    return junk != PB__JUNK_CAUSE__JUNK_NONE;
+}
+
+bool screen_is_expendable(Pb__JunkCause junk, bool user_spam)
+{
+    return junk == PB__JUNK_CAUSE__JUNK_BLOCKED || (junk > PB__JUNK_CAUSE__JUNK_DMARC && !user_spam);
+}
+
+void screen_describe(struct screen_config cfg, Pb__JunkCause junk, Pb__Recipient *io)
+{
+    if (junk != PB__JUNK_CAUSE__JUNK_NONE && backend_has(cfg.backend, FEATURE_FORGERIES)) {
+        io->junk_cause = junk;
+        io->not_forwarded = screen_keeps(cfg, junk, true);
+    }
+}
+
+enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, Pb__JunkCause *out)
 {
     struct backend *b = s->cfg.backend;
     enum sender_listed listed = SENDER_LISTED_NOT;
@@ -38,12 +71,13 @@ enum err screen_user(const struct screen *s, const Pb__ResolvedTarget *user, str
         TRY(sender_lists_check(b, user->name, (struct account_id){user->account}, &s->from, &listed));
     }
     if (s->asked != DMARC_POLICY_NONE) {
-        TRY(dmarc_setting_get(b, s->address, &addressed));
-        TRY(dmarc_setting_get(b, user->name, &own));
+        TRY(dmarc_setting_get(b, s->address, s->unset, &addressed));
+        TRY(dmarc_setting_get(b, user->name, s->unset, &own));
     }
-    out->blocked = listed == SENDER_LISTED_BLOCKED;
-    out->junk = out->blocked || (spam && listed != SENDER_LISTED_ALLOWED) || addressed != DMARC_POLICY_NONE ||
-                own != DMARC_POLICY_NONE;
+    *out = s->quarantined ? PB__JUNK_CAUSE__JUNK_MILTER : screen_cause_of(spam, listed);
+    if (addressed != DMARC_POLICY_NONE || own != DMARC_POLICY_NONE) {
+        *out = screen_graver(*out, PB__JUNK_CAUSE__JUNK_DMARC);
+    }
     return OK;
 }
 
@@ -120,10 +154,11 @@ static enum err walk_forwards(struct forward_walk *w, const struct screen *s)
     while (w->to_visit != NULL) {
         struct forward_node *node = w->to_visit;
         const Pb__ResolvedTarget *user = w->answer->forwarders[node - w->nodes];
-        struct screen_result result;
+        const bool has_copy = user->privacy == PB__FORWARD_PRIVACY__FORWARD_KEPT;
+        Pb__JunkCause junk;
         w->to_visit = node->next_to_visit;
-        TRY(screen_user(s, user, &result));
-        node->passes = !node->cannot_leave && !screen_keeps(s->cfg, result.junk, result.blocked);
+        TRY(screen_user(s, user, &junk));
+        node->passes = !node->cannot_leave && !screen_keeps(s->cfg, junk, has_copy);
         if (!node->passes) {
             w->stopped[w->n_stopped++] = user->account;
         }

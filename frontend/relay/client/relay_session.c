@@ -6,6 +6,7 @@
 
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
+#include "frontend/net/peer.h"
 #include "proto/base/b64.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
@@ -311,14 +312,31 @@ static enum err await_greeting(struct relay_session *s, const struct opening *o)
     return e;
 }
 
+#define LITERAL_BYTES (sizeof("[IPv6:]") + INET6_ADDRSTRLEN)
+
+/* RFC 5321, 4.1.3. */
+static void own_address_literal(const struct relay_session *s, char out[LITERAL_BYTES])
+{
+    const struct sockaddr_storage own = dial_own_address(s->dial);
+    char text[INET6_ADDRSTRLEN];
+    peer_text(&own, text);
+    (void)snprintf(out, LITERAL_BYTES, "[%s%s]", strchr(text, ':') != NULL ? "IPv6:" : "", text);
+}
+
 static enum err say_hello(struct relay_session *s, const struct route_hop *hop)
 {
     static const char *const verbs[] = {"EHLO", "LHLO"};
-    TRY(relay_session_command(s, verbs[hop->lmtp], hop->helo));
+    char literal[LITERAL_BYTES];
+    const char *name = hop->helo;
+    if (name[0] == '\0') {
+        own_address_literal(s, literal);
+        name = literal;
+    }
+    TRY(relay_session_command(s, verbs[hop->lmtp], name));
     s->capabilities = s->reply.capabilities;
     if (s->reply.code >= 500 && !hop->lmtp) {
         s->capabilities = (struct relay_capabilities){.extensions = 0};
-        TRY(relay_session_command(s, "HELO", hop->helo));
+        TRY(relay_session_command(s, "HELO", name));
     }
     return expect_class(s, 2);
 }

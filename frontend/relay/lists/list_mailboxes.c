@@ -53,13 +53,12 @@ static int mailbox_compare(const void *a, const void *b)
 static enum err mailbox_describe(const struct list_expansion *x, const Pb__ResolvedTarget *t,
                                  struct script_recipient *out)
 {
-    struct screen_result screened;
-    TRY(screen_user(&x->screen, t, &screened));
+    Pb__JunkCause junk;
+    TRY(screen_user(&x->screen, t, &junk));
     *out = (struct script_recipient){.account = {.id = {t->account}, .shard = {t->shard}},
                                      .address = x->address,
                                      .mailbox = "",
-                                     .junk = screened.junk,
-                                     .blocked = screened.blocked,
+                                     .junk = junk,
                                      .commit_shard = list_commit_shard(x),
                                      .pending_max = SCRIPT_PENDING_MAX,
                                      .has_vacation = t->has_vacation};
@@ -72,11 +71,12 @@ static enum err mailbox_find_folder(const struct list_expansion *x, const char *
 {
     struct folder folder = {.name = ""};
     SCOPED_ARENA(scratch, LIST_STEP_ARENA_BYTES);
-    if (r->junk) {
+    if (r->junk != PB__JUNK_CAUSE__JUNK_NONE) {
+        screen_describe(x->screen.cfg, r->junk, io);
         io->special_use = SPECIAL_USE_JUNK;
         TRY(folders_name_for_use(x->backend, &r->account, SPECIAL_USE_JUNK, &scratch, &folder.name));
     } else if (x->mail.cfg->detail_folders && detail[0] != '\0') {
-        const enum err e = folders_find_similar(x->backend, &r->account, detail, &scratch, &folder);
+        const enum err e = folders_find_for_detail(x->backend, &r->account, detail, &scratch, &folder);
         if (e == ERR_NOTFOUND || e == ERR_INVAL) {
             return OK;
         }
@@ -91,7 +91,8 @@ static enum err mailbox_find_folder(const struct list_expansion *x, const char *
 static enum err mailbox_journals_add(const struct list_expansion *x, struct mailbox_step *s,
                                      const Pb__ResolvedTarget *t, const struct script_recipient *r)
 {
-    const struct journal_rcpt to = {.address = x->address, .junk = r->junk && (!r->blocked || x->screen.spam)};
+    const bool junk = r->junk == PB__JUNK_CAUSE__JUNK_BLOCKED ? x->screen.spam : r->junk != PB__JUNK_CAUSE__JUNK_NONE;
+    const struct journal_rcpt to = {.address = x->address, .junk = junk};
     return journals_add_user(&s->step.journals, to, x->domain, t);
 }
 
@@ -116,7 +117,7 @@ static enum err mailbox_decide(const struct list_expansion *x, struct mailbox_st
         TRY(script_decide(&x->mail, &r, arena, decision));
     }
     io->account = t->account;
-    io->expendable = r.blocked || (r.junk && !x->submit.user_spam);
+    io->expendable = screen_is_expendable(r.junk, x->submit.user_spam);
     io->member = io->alias_served = x->answer->n_targets > 1; /* A member who was just removed causes no bounce. */
     script_decision_fill(decision, io);
     s->step.op.outcomes = s->step.op.outcomes || decision->ran;
@@ -287,7 +288,9 @@ static enum err mailboxes_answer(const struct list_expansion *x)
             return ERR_SHUTDOWN;
         }
         TRY(mailbox_describe(x, x->answer->answering[i], &r));
-        r.junk = r.junk || x->screen.asked != DMARC_POLICY_NONE; /* An author who may be forged gets no reply. */
+        if (x->screen.asked != DMARC_POLICY_NONE) { /* An author who may be forged gets no reply. */
+            r.junk = PB__JUNK_CAUSE__JUNK_DMARC;
+        }
         TRY(script_answer(&x->mail, &r));
     }
     return OK;

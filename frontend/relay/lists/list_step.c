@@ -34,7 +34,8 @@ enum err list_step_commit(struct list_expansion *x, struct list_step *step)
     if (step->served.n_members == 0) {
         return OK;
     }
-    const struct journal_message message = {x->submit.id, step->submit.mails[0]->message->skip, x->submit.flags};
+    const struct journal_message message = {x->submit.id, step->submit.mails[0]->message->skip, x->submit.flags,
+                                            x->submit.unproven_authors};
     TRY(journal_rows_pack(&step->journals, message, step->submit.arena, &step->op.journal));
     TRY(submit_commit_spooled(&step->submit, &step->op, &at, x->mail.content));
     x->next_step++;

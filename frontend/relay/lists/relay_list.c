@@ -4,6 +4,7 @@
 
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/queued/list_origin.h"
+#include "frontend/mail/screen/dmarc_setting.h"
 #include "frontend/relay/lists/list_expansion.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue_kind.h"
@@ -118,6 +119,7 @@ static void list_describe_message(struct list_expansion *x, struct spooled_messa
                                    .remote_ip = "",
                                    .vouched = proven,
                                    .user_spam = user_spam,
+                                   .unproven_authors = m->unproven_authors,
                                    .flags = m->flags};
     x->submit = (struct submit){.cfg = config->submit,
                                 .kind = SUBMIT_FORWARD,
@@ -126,6 +128,7 @@ static void list_describe_message(struct list_expansion *x, struct spooled_messa
                                 .reverse_path = m->reverse_path,
                                 .sender_proven = proven,
                                 .user_spam = user_spam,
+                                .unproven_authors = m->unproven_authors,
                                 .flags = m->flags & INHERITED_FLAGS,
                                 .envid = m->envid,
                                 .priority = m->priority,
@@ -143,6 +146,7 @@ static enum err list_attempt(struct list_expansion *x)
     }
     x->screen.from =
         (struct sender_claims){x->mail.reverse_path, buf_slice(&x->mail.content->header), x->mail.verdicts};
+    x->screen.unset = dmarc_setting_default(x->mail.cfg->dmarc.dns, buf_slice(&x->mail.content->header));
     TRY(list_members_read(x));
     TRY(list_mailboxes_serve(x));
     TRY(list_remotes_serve(x));

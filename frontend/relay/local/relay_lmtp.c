@@ -1,6 +1,7 @@
 #include "frontend/relay/local/relay_lmtp.h"
 
 #include "frontend/backend/delimiters.h"
+#include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/source_envelope.h"
 #include "frontend/relay/client/relay_client.h"
 #include "frontend/relay/sending/relay_commit.h"
@@ -180,7 +181,8 @@ static enum err lmtp_attempt(struct lmtp_delivery *d, const char *user, const ch
                                                 .start_tls = lmtp_start_tls,
                                                 .user = d};
     TRY(source_envelope_init(&d->envelope, p->work->message, user, detail, &p->arena));
-    set_reverse_path(d, false);
+    const Pb__QueueMessage *m = p->work->message;
+    set_reverse_path(d, forgery_is_aligned(m->unproven_authors, mail_address_domain(m->reverse_path)));
     d->session->config = &config;
     d->delivery.query = &query;
     d->delivery.route = &route;

@@ -26,8 +26,7 @@ struct local_delivery {
     const Pb__ResolvedTarget *target;
     const char *detail;
     uint32_t flags; /* QUEUE_FLAG_*, as they hold for this recipient */
-    bool junk;
-    bool blocked;
+    Pb__JunkCause junk;
     const char *status; /* not NULL: the recipient does not take it */
     const char *reason;
 };
@@ -121,7 +120,7 @@ static enum err find_detail_folder(const struct local_delivery *d, struct script
     if (!scripts->detail_folders || d->detail[0] == '\0') {
         return OK;
     }
-    enum err e = folders_find_similar(scripts->backend, &io_delivery->account, d->detail, d->arena, &folder);
+    enum err e = folders_find_for_detail(scripts->backend, &io_delivery->account, d->detail, d->arena, &folder);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) { /* ERR_INVAL: no folder can have such a name */
         return OK;
     }
@@ -136,7 +135,7 @@ static enum err find_junk_folder(const struct local_delivery *d, struct script_d
     TRY(folders_name_for_use(d->parcel->relay->config.backend, &io_delivery->account, SPECIAL_USE_JUNK, d->arena,
                              &name));
     io_delivery->mailbox = name;
-    io_delivery->junk = true;
+    io_delivery->junk = d->junk;
     return OK;
 }
 
@@ -166,7 +165,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .submitter = work->message->submitter,
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
         .forward_owner = forward_owner_of_parcel(work->parcel),
-        .blocked = d->blocked,
+        .unproven_authors = work->message->unproven_authors,
         .user_spam = queue_kind_is_user_spam(work->message),
         .has_sieve = d->target->has_sieve && work->message->journal == NULL,
         .has_vacation = d->target->has_vacation,
@@ -182,7 +181,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
     /* A parcel without a domain has the address of the RCPT command, and an ORCPT that the sender chose. */
     const char *orcpt = work->parcel->domain[0] != '\0' ? work->parcel->rcpts[0]->orcpt : "";
     TRY(recipient_fields_choose(d->target, delivery.address, orcpt, d->arena, &delivery.fields));
-    TRY(d->junk ? find_junk_folder(d, &delivery) : find_detail_folder(d, &delivery));
+    TRY(d->junk != PB__JUNK_CAUSE__JUNK_NONE ? find_junk_folder(d, &delivery) : find_detail_folder(d, &delivery));
     enum err e = script_deliver(d->parcel->relay->config.scripts, &delivery, mail, d->arena, &d->reason);
     if (e == ERR_PERM) {
         d->status = "5.7.1";
@@ -209,7 +208,11 @@ static enum err check_author(struct local_delivery *d, struct spooled_message *c
         .content = content, .flags = d->flags, .originator = m->originator, .recipient = d->target->name};
     struct local_dmarc_outcome outcome;
     TRY(local_dmarc_check(scripts->backend, &scripts->dmarc, &mail, &outcome));
-    d->junk = outcome.junk || ((m->flags & QUEUE_FLAG_EXPENDABLE) != 0 && m->mailbox[0] != '\0');
+    if ((m->flags & QUEUE_FLAG_EXPENDABLE) != 0 && m->mailbox[0] != '\0') { /* The queue does not keep the cause. */
+        d->junk = m->unproven_authors != 0 ? PB__JUNK_CAUSE__JUNK_DMARC : PB__JUNK_CAUSE__JUNK_SPAM;
+    } else if (outcome.junk) {
+        d->junk = PB__JUNK_CAUSE__JUNK_DMARC;
+    }
     if (outcome.reply.status == NULL) {
         return OK;
     }
@@ -225,14 +228,13 @@ static enum err check_blocklist(struct local_delivery *d, const struct spooled_m
                                   .from = {m->reverse_path, buf_slice(&content->header), NULL},
                                   .spam = queue_kind_is_user_spam(m),
                                   .login = m->submitter};
-    struct screen_result result;
+    Pb__JunkCause junk;
     /* Older nodes refuse the lists to a restricted relay. */
     if (!backend_has(screen.cfg.backend, FEATURE_LARGE_LISTS)) {
         return OK;
     }
-    TRY(screen_user(&screen, d->target, &result));
-    d->blocked = result.blocked;
-    d->junk = d->junk || result.junk;
+    TRY(screen_user(&screen, d->target, &junk));
+    d->junk = screen_graver(d->junk, junk);
     return OK;
 }
 

@@ -4,6 +4,7 @@
 #include "frontend/mail/identity.h"
 #include "frontend/mail/submit_srs.h"
 #include "proto/base/scope.h"
+#include "proto/message/domain_name.h"
 #include "proto/message/mail_address.h"
 
 #define ARENA_BYTES (1024 * 1024)
@@ -147,6 +148,14 @@ static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, e
     return OK;
 }
 
+/* A relay makes SRS addresses at its host name for mail whose From is not proven. Its name may differ from ours. */
+static bool may_be_relays_address(const struct smtp_session *s, const struct smtp_path *to)
+{
+    return mail_address_is_srs(slice_str(to->mailbox)) &&
+           slice_ieq(domain_name_registered(slice_str(mail_address_domain(to->lookup))),
+                     domain_name_registered(slice_str(s->cfg->hostname)));
+}
+
 static enum err lookup_path(struct smtp_session *s, const struct smtp_path *to, enum smtp_returned returned,
                             enum resolve_mode mode, struct arena *arena, const Pb__ReadResolveResult **out,
                             const char **out_srs_sender)
@@ -172,7 +181,7 @@ static enum err lookup_path(struct smtp_session *s, const struct smtp_path *to, 
     } else if ((*out)->yielding) { /* the mail is for the new owner, who has no users yet */
         return ERR_UNAVAILABLE;
     }
-    if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+    if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL && !may_be_relays_address(s, to)) {
         return OK;
     }
     if (smtp_lookup_is_relayed(*out) && (*out)->n_aliases == 0) { /* it goes on with its capitals and quotes */

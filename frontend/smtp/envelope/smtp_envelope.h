@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "frontend/mail/journals.h"
+#include "frontend/mail/screen/screen.h"
 #include "frontend/mail/submit_rcpt.h"
 #include "frontend/backend/recipient_fields.h"
 #include "frontend/smtp/syntax/smtp_options.h"
@@ -66,8 +67,7 @@ struct smtp_target {
     bool has_senders;      /* the account has lists of senders */
     bool has_sieve;        /* it may have scripts */
     bool has_vacation;     /* it may have a vacation reply */
-    bool junk;             /* its copy goes to Junk */
-    bool blocked;          /* The account has blocked the sender. */
+    Pb__JunkCause junk;    /* Why its copy goes to Junk. JUNK_NONE: it does not. */
     bool waits;            /* after delivery: storage keeps the copy */
     bool queued;           /* after delivery: the account is remote or frozen, and the queue has the copy */
     bool handed_off;       /* after delivery: a handoff has the copy, and may find the mailbox full */
@@ -101,6 +101,7 @@ struct smtp_remote {
     uint32_t rcpt;      /* The index of the first RCPT that leads here. */
     bool owner_unknown; /* The next path that leads here sets `owner`. */
     struct submit_owner owner;
+    bool quarantined; /* Only quarantined RCPTs lead here. */
     bool logged;
 };
 
@@ -134,10 +135,11 @@ struct smtp_rcpt {
     uint32_t n_remotes;
     struct smtp_missed *missed;
     uint32_t n_missed;
-    bool full;      /* a submission has accepted it although all its mailboxes were full */
-    char *domain;   /* The domain of the address, as the directory stores it. Empty if it is not ours. */
-    bool forwards;  /* It follows the forward of some user. */
-    bool in_header; /* With `forwards`: To or Cc names the address. It is set before scripts run. */
+    bool full;        /* a submission has accepted it although all its mailboxes were full */
+    char *domain;     /* The domain of the address, as the directory stores it. Empty if it is not ours. */
+    bool forwards;    /* It follows the forward of some user. */
+    bool quarantined; /* A milter has quarantined the message, or has refused or deleted this recipient. */
+    bool in_header;   /* With `forwards`: To or Cc names the address. It is set before scripts run. */
 };
 
 struct smtp_commit_shard {
@@ -157,6 +159,7 @@ struct smtp_envelope {
     const struct spf_result *spf; /* NULL until somebody has asked for it (smtp_verify.h) */
     bool discarded;               /* a filter wants the message accepted and dropped */
     bool junk;                    /* a filter takes it for spam */
+    uint64_t unproven_authors;    /* As in forgery.h. It is known once the message has been checked. */
     char *user;                   /* the login; NULL: this is no submission */
     struct account_id user_account;
     struct shard_id shard; /* the user's; without a user any shard, for mail that is no account's */
@@ -200,7 +203,8 @@ struct smtp_envelope {
     uint32_t n_missed;
     struct smtp_target *answering; /* accounts that forward without a copy, and may have a vacation reply */
     uint32_t n_answering, cap_answering;
-    struct journals journals; /* Its lines have the positions of the RCPTs as their numbers. */
+    struct screen_config screen; /* It is set before any target is marked as junk. */
+    struct journals journals;    /* Its lines have the positions of the RCPTs as their numbers. */
 };
 
 /* Whether a recipient needs the queue even if it is local. */

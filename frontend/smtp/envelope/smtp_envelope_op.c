@@ -18,7 +18,8 @@ static Pb__Recipient *recipient_new(const struct smtp_envelope *e, const struct 
         r->address = t->address;
         r->orcpt = t->dsn.orcpt;
         r->notify = t->dsn.notify;
-        r->expendable = t->blocked || (t->junk && !(e->submitted && e->junk)); /* A user's likely spam bounces. */
+        r->expendable = screen_is_expendable(t->junk, e->submitted && e->junk);
+        screen_describe(e->screen, t->junk, r);
     }
     return r;
 }

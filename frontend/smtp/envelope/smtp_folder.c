@@ -6,16 +6,15 @@
 
 #define JUNK_NAME_BYTES_FREE 13 /* the log entry has room for such a name and its use with each recipient */
 
-char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena)
+/* Returns "" for INBOX, and NULL without memory. While storage does not answer, any folder might be a special one. */
+static char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena)
 {
     const struct account_ref owner = {.id = {t->account}, .shard = {t->shard}};
     struct folder found;
-    enum err e = folders_find_similar(b, &owner, t->detail, arena, &found);
-    if (e == OK) {
+    if (folders_find_for_detail(b, &owner, t->detail, arena, &found) == OK) {
         return found.name;
     }
-    bool none = e == ERR_NOTFOUND || e == ERR_INVAL; /* ERR_INVAL: no folder can have such a name */
-    return arena_strdup(arena, none ? "" : t->detail);
+    return arena_strdup(arena, "");
 }
 
 enum err smtp_folder_find_all(struct backend *b, const struct smtp_envelope *e, const Pb__ReadResolveResult *r,

@@ -4,11 +4,6 @@
 #include "frontend/backend/backend.h"
 #include "frontend/smtp/envelope/smtp_envelope.h"
 
-/* The folder of exactly this name, else the only one that differs only in case; "" (INBOX) when there is none, or there
- * are several. While storage cannot say, the name as it is: then the delivery looks for it. In the arena; NULL without
- * memory. Blocks. */
-char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena);
-
 /* Directs a copy to the folder that is marked \Junk. Storage makes one if there is none. Blocks. */
 MUST_CHECK enum err smtp_folder_set_junk(struct backend *b, struct smtp_envelope *e, struct smtp_target *t);
 /* With detail_folders: sets `detail_folder` of each local target that has a detail. Blocks. ERR_NOMEM. */

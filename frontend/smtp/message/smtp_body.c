@@ -165,7 +165,7 @@ static bool rcpt_gets_junk(const struct smtp_envelope *e, const struct smtp_rcpt
     bool junk = r->n_remotes == 0 || e->junk;
     for (uint32_t i = 0; i < r->n; i++) {
         const struct smtp_target *t = &e->targets[r->targets[i]];
-        junk = junk && t->junk && (!t->blocked || e->junk);
+        junk = junk && t->junk != PB__JUNK_CAUSE__JUNK_NONE && (t->junk != PB__JUNK_CAUSE__JUNK_BLOCKED || e->junk);
     }
     return junk;
 }
@@ -189,8 +189,8 @@ static enum err journal_pack(struct smtp_envelope *e, uint32_t commit_shard, con
         line->refused = refused || rcpt_is_refused(e, r);
         line->elsewhere = r->commit_shard != commit_shard;
     }
-    return journal_rows_pack(&e->journals, (struct journal_message){e->id, outgoing->skip, e->options.flags}, arena,
-                             out);
+    const struct journal_message message = {e->id, outgoing->skip, e->options.flags, e->unproven_authors};
+    return journal_rows_pack(&e->journals, message, arena, out);
 }
 
 static enum err deliver_commit_shard(struct smtp_body *b, uint32_t commit_shard, const struct submit_content *outgoing,

@@ -1,5 +1,6 @@
 #include "frontend/smtp/message/smtp_content.h"
 
+#include "frontend/mail/screen/forgery.h"
 #include "frontend/net/fiber.h"
 #include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
@@ -229,6 +230,8 @@ static struct smtp_status check_authors(struct smtp_session *s, const struct smt
     if (st.code != 250) {
         return st;
     }
+    s->envelope.unproven_authors =
+        out->foreign ? forgery_authors_of_user(people->from, s->account.name, out->domain) : 0;
     const enum err err = smtp_journal_add_authors(s, people->from);
     if (err == ERR_LIMIT) {
         return (struct smtp_status){552, "5.5.3", "too many recipients for a message with this From address"};

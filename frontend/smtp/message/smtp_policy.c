@@ -1,6 +1,7 @@
 #include "frontend/smtp/message/smtp_policy.h"
 
 #include "frontend/mail/screen/dmarc_setting.h"
+#include "frontend/mail/screen/screen.h"
 #include "proto/base/outage.h"
 
 static enum dmarc_policy harder(enum dmarc_policy a, enum dmarc_policy b)
@@ -21,24 +22,28 @@ static void range_add(struct range *r, enum dmarc_policy p)
 }
 
 /* An alias in a mild domain is no way around the policy of a mailbox's own domain. */
-static enum err rcpt_apply(struct smtp_session *s, const struct smtp_rcpt *r, enum dmarc_policy asked, struct range *io)
+static enum err rcpt_apply(struct smtp_session *s, const struct smtp_rcpt *r, enum dmarc_policy asked,
+                           enum dmarc_policy unset, struct range *io)
 {
     enum dmarc_policy addressed;
-    TRY(dmarc_setting_get(s->cfg->backend, r->address, &addressed));
+    TRY(dmarc_setting_get(s->cfg->backend, r->address, unset, &addressed));
     if (r->n_remotes > 0) {
         range_add(io, addressed);
     }
     for (uint32_t i = 0; i < r->n; i++) {
         struct smtp_target *t = &s->envelope.targets[r->targets[i]];
         enum dmarc_policy own;
-        TRY(dmarc_setting_get(s->cfg->backend, t->name, &own));
+        TRY(dmarc_setting_get(s->cfg->backend, t->name, unset, &own));
         range_add(io, harder(addressed, own));
-        t->junk = t->junk || dmarc_milder(asked, harder(addressed, own)) != DMARC_POLICY_NONE;
+        if (dmarc_milder(asked, harder(addressed, own)) != DMARC_POLICY_NONE) {
+            t->junk = screen_graver(t->junk, PB__JUNK_CAUSE__JUNK_DMARC);
+        }
     }
     return OK;
 }
 
-enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct smtp_policy *out)
+enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct slice header,
+                           struct smtp_policy *out)
 {
     const struct dmarc_disposition asked = dmarc_disposition_of(v, s->cfg->trusted_sealers);
     struct range ours = {.least = DMARC_POLICY_REJECT, .most = DMARC_POLICY_NONE};
@@ -49,8 +54,9 @@ enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, str
     if (dmarc_disposition_is_none(asked)) {
         return OK;
     }
+    const enum dmarc_policy unset = dmarc_setting_default(s->cfg->verify_dns, header);
     for (uint32_t i = 0; i < s->envelope.n_rcpts; i++) {
-        TRY(rcpt_apply(s, &s->envelope.rcpts[i], asked.policy, &ours));
+        TRY(rcpt_apply(s, &s->envelope.rcpts[i], asked.policy, unset, &ours));
     }
     if (asked.undecided && ours.most != DMARC_POLICY_NONE) {
         outage_note(OUTAGE_RESOLVER);

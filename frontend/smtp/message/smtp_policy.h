@@ -12,4 +12,5 @@ struct smtp_policy {
 
 /* SMTP has one reply, so the message is refused only if all recipients refuse it. Otherwise their copies are marked as
  * junk. Mail that passes costs no look-up; other mail blocks in the directory, whose answers are cached. */
-MUST_CHECK enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct smtp_policy *out);
+MUST_CHECK enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, struct slice header,
+                                      struct smtp_policy *out);

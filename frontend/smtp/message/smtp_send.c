@@ -47,6 +47,7 @@ static struct submit submit_of_envelope(const struct smtp_session *s, const stru
                        .reverse_path = e->reverse_path,
                        .sender_proven = e->sender_proven,
                        .junk = e->junk,
+                       .unproven_authors = e->unproven_authors,
                        .user_spam = e->junk && s->authenticated,
                        .flags = e->options.flags,
                        .envid = e->options.envid,
@@ -190,6 +191,7 @@ static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t inde
                                                          .notify = r->dsn.notify,
                                                          .local = from->list,
                                                          .list = from->list,
+                                                         .quarantined = r->quarantined,
                                                          .owner = r->owner};
         }
     }

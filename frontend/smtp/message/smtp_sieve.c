@@ -38,6 +38,7 @@ static struct script_mail mail_of_session(struct smtp_session *s, struct spooled
                             .remote_ip = conn_peer_ip(s->conn),
                             .vouched = s->authenticated || s->envelope.sender_proven,
                             .flags = s->envelope.options.flags | outgoing->flags,
+                            .unproven_authors = s->envelope.unproven_authors,
                             .signing_domain = outgoing->signing_domain,
                             .verdicts = outgoing->verdicts,
                             .results = outgoing->results};
@@ -58,7 +59,6 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
         .account = {.id = t->account, .shard = t->shard},
         .mailbox = t->mailbox,
         .junk = t->junk,
-        .blocked = t->blocked,
         .commit_shard = {.shard = commit_shard->shard, .account = commit_shard->account, .stays = true},
         .alone = alone && !commit_shard->queues && e->journals.n_copies == 0, /* else Sent, a DSN or a journal has it */
         .refusable = alone,
@@ -100,9 +100,10 @@ static enum err answer_for(struct smtp_session *s, const struct script_mail *m, 
         TRY(smtp_sender_lists_check(s, t, buf_slice(&m->content->header), m->verdicts, &listed));
     }
     (void)snprintf(r.account.name, sizeof(r.account.name), "%s", t->name);
-    r.junk =
-        listed == SENDER_LISTED_BLOCKED || (s->envelope.junk && listed != SENDER_LISTED_ALLOWED) ||
-        (m->verdicts != NULL && dmarc_disposition_of(m->verdicts, s->cfg->trusted_sealers).policy != DMARC_POLICY_NONE);
+    r.junk = screen_cause_of(s->envelope.junk, listed);
+    if (m->verdicts != NULL && dmarc_disposition_of(m->verdicts, s->cfg->trusted_sealers).policy != DMARC_POLICY_NONE) {
+        r.junk = PB__JUNK_CAUSE__JUNK_DMARC;
+    }
     return script_answer(m, &r);
 }
 

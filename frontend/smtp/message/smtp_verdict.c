@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "frontend/filter/filter.h"
+#include "frontend/mail/screen/dmarc_setting.h"
+#include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/screen/screen.h"
 #include "frontend/net/peer.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
@@ -60,6 +62,7 @@ struct decision {
     const struct verdicts *verdicts; /* NULL: it was not verified */
     struct smtp_policy policy;
     struct filter_outcome filtered;
+    bool quarantines;    /* Some RCPT is quarantined. */
     bool allowed_by_all; /* every recipient's list allows the sender */
     enum disposition disposition;
     struct smtp_status status;
@@ -82,13 +85,15 @@ void smtp_verdict_metrics_register(void)
 static enum err query_filters(struct decision *j)
 {
     struct smtp_session *s = j->s;
-    const struct smtp_envelope *e = &s->envelope;
+    struct smtp_envelope *e = &s->envelope;
     struct filters *filters = smtp_session_filters(s);
     if (filters == NULL) {
         return OK;
     }
     const char **recipients = arena_calloc(&s->arena, e->n_rcpts, sizeof(*recipients));
+    bool *quarantined = arena_calloc(&s->arena, e->n_rcpts, sizeof(*quarantined));
     TRY_ALLOC(recipients);
+    TRY_ALLOC(quarantined);
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
         recipients[i] = e->rcpts[i].address;
     }
@@ -101,6 +106,7 @@ static enum err query_filters(struct decision *j)
                                .sender = e->reverse_path,
                                .recipients = recipients,
                                .n_recipients = e->n_rcpts,
+                               .quarantined = quarantined,
                                .leaves = e->n_remotes > 0,
                                .content = j->mail};
     if (s->authenticated) {
@@ -111,6 +117,10 @@ static enum err query_filters(struct decision *j)
         mail.verdicts = j->verdicts;
     }
     filters_scan(filters, &mail, &j->filtered);
+    for (uint32_t i = 0; i < e->n_rcpts; i++) {
+        e->rcpts[i].quarantined = quarantined[i];
+        j->quarantines = j->quarantines || quarantined[i];
+    }
     return OK;
 }
 
@@ -122,7 +132,9 @@ static void handle_user_spam(struct decision *j)
     if (f->action == FILTER_ACCEPT || f->action == FILTER_DEFER) {
         return;
     }
-    send_limits_count_spam(cfg->backend, &cfg->limits, &j->s->account, j->s->envelope.id);
+    if (!f->for_recipient) {
+        send_limits_count_spam(cfg->backend, &cfg->limits, &j->s->account, j->s->envelope.id);
+    }
     if (f->action == FILTER_DISCARD ||
         (f->action == FILTER_JUNK && cfg->on_spam == SUBMIT_SPAM_REJECT && j->s->envelope.n_remotes > 0)) {
         f->action = FILTER_REJECT;
@@ -134,7 +146,7 @@ static void handle_user_spam(struct decision *j)
 
 static struct screen screen_of(const struct decision *j)
 {
-    return (struct screen){.cfg = submit_screen_config(&j->s->cfg->submit),
+    return (struct screen){.cfg = j->s->envelope.screen,
                            .from = {j->s->envelope.reverse_path, buf_slice(&j->mail->header), j->verdicts},
                            .spam = j->filtered.spam,
                            .login = j->s->authenticated ? j->s->account.name : NULL};
@@ -147,6 +159,7 @@ static enum err stop_forwards_of(struct smtp_session *s, struct screen screen, u
     TRY(smtp_lookup_again(s, &s->envelope.rcpts[rcpt], RESOLVE_CACHED, &arena, &followed));
     const Pb__ReadResolveResult *screened = followed;
     screen.address = s->envelope.rcpts[rcpt].address;
+    screen.quarantined = s->envelope.rcpts[rcpt].quarantined;
     TRY(screen_forwards(&screen, &arena, &screened));
     if (screened == followed && !s->envelope.shares_remotes) {
         return OK;
@@ -166,9 +179,13 @@ static enum err stop_forwards(struct decision *j)
     if (j->verdicts != NULL) {
         screen.asked = dmarc_disposition_of(j->verdicts, j->s->cfg->trusted_sealers).policy;
     }
+    if (screen.asked != DMARC_POLICY_NONE) {
+        screen.unset = dmarc_setting_default(j->s->cfg->verify_dns, buf_slice(&j->mail->header));
+    }
     if (e->shares_remotes) {
         smtp_envelope_forget_owners(e);
-    } else if (!screen_keeps(screen.cfg, screen.spam || screen.asked != DMARC_POLICY_NONE, e->forwarder_has_senders)) {
+    } else if (!j->quarantines && !e->forwarder_has_senders &&
+               !(screen.cfg.keeps_junk && (screen.spam || screen.asked != DMARC_POLICY_NONE))) {
         return OK;
     }
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
@@ -181,7 +198,7 @@ static enum err stop_forwards(struct decision *j)
     }
     if (j->verdicts != NULL) { /* This marks the new targets. The reply is decided already. */
         struct smtp_policy unused;
-        TRY(smtp_policy_apply(j->s, j->verdicts, &unused));
+        TRY(smtp_policy_apply(j->s, j->verdicts, buf_slice(&j->mail->header), &unused));
     }
     return smtp_envelope_prune(e);
 }
@@ -199,9 +216,34 @@ static enum err apply_lists(struct decision *j)
         if (t->has_senders) {
             TRY(smtp_sender_lists_check(j->s, t, buf_slice(&j->mail->header), j->verdicts, &listed));
         }
-        t->blocked = listed == SENDER_LISTED_BLOCKED;
-        t->junk = t->junk || (spam && listed != SENDER_LISTED_ALLOWED) || t->blocked;
+        t->junk = screen_graver(t->junk, screen_cause_of(spam, listed));
         j->allowed_by_all = j->allowed_by_all && listed == SENDER_LISTED_ALLOWED;
+    }
+    return OK;
+}
+
+/* Marks the mailboxes and remotes to which only quarantined RCPTs lead. No script runs for such a mailbox, since it
+ * could file the message into INBOX or send its text elsewhere. */
+static enum err apply_quarantine(struct smtp_envelope *e)
+{
+    bool *accepted = arena_calloc(e->arena, e->n_targets + e->n_remotes + 1, sizeof(*accepted));
+    TRY_ALLOC(accepted);
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+        for (uint32_t i = 0; i < r->n && !r->quarantined; i++) {
+            accepted[r->targets[i]] = true;
+        }
+        for (uint32_t i = 0; i < r->n_remotes && !r->quarantined; i++) {
+            accepted[e->n_targets + r->remotes[i]] = true;
+        }
+    }
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        if (!accepted[i]) {
+            e->targets[i].junk = PB__JUNK_CAUSE__JUNK_MILTER;
+            e->targets[i].has_sieve = false;
+        }
+    }
+    for (uint32_t i = 0; i < e->n_remotes; i++) {
+        e->remotes[i].quarantined = !accepted[e->n_targets + i];
     }
     return OK;
 }
@@ -209,11 +251,11 @@ static enum err apply_lists(struct decision *j)
 static enum err find_junk_folders(struct decision *j)
 {
     struct smtp_envelope *e = &j->s->envelope;
-    if (j->filtered.spam && j->s->authenticated) {
+    if (j->quarantines || (j->filtered.spam && j->s->authenticated)) {
         j->disposition = DISPOSITION_JUNK;
     }
     for (uint32_t i = 0; i < e->n_targets; i++) {
-        if (e->targets[i].junk) {
+        if (e->targets[i].junk != PB__JUNK_CAUSE__JUNK_NONE) {
             TRY(smtp_folder_set_junk(j->s->cfg->backend, e, &e->targets[i]));
             j->disposition = DISPOSITION_JUNK;
         }
@@ -252,6 +294,9 @@ static enum err follow_filters(struct decision *j)
     }
     TRY(stop_forwards(j));
     TRY(apply_lists(j));
+    if (j->quarantines) {
+        TRY(apply_quarantine(&j->s->envelope));
+    }
     if (j->filtered.action == FILTER_GREYLIST && !j->allowed_by_all) {
         j->status = smtp_abuse_greylist(j->s);
     }
@@ -264,12 +309,18 @@ static enum err follow_filters(struct decision *j)
 
 static enum err decide(struct decision *j)
 {
+    struct smtp_session *s = j->s;
+    s->envelope.screen = submit_screen_config(&s->cfg->submit);
     if (j->verdicts != NULL) {
-        TRY(smtp_policy_apply(j->s, j->verdicts, &j->policy));
+        TRY(smtp_policy_apply(j->s, j->verdicts, buf_slice(&j->mail->header), &j->policy));
     }
     if (j->policy.status.code != 250) {
         refuse(j, j->policy.status);
         return OK;
+    }
+    if (j->verdicts != NULL && !s->authenticated) {
+        TRY(forgery_authors_of_incoming(s->cfg->backend, j->verdicts, buf_slice(&j->mail->header), s->cfg->hostname,
+                                        &s->envelope.unproven_authors));
     }
     TRY(query_filters(j));
     if (j->s->authenticated) {

@@ -59,7 +59,7 @@ static const char *outcome(const struct smtp_envelope *e, const struct line *l, 
     if (e->options.release_ms != 0) {
         return "message waits until the release time that its sender requested";
     }
-    if (t->junk) {
+    if (t->junk != PB__JUNK_CAUSE__JUNK_NONE) {
         return "message stored as junk";
     }
     return "message stored";

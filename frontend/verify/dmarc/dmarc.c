@@ -164,7 +164,9 @@ static void evaluate_other(struct resolver *dns, struct arena *arena, const char
         v->dmarc.ambiguous = true;
         conclude(&v->dmarc, VERDICT_PERMERROR, "From also names a protected domain");
     } else if (dmarc_is_undecided(&other) && !is_protected_failure(&v->dmarc)) {
+        const struct dmarc_others others = v->dmarc.others;
         v->dmarc = result_of_domain(v->dmarc.domain);
+        v->dmarc.others = others;
         conclude(&v->dmarc, VERDICT_TEMPERROR, other.why);
     }
 }

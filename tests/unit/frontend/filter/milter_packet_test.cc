@@ -24,12 +24,12 @@ TEST(MilterPacket, PacketsMayArriveInAnyPieces)
 {
     std::string input;
     for (const std::string &bytes : {"O\0\0\0\6\0\0\0\1\0\0\4\0more"s, "p"s, "s"s, "hA\0b\0"s, "i\0\0\0\2C\0d\n e\0"s,
-                                     "m\0\0\0\1F\0\0"s, "bx\0y"s, "qwhy\0"s, "+<a@b>\0"s, "d"s, "a"s}) {
+                                     "m\0\0\0\1F\0\0"s, "bx\0y"s, "qwhy\0"s, "+<a@b>\0"s, "-<c@d>\0"s, "d"s, "a"s}) {
         input += packet(bytes);
     }
-    const Words want = {"options 6 1024",   "progress",   "skip",       "insert 4294967295 A b",
-                        "insert 2 C d\n e", "change 1 F", "body x\0y"s, "quarantine why",
-                        "envelope",         "discard",    "accept"};
+    const Words want = {"options 6 1024",   "progress",     "skip",       "insert 4294967295 A b",
+                        "insert 2 C d\n e", "change 1 F",   "body x\0y"s, "quarantine why",
+                        "envelope",         "delete <c@d>", "discard",    "accept"};
     for (size_t piece = 1; piece <= input.size(); piece++) {
         ASSERT_EQ(milter_parse(input + "\0\0\0\2c"s, piece), want) << piece;
     }

@@ -10,8 +10,8 @@ extern "C" {
 
 inline std::string milter_words(const milter_packet &p)
 {
-    static const char *const names[] = {"",       "options",    "progress", "continue", "skip", "accept",  "discard",
-                                        "refuse", "quarantine", "insert",   "change",   "body", "envelope"};
+    static const char *const names[] = {"",       "options",    "progress", "continue", "skip",   "accept", "discard",
+                                        "refuse", "quarantine", "delete",   "insert",   "change", "body",   "envelope"};
     auto text = [](slice s) { return std::string(s.p, s.p + s.n); };
     std::string words = names[p.reply];
     if (p.reply == MILTER_OPTIONS) {
