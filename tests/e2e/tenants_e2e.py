@@ -126,7 +126,7 @@ class Owners(Tenants):
         self.assertEqual(t.patch("/domains/own2.test", {"alias_of": "own.test"}, 409)["code"], "alias_loop")
         self.assertLessEqual(settings.items(), t.get("/domains/own.test").items())
         self.operator.patch("/domains/own.test", {"relayed": "all"})
-        self.assertLessEqual({"tenant": "own", "relayed": "all", "dmarc": "mark", "alias_of": None}.items(),
+        self.assertLessEqual({"tenant": "own", "relayed": "all", "dmarc": "quarantine", "alias_of": None}.items(),
                              self.provider.put("/domains/own.test", {}).items())
 
     def test_an_adopted_domain_brings_its_users_and_their_quotas(self):
@@ -187,7 +187,7 @@ class Owners(Tenants):
         new = self.order("twice")
         old.get("/domains", 401)
         self.assertEqual([new.items(path) for path in ("/users", "/aliases", "/removed-users", "/domain-claims")], [[]] * 4)
-        self.assertEqual(new.get("/domains/twice.test")["dmarc"], "mark")
+        self.assertEqual(new.get("/domains/twice.test")["dmarc"], "quarantine")
         new.post("/users/ann@twice.test/restore", {}, 404)
         self.provider.post("/users/ann@twice.test/restore", {}, (403, 404, 409))
         self.assertIn("ann@twice.test", self.ctl("user", "removed"))

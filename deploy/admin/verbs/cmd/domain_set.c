@@ -80,6 +80,8 @@ static enum err change_open(struct verb *v, struct domain_change *c)
     TRY(second_order_check(v, &c->transfer));
     if (c->transfer.exists) {
         TRY(verb_domain_state_read(v, domain, &c->old));
+    } else {
+        c->old.dmarc = VERB_DMARC_DEFAULT;
     }
     TRY(verb_precondition(v, c->transfer.exists, verb_domain_version(&c->old)));
     c->now = c->old;
@@ -195,7 +197,7 @@ static enum err change_plan(struct verb *v, struct domain_change *c)
         c->now.quota.bytes = verb_number(v, "default_quota");
     }
     if (verb_sets(v, "dmarc")) {
-        c->now.dmarc = (Pb__Incoming__Policy)verb_number(v, "dmarc");
+        c->now.dmarc = verb_given(v, "dmarc") ? (Pb__Incoming__Policy)verb_number(v, "dmarc") : VERB_DMARC_DEFAULT;
     }
     return alias_of_plan(v, c);
 }

@@ -14,8 +14,10 @@
 
 static Pb__Incoming__Policy policy_of(const Pb__Setting *setting)
 {
-    if (setting == NULL || setting->incoming == NULL ||
-        (unsigned)setting->incoming->dmarc > PB__INCOMING__POLICY__REJECT) {
+    if (setting == NULL || setting->incoming == NULL) {
+        return VERB_DMARC_DEFAULT;
+    }
+    if ((unsigned)setting->incoming->dmarc > PB__INCOMING__POLICY__REJECT) {
         return PB__INCOMING__POLICY__MARK;
     }
     return setting->incoming->dmarc;

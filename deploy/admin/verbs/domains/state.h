@@ -8,6 +8,7 @@
 #include "storage/directory/tenants.h"
 
 #define VERB_DMARC_CHOICES "mark|quarantine|reject" /* in the order of Pb__Incoming__Policy */
+#define VERB_DMARC_DEFAULT PB__INCOMING__POLICY__QUARANTINE
 
 /* It holds its texts itself, and `hosted` points into it. Zeroed, it has the settings of a new domain. */
 struct verb_domain_state {
