@@ -16,6 +16,8 @@ import { rich, t } from '../lib/texts.js';
  * @property {string[]} to
  * @property {string} account
  * @property {string} folder
+ * @property {string} [junk_cause]
+ * @property {boolean} [not_forwarded]
  * @property {string} host
  * @property {string} status
  * @property {string} reply
@@ -85,6 +87,20 @@ const MEANINGS = {
   '.7.26': t('trace.why_unproven'),
 };
 
+/** @type {Record<string, string>} */
+const JUNK_CAUSES = {
+  dmarc: t('trace.junk_dmarc'),
+  spam: t('trace.junk_spam'),
+  blocked: t('trace.junk_blocked'),
+  milter: t('trace.junk_milter'),
+};
+
+/** Why a message is in Junk, and who cannot see it there. @param {TraceEvent} e */
+function aboutJunk(e) {
+  if (e.event !== 'junk') return [];
+  return [JUNK_CAUSES[e.junk_cause ?? ''], e.not_forwarded && t('trace.junk_not_forwarded'), t('trace.junk_pop3')];
+}
+
 /** @param {TraceEvent} e */
 function happened(e) {
   if (e.folder === 'INBOX') return t('trace.in_inbox');
@@ -104,7 +120,7 @@ const joined = (sentences) => sentences.filter(Boolean).flatMap((one, i) => (i >
 
 /** What happened, and why. @param {TraceEvent} e */
 export function inShort(e) {
-  return joined([happened(e), meaning(e)]);
+  return joined([happened(e), meaning(e), ...aboutJunk(e)]);
 }
 
 /** The same, with all that the servers said. @param {TraceEvent} e @param {string} [own] the reader's address */

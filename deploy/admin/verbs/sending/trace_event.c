@@ -36,6 +36,12 @@ const struct verb_cell verb_trace_cells[] = {
      .optional = true},
     {"via", CELL_TEXT, "Local address that forwarded the message to the recipients.", .only = FORM_JSON,
      .optional = true},
+    {"junk_cause", CELL_TEXT,
+     "Why the message was stored in Junk: `dmarc`, `spam`, `blocked` or `milter`. Omitted for other events, and if a "
+     "rule of the mailbox chose the folder.",
+     .only = FORM_JSON, .optional = true},
+    {"not_forwarded", CELL_BOOL, "Whether `junk_cause` has also stopped any forward or redirect of the mailbox.",
+     .only = FORM_DATA},
     {"remote", CELL_BOOL, "Whether the reply came from the remote server in `host`, rather than from this cluster.",
      .only = FORM_DATA},
     {NULL},
@@ -48,6 +54,12 @@ static const char *kind_name(Pb__TraceEvent__Kind kind)
                                         "dsn",       "account-held", "account-released", "junk",    "forwarded",
                                         "discarded", "refused",      "skipped"};
     return (size_t)kind < sizeof(names) / sizeof(names[0]) ? names[kind] : "unknown";
+}
+
+static const char *junk_cause_name(Pb__JunkCause cause)
+{
+    static const char *const names[] = {"", "dmarc", "spam", "blocked", "milter"};
+    return (size_t)cause < sizeof(names) / sizeof(names[0]) ? names[cause] : "";
 }
 
 static enum err text_append(struct buf *out, const char *before, const char *text)
@@ -72,6 +84,10 @@ static enum err event_describe(const void *of, struct buf *out)
     if (event->reply == NULL || strcmp(event->folder, "INBOX") != 0) {
         TRY(text_append(out, "; account ", event->account));
         TRY(text_append(out, "; folder ", event->folder));
+    }
+    TRY(text_append(out, "; cause ", junk_cause_name(event->junk_cause)));
+    if (event->kind == PB__TRACE_EVENT__KIND__JUNK) {
+        TRY(buf_append_str(out, "; not shown by POP3"));
     }
     if (event->due_ms != 0) {
         verb_queue_time(event->due_ms, due);
@@ -123,6 +139,7 @@ enum err verb_trace_give(struct verb *v, const Pb__TraceEvent *event, struct sha
              {"message_id", .text = event->message_id}, {"account", .text = event->account},
              {"folder", .text = event->folder}, {"sentence", .text = sentence},
              {"header_from", .text = event->header_from}, {"via", .text = verb_trace_via(event)},
-             {"remote", .flag = reply->remote});
+             {"junk_cause", .text = junk_cause_name(event->junk_cause)},
+             {"not_forwarded", .flag = event->not_forwarded}, {"remote", .flag = reply->remote});
     return OK;
 }

@@ -44,6 +44,13 @@ static const struct {
     {".7.26", "The message failed the checks that authenticate its sender."},
 };
 
+static const char *const junk_causes[] = {
+    [PB__JUNK_CAUSE__JUNK_DMARC] = "The domain in its From field has not authenticated it (DMARC).",
+    [PB__JUNK_CAUSE__JUNK_SPAM] = "A filter has classified it as likely spam.",
+    [PB__JUNK_CAUSE__JUNK_BLOCKED] = "Its sender is on the mailbox's blocklist.",
+    [PB__JUNK_CAUSE__JUNK_MILTER] = "A mail filter (milter) has quarantined it, or has refused this recipient.",
+};
+
 const char *verb_trace_via(const Pb__TraceEvent *event)
 {
     const char *first = event->named[0] != '\0' ? event->named : event->forwarder;
@@ -145,6 +152,18 @@ static enum err reply_write(const Pb__QueueReply *reply, struct buf *out)
     return buf_printf(out, " The reason: %s.", reply->text);
 }
 
+static enum err junk_write(const Pb__TraceEvent *event, struct buf *out)
+{
+    const size_t cause = (size_t)event->junk_cause;
+    if (cause < sizeof(junk_causes) / sizeof(junk_causes[0]) && junk_causes[cause] != NULL) {
+        TRY(buf_printf(out, " %s", junk_causes[cause]));
+    }
+    if (event->not_forwarded) {
+        TRY(buf_append_str(out, " If the mailbox has a forward, the message was not forwarded."));
+    }
+    return buf_append_str(out, " POP3 does not show the Junk folder.");
+}
+
 enum err verb_trace_sentence(const void *of, struct buf *out)
 {
     const Pb__TraceEvent *event = of;
@@ -160,6 +179,9 @@ enum err verb_trace_sentence(const void *of, struct buf *out)
         TRY(message_write(event, out));
         TRY(buf_append_str(out, predicate_of(event)));
         TRY(place_write(event, out));
+    }
+    if (event->kind == EVENT(JUNK)) {
+        TRY(junk_write(event, out));
     }
     if (event->reply != NULL) {
         TRY(reply_write(event->reply, out));
