@@ -40,6 +40,8 @@ class Customers(QueueCase):
         for domain, policy in (STRICT, "reject"), (CAREFUL, "quarantine"):
             cls.server.ctl("domain", "add", domain, "--no-dkim")
             cls.server.ctl("domain", "dmarc", domain, policy)
+        for domain in SHOP, BANK:
+            cls.server.ctl("domain", "dmarc", domain, "mark")
 
     def user(self, domain: str = SHOP, script: str = "") -> str:
         address = self.server.add_user(f"u{len(self.server.passwords)}@{domain}")

@@ -50,7 +50,8 @@ class Delivery(ListCase):
         self.assertEqual((chains([m.data for m in copies], self.keys), {m.sender[:5] for m in copies}), (["pass"] * 4, {"SRS0="}))
 
     def test_spam_and_dmarc_are_checked_for_each_member(self):
-        self.server.ctl("domain", "set", "careful.test", "--dmarc", "quarantine")
+        self.server.ctl("domain", "set", "careful.test")
+        self.server.ctl("domain", "set", "example.test", "--dmarc", "mark")
         plain, friend = self.people("checked", 2)
         careful, = self.people("checked", 1, "careful.test")
         self.server.ctl("sender", "allow", friend, "@proven.test", "@unproven.test")
@@ -145,7 +146,7 @@ class Delivery(ListCase):
 
 
 class Charges(ListCase):
-    settings = {"limits.user_recipients_hour": "3", "limits.list_recipients_day": "1000"}
+    settings = {"limits.user_recipients_hour": "3", "limits.list_recipients_day": "1000", "limits.count_local": "none"}
 
     def test_another_customers_list_costs_one_recipient_and_none_of_its_failures(self):
         club = self.customer("club")

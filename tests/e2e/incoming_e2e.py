@@ -54,6 +54,7 @@ class Incoming(case.ServerCase):
         cls.settings = {**cls.dns.settings(), "smtp.authserv_id": "mx.example.test", "smtp.filter_networks": FILTER,
                         "smtp.trusted_sealers": "bogus.test, lists.test", **cls.more}
         super().setUpClass()
+        cls.server.ctl("domain", "dmarc", MARKED, "mark")
 
     def user(self, domain=MARKED):
         Incoming.made += 1
@@ -96,7 +97,7 @@ class Results(Incoming):
         self.assertEqual(found["arc"], f"none smtp.remote-ip={ALLOWED}")
         self.assertTrue(got.endswith(octets))
 
-    def test_a_new_domain_only_marks_a_forgery(self):
+    def test_the_setting_mark_only_records_a_forgery(self):
         before = self.metric('pillarbox_smtp_dmarc_total{result="fail"}')
         found = results(self.arrives(make_message(), sender="teller@bank.test"))
         self.assertRegex(found["spf"], "^fail ")

@@ -127,14 +127,14 @@ class Scripted(Case):
         self.assertRegex(junk, rb"\r\nX-First: c\r\nFrom: stranger@far.test\r\nX-Twice: one\r\nSubject: new\r\nX-Last: a\r\n\sFrom: b\r\n\r\none\r\ntwo\r\n\Z")
         eventually(lambda: "looks odd" in self.server.logs(), "the reason in the log")
 
-    def test_one_recipient_among_several_is_not_left_out(self) -> None:
+    def test_one_refused_recipient_among_several_gets_the_message_in_junk(self) -> None:
         other = self.new_user("other")
         for answer, reply in (("t", "^451"), ("r", "^250")):
             self.milter.script(lambda message, data: packet(answer) if data == f"<{other}>\0".encode() else None)
             self.assertRegex(self.send(MESSAGE, other), reply)
-        eventually(lambda: self.stored(user=other), "the copy of the one that was refused")
-        self.assertEqual(len(self.stored()), 1)
-        eventually(lambda: f"refusal ignored for: {other}" in self.server.logs(), "the note in the log")
+        eventually(lambda: self.stored("Junk", other), "the copy of the one that was refused")
+        self.assertEqual((len(self.stored()), self.stored(user=other)), (1, []))
+        eventually(lambda: f"refused: {other}" in self.server.logs(), "the note in the log")
 
     def test_no_header_keeps_a_message_from_being_checked(self) -> None:
         self.answers("E", *[packet("m", 1, "X-Twice", "")] * 1001, packet("r"))
@@ -191,6 +191,8 @@ class FailingOpen(Case):
         self.assertRegex(self.send(), "^250")
         self.assertEqual(scripted.letters()[-1], "E")
         self.assertTrue(self.stored()[0].endswith(MESSAGE))
+        scripted.script(lambda message, _: packet("+", "<x@far.test>") + packet("a") if message == "E" else None)
+        self.assertRegex(self.send(), FAILED)
 
 
 MARKER = b"a harmless marker that only this test calls a virus"

@@ -95,6 +95,25 @@ class Verdicts(Case):
         self.assertRegex(self.submit(stranger, score=4.5), "^250 ")
         self.stored(stranger, 1, "Junk")
 
+    def test_a_quarantined_message_is_held_until_it_is_released(self):
+        self.alias(self.colleague, f"home{self.n}@far.test")
+        self.at_end(packet("q", "virus"), packet("a"))
+        self.assertRegex(self.submit(self.far, self.colleague), "^250 .*a milter has quarantined")
+        self.stored(self.colleague, 1, "Junk")
+        held, = self.ask("queue", "list", "--from", self.user)
+        self.assertEqual((held["state"], held["to"]), ("held", [self.far]))
+        self.server.ctl("queue", "release", held["id"])
+        self.left_for(self.far)
+
+    def test_a_message_is_refused_if_a_milter_refuses_or_deletes_one_recipient(self):
+        self.outgoing.script(lambda letter, data: packet("y", "550 5.7.9 forbidden") if letter == "R" and b"friend" in data else None)
+        self.assertEqual(self.submit(self.colleague, self.far), f"550 5.7.9 forbidden: {self.far}")
+        self.at_end(packet("-", f"<{self.far}>"), packet("a"))
+        self.assertEqual(self.submit(self.colleague, self.far), f"550 5.7.1 a filter has refused the recipient: {self.far}")
+        self.at_end(packet("+", "<other@far.test>"), packet("a"))
+        self.assertRegex(self.submit(self.colleague, self.far), "^451 4.7.1 ")
+        self.assertEqual((self.spam_count(), self.queued("--from", self.user), self.counts([self.colleague])), (0, [], {0: 1}))
+
     def test_likely_spam_is_junk_only_for_other_customers(self):
         stranger = self.stranger()
         self.assertRegex(self.submit(stranger, self.colleague, self.far, action="rewrite subject"), "^250 ")

@@ -85,6 +85,7 @@ class Reports(unittest.TestCase):
 
     def populate(self, server):
         self.ctl(server, "domain", "add", "example.test")
+        self.ctl(server, "domain", "dmarc", "example.test", "mark")
         for user in (ALICE, BOB):
             self.ctl(server, "user", "add", user, stdin="secret\n")
         self.ctl(server, "alias", "add", "dmarc@example.test", ALICE, BOB)

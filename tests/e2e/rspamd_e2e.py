@@ -53,6 +53,7 @@ class Case(case.ServerCase):
     def setUpClass(cls):
         cls.settings = dns.settings() | rspamd.settings() | cls.more_settings
         super().setUpClass()
+        cls.server.ctl("domain", "dmarc", "example.test", "mark")
 
     def send(self, message, to=("alice",), sender="friend@far.test", client="127.0.0.2", helo="mx.far.test", tls=False):
         """The reply to the end of the data."""

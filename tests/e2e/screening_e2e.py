@@ -30,12 +30,6 @@ class ForwardCase(ListCase):
 
 
 class Defaults(ForwardCase):
-    def test_spam_is_still_passed_on(self):
-        users = self.passers("spam")
-        self.send("spam", *users, spam=True)
-        self.drain()
-        self.assertEqual(self.left("spam"), [home(user) for user in users])
-
     def test_a_blocked_senders_mail_stays_in_junk_however_it_comes(self):
         users = self.passers("picky")
         colleague, redirector = self.people("other", 2)
@@ -277,9 +271,18 @@ class PrivateTargets(ForwardCase):
             self.smtp().sendmail("", self.return_addresses(user), self.BOUNCE)
 
 
-class KeepingJunk(ForwardCase):
-    settings = {"rspamd.forward_junk": "false"}
+class ForwardingJunk(ForwardCase):
+    settings = {"rspamd.forward_junk": "true"}
 
+    def test_spam_and_dmarc_failures_are_passed_on(self):
+        users = self.passers("spam")
+        self.send("spam", *users, spam=True)
+        self.send("forged", *users, sender="a@strict.test")
+        self.drain()
+        self.assertEqual([self.left("spam"), self.left("forged")], [[home(user) for user in users]] * 2)
+
+
+class KeepingJunk(ForwardCase):
     def test_spam_stays_in_junk_unless_there_is_no_mailbox_or_the_sender_is_allowed(self):
         users = self.passers("spam")
         friend = self.alias(self.new_user("friend"), "friend@far.test")
@@ -295,13 +298,16 @@ class KeepingJunk(ForwardCase):
         self.drain()
         self.assertEqual(self.left("good"), [home(user) for user in users])
 
-    def test_mail_that_dmarc_quarantines_stays_too(self):
-        self.server.ctl("domain", "dmarc", "example.test", "quarantine")
+    def test_mail_that_dmarc_quarantines_stays_only_where_a_copy_is_kept(self):
         users = self.passers("forged")
         self.send("forged", *users, sender="a@strict.test")
         self.drain()
-        self.assertEqual(self.left("forged"), [])
-        self.assert_only_in_junk(users, 1)
+        self.assertEqual((self.left("forged"), self.counts(users[1::2])), ([home(user) for user in users[1::2]], {0: 2}))
+        self.assert_only_in_junk(users[::2], 1)
+
+    def test_spam_that_the_target_of_an_alias_refuses_is_returned(self):
+        self.send("refused", self.alias("broken", "gone@far.test"), sender="misjudged@proven.test", spam=True)
+        self.assertEqual(self.left_for("misjudged@proven.test").sender, "")
 
 
 if __name__ == "__main__":

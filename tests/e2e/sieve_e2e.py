@@ -108,10 +108,11 @@ class Filing(SieveCase):
     def test_a_keep_follows_the_detail_and_the_block_list_but_fileinto_does_not(self):
         user = self.ruled('require ["envelope", "subaddress", "fileinto"]; if envelope :detail "to" "urgent" { fileinto "INBOX"; }')
         self.server.ctl("sender", "block", user, "ads@shop.test")
-        self.deliver(user.replace("@", "+Archive@"), note(user))
+        self.imap(user).create("Shop")
+        self.deliver(user.replace("@", "+Shop@"), note(user))
         self.deliver(user.replace("@", "+urgent@"), note(user, author="ads@shop.test"))
         self.deliver(user, note(user, author="ads@shop.test"))
-        self.assertEqual(self.where(user), {"Archive": 1, "INBOX": 1, "Junk": 1})
+        self.assertEqual(self.where(user), {"Shop": 1, "INBOX": 1, "Junk": 1})
 
     def test_folders_are_found_by_their_id_and_by_the_names_of_other_servers(self):
         user = self.ruled("keep;")

@@ -152,6 +152,13 @@ class Passing(SourceCase):
         self.server.await_log("message queued because the account is still on its old server, or is frozen for a migration step")
         self.assertEqual(self.events("anna+bills@example.test"), ["accepted", "delivered"])
 
+    def test_a_sender_that_is_aligned_with_an_unproven_author_is_left_out(self) -> None:
+        user = self.remote_user("fred")
+        for sender in "boss@example.test", STRANGER:
+            self.assertEqual(self.smtp().sendmail(sender, [user], b"From: boss@example.test\r\n\r\nHello.\r\n"), {})
+        self.wait_queued([])
+        self.assertEqual([mail["Return-Path"] for mail in self.at_source(user)], ["<>", f"<{STRANGER}>"])
+
     def test_a_sender_that_is_not_ascii_is_not_returned(self) -> None:
         user = self.remote_user("bert")
         self.write(user, "greetings", sender="jürgen@far.test", options=("SMTPUTF8",))

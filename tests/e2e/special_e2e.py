@@ -38,7 +38,6 @@ class Local(QueueCase):
         cls.settings = {"dns.servers": dns.settings()["dns.servers"], "storage.text_index": "false", "submission.sent_copy": "true"}
         super().setUpClass()
         wait_level(cls.server)
-        cls.server.ctl("domain", "dmarc", "example.test", "quarantine")
 
     def user(self, *commands, script=""):
         address = self.new_user(f"u{len(self.server.passwords)}")

@@ -3,13 +3,16 @@
 import base64
 import collections
 import hashlib
+import http.server
+import json
 import re
 import tempfile
+import threading
 
 import case
 from dkim_verify import keys_of
 from dns_lab import DnsLab
-from milter import Milter, packet
+from milter import Milter
 from pillarbox import DOMAIN
 from polling import eventually
 from remote import Rule
@@ -37,14 +40,31 @@ def far(name, count):
     return [f"{name}{n}@far.test" for n in range(count)]
 
 
+class SpamVerdict(http.server.BaseHTTPRequestHandler):
+    """Answers in Rspamd's place, with the verdict that its server's `spam` holds."""
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        verdict = {"action": "add header", "score": 7} if self.server.spam else {"action": "no action", "score": 0}
+        body = json.dumps(verdict).encode()
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+
+
 class ListCase(SendingCase):
+    records = ""  # More DNS records.
+
     @classmethod
     def setUpClass(cls):
-        dns = cls.enterClassContext(DnsLab(RECORDS))
+        dns = cls.enterClassContext(DnsLab(RECORDS + cls.records))
         socket = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="pb-milter-")) + "/milter"
         cls.milter = Milter(socket)
         cls.addClassCleanup(cls.milter.close)
-        cls.settings = {**dns.settings(), **case.NO_WARNINGS, "milter.servers": f"unix:{socket}", "storage.shards": "3", **cls.settings}
+        cls.scanner = cls.enterClassContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), SpamVerdict))
+        cls.scanner.spam = False
+        threading.Thread(target=cls.scanner.serve_forever, args=(0.05,)).start()
+        cls.addClassCleanup(cls.scanner.shutdown)
+        cls.settings = {**dns.settings(), **case.NO_WARNINGS, "milter.servers": f"unix:{socket}", "storage.shards": "3",
+                        "rspamd.url": f"http://127.0.0.1:{cls.scanner.server_port}", **cls.settings}
         super().setUpClass()
         cls.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="<gone")]
         zone = cls.server.ctl("domain", "dns", DOMAIN).stdout
@@ -72,9 +92,10 @@ class ListCase(SendingCase):
 
     def send(self, subject, *to, sender=PROVEN, author=None, client=None, spam=False, fields=""):
         """Sends from outside, or submits if the sender is one of our users."""
-        self.milter.script(lambda letter, _: packet("q", "spam") + packet("a") if spam and letter == "E" else None)
+        self.scanner.spam = spam
         client = client or (self.submission(sender) if sender in self.server.passwords else self.smtp())
         reply = transact(client, sender, to, f"{fields}From: {author or sender}\r\nTo: {to[0]}\r\nSubject: {subject}\r\n\r\nHello.\r\n".encode())
+        self.scanner.spam = False
         self.assertRegex(reply, "^250 ")
         client.quit()
         return reply
