@@ -193,7 +193,7 @@ SyncState *
         namespaces = {"plain": ("", "/"), "dotted": ("", "."), "courier": ("INBOX.", "."), "cyrus": ("INBOX/", "/")}
         for user, (prefix, separator) in namespaces.items():
             self.server.ctl("user", "namespace", self.new_user(user), "--prefix", prefix, "--separator", separator)
-            self.assertEqual(self.imap(self.address(user)).append(prefix + "Trash", None, None, mail.made(2))[0], "OK")
+            self.ok(self.imaps(self.address(user)).append(prefix + "Trash", None, None, mail.made(2)))
         self.server.ctl("team", "add", self.address("front.desk"), *namespaces, "--folder", "v1.2")
         for detail in "", "+v1.2":
             self.deliver(f"front.desk{detail}", mail.made(1))
