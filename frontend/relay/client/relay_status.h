@@ -16,6 +16,7 @@ struct relay_rcpt_status {
     bool final;            /* no further server is tried */
     bool passed_dsn;       /* the server has taken over the duty to send DSNs */
     bool ipv6;             /* the reply came over IPv6 */
+    bool own_block;        /* A refusal concerns this server, and says nothing about the recipient. */
 };
 
 /* The caller sets the first three members, and zeroes the statuses and the rest. */

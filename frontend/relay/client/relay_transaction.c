@@ -1,5 +1,6 @@
 #include "frontend/relay/client/relay_transaction.h"
 
+#include "frontend/relay/client/relay_block.h"
 #include "frontend/relay/client/relay_body.h"
 #include "proto/base/scope.h"
 
@@ -17,8 +18,9 @@ struct transaction {
     struct relay_statuses *statuses;
     const struct route_hop *hop;
     struct relay_envelope envelope;
-    struct slice unsent; /* commands */
-    bool begun;          /* the server has taken a MAIL, or refused it for good */
+    struct slice unsent;   /* commands */
+    bool begun;            /* the server has taken a MAIL, or refused it for good */
+    bool names_recipients; /* The server has accepted MAIL. */
     struct rcpt_set offered, accepted;
     struct rcpt_set surplus; /* too many for this transaction */
 };
@@ -83,7 +85,7 @@ static bool other_family_decides(const struct transaction *t, const struct relay
     return so_far->ipv6 && so_far->result == RELAY_DEFERRED;
 }
 
-/* The last reply is the status of these recipients. */
+/* The last reply is the status of these recipients. A reply to MAIL cannot concern them, since it precedes RCPT. */
 static void set_status_from_reply(struct transaction *t, const uint8_t *rcpts, size_t n)
 {
     struct relay_reply *reply = &t->session->reply;
@@ -92,6 +94,7 @@ static void set_status_from_reply(struct transaction *t, const uint8_t *rcpts, s
     if (status.result == RELAY_DEFERRED) {
         reply->status[0] = '4';
     }
+    status.own_block = status.result == RELAY_FAILED && (!t->names_recipients || relay_reply_is_own_block(reply));
     status.passed_dsn = status.result == RELAY_DELIVERED && server_will_notify(t);
     status.reply = relay_status_reply(t->statuses->arena, reply->status, reply->text, t->hop->host, true);
     for (size_t i = 0; i < n; i++) {
@@ -206,7 +209,8 @@ static enum err transact_once(struct transaction *t)
         return relay_session_refused(t->session);
     }
     t->begun = true;
-    if (reply->code >= 400) {
+    t->names_recipients = reply->code < 400;
+    if (!t->names_recipients) {
         set_status_from_reply(t, t->offered.at, t->offered.n);
         return skip_replies(t, t->offered.n);
     }

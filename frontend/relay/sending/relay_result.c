@@ -45,7 +45,7 @@ void relay_result_log(const struct relay_parcel *p)
 
 static bool outcome_fits(const Pb__QueueOutcome *o, const struct relay_rcpt_status *status)
 {
-    return o->result == status->result && o->passed_dsn == status->passed_dsn &&
+    return o->result == status->result && o->passed_dsn == status->passed_dsn && o->own_block == status->own_block &&
            strcmp(o->reply->text, status->reply->text) == 0 && strcmp(o->reply->host, status->reply->host) == 0;
 }
 
@@ -66,10 +66,12 @@ static void gather_outcomes(struct relay_parcel *p)
             o->result = status->result;
             o->reply = status->reply;
             o->passed_dsn = status->passed_dsn;
+            o->own_block = status->own_block;
             p->result.outcomes[p->result.n_outcomes++] = o;
         }
         o->rcpts[o->n_rcpts++] = p->work->parcel->rcpts[i]->n;
-        p->n_failed += status->result == RELAY_FAILED && !relay_is_notice(p->work) && !relay_is_source_mail(p->work);
+        p->n_failed += status->result == RELAY_FAILED && !status->own_block && !relay_is_notice(p->work) &&
+                       !relay_is_source_mail(p->work);
     }
 }
 
