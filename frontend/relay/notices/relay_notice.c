@@ -36,6 +36,17 @@ static void set_reader(const Pb__ResolvedTarget *t, struct script_delivery *out)
     out->has_sieve = t->has_sieve;
 }
 
+/* Returns whether the target has the address of the user who submitted the message, but is another account. */
+static bool is_successor(const Pb__QueueMessage *m, const Pb__ResolvedTarget *t)
+{
+    const char *submitter = m->submitter;
+    if (submitter[0] == '\0' && (m->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REDIRECTED)) == 0) {
+        submitter = m->originator;
+    }
+    return m->author != NULL && m->author->account != 0 && m->author->account != t->account &&
+           slice_ieq_str(slice_str(t->name), submitter);
+}
+
 /* An account that the directory does not know by the originator's name gets the DSN without its scripts. */
 static enum err find_sending_account(struct backend *b, const Pb__QueueWork *notice, struct arena *arena,
                                      struct script_delivery *out)
@@ -47,7 +58,7 @@ static enum err find_sending_account(struct backend *b, const Pb__QueueWork *not
         const Pb__ResolvedTarget *t = originator->targets[i];
         bool by_name =
             notice->ref->account == 0 && strcmp(t->name, notice->message->originator) == 0; /* after a handoff */
-        if (t->account != 0 && (t->account == notice->ref->account || by_name)) {
+        if (t->account != 0 && (t->account == notice->ref->account || (by_name && !is_successor(notice->message, t)))) {
             set_reader(t, out);
         }
     }
@@ -67,7 +78,7 @@ static enum err find_reader(struct backend *b, const Pb__QueueWork *notice, stru
     }
     for (size_t i = 0; i < to->n_targets; i++) {
         const Pb__ResolvedTarget *t = to->targets[i];
-        if (t->account != 0 &&
+        if (t->account != 0 && !is_successor(notice->message, t) &&
             (out->account.id.v == 0 || slice_ieq_str(slice_str(t->name), notice->message->originator))) {
             set_reader(t, out);
         }
