@@ -9,6 +9,7 @@
 #include "storage/apply/copy/copy_staging.h"
 #include "storage/apply/copy/cross_receipt.h"
 #include "storage/apply/delivery/pending.h"
+#include "storage/apply/queue/queue_removed.h"
 #include "storage/apply/queue/queue_transit.h"
 #include "storage/mailbox/archive_pack.h"
 #include "storage/mailbox/fence_timeouts.h"
@@ -258,11 +259,18 @@ static enum err remove_rest(struct op_context *ox, const struct op_account *acco
 }
 
 /* A removed account keeps its records of requests as long as a retry may come, even one of the removal itself. Its row
- * goes with the last of them, and not before its cross copies. */
+ * goes with the last of them, and not before its cross copies or its queued mail. An account whose mail is waiting
+ * leaves the purge queue, where it would hide work that is due. The walk over accounts (housekeeping.c) finds it again.
+ */
 static enum err remove_row(struct op_context *ox, struct op_account *a)
 {
     struct key k;
     bool no_copies;
+    bool no_parcels;
+    TRY(parcel_none(&ox->store, a->id, &no_parcels));
+    if (!no_parcels) {
+        return purge_queue_del(&ox->store, a->id, 0);
+    }
     TRY(cross_copy_none(&ox->store, a->id, &no_copies));
     TRY(dedupe_expire(&ox->store, a->id, &a->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX));
     a->dirty = a->row.dedupe_to != 0 || !no_copies;
@@ -298,15 +306,48 @@ static enum err remove_away(struct op_context *ox, struct op_account *a)
     return store_del_must(&ox->store, &k);
 }
 
+/* The account's row in the purge queue stores the position. That row is missing if the account has waited for its
+ * outgoing mail (remove_row), and is then put back. */
+static enum err purge_removed_sender(struct op_context *ox, const struct op_account *a, bool *out_done)
+{
+    struct purge_queued queued = {.entry_ms = ox->head.entry_ms};
+    struct parcel_id next = {.account = a->id};
+    struct key position = {.n = 0};
+    bool no_parcels;
+    TRY(store_optional(purge_queue_get(&ox->store, a->id, 0, &queued)));
+    if (queued.keep_as.n == PARCEL_KEY_BYTES) {
+        next.email = get_be64(queued.keep_as.p);
+        next.number = get_be32(queued.keep_as.p + 8);
+    }
+    TRY(parcel_none(&ox->store, a->id, &no_parcels));
+    if (no_parcels) {
+        TRY(queue_purge(ox, a, out_done));
+    } else {
+        TRY(queue_removed_step(ox, &next, out_done));
+        key_u64(&position, next.email);
+        key_u32(&position, next.number);
+    }
+    queued.keep_as = key_slice(&position);
+    return purge_queue_put(&ox->store, a->id, 0, &queued);
+}
+
+static enum err purge_queued_mail(struct op_context *ox, const struct op_account *a, bool *out_done)
+{
+    if (queue_account_is_removed(a->row.state) && ox->head.level >= LEVEL_REMOVED_SENDERS) {
+        return purge_removed_sender(ox, a, out_done);
+    }
+    return queue_purge(ox, a, out_done);
+}
+
 /* Deletes what comes first: queued mail, a receipt, a mailbox, kept messages, then other rows. out_done: only the
- * account's own row and its records of requests are left, and the cross copies of a removed one. */
+ * account's own row and its records of requests are left, and the cross copies and outgoing mail of a removed one. */
 static enum err purge_content(struct op_context *ox, struct op_account *a, bool *out_done)
 {
     uint32_t mailbox;
     bool mailbox_done;
     bool none_before;
     *out_done = false;
-    TRY(queue_purge(ox, a, &none_before));
+    TRY(purge_queued_mail(ox, a, &none_before));
     if (none_before) {
         TRY(receipt_expire(ox, a->id, UINT64_MAX, &none_before));
     }
@@ -340,7 +381,7 @@ static enum err purge_moved(struct op_context *ox, struct op_account *a)
 static enum err purge_restorable(struct op_context *ox, struct op_account *a)
 {
     bool done;
-    TRY(queue_purge(ox, a, &done));
+    TRY(purge_queued_mail(ox, a, &done));
     if (done) {
         return purge_queue_del(&ox->store, a->id, 0);
     }

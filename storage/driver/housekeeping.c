@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
+#include "storage/apply/account/purge_queue.h"
 #include "storage/apply/context/dedupe.h"
 #include "storage/apply/context/staging.h"
 #include "storage/apply/copy/copy_record.h"
@@ -13,6 +14,7 @@
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/restorable.h"
 #include "storage/directory/alias_parts.h"
+#include "storage/queue/parcel.h"
 
 /* Rows of each kind that one call looks at. */
 #define LOOK_MAX 256
@@ -53,8 +55,10 @@ static enum err removed_account_due(struct due *d, struct account_id a, bool *ou
     bool away = row.state != ACCOUNT_REMOVED;
     bool no_copies;
     TRY(cross_copy_none(&d->store, a, &no_copies));
-    *out =
-        e == OK || away || (row.dedupe_to == 0 && no_copies) || dedupe_expiry_due(&row, d->wall_ms, DEDUPE_MS_DEFAULT);
+    bool no_parcels;
+    TRY(parcel_none(&d->store, a, &no_parcels));
+    *out = e == OK || away || !no_parcels || (row.dedupe_to == 0 && no_copies) ||
+           dedupe_expiry_due(&row, d->wall_ms, DEDUPE_MS_DEFAULT);
     return OK;
 }
 
@@ -133,6 +137,18 @@ static enum err check_table(struct due *d, enum shard_table table,
     return OK;
 }
 
+/* A removed account leaves the purge queue while it has outgoing mail, and is due again when that mail has left. */
+static enum err removed_sender_due(const struct due *d, struct account_id a, bool *out)
+{
+    struct purge_queued queued;
+    const enum err e = purge_queue_get(&d->store, a, 0, &queued);
+    if (e != ERR_NOTFOUND) {
+        *out = false;
+        return e;
+    }
+    return parcel_none(&d->store, a, out);
+}
+
 /* Whether the account has old dedupe records, duplicate records or receipts. Entries drop those of their account, but
  * an idle account has no entries. */
 static enum err account_due(const struct due *d, struct account_id a, const struct account_row *row, bool *out)
@@ -140,6 +156,9 @@ static enum err account_due(const struct due *d, struct account_id a, const stru
     uint64_t first_ms = UINT64_MAX;
     bool lives = row->state == ACCOUNT_LIVE || row->state == ACCOUNT_SHARD || row->state == ACCOUNT_RESTORABLE;
     bool away = row->state == ACCOUNT_MOVED || row->state == ACCOUNT_CANCELLED;
+    if (row->state == ACCOUNT_REMOVED && d->level >= LEVEL_REMOVED_SENDERS) {
+        return removed_sender_due(d, a, out);
+    }
     if (row->state == ACCOUNT_MOVED) {
         struct move_row move;
         enum err e = move_get(&d->store, a, &move);

@@ -108,10 +108,35 @@ enum err parcel_put_head(const struct store *s, const struct parcel *p, const st
     return store_put_row(s, &k, value, sizeof(*row) + p->packed.n);
 }
 
+enum err parcel_none(const struct store *s, struct account_id a, bool *out)
+{
+    struct key parcels;
+    key_account(&parcels, s, a, ACCOUNT_PARCELS);
+    return store_range_empty(s, &parcels, out);
+}
+
 enum err queue_account_state(uint32_t state)
 {
-    if (state == ACCOUNT_SHARD) {
+    if (state == ACCOUNT_SHARD || queue_account_is_removed(state)) {
         return OK;
     }
     return account_writable(state);
+}
+
+enum err queue_account_readable(uint32_t state)
+{
+    if (state == ACCOUNT_FENCED) {
+        return OK;
+    }
+    return queue_account_state(state);
+}
+
+enum err queue_account_check(const struct store *s, struct account_id a)
+{
+    struct account_row row;
+    if (a.v == 0) {
+        return OK;
+    }
+    TRY(account_get(s, a, &row));
+    return queue_account_readable(row.state);
 }

@@ -103,6 +103,17 @@ MUST_CHECK enum err parcel_put(const struct store *s, struct parcel_id id, const
                                const Pb__QueueParcel *content);
 MUST_CHECK enum err parcel_put_head(const struct store *s, const struct parcel *p, const struct parcel_row *row);
 
-/* Whether this shard works on the parcels of an account in this state (enum account_state). ERR_UNAVAILABLE: not while
- * the account moves. ERR_MOVED, ERR_NOTFOUND: its rows here are a copy, or wait to be purged. */
+static inline bool queue_account_is_removed(uint32_t state)
+{
+    return state == ACCOUNT_REMOVED || state == ACCOUNT_RESTORABLE;
+}
+
+/* Whether this shard works on the parcels of an account in this state (enum account_state). It does so for a removed
+ * account too. ERR_UNAVAILABLE: not while the account moves. ERR_MOVED: its rows here are a copy. */
 enum err queue_account_state(uint32_t state);
+/* The same for reading them, which is also possible while writes are blocked for a move. */
+enum err queue_account_readable(uint32_t state);
+/* Reads the account's state, and returns queue_account_readable or ERR_NOTFOUND. Account 0 needs no row. */
+MUST_CHECK enum err queue_account_check(const struct store *s, struct account_id a);
+/* Finds out whether the account has no parcels. */
+MUST_CHECK enum err parcel_none(const struct store *s, struct account_id a, bool *out);

@@ -14,6 +14,28 @@ from remote import Rule
 
 NUMBERS = itertools.count()
 
+OWN_BLOCKS = (
+    ("MAIL", "550 5.7.1 Unfortunately, messages from [192.0.2.7] weren't sent. Please contact your Internet service provider since part of "
+             "their network is on our block list (S3150)."),
+    ("MAIL", "550 5.1.0 sender rejected AUP#I-1010"),
+    ("RCPT", "550 5.7.606 Access denied, banned sending IP [192.0.2.7]. To request removal from this list please visit https://sender.office.com/"),
+    ("RCPT", "554 5.7.1 Service unavailable; Client host [192.0.2.7] blocked using zen.spamhaus.org"),
+    ("RCPT", "553 5.7.2 [TSS09] All messages from 192.0.2.7 will be permanently deferred; Retrying will NOT succeed."),
+    ("RCPT", "554 5.7.0 Blocked - see https://support.proofpoint.com/dnsbl-lookup.cgi?ip=192.0.2.7"),
+    ("RCPT", "550 5.7.1 Rejected: 2001:db8::7 is listed."),
+    ("dot", "550 5.7.1 Gmail has detected that this message is likely suspicious due to the very low reputation of the sending IP address."),
+    ("dot", "550 5.7.25 The IP address sending this message does not have a PTR record setup."),
+)
+FAILURES = (
+    ("RCPT", "550 5.1.1 The email account that you tried to reach does not exist."),
+    ("RCPT", "550 5.4.1 Recipient address rejected: Access denied. [AM4PEPF00025F9A.EURPRD83.prod.outlook.com 2025-03-01T10:11:12.345Z]"),
+    ("RCPT", "550 5.5.0 Requested action not taken: mailbox unavailable (S2017062302)."),
+    ("RCPT", "550 No such user here (your IP is 192.0.2.7)"),
+    ("RCPT", "550 <ip.blacklist@outside.test>: Recipient address rejected"),
+    ("dot", "550 5.7.1 [192.0.2.7 12] Gmail has detected that this message is likely unsolicited mail."),
+    ("dot", "554 5.7.1 The message contains a URL that is on a blocklist"),
+)
+
 
 def strangers(count: int, name: str = "stranger") -> list[str]:
     return [f"{name}{next(NUMBERS)}@outside.test" for _ in range(count)]
@@ -119,6 +141,16 @@ class Users(LimitCase):
         eventually(lambda: [x for x in self.server.logs().splitlines() if '"limit.held"' in x and message in x], "the event")
         self.is_held(client, "more than 30 % of a day's recipients failed")
 
+    def test_only_refusals_that_concern_the_recipient_or_the_message_count_as_failures(self):
+        for counts, (stage, reply) in [(0, block) for block in OWN_BLOCKS] + [(1, failure) for failure in FAILURES]:
+            with self.subTest(reply):
+                self.remote.rules = [Rule(stage, reply)]
+                client = self.sender(f"honest{next(NUMBERS)}")
+                message = send(client, *strangers(1))
+                eventually(lambda: "failed" in self.events(message), "the failure")
+                self.assertEqual(self.row(client.user, "failed_percent")[0], 100 * counts)
+        self.remote.rules = []
+
     def test_a_user_inherits_each_limit_that_is_not_set_for_him(self):
         self.server.add_domain("firm.test")
         boss, clerk = self.sender("boss@firm.test"), self.sender("clerk@firm.test")
@@ -189,9 +221,10 @@ class Domains(LimitCase):
 
     def test_failures_of_all_users_count_together(self):
         self.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="guess")]
+        self.remote.rules.append(Rule("RCPT", "554 5.7.1 Client host blocked using zen.spamhaus.org", match="blocked"))
         clients = self.domain("guess.test", "--failed-percent", "10")
         for client in clients:
-            send(client, *strangers(20), *strangers(5, "guess"))
+            send(client, *strangers(15), *strangers(5, "blocked"), *strangers(5, "guess"))
         eventually(lambda: self.row("guess.test", "failed_percent", "total")[0] == 20, "the failures")
         self.is_held(clients[0], "guess.test in total: more than 10 % of a day's recipients failed")
 

@@ -2,6 +2,7 @@
 # Covers: frontend/smtp/** frontend/mail/** frontend/relay/lists frontend/sieve_host storage/apply/delivery
 
 import itertools
+import secrets
 
 import case
 from list_case import ListCase
@@ -41,7 +42,7 @@ class Case(ListCase):
 
 
 class Others(Case):
-    settings = {"limits.count_local": "others"}
+    """This value is the default."""
 
     def test_the_twelfth_message_is_refused_and_colleagues_stay_reachable(self):
         self.server.ctl("limit", "set", self.user, "--recipients-hour", "10")
@@ -80,6 +81,31 @@ class Others(Case):
         self.server.ctl("queue", "hold", "--tenant", self.tenant)
         self.assertEqual(self.write(self.strangers[0]), ON_HOLD + "the tenant is on hold")
         self.assertRegex(self.write(self.colleague), "^250 ")
+
+    def test_a_removed_users_paused_list_stays_held_until_it_is_released(self):
+        members = self.people("member", 450, self.other)
+        everybody = self.alias(f"list@{self.own}", *members)
+        self.server.ctl("limit", "set", self.user, "--recipients-hour", "none")
+        self.hold()
+        self.assertRegex(self.write(everybody), "^250 ")
+        eventually(lambda: [item["reply"] for item in self.ask("queue", "list")] == ["the sender's account is on hold"], "the list to pause")
+        self.server.ctl("user", "remove", self.user, "--erase")
+        eventually(lambda: [item["state"] for item in self.ask("queue", "list")] == ["held"], "the hold")
+        self.assertEqual(self.counts(members), {0: 450})
+        eventually(lambda: self.server.ctl("queue", "release", "--from", self.user, check=False).returncode == 0, "the release")
+        self.drain()
+        self.assertEqual(self.counts(members), {1: 450})
+
+    def test_a_removed_users_held_redirect_is_delivered_when_it_is_released(self):
+        self.script(self.colleague, f'redirect "{self.strangers[0]}";')
+        self.hold()
+        body = "".join(secrets.token_hex(35) + "\r\n" for _ in range(6000))  # The relay has to upload it in chunks.
+        self.client.sendmail(self.user, [self.colleague], f"From: {self.user}\r\nSubject: goodbye\r\n\r\n{body}")
+        self.wait_queued(self.strangers[:1], "--state", "held")
+        self.server.ctl("user", "remove", self.user, "--erase")
+        eventually(lambda: self.server.ctl("queue", "release", "--all", check=False).returncode == 0, "the release")
+        self.drain()
+        self.assertEqual(self.counts(self.strangers[:1]), {1: 1})
 
     def test_a_colleagues_redirects_count_and_wait_during_a_hold(self):
         self.script(self.colleague, "".join(f'redirect "{to}";' for to in self.strangers))

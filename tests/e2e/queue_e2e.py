@@ -128,11 +128,51 @@ class Queue(QueueCase):
         dropped = [address for e in self.ask("trace", client.user) if e["event"] == "dropped" for address in e["to"]]
         self.assertEqual(sorted(dropped), sorted(readers))
 
-    def test_removing_a_user_says_what_goes_with_him(self):
-        message = self.deferred(self.sender("leaver"), "later@one.test", "later@two.test")
-        self.assertIn("dropped with the account: 2", self.server.ctl("user", "remove", "leaver@example.test").stdout)
-        self.assertEqual(self.queued(), [])
-        eventually(lambda: "dropped" in self.events(message), "the trace of the purge")
+    def test_removing_a_user_leaves_deferred_mail_to_be_sent(self):
+        for name, options in ("leaver", ()), ("erased", ("--erase",)):
+            address, to = f"{name}@example.test", f"later-{name}@one.test"
+            self.remote.rules = [Rule("RCPT", LATER, match="later")]
+            client = self.sender(name)
+            client.sendmail(address, [to], f"From: {address}\r\nSubject: large\r\n\r\n" + "the contract\r\n" * 5000)
+            self.wait_queued([to], "--state", "waiting")
+            for dry_run in ("--dry-run",), ():
+                self.assertIn("will still get it: 1;", self.server.ctl("user", "remove", address, *options, *dry_run).stderr)
+            self.assertEqual(self.queued("--from", address), [to])
+            self.remote.rules = []
+            self.server.ctl("queue", "retry", "--from", address)
+            self.remote.wait_messages(to=to)
+            self.wait_queued([])
+
+    def test_the_held_mail_of_a_removed_user_waits_for_an_administrator(self):
+        client = self.sender("suspect")
+        self.server.ctl("queue", "hold", "--account", client.user, "--reason", "complaints")
+        spam, _ = send(client, "victim@held.test"), send(client, "friend@held.test")
+        self.assertIn("drops the mail: 2", self.server.ctl("user", "remove", client.user).stderr)
+        self.server.ctl("user", "restore", client.user)  # This waits until the shard has processed the removal.
+        self.server.ctl("user", "remove", client.user, "--erase")
+        self.assertEqual([(p["state"], p["held"]) for p in self.ask("queue", "list")], [("held", "complaints")] * 2)
+        self.assertEqual(self.ask("queue", "drop", spam)["recipients"], 1)
+        self.assertEqual(self.ask("queue", "release", "--from", client.user)["recipients"], 1)
+        self.remote.wait_messages(to="friend@held.test")
+        self.wait_queued([])
+        self.assertEqual(self.remote.messages_to("victim@held.test"), [])
+
+    def test_the_next_holder_of_an_address_gets_no_bounce_of_a_removed_user(self):
+        message = self.deferred(self.sender("former"), "later@former.test")
+        self.server.ctl("user", "remove", "former@example.test")
+        self.sender("former")
+        self.remote.rules = [Rule("RCPT", "550 5.1.1 no such user")]
+        self.server.ctl("queue", "retry", message)
+        self.wait_queued(["later@former.test"], "--site", "undeliverable mail")
+        self.assertEqual(self.uids(self.imap("former", "INBOX")), [])
+
+    def test_a_bounce_follows_a_renamed_user_instead_of_the_address(self):
+        message = self.deferred(self.sender("maiden"), "later@maiden.test")
+        self.server.ctl("user", "rename", "maiden@example.test", "married@example.test", "--no-alias")
+        self.sender("maiden")
+        self.server.ctl("queue", "bounce", message)
+        eventually(lambda: "dsn" in self.events(message), "the DSN")
+        self.assertEqual([self.ask("user", "show", f"{name}@example.test")["used_messages"] for name in ("maiden", "married")], [0, 1])
 
     def test_a_trace_follows_each_recipient_to_its_reply_and_dsn(self):
         message = send(self.sender("traced"), "friend@trace.test", "nobody@trace.test", "later@trace.test")
@@ -182,6 +222,16 @@ class History(QueueCase):
         self.server.settings["relay.history"] = "1 s"
         self.server.restart()
         eventually(lambda: not self.known(messages[-1]), "the last trace to go")
+
+
+class Level11(QueueCase):
+    settings = {"cluster.level_max": "11"}
+
+    def test_a_user_with_queued_mail_is_not_removed_while_that_would_drop_it(self):
+        self.server.ctl("queue", "stop")
+        send(self.sender("early"), "friend@early.test")
+        self.assertIn("still has outgoing mail", self.fails(1, "user", "remove", "early@example.test"))
+        self.assertEqual(self.queued(), ["friend@early.test"])
 
 
 if __name__ == "__main__":

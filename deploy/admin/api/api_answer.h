@@ -50,6 +50,7 @@ struct api_answer {
     const char *type; /* static */
     struct buf body;
     char etag[VERB_ETAG_BYTES]; /* empty: none */
+    uint64_t queued;            /* With 204: the recipients that removed users have left in the queue. */
 };
 
 void api_answer_init(struct api_answer *a);

@@ -147,6 +147,7 @@ static void note_gather(struct verb *v, const struct verb_note *note)
     pthread_mutex_lock(&r->lock);
     if (note->kind == NOTE_WARNING) {
         note_keep(&r->warnings, text);
+        r->queued += note->queued;
     } else if (note->kind == NOTE_SENTENCE || note->kind == NOTE_ADVICE) {
         note_keep(&r->sentences, text);
     } else {
@@ -249,6 +250,7 @@ static enum err success_write(const struct api_result *r, const struct api_route
 {
     if (api_route_is(route, "DELETE") && !r->is_dry_run) {
         a->status = 204;
+        a->queued = r->queued;
         return OK;
     }
     a->status = v->created ? 201 : 200;

@@ -13,6 +13,7 @@ struct api_result {
     struct verb_json json;
     bool is_list;
     bool is_dry_run;      /* The request has `dry_run`, so a DELETE is answered with a result too. */
+    uint64_t queued;      /* The sum over the notes of verb_warn_queued. */
     uint64_t skip, limit; /* as in struct api_params */
     uint64_t rows;        /* that the verb has given */
 

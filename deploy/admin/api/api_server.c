@@ -1,4 +1,5 @@
 /* A request's way on its fiber: the route, the rate, who sends it, the verb, and the answer. */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "deploy/admin/api/api_brand.h"
@@ -250,6 +251,11 @@ static enum err answer_fields_add(struct visit *t)
     const struct api_answer *a = &t->answer;
     if (a->etag[0] != '\0') {
         TRY(http_answer_field(t->x, "ETag", a->etag));
+    }
+    if (a->status == 204 && a->queued > 0) {
+        char number[24];
+        snprintf(number, sizeof(number), "%" PRIu64, a->queued);
+        TRY(http_answer_field(t->x, "X-Pillarbox-Queued-Recipients", number));
     }
     if (a->status == 401) {
         TRY(http_answer_field(t->x, "WWW-Authenticate", "Bearer"));

@@ -7,6 +7,7 @@
 struct purge_queued {
     uint64_t entry_ms;    /* when it was hidden; its messages count as expunged then */
     struct slice keep_as; /* the mailbox's name under which its messages are kept; empty: they are not kept */
+    /* For a whole account, keep_as holds the position of queue_removed_step instead. */
 };
 MUST_CHECK enum err purge_queue_put(const struct store *s, struct account_id a, uint32_t mailbox,
                                     const struct purge_queued *q);

@@ -1,9 +1,10 @@
 /* OpAccountRemove: hides an account. OpPurge then deletes its rows in steps. If the account is kept, OpPurge deletes
- * only its queued mail and uploads, and the rest waits for OpAccountRestore or OpKeptDrop. ERR_NOTFOUND, ERR_LIMIT,
- * ERR_STALE, ERR_LOCKED. */
+ * only its uploads, and the rest waits for OpAccountRestore or OpKeptDrop. For its queued mail, see
+ * apply/queue/queue_removed.h. ERR_NOTFOUND, ERR_LIMIT, ERR_STALE, ERR_LOCKED. */
 #include "storage/apply/account/account_op.h"
 #include "storage/apply/account/purge_queue.h"
 #include "storage/mailbox/restorable.h"
+#include "storage/queue/parcel.h"
 
 struct account_remove_plan {
     struct op_account *account;
@@ -12,7 +13,6 @@ struct account_remove_plan {
 
 static enum err check_unchanged(struct op_context *ox, const Pb__OpAccountRemove *req, const struct op_account *a)
 {
-    struct key parcels;
     bool none;
     if (req->before_modseq == 0 || ox->head.level < LEVEL_LEAVERS) {
         return OK;
@@ -20,8 +20,7 @@ static enum err check_unchanged(struct op_context *ox, const Pb__OpAccountRemove
     if (a->row.modseq >= req->before_modseq) {
         return ERR_STALE;
     }
-    key_account(&parcels, &ox->store, a->id, ACCOUNT_PARCELS);
-    TRY(store_range_empty(&ox->store, &parcels, &none));
+    TRY(parcel_none(&ox->store, a->id, &none));
     return none ? OK : ERR_LOCKED;
 }
 

@@ -1,5 +1,5 @@
 /* OpAccountRestore: an account that was removed and kept lives again, with its mail, password and quota. ERR_NOTFOUND,
- * ERR_INVAL, ERR_LIMIT; ERR_LOCKED: its queued mail has not been dropped yet, and must not leave after all.
+ * ERR_INVAL, ERR_LIMIT; ERR_LOCKED: OpPurge has not been through its queued mail yet.
  *
  * From LEVEL_PRUNE on, an account that gets another address is local and forgets its source, which may have another
  * customer under that address. */

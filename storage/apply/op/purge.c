@@ -51,7 +51,8 @@ static enum err purge_queued_mailbox(struct op_context *ox, struct op_account *a
     return purge_mailbox(ox, a, (uint32_t)mailbox, &done);
 }
 
-/* It is in the queue until its uploads and queued mail are gone. Then it is an idle account like others. */
+/* The account is in the purge queue until its uploads are gone and its queued mail has been visited. Then it is an idle
+ * account like others. */
 static enum err purge_kept_account(struct op_context *ox, struct op_account *a)
 {
     struct purge_queued q;

@@ -2,6 +2,7 @@
  * held, have had another attempt meanwhile, or whose account is moving. ERR_INVAL, ERR_LIMIT. */
 #include "proto/mail/queue_lease.h"
 #include "storage/apply/queue/queue_lifetime.h"
+#include "storage/apply/queue/queue_removed.h"
 #include "storage/apply/queue/source_turn.h"
 #include "storage/queue/hold.h"
 
@@ -61,7 +62,7 @@ static enum err keep_back(struct queue_work *q, const struct parcel *p, bool *ou
 {
     struct hold hold;
     if (parcel_is_notice(&p->row)) {
-        return OK;
+        return queue_removed_notice(q, p, out_kept);
     }
     if (parcel_is_source_mail(&p->row)) { /* it is not the account's own mail, which a hold of sending stops */
         return source_turn_keep_back(q, p, out_kept);
@@ -70,6 +71,10 @@ static enum err keep_back(struct queue_work *q, const struct parcel *p, bool *ou
     if (hold.on) {
         *out_kept = true;
         return set_aside(q, p);
+    }
+    TRY(queue_removed_list(q, p, out_kept));
+    if (*out_kept) {
+        return OK;
     }
     return return_if_overdue(q, p, out_kept);
 }

@@ -71,6 +71,9 @@ static enum err outcome_failed(const struct result_step *r, struct queue_parcel 
     TRY(queue_parcel_trace(p, who, event));
     p->left.bits &= ~who.bits;
     TRY(queue_parcel_notify(p, who, PB__QUEUE_ACTION__ACTION_FAILED, reply));
+    if (o->own_block && r->q->ox->head.level >= LEVEL_OWN_BLOCKS) {
+        return OK;
+    }
     return queue_limits_count_failed(&p->mail, (uint32_t)__builtin_popcountll(who.bits), &r->receipt->held);
 }
 

@@ -31,6 +31,9 @@ static enum err find_location(struct op_context *ox, const Pb__OpSend *req, cons
         return op_account_any(ox, 0, &location->account);
     }
     enum err e = queue_account(ox, mail->account, &location->account);
+    if (e == OK && queue_account_is_removed(location->account->row.state)) {
+        e = ERR_NOTFOUND;
+    }
     bool forwarded = (mail->message->flags & QUEUE_FLAG_FORWARDED) != 0;
     bool outlives = req->handoff || forwarded;
     if (e == OK && forwarded) {

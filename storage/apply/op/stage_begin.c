@@ -4,6 +4,7 @@
 #include "storage/apply/delivery/handoff.h"
 #include "storage/apply/context/staging.h"
 #include "storage/mailbox/remote.h"
+#include "storage/queue/parcel.h"
 
 struct stage_begin_plan {
     struct op_account *account;
@@ -47,6 +48,17 @@ static enum err stage_begin_check(const struct op_context *ox, const Pb__OpStage
     return quota_check(p->account, 1, 0);
 }
 
+/* A relay stages a body for a removed account when it delivers that account's queued mail to local users. */
+static enum err removed_sender(struct op_context *ox, uint64_t account, struct op_account **out)
+{
+    bool none;
+    TRY(parcel_none(&ox->store, (struct account_id){account}, &none));
+    if (none) {
+        return ERR_NOTFOUND;
+    }
+    return op_account_any(ox, account, out);
+}
+
 /* Deliveries, and the move itself, can stage a body here for an account that lives in another shard (adr/0010). */
 static enum err own_account(struct op_context *ox, const Pb__OpStageBegin *req, struct op_account **out)
 {
@@ -55,6 +67,9 @@ static enum err own_account(struct op_context *ox, const Pb__OpStageBegin *req, 
         return op_account_any(ox, 0, out);
     }
     enum err e = op_own_account(ox, req->account, out);
+    if (e == ERR_NOTFOUND && req->away && ox->head.level >= LEVEL_REMOVED_SENDERS) {
+        return removed_sender(ox, req->account, out);
+    }
     if (e != ERR_MOVED || !req->away) {
         return e;
     }

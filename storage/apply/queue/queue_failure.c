@@ -13,8 +13,7 @@ static bool is_copy(const Pb__QueueParcel *parcel)
     return parcel->domain[0] == '\0';
 }
 
-/* Whether the sender is the account that queues it: a submission, a generated message, or a redirect with :notify. */
-static bool is_own_mail(const Pb__QueueMessage *m)
+bool queue_is_own_mail(const Pb__QueueMessage *m)
 {
     if ((m->flags & QUEUE_FLAG_OWNER_TOLD) != 0) {
         return false;
@@ -26,7 +25,7 @@ static bool is_own_mail(const Pb__QueueMessage *m)
 /* 0: there is none. */
 static uint64_t owner_of(const struct queue_mail *m, const Pb__QueueParcel *parcel)
 {
-    if (parcel->owner != 0 || is_copy(parcel) || is_own_mail(m->message)) {
+    if (parcel->owner != 0 || is_copy(parcel) || queue_is_own_mail(m->message)) {
         return parcel->owner;
     }
     return m->account.v;
@@ -37,7 +36,7 @@ static bool author_declines(const struct queue_mail *m, const Pb__QueueParcel *p
 {
     bool dsn = m->message->reverse_path[0] == '\0' && m->message->sender[0] == '\0' && notify == QUEUE_NOTIFY_NEVER;
     return !is_copy(parcel) && parcel->privacy == PB__FORWARD_PRIVACY__FORWARD_OPEN &&
-           (is_own_mail(m->message) || (dsn && owner_of(m, parcel) == 0));
+           (queue_is_own_mail(m->message) || (dsn && owner_of(m, parcel) == 0));
 }
 
 static enum failure_step step_for(const struct queue_mail *m, const struct queue_failure *f, uint32_t notify)
@@ -216,7 +215,7 @@ enum err queue_failure_of_removed(const struct queue_parcel *p, bool *out_copied
     m.row.counted = 0;
     m.row.charged_bytes = 0;
     if (p->content->for_owner || queue_is_undeliverable(&p->row) ||
-        (is_own_mail(m.message) && !parcel_is_source_mail(&p->row))) {
+        (queue_is_own_mail(m.message) && !parcel_is_source_mail(&p->row))) {
         f.first = FAILURE_NOTIFY_OWNER;
     }
     *out_copied = outlives_account(p) && queue_failure_needs_message(&m, &f);

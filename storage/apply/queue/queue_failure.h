@@ -30,3 +30,7 @@ MUST_CHECK enum err queue_failure_of_removed(const struct queue_parcel *p, bool 
 bool queue_is_undeliverable(const struct parcel_row *row);
 /* The site in which such a parcel is tried again. */
 uint64_t queue_undeliverable_site(const struct queue_parcel *p);
+
+/* Whether the sender is the account that queues the message: a submission, a generated message, or a redirect with
+ * :notify. */
+bool queue_is_own_mail(const Pb__QueueMessage *m);

@@ -114,13 +114,16 @@ static enum err notice_expire(struct queue_parcel *p)
     return queue_failure_of_notice(p, "the sender could not be told for a day");
 }
 
-/* A forward that was queued before its account was held outlasts the hold, if its sender cannot be told. */
+/* A forward that was queued before its account was held outlasts the hold, if its sender cannot be told.
+ * Nobody can be told about the held mail of a removed account either, so that mail waits for an administrator. */
 static enum err mail_expire(struct queue_parcel *p)
 {
     const uint32_t untold = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN;
     struct hold hold;
+    bool removed;
     TRY(hold_get(p->mail.q->store, p->id.account, &hold));
-    if (hold.on && (p->mail.row.flags & untold) == untold) {
+    TRY(queue_sender_removed(p->mail.q->ox, p->id.account, &removed));
+    if ((hold.on && (p->mail.row.flags & untold) == untold) || (removed && p->row.state == PARCEL_HELD)) {
         p->row.expires_ms = p->mail.q->now_ms + HELD_FORWARD_EXTRA_MS;
         return OK;
     }

@@ -46,7 +46,9 @@ enum err queue_limits_count_failed(const struct queue_mail *m, uint32_t recipien
     struct key k;
     struct send_counter counter;
     struct send_excess excess;
-    if (m->row.counted == 0) {
+    bool removed;
+    TRY(queue_sender_removed(m->q->ox, m->account, &removed));
+    if (m->row.counted == 0 || removed) {
         return OK;
     }
     key_account(&k, m->q->store, m->account, ACCOUNT_SEND_COUNTS);

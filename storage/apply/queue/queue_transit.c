@@ -137,20 +137,25 @@ static enum err purge_queued_rows(struct queue_work *q, const struct op_account 
     return OK;
 }
 
+enum err queue_forget_account(const struct store *s, struct account_id a)
+{
+    struct key counts;
+    key_account(&counts, s, a, ACCOUNT_SEND_COUNTS);
+    TRY(store_del_any(s, &counts));
+    TRY(future_release_del(s, a));
+    TRY(source_queue_del(s, a));
+    return hold_del(s, a);
+}
+
 enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *out_done)
 {
     struct queue_work q;
-    struct key counts;
     TRY(queue_work_begin(&q, ox));
     TRY(store_optional(purge_queued_rows(&q, a)));
     *out_done = !q.dirty;
     if (q.dirty) {
         return queue_work_end(&q);
     }
-    key_account(&counts, q.store, a->id, ACCOUNT_SEND_COUNTS);
-    TRY(store_del_any(q.store, &counts));
     TRY(queued_bytes_put(q.store, a->id, 0));
-    TRY(future_release_del(q.store, a->id));
-    TRY(source_queue_del(q.store, a->id));
-    return hold_del(q.store, a->id);
+    return queue_forget_account(q.store, a->id);
 }

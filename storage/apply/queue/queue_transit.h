@@ -14,3 +14,5 @@ MUST_CHECK enum err queue_arrival_take(struct queue_work *q, struct account_id a
  * and its hold and counters are gone too.
  */
 MUST_CHECK enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *out_done);
+/* Deletes the account's hold and its counters, except for the size of its queued mail. */
+MUST_CHECK enum err queue_forget_account(const struct store *s, struct account_id a);

@@ -36,7 +36,18 @@ enum err queue_work_end(struct queue_work *q)
 enum err queue_account(struct op_context *ox, uint64_t account, struct op_account **out)
 {
     TRY(op_account_any(ox, account, out));
+    if (queue_account_is_removed((*out)->row.state) && ox->head.level < LEVEL_REMOVED_SENDERS) {
+        return ERR_NOTFOUND;
+    }
     return queue_account_state((*out)->row.state);
+}
+
+enum err queue_sender_removed(struct op_context *ox, struct account_id account, bool *out)
+{
+    struct op_account *a;
+    TRY(store_required(op_account_any(ox, account.v, &a)));
+    *out = queue_account_is_removed(a->row.state) && ox->head.level >= LEVEL_REMOVED_SENDERS;
+    return OK;
 }
 
 enum err queue_announce_account(struct op_context *ox, struct account_id a)

@@ -22,6 +22,8 @@ MUST_CHECK enum err queue_work_end(struct queue_work *q);
 
 /* The account of a parcel. Errors as of queue_account_state; *out is set with ERR_MOVED too. */
 MUST_CHECK enum err queue_account(struct op_context *ox, uint64_t account, struct op_account **out);
+/* Finds out whether the account of a parcel was removed, while its mail stays in the queue (queue_removed.h). */
+MUST_CHECK enum err queue_sender_removed(struct op_context *ox, struct account_id account, bool *out);
 /* Tells the node that any mail of the account may be due now; with account 0, any of the shard. */
 MUST_CHECK enum err queue_announce_account(struct op_context *ox, struct account_id a);
 

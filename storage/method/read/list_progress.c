@@ -1,6 +1,7 @@
 /* ReadListProgress: the members that a queued message for large lists has served so far. */
 #include "storage/method/read.h"
 #include "storage/queue/list_steps.h"
+#include "storage/queue/parcel.h"
 
 static enum err list_progress_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                                   struct buf *attach)
@@ -8,12 +9,9 @@ static enum err list_progress_run(struct read_context *rc, const ProtobufCMessag
     const Pb__ReadListProgress *req = (const Pb__ReadListProgress *)request;
     const struct store s = method_store(rc);
     struct list_step_id id = {{req->account}, req->email, req->step};
-    struct account_row account;
     struct queued_row message;
     Pb__ReadListProgressResult answer = PB__READ_LIST_PROGRESS_RESULT__INIT;
-    if (id.account.v != 0) {
-        TRY(account_get_live(&s, id.account, &account));
-    }
+    TRY(queue_account_check(&s, id.account));
     TRY(queued_get_row(&s, id.account, id.email, &message));
     for (; !answer.more; id.number++) {
         struct slice members;

@@ -2,6 +2,7 @@
  * to a replica that lags, a new message would seem to be gone. */
 #include "storage/mailbox/email.h"
 #include "storage/method/read.h"
+#include "storage/queue/parcel.h"
 #include "storage/queue/queued.h"
 
 static enum err queue_body_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
@@ -10,13 +11,10 @@ static enum err queue_body_run(struct read_context *rc, const ProtobufCMessage *
     const Pb__ReadQueueBody *req = (const Pb__ReadQueueBody *)request;
     const struct store s = method_store(rc);
     const struct account_id a = {req->account};
-    struct account_row account;
     struct queued_row message;
     struct email_row email;
     Pb__ReadQueueBodyResult answer = PB__READ_QUEUE_BODY_RESULT__INIT;
-    if (a.v != 0) {
-        TRY(account_get_live(&s, a, &account));
-    }
+    TRY(queue_account_check(&s, a));
     TRY(queued_get_row(&s, a, req->email, &message));
     TRY(email_get(&s, a, req->email, &email));
     TRY(method_body_range(&s, &email, req->offset, req->length, attach));

@@ -237,7 +237,7 @@ static enum err check_shard(struct queue_list_page *p)
         TRY(take_step(p));
         TRY(seek_account(p));
         TRY(store_required(account_get(&p->store, p->at.account, &row)));
-        if (row.state == ACCOUNT_SHARD || account_readable(row.state) == OK) {
+        if (queue_account_readable(row.state) == OK) {
             TRY(store_optional(check_parcels(p)));
         }
         p->at = (struct parcel_id){.account = {p->at.account.v + 1}};
@@ -247,13 +247,12 @@ static enum err check_shard(struct queue_list_page *p)
 
 static enum err queue_list_page_fill(struct queue_list_page *p)
 {
-    struct account_row row;
     TRY(hold_get_switch(&p->store, &p->stop));
     if (p->filter->account == 0) {
         return store_optional(check_shard(p));
     }
     p->at.account.v = p->filter->account;
-    TRY(account_get_live(&p->store, p->at.account, &row));
+    TRY(queue_account_check(&p->store, p->at.account));
     return store_optional(check_parcels(p));
 }
 

@@ -28,9 +28,9 @@ static const struct verb_param user_remove_params[] = {
 
 static const struct verb_cell user_remove_fields[] = {
     {"kept", CELL_BOOL, "Whether the removed account is retained, so that `user restore` can restore it."},
-    {"dropped_recipients", CELL_NUMBER,
-     "Number of recipients in the user's queued outgoing mail whose deliveries were cancelled when the account was "
-     "removed."},
+    {"queued_recipients", CELL_NUMBER, "Number of recipients of the user's outgoing mail, which stays in the queue."},
+    {"held_recipients", CELL_NUMBER,
+     "Number of those recipients whose mail is held until an administrator releases or drops it."},
     {"deleted_messages", CELL_NUMBER, "Number of messages that would be deleted. Returned only with `dry_run`."},
     {"deleted_bytes", CELL_BYTES, "Total size of the messages that would be deleted. Returned only with `dry_run`."},
     {NULL},
@@ -77,8 +77,12 @@ static enum err removal_preview(struct verb *v, const char *address)
 {
     struct verb_user_row user;
     SCOPED(verb_memberships_close) struct verb_memberships *aliases = NULL;
+    struct verb_removal r = {.erase = false};
     TRY(verb_user_row_find(v, address, &user));
-    VERB_FIELDS(v, {"deleted_messages", .number = user.row->used_messages},
+    TRY(verb_removal_queued(v, user.shard, user.account, &r));
+    verb_removal_queued_warn(v, address, &r);
+    VERB_FIELDS(v, {"queued_recipients", .number = r.queued}, {"held_recipients", .number = r.held},
+                {"deleted_messages", .number = user.row->used_messages},
                 {"deleted_bytes", .number = user.row->used_bytes});
     verb_say(v, "nothing was changed; messages that would be deleted: %" PRIu64, user.row->used_messages);
     TRY(verb_memberships_open(v, address, &aliases));
@@ -104,11 +108,9 @@ static enum err user_remove_run(struct verb *v)
     if (e == ERR_NOTFOUND && aliases > 0) { /* the user was removed before */
         e = OK;
     }
-    if (r.dropped > 0) {
-        verb_say(v, "queued recipients dropped with the account: %" PRIu64, r.dropped);
-    }
     TRY(e);
-    VERB_FIELDS(v, {"kept", .flag = r.kept}, {"dropped_recipients", .number = r.dropped});
+    VERB_FIELDS(v, {"kept", .flag = r.kept}, {"queued_recipients", .number = r.queued},
+                {"held_recipients", .number = r.held});
     if (r.kept) {
         verb_say(v, "%s is kept for storage.undelete_retention; `pillarbox ctl user restore` brings it back", address);
     }
@@ -122,7 +124,7 @@ static enum err user_remove_run(struct verb *v)
 VERB(user_remove) = {
     .name = "user remove",
     .group = GROUP_USERS,
-    .help = "delete an account and all its mail, including queued outgoing mail; with --erase, nothing is retained for "
+    .help = "delete an account and its mail, except for queued outgoing mail; with --erase, nothing is retained for "
             "`user restore`; --from-aliases also removes the address from its tenant's aliases and forwards",
     .params = user_remove_params,
     .fields = user_remove_fields,

@@ -50,6 +50,7 @@ struct verb_note {
     const char *verb;    /* NULL: the text needs neither the verb's name nor a subject before it */
     const char *subject; /* may be NULL */
     struct slice text;
+    uint64_t queued; /* of verb_warn_queued */
 };
 
 /* Of long work. It is reported at its beginning, after steps, and at its end. */

@@ -56,6 +56,11 @@ void verb_warn_on(struct verb *v, const char *subject, const char *format, ...)
     NOTE_SEND(NOTE_WARNING, .verb = v->name, .subject = subject);
 }
 
+void verb_warn_queued(struct verb *v, const char *subject, uint64_t queued, const char *format, ...)
+{
+    NOTE_SEND(NOTE_WARNING, .verb = v->name, .subject = subject, .queued = queued);
+}
+
 void verb_warn_plain(struct verb *v, const char *format, ...)
 {
     NOTE_SEND(NOTE_WARNING);

@@ -131,15 +131,21 @@ static enum err count_page(struct verb *v, struct shard_id shard, const void *pa
     return OK;
 }
 
+enum err verb_queue_count_matching(struct verb *v, struct shard_id shard, Pb__QueueFilter *filter,
+                                   struct verb_queue_counts *io)
+{
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    req.filter = filter;
+    req.count_only = true;
+    return verb_queue_pages(v, shard, &req, count_page, io);
+}
+
 enum err verb_queue_count(struct verb *v, struct shard_id shard, struct account_id account,
                           struct verb_queue_counts *io)
 {
     Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
-    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
     filter.account = account.v;
-    req.filter = &filter;
-    req.count_only = true;
-    return verb_queue_pages(v, shard, &req, count_page, io);
+    return verb_queue_count_matching(v, shard, &filter, io);
 }
 
 static enum err switch_write(struct verb *v, struct shard_id shard, struct account_id account, const char *reason)

@@ -114,6 +114,8 @@ struct verb_queue_counts {
     uint64_t oldest_due_ms;                 /* of the handoffs that are due, likewise */
 };
 void verb_queue_counts_add(struct verb_queue_counts *counts, const Pb__ReadQueueListResult *r);
+MUST_CHECK enum err verb_queue_count_matching(struct verb *v, struct shard_id shard, Pb__QueueFilter *filter,
+                                              struct verb_queue_counts *io);
 /* Adds the mail of an account, or with account 0 that of the shard. */
 MUST_CHECK enum err verb_queue_count(struct verb *v, struct shard_id shard, struct account_id account,
                                      struct verb_queue_counts *io);

@@ -13,6 +13,8 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/removed.h"
 #include "deploy/admin/verbs/users/rename.h"
+#include "proto/base/minmax.h"
+#include "proto/mail/queue.h"
 #include "storage/mailbox/key.h"
 
 enum err verb_address_free_guard(struct verb *v, const char *param, const char *address)
@@ -58,6 +60,50 @@ static const char *account_words(struct verb *v, uint64_t account, uint64_t mess
     return arena_printf(&v->arena, "account=%" PRIu64 " messages=%" PRIu64 " bytes=%" PRIu64, account, messages, bytes);
 }
 
+enum err verb_removal_queued(struct verb *v, struct shard_id shard, struct account_id account, struct verb_removal *io)
+{
+    struct verb_queue_counts counts = {.oldest_ms = 0};
+    struct verb_queue_counts incoming = {.oldest_ms = 0};
+    Pb__QueueFilter for_source = PB__QUEUE_FILTER__INIT;
+    const enum err e = verb_queue_count(v, shard, account, &counts);
+    if (e != ERR_UNSUPPORTED) { /* an older node has no queue */
+        TRY(e);
+    }
+    if (counts.recipients[PB__QUEUE_ITEM__STATE__ANY] > 0) { /* The queue also has mail for a migrating account. */
+        for_source.account = account.v;
+        for_source.site = queue_site_of(slice_str(QUEUE_SITE_REMOTE_NAME));
+        TRY(verb_queue_count_matching(v, shard, &for_source, &incoming));
+    }
+    io->queued =
+        u64_minus(counts.recipients[PB__QUEUE_ITEM__STATE__ANY], incoming.recipients[PB__QUEUE_ITEM__STATE__ANY]);
+    io->held = u64_min(io->queued, u64_minus(counts.recipients[PB__QUEUE_ITEM__STATE__HELD],
+                                             incoming.recipients[PB__QUEUE_ITEM__STATE__HELD]));
+    return OK;
+}
+
+void verb_removal_queued_warn(struct verb *v, const char *address, const struct verb_removal *r)
+{
+    if (r->queued > 0) {
+        verb_warn_queued(v, address, r->queued,
+                         "the user's outgoing mail stays in the queue; recipients that will still get it: %" PRIu64
+                         "; recipients on hold until an administrator releases or drops the mail: %" PRIu64,
+                         r->queued - r->held, r->held);
+    }
+}
+
+/* An older cluster would drop the queued mail together with the account. */
+static enum err queued_guard(struct verb *v, const char *address, const struct verb_removal *r)
+{
+    const enum err e = r->queued > 0 ? verb_require(v, FEATURE_REMOVED_SENDERS) : OK;
+    if (e != ERR_UNSUPPORTED) {
+        return e;
+    }
+    verb_code(v, "mail_queued");
+    return verb_fail_on(v, ERR_LOCKED, NULL, address,
+                        "the user still has outgoing mail in the queue, which some nodes would drop; repeat the "
+                        "removal once the mail has left or all nodes are upgraded");
+}
+
 /* io_directory: the forward and the settings that are kept with it; they are read if it is empty. */
 static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct verb_removal *r,
                             ProtobufCBinaryData *io_directory)
@@ -65,16 +111,13 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
     struct shard_id shard = {t->shard};
     struct account_id account = {t->account};
-    struct verb_queue_counts queued = {.oldest_ms = 0};
     const Pb__ReadAccountResult *row;
     struct verb_unshared unshared;
-    enum err e = verb_queue_count(v, shard, account, &queued);
-    if (e != ERR_UNSUPPORTED) { /* an older node has no queue */
-        TRY(e);
-    }
     TRY(verb_account_read(v, shard, account, &row));
+    TRY(verb_removal_queued(v, shard, account, r));
+    TRY(queued_guard(v, t->name, r));
     /* After a rename that was cut short it is kept under this name. */
-    e = verb_rename_in_shard(v, t->name, NULL, shard, account, &unshared);
+    const enum err e = verb_rename_in_shard(v, t->name, NULL, shard, account, &unshared);
     verb_unshared_warn(v, t->name, &unshared);
     if (e != ERR_UNSUPPORTED) {
         TRY(e);
@@ -88,7 +131,7 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     op.before_modseq = r->before_modseq;
     verb_audit(v, t->name, account_words(v, t->account, row->used_messages, row->used_bytes), "");
     TRY(verb_call(v, shard, account, rpc_account_remove(&op)));
-    r->dropped = queued.recipients[PB__QUEUE_ITEM__STATE__ANY];
+    verb_removal_queued_warn(v, t->name, r);
     return verb_removed_is_kept(v, shard, account, &r->kept);
 }
 

@@ -11,8 +11,9 @@ struct verb_removal {
 
     /* Results. */
     bool kept;
-    uint64_t dropped; /* queued recipients */
-    size_t erased;    /* accounts that were removed earlier */
+    uint64_t queued; /* recipients of the outgoing mail that stays in the queue */
+    uint64_t held;   /* those of them that are held */
+    size_t erased;   /* accounts that were removed earlier */
 };
 
 /* Before a removal or a rename frees a user's address. It refuses a stronger administrator. To a customer it also
@@ -22,5 +23,11 @@ MUST_CHECK enum err verb_address_free_guard(struct verb *v, const char *param, c
 /* The same for all users of a domain, if the caller is a customer. Resets the arena. */
 MUST_CHECK enum err verb_addresses_free_guard(struct verb *v, const char *domain);
 
-/* ERR_NOTFOUND. */
+/* Counts `queued` and `held`. */
+MUST_CHECK enum err verb_removal_queued(struct verb *v, struct shard_id shard, struct account_id account,
+                                        struct verb_removal *io);
+/* Warns of that mail, if there is any. */
+void verb_removal_queued_warn(struct verb *v, const char *address, const struct verb_removal *r);
+
+/* Warns of the outgoing mail that stays in the queue. ERR_NOTFOUND. */
 MUST_CHECK enum err verb_user_remove(struct verb *v, const char *address, struct verb_removal *io);

@@ -390,4 +390,17 @@ TEST_F(Attempt, too_many_failures_hold_the_account)
     EXPECT_FALSE(begin(parcel().ref));
 }
 
+TEST_F(Attempt, a_block_of_our_address_counts_only_below_its_level)
+{
+    TestMail l = make_message(std::vector<std::string>(50, "a@x"));
+    l.failed_percent = 5;
+    post(l);
+    one.level = LEVEL_OWN_BLOCKS;
+    report({lease(), {{kFailed, {0, 1, 2}, "blocked", false, "5.7.1", true}}, PB__QUEUE_RESULT__WHAT__TRIED, 0});
+    EXPECT_EQ("", held);
+    one.level = LEVEL_OWN_BLOCKS - 1;
+    report({lease(), {{kFailed, {3, 4, 5}, "blocked", false, "5.7.1", true}}, PB__QUEUE_RESULT__WHAT__TRIED, 0});
+    EXPECT_NE("", held);
+}
+
 } // namespace

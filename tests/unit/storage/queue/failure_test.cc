@@ -1,4 +1,6 @@
 /* Each place in storage that gives mail up (deploy/docs/NOTICES.md). */
+#include <algorithm>
+
 extern "C" {
 #include "storage/apply/delivery/short_notice.h"
 #include "storage/driver/handoff_driver.h"
@@ -433,6 +435,56 @@ TEST_F(GivingUp, the_forwards_of_a_removed_account_are_told_or_held)
     post();
     remove_alice();
     EXPECT_EQ("held a@x, ready failed 5.2.1 a@x, held a@x", clear());
+}
+
+TEST_F(GivingUp, a_lease_outlasts_the_removal_and_the_account_goes_with_its_last_message)
+{
+    one.level = LEVEL_REMOVED_SENDERS;
+    const uint64_t body = one.index;
+    post();
+    post(forward(kAlice, kUnproven));
+    const Ref leased = lease();
+    remove_alice();
+    EXPECT_EQ(ERR_NOTFOUND, send({{make_message()}}));
+    one.now_ms += kHourMs;
+    one.purge_all();
+    EXPECT_EQ("leased a@x, ready a@x", queue());
+    EXPECT_EQ(kTaken, report({leased, {{kDelivered, {0}}}}));
+    EXPECT_EQ(kTaken, report({lease(), {{kDelivered, {0}}}}));
+    one.now_ms += kDayMs;
+    one.purge_all();
+    EXPECT_EQ("", queue() + one.check());
+    EXPECT_TRUE(rows_of(1).empty() && one.body_dead(body));
+}
+
+TEST_F(GivingUp, the_hold_of_a_removed_account_passes_to_all_its_parcels_which_do_not_expire)
+{
+    one.level = LEVEL_REMOVED_SENDERS;
+    TestMail many = make_message();
+    many.parcels.resize(250, {"a@x"});
+    post(many);
+    const Ref leased = lease();
+    hold(kAlice);
+    remove_alice();
+    EXPECT_EQ(kTaken, report({leased, {{kDeferred, {0}}}}));
+    age(30 * uint64_t{kDayMs});
+    const std::vector<Stored> all = parcels();
+    EXPECT_EQ(250, std::count_if(all.begin(), all.end(), [](const Stored &p) { return p.summary == "held a@x"; }));
+    command(PB__OP_QUEUE_CHANGE__HOW__RELEASE);
+    EXPECT_EQ(kTaken, report({lease(), {{kDelivered, {0}}}}));
+}
+
+TEST_F(GivingUp, a_failure_of_a_removed_senders_mail_is_held_instead_of_bounced)
+{
+    one.level = LEVEL_REMOVED_SENDERS;
+    post();
+    remove_alice();
+    refuse();
+    EXPECT_FALSE(begin(parcel().ref));
+    EXPECT_EQ("held a@x", clear());
+    post(forward(kBob, kProven));
+    refuse();
+    EXPECT_TRUE(begin(parcel().ref));
 }
 
 } // namespace

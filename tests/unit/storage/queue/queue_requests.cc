@@ -140,6 +140,7 @@ std::string report_op(const Report &r)
         out->rcpts = const_cast<uint32_t *>(o.rcpts.data());
         out->n_rcpts = o.rcpts.size();
         out->passed_dsn = o.passed_dsn;
+        out->own_block = o.own_block;
         out->reply = parts.make(pb__queue_reply__init);
         out->reply->text = out->reply->host = chars(o.text);
         out->reply->status = chars(o.status);

@@ -76,6 +76,7 @@ struct Outcome {
     std::string text = "said the server";
     bool passed_dsn = false;
     std::string status = "";
+    bool own_block = false;
 };
 
 struct Report {

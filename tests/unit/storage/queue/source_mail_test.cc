@@ -349,4 +349,16 @@ TEST_F(SourceMail, each_message_arrives_once_whatever_happens)
     EXPECT_EQ(accepted, std::set<uint64_t>(arrived.begin(), arrived.end()).size());
 }
 
+TEST_F(SourceMail, it_fails_when_its_account_is_removed_but_the_accounts_own_mail_stays)
+{
+    Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    one.level = LEVEL_REMOVED_SENDERS;
+    post();
+    remote_with({"first@here", "second@here"});
+    op.account = kAlice;
+    ASSERT_EQ(OK, apply(METHOD_ACCOUNT_REMOVE, wire(op.base), kAlice).status);
+    one.purge_all();
+    EXPECT_EQ("ready failed 5.1.1 first@here, ready failed 5.1.1 second@here, ready a@x", queue() + one.check());
+}
+
 } // namespace
