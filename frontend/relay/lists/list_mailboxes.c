@@ -11,6 +11,7 @@
 #include "frontend/relay/sending/relay_scheduler.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
+#include "proto/mail/list_pause.h"
 #include "proto/mail/outcome.h"
 
 #define STEP_ROWS_MAX 180             /* One request takes this many recipients whatever the size of its record. */
@@ -271,7 +272,7 @@ static enum err mailbox_step_run(struct list_expansion *x, struct mailbox_cursor
     const enum err e = mailbox_step_commit(x, s);
     if (e == ERR_THROTTLED && s->n_counted > 0) {
         x->status = "4.7.1";
-        x->reason = "the sender's account is on hold";
+        x->reason = LIST_PAUSE_REASON;
     }
     for (size_t i = 0; i < s->step.served.n_members; i++) {
         send_limits_end_outcomes(x->backend, s->decisions[i].tickets, e);
