@@ -187,3 +187,9 @@ enum err dir_tokens_rename(const struct store *s, struct arena *a, const char *f
     }
     return OK;
 }
+
+bool dir_token_may_move(const Pb__Token *t)
+{
+    return !t->no_domain_moves && (t->role == PB__TOKEN_ROLE__TOKEN_OPERATOR ||
+                                   (t->role == PB__TOKEN_ROLE__TOKEN_PROVIDER && t->domain_moves));
+}

@@ -26,3 +26,7 @@ bool dir_token_covers(const Pb__TokenState *outer, const Pb__TokenState *inner);
 /* After a user's rename. Bearer tokens and the grant follow, unless the user has left the tenant or the grant's domain.
  * All else ends. */
 MUST_CHECK enum err dir_tokens_rename(const struct store *s, struct arena *a, const char *from, char *to);
+
+/* Returns whether the token may move domains and accounts to another owner. An operator may unless the right was
+ * denied, and a provider only if it was granted. */
+bool dir_token_may_move(const Pb__Token *t);

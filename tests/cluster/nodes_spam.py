@@ -76,7 +76,7 @@ def main() -> None:
     try:
         with Remote() as remote:
             url = f"http://127.0.0.1:{rspamd.port}"
-            settings = {**remote.settings(), "rspamd.url": url, "submission.rspamd_url": url, "limits.count_local": "others"}
+            settings = {**remote.settings(), "rspamd.url": url, "submission.rspamd_url": url}
             stories(Cluster(pillarbox.binary(), settings=[f"{key}={value}" for key, value in settings.items()], mx=True), remote, rspamd)
     finally:
         rspamd.close()

@@ -80,7 +80,7 @@ class World:
     def customer(self, tenant: str, users: list[str], limits: dict | None = None) -> str:
         """Makes a tenant with the domain TENANT.example and these users, and returns their password."""
         self.put(f"/tenants/{tenant}", {"limits": limits} if limits else {})
-        self.put(f"/domains/{tenant}.example", {"tenant": tenant, "default_quota_bytes": 1 << 30})
+        self.put(f"/domains/{tenant}.example", {"tenant": tenant, "pending": False, "default_quota_bytes": 1 << 30})
         for user in users:
             self.put(f"/users/{user}@{tenant}.example", {"password_hash": HASH})
         return PASSWORD

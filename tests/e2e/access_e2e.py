@@ -123,7 +123,7 @@ class Customers(api.ApiCase, Ways):
         self.plan, self.free = f"{self.tenant}.test", f"free-{self.tenant}.test"
         self.provider.put(f"/tenants/{self.tenant}", {})
         for domain in self.plan, self.free:
-            self.provider.put(f"/domains/{domain}", {"tenant": self.tenant, "no_dkim": True})
+            self.provider.put(f"/domains/{domain}", {"tenant": self.tenant, "pending": False, "no_dkim": True})
         self.user = self.new_user(f"ann@{self.plan}")
         self.route = f"/users/{self.user}/access"
         self.customer = self.api.token("tenant", self.tenant)

@@ -42,7 +42,7 @@ class Tenants(api.ApiCase, QueueCase):
     def order(cls, tenant, *domains):
         cls.provider.put("/tenants/" + tenant, {})
         for domain in domains:
-            cls.provider.put("/domains/" + domain, {"tenant": tenant})
+            cls.provider.put("/domains/" + domain, {"tenant": tenant, "pending": False})
 
     def lines(self, client, subject, count=1):
         return eventually(lambda: len(found := client.items("/audit?subject=" + subject)) >= count and found, "lines of " + subject)
@@ -95,7 +95,7 @@ class Audit(Tenants):
     def test_a_line_about_two_scopes_shows_no_foreign_name(self):
         self.a.put("/users/mover@a.test", {"password_hash": HASH})
         self.server.ctl("identity", "add", "mover@a.test", "@b.test")
-        self.server.ctl("user", "rename", "mover@a.test", "moved@b.test", "--no-alias")
+        self.server.ctl("user", "rename", "mover@a.test", "moved@b.test", "--no-alias", "--move")
         self.assertIn("name=(hidden)", [line["after"] for line in self.lines(self.a, "mover@a.test", 3)])
         self.assertNotIn("b.test", json.dumps(self.a.items("/audit?subject=mover@a.test")))
         self.assertNotIn("a.test", json.dumps(self.b.items("/audit")))
@@ -287,7 +287,7 @@ class ApiCa(unittest.TestCase):
         service = api.Api(server, {**keys, "frontend.storage": server.rpc}).start()
         operator = service.token("operator")
         operator.put("/tenants/t", {})
-        operator.put("/domains/t.test", {"tenant": "t"})
+        operator.put("/domains/t.test", {"tenant": "t", "pending": False})
         operator.put("/users/u@t.test", {"password": "a password of u", "quota_bytes": 1000})
         operator.put("/users/u@t.test/vacation", {"enabled": True, "text": "away"})
         operator.post("/users/u@t.test/rename", {"to": "v@t.test"})

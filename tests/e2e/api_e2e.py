@@ -30,7 +30,7 @@ class Customers(api.ApiCase):
     def order(self, tenant, limits=None, **user):
         """Makes the tenant, its domain and first@ there, and returns a client with the tenant's token."""
         self.provider.put(f"/tenants/{tenant}", {"limits": limits or {}}, 201)
-        self.provider.put(f"/domains/{tenant}.test", {"tenant": tenant, "no_dkim": True}, 201)
+        self.provider.put(f"/domains/{tenant}.test", {"tenant": tenant, "pending": False, "no_dkim": True}, 201)
         own = self.token(name=tenant, role="tenant", scope=tenant)
         own.put(f"/users/first@{tenant}.test", user or {"password_hash": HASH}, 201)
         return own
@@ -193,7 +193,7 @@ class Billing(Customers):
         own, user = self.order("r", {"users": 5}), "/users/first@r.test"
         things = {"/tenants/r": {"external_id": "7", "limits": {"users": 5}},
                   "/domains/R.test": {"default_quota_bytes": GIB},
-                  "/domains/köln.test": {"tenant": "r", "no_dkim": True, "alias_of": "r.test"},
+                  "/domains/köln.test": {"tenant": "r", "pending": False, "no_dkim": True, "alias_of": "r.test"},
                   "/aliases/Info@r.test": {"targets": ["first@r.test"]},
                   "/aliases/@r.test": {"targets": ["first@r.test"]},
                   "/brand": {"color": "#0a7d55"},

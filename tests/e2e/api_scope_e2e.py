@@ -35,7 +35,7 @@ class Site:
         self.user, self.other, self.alias = (f"{name}@{self.domain}" for name in ("owner", word, "info"))
         self.at = f"/users/{self.user}"
         self.put(f"/tenants/{tenant}", {"external_id": word})
-        self.put(f"/domains/{self.domain}", {"tenant": tenant, "no_dkim": True})
+        self.put(f"/domains/{self.domain}", {"tenant": tenant, "pending": False, "no_dkim": True})
         for user in (self.user, self.other):
             self.put(f"/users/{user}", {"password_hash": HASH})
         self.put(f"/aliases/{self.alias}", {"targets": [self.user, self.other]})
@@ -65,7 +65,7 @@ class Site:
 
     @cached_property
     def second_domain(self):
-        return self.put(f"/domains/second-{self.domain}", {"tenant": self.tenant, "no_dkim": True})["domain"]
+        return self.put(f"/domains/second-{self.domain}", {"tenant": self.tenant, "pending": False, "no_dkim": True})["domain"]
 
     @cached_property
     def token(self):
@@ -279,7 +279,7 @@ class Scopes(api.ApiCase):
 
     def rival(self):
         s = Site(self, "rival", CONCEALED)
-        s.put(f"/domains/{CONCEALED}.test", {"tenant": s.tenant, "no_dkim": True})
+        s.put(f"/domains/{CONCEALED}.test", {"tenant": s.tenant, "pending": False, "no_dkim": True})
         s.put(f"{s.at}/vacation", {"text": CONCEALED})
         s.put(f"/tenants/{s.tenant}/brand", {"name": CONCEALED})
         s.put(f"{s.at}/senders", {"blocked": [f"{CONCEALED}@elsewhere.example"]})

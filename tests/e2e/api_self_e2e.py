@@ -75,7 +75,7 @@ class Settings(SelfCase):
 
     def test_a_forward_is_no_alias_to_a_tenants_limit(self):
         self.operator.put("/tenants/small", {"limits": {"aliases": 1}})
-        self.operator.put("/domains/small.test", {"tenant": "small", "no_dkim": True})
+        self.operator.put("/domains/small.test", {"tenant": "small", "pending": False, "no_dkim": True})
         for name in "a", "b":
             self.operator.put(f"/users/{name}@small.test", {})
             self.operator.put(f"/users/{name}@small.test/forward", {"targets": ["x@far.test"]})

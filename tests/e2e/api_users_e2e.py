@@ -43,7 +43,7 @@ class TenantCase(api.ApiCase):
         """A new tenant with these domains, and its client."""
         cls.provider.put(f"/tenants/{name}", {"limits": limits})
         for domain in domains:
-            cls.provider.put(f"/domains/{domain}", {"tenant": name, "no_dkim": True})
+            cls.provider.put(f"/domains/{domain}", {"tenant": name, "pending": False, "no_dkim": True})
         return cls.client("tenant", name)
 
     @classmethod
@@ -327,7 +327,7 @@ class Users(TenantCase):
             old.delete(f"/users/{name}")
         self.assertEqual([r["user"] for r in old.items("/removed-users?domain=moves.test")], ["x@moves.test"])
         account = old.items("/removed-users?domain=moves.test")[0]["account"]
-        self.provider.patch("/domains/moves.test", {"tenant": "new"})
+        self.operator.patch("/domains/moves.test", {"move": True, "tenant": "new"})
         self.assertEqual(new.items("/removed-users"), [])
         new.post("/users/x@moves.test/restore", {"account": account}, 404)
         new.delete("/users/x@moves.test?erase=true", 404)
@@ -475,7 +475,7 @@ class Apply(TenantCase):
         self.assertEqual(own.post("/apply", {"tenant": "acme", "users": []})["changes"], [])
 
     def test_addresses_that_both_documents_have_take_mail_after_every_write(self):
-        first = {"tenant": "@", "domains": [{"domain": "@.test", "no_dkim": True}], "users": [{"user": "old%@.test"}],
+        first = {"tenant": "@", "domains": [{"domain": "@.test", "no_dkim": True, "pending": False}], "users": [{"user": "old%@.test"}],
                  "aliases": [{"alias": "info%@.test", "targets": ["old%@.test"]}, {"alias": "%@.test", "targets": ["old%@.test"]}]}
         second = {**first, "users": [{"user": "new%@.test"}],
                   "aliases": [{"alias": "info%@.test", "targets": ["desk%@.test"]}, {"alias": "desk%@.test", "targets": ["new%@.test"]}]}
@@ -567,7 +567,7 @@ class Interrupted(TenantCase):
         def killed(name):
             document = {"tenant": "keys", "domains": [{"domain": name}]}
             with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:2"):
-                self.server.ctl("domain", "set", name, "--tenant", "keys", check=False)
+                self.server.ctl("domain", "set", name, "--tenant", "keys", "--pending", "no", check=False)
             self.assertEqual(keys(name), 0)
             return document
 

@@ -152,7 +152,7 @@ class Customers(api.ApiCase, Rules):
         super().setUp()
         self.tenant = self.domain.split(".")[0]
         self.provider.put(f"/tenants/{self.tenant}", {})
-        self.provider.patch(f"/domains/{self.domain}", {"tenant": self.tenant})
+        self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": self.tenant})
         self.route = f"/domains/{self.domain}/autoexpunge"
 
     def test_administrators_change_rules_and_users_only_see_them(self):
@@ -178,10 +178,10 @@ class Customers(api.ApiCase, Rules):
     def test_a_domains_rules_end_when_it_gets_another_tenant(self):
         self.provider.patch(self.route, {"trash": "30d"})
         self.provider.put(f"/tenants/next-{self.tenant}", {})
-        self.operator.patch(f"/domains/{self.domain}", {"tenant": f"next-{self.tenant}"})
+        self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": f"next-{self.tenant}"})
         self.assertEqual(self.provider.get(self.route)["rules"], [])
         self.provider.patch(self.route, {"trash": "30d"})
-        self.provider.put(f"/domains/new-{self.domain}", {"tenant": self.tenant, "no_dkim": True})
+        self.provider.put(f"/domains/new-{self.domain}", {"tenant": self.tenant, "pending": False, "no_dkim": True})
         self.ctl("domain", "rename", self.domain, "new-" + self.domain)
         self.assertEqual(self.provider.get(f"/domains/new-{self.domain}/autoexpunge")["rules"], [])
 

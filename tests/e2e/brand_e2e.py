@@ -41,7 +41,7 @@ class Brands(QueueCase, api.ApiCase):
         """Returns its user."""
         user = f"ann@{tenant}.test"
         self.provider.put(f"/tenants/{tenant}", {})
-        self.operator.put(f"/domains/{tenant}.test", {"tenant": tenant, "no_dkim": True})
+        self.operator.put(f"/domains/{tenant}.test", {"tenant": tenant, "pending": False, "no_dkim": True})
         self.provider.put(f"/users/{user}", {"password": PASSWORD})
         self.provider.put(f"/tenants/{tenant}/brand", brand)
         self.server.passwords[user] = PASSWORD

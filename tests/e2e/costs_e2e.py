@@ -145,7 +145,7 @@ class Directory(case.ServerCase):
     users = ()
 
     def apply(self, tenant, domain, users, **more):
-        document = {"tenant": tenant, "domains": [{"domain": domain, "no_dkim": True}],
+        document = {"tenant": tenant, "domains": [{"domain": domain, "no_dkim": True, "pending": False}],
                     "users": [{"user": f"{u}@{domain}", "password_hash": HASH} for u in users], **more}
         self.server.ctl("apply", "-", "--write", "--prune", stdin=json.dumps(document))
 
@@ -221,7 +221,7 @@ class Removals(Counted):
             "detail@own.test": "U+x@own.test", "through@own.test": "m7@also.test", "@all.test": "u@own.test", "caught@own.test": "nobody@all.test",
             "both@own.test": "nobody@also-all.test"}
         document = {"tenant": "own", "users": [{"user": f"{u}@own.test", "password_hash": HASH} for u in "uv"],
-                    "domains": [{"domain": f"{d}.test", "no_dkim": True} for d in ("own", "all", "also", "also-all")],
+                    "domains": [{"domain": f"{d}.test", "no_dkim": True, "pending": False} for d in ("own", "all", "also", "also-all")],
                     "aliases": [{"alias": alias, "targets": [target]} for alias, target in (ways | {"other@own.test": "v@own.test"}).items()]}
         self.server.ctl("apply", "-", "--write", stdin=json.dumps(document))
         ctl("domain", "alias", "also.test", "own.test")
@@ -233,7 +233,7 @@ class Removals(Counted):
     def test_an_alias_domain_of_another_owner_keeps_a_tenant_with_many_domains(self):
         wait_level(self.server)
         self.server.ctl("apply", "-", "--write",
-                        stdin=json.dumps({"tenant": "wide", "domains": [{"domain": f"d{n:03}.test", "no_dkim": True} for n in range(102)]}))
+                        stdin=json.dumps({"tenant": "wide", "domains": [{"domain": f"d{n:03}.test", "no_dkim": True, "pending": False} for n in range(102)]}))
         self.server.arrange("domain", "add", "outside.test", "--no-dkim")
         self.server.arrange("domain", "alias", "outside.test", "d101.test")
         self.assertIn("outside.test leads to this domain", self.server.ctl("tenant", "remove", "wide", "--recursive", check=False).stderr)

@@ -17,7 +17,7 @@ LATER = "HOLDFOR=86400"
 
 class Desk(Pending):
     def second_domain(self, tenant):
-        self.provider.put(f"/domains/{tenant}-two.test", {"tenant": tenant, "no_dkim": True})
+        self.provider.put(f"/domains/{tenant}-two.test", {"tenant": tenant, "pending": False, "no_dkim": True})
         return self.user(f"u@{tenant}-two.test")
 
     def submit(self, sender, to, message, *options):
@@ -59,7 +59,7 @@ class MovedDomains(Desk):
         own = self.tenant("left")
         self.dns.publish("left.test MX 10 mx.real.test")
         for domain, target in ("left-alias.test", "left.test"), ("left-chain.test", "left-alias.test"):
-            self.provider.put(f"/domains/{domain}", {"tenant": "left", "no_dkim": True, "alias_of": target})
+            self.provider.put(f"/domains/{domain}", {"tenant": "left", "pending": False, "no_dkim": True, "alias_of": target})
         own.put("/aliases/all@left.test", {"targets": [f"m{n}@outside.test" for n in range(30)]})
         own.put("/aliases/new@left-alias.test", {"targets": ["new@left.test"]})
         self.provider.patch("/domains/left.test", {"follow_mx": True})
@@ -79,7 +79,7 @@ class MovedDomains(Desk):
     def test_users_of_a_moved_domain_still_send_from_their_own_alias_domains(self):
         self.tenant("early")
         self.tenant("apart")
-        self.provider.put("/domains/early-alias.test", {"tenant": "early", "no_dkim": True, "alias_of": "early.test"})
+        self.provider.put("/domains/early-alias.test", {"tenant": "early", "pending": False, "no_dkim": True, "alias_of": "early.test"})
         self.provider.put("/aliases/u2@apart.test", {"targets": ["u@early.test"]})
         self.user("colleague@early.test")
         self.provider.patch("/domains/early.test", {"follow_mx": True})
@@ -117,7 +117,7 @@ class MovedDomains(Desk):
 
     def test_a_tenant_is_found_by_its_domain(self):
         own = self.tenant("c1001")
-        self.provider.put("/domains/b%C3%BCcher.shop.test", {"tenant": "c1001", "no_dkim": True})
+        self.provider.put("/domains/b%C3%BCcher.shop.test", {"tenant": "c1001", "pending": False, "no_dkim": True})
         for client in self.provider, own:
             for text in "SHOP.test", "b%C3%BCcher.shop.test":
                 self.assertEqual([t["tenant"] for t in client.items(f"/tenants?search={text}")], ["c1001"])
@@ -186,8 +186,13 @@ class Holds(Desk):
         self.deliver("u@bulk.test", make_message("asks@outside.test", "To: u@bulk.test\r\n"), "asks@outside.test")
         eventually(lambda: sum(len(item["to"]) for item in self.provider.items("/queue?tenant=bulk&state=held")) == 1202, "all recipients to be held")
         self.assertEqual(self.provider.get(f"/queue/held/{self.id_of('m7@members.test')}")["client"], "127.0.0.9")
+        self.assertEqual(self.provider.call("DELETE", "/users/u@bulk.test").headers["X-Pillarbox-Queued-Recipients"], "1202")
         self.provider.delete("/tenants/bulk?recursive=true", (200, 204))
         self.assertFalse(self.provider.put("/tenants/bulk", {})["held"])
+        self.assertEqual(sum(len(item["to"]) for item in self.provider.items("/queue?from=bulk.test&state=held")), 1202)
+        self.provider.post("/queue/release", {"id": self.id_of("borrowed@outside.test")})
+        self.real.wait_messages(1, to="borrowed@outside.test")
+        self.provider.post("/queue/drop", {"from": "bulk.test"})
 
     def test_a_redirect_to_another_customers_large_list_goes_by_the_senders_hold(self):
         clients = {name: self.tenant(name) for name in ("sly", "honest")}
@@ -207,7 +212,7 @@ class Holds(Desk):
         sibling = self.second_domain("shifty")
         for to in "renamed@outside.test", sibling:
             self.send("u@shifty.test", to, LATER)
-        self.server.ctl("domain", "rename", "shifty.test", "shifted.test", "--no-alias")
+        self.server.ctl("domain", "rename", "shifty.test", "shifted.test", "--no-alias", "--pending", "no")
         self.assertEqual(self.provider.post("/queue/hold", {"tenant": "shifty"})["recipients"], 2)
         self.assertEqual(self.provider.post("/queue/release", {"to": "renamed@outside.test"})["recipients"], 0)
         self.provider.post("/queue/release", {"tenant": "shifty"})
@@ -225,7 +230,7 @@ class Holds(Desk):
     def test_a_held_tenants_administrators_cannot_delete_or_disown_its_mail(self):
         own, other = self.tenant("accused"), self.tenant("free")
         branch = self.api.client(self.provider.post("/tokens", {"name": "branch", "role": "domain", "scope": "accused.test"})["token"])
-        self.provider.put("/domains/accused-spare.test", {"tenant": "accused", "no_dkim": True})
+        self.provider.put("/domains/accused-spare.test", {"tenant": "accused", "pending": False, "no_dkim": True})
         self.send(self.user("victim@accused.test"), "stolen@outside.test", LATER)
         own.post("/users/victim@accused.test/secure", {"password": "the owner's new words"})
         self.provider.post("/queue/hold", {"tenant": "accused"})
@@ -256,11 +261,11 @@ class Holds(Desk):
         self.tenant("neighbour")
         sibling = self.second_domain("reseller")
         for n in range(850):
-            self.provider.put(f"/domains/d{n:03}.{'.'.join(['x' * 58] * 4)}.test", {"tenant": "reseller", "no_dkim": True})
+            self.provider.put(f"/domains/d{n:03}.{'.'.join(['x' * 58] * 4)}.test", {"tenant": "reseller", "pending": False, "no_dkim": True})
         for sender, to in (("u@neighbour.test", "next-door@outside.test"), ("u@reseller.test", "resold@outside.test"),
                            ("u@reseller.test", sibling), ("u@neighbour.test", sibling), (sibling, "also@outside.test")):
             self.send(sender, to, LATER)
-        self.server.ctl("domain", "rename", "reseller.test", "rebranded.test", "--no-alias")
+        self.server.ctl("domain", "rename", "reseller.test", "rebranded.test", "--no-alias", "--pending", "no")
         self.assertEqual(self.provider.post("/queue/hold", {"tenant": "reseller"})["recipients"], 3)
         self.assertEqual([item["state"] for item in self.provider.items("/queue?tenant=reseller&limit=1")], ["held"] * 3)
         self.assertEqual(self.states("neighbour"), {"next-door": "waiting", "u": "scheduled"})

@@ -28,7 +28,7 @@ class Everywhere(api.ApiCase):
         self.tenant = f"t{next(NUMBERS)}"
         self.domain, self.id = f"{self.tenant}.test", f"{self.tenant}-a1@evil.example"
         self.provider.put(f"/tenants/{self.tenant}", {})
-        self.provider.put(f"/domains/{self.domain}", {"tenant": self.tenant, "no_dkim": True})
+        self.provider.put(f"/domains/{self.domain}", {"tenant": self.tenant, "pending": False, "no_dkim": True})
         self.ann, self.bob, self.cy = (self.new_user(f"{name}@{self.domain}") for name in ("ann", "bob", "cy"))
         self.stranger = self.new_user(f"stranger-{self.tenant}")
 

@@ -187,7 +187,7 @@ class BufferBudget(hostile.HostileCase):
 
     def test_one_user_or_tenant_takes_only_a_share(self):
         self.server.ctl("tenant", "set", "large")
-        self.server.ctl("domain", "set", "large.test", "--tenant", "large", "--no-dkim")
+        self.server.ctl("domain", "set", "large.test", "--tenant", "large", "--pending", "no", "--no-dkim")
         of_tenant = [f"u{i}@large.test" for i in range(5)]
         for user in of_tenant:
             self.server.add_user(user)

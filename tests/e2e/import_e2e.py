@@ -469,7 +469,7 @@ class Following(Panel):
     def test_one_customers_conflict_stops_nobody_else(self):
         d, full, remote = self.domain("goes-on.test"), "full.test", self.domain("remote.test")
         self.server.ctl("tenant", "set", "full", "--users", "1", "--aliases", "1")
-        self.server.ctl("domain", "set", full, "--tenant", "full", "--no-dkim")
+        self.server.ctl("domain", "set", full, "--tenant", "full", "--pending", "no", "--no-dkim")
         self.sync(remote, "r 1", options=self.source("old"))
         self.sync(d, "a", f"f1@{full}", f"x1@{full} > a")
         rows = ["-a", "b", f"-f1@{full}", f"f2@{full}", "c", f"x1@{full} > a", f"x2@{full} > a", "y > a", f"r@{remote} 2", "not/quoted(@ 1"]

@@ -146,7 +146,7 @@ class Copies(Case):
     def test_mail_in_the_name_of_an_alias_is_copied_for_the_domain_of_its_user(self):
         second = f"second-{self.domain}"
         self.server.add_domain(second)
-        self.server.arrange("domain", "set", second, "--tenant", self.domain.split(".")[0])
+        self.server.arrange("domain", "set", second, "--move", "--tenant", self.domain.split(".")[0])
         login, = self.people("user", 1, second)
         desk = self.alias(f"desk@{second}", self.ann)
         self.server.arrange("identity", "add", login, desk)
@@ -231,32 +231,32 @@ class Customers(api.ApiCase, Case):
         self.server.ctl("tenant", "set", f"next-{self.tenant}")
         self.send("before", self.ann)
         self.assertEqual(len(self.copies()), 1)
-        warnings = self.server.ctl("domain", "set", self.domain, "--tenant", f"next-{self.tenant}").stderr
+        warnings = self.server.ctl("domain", "set", self.domain, "--move", "--tenant", f"next-{self.tenant}").stderr
         self.assertRegex(warnings, "(?s)the domain's journal ends.*the user's journal ends")
         self.send("after", self.ann)
         self.assertEqual((len(self.copies()), self.ask("journal", "show", self.ann)["to"]), (1, ""))
-        self.server.ctl("domain", "set", self.domain, "--tenant", self.tenant)
+        self.server.ctl("domain", "set", self.domain, "--move", "--tenant", self.tenant)
         self.assertNotIn(self.domain, self.server.ctl("journal", "list").stdout)
 
     def test_a_journal_ends_when_its_user_is_renamed_to_another_tenant(self):
         moved = f"ann@next-{self.domain}"
         self.server.ctl("journal", "set", self.ann, "--to", self.sink)
         self.server.ctl("tenant", "set", f"next-{self.tenant}")
-        self.provider.put(f"/domains/next-{self.domain}", {"tenant": f"next-{self.tenant}", "no_dkim": True})
-        self.assertIn("the user's journal ends", self.server.ctl("user", "rename", self.ann, moved, "--no-alias").stderr)
-        self.server.ctl("user", "rename", moved, self.ann, "--no-alias")
+        self.provider.put(f"/domains/next-{self.domain}", {"tenant": f"next-{self.tenant}", "pending": False, "no_dkim": True})
+        self.assertIn("the user's journal ends", self.server.ctl("user", "rename", self.ann, moved, "--no-alias", "--move").stderr)
+        self.server.ctl("user", "rename", moved, self.ann, "--no-alias", "--move")
         self.assertEqual(self.ask("journal", "show", self.ann)["to"], "")
 
     def test_a_users_journal_ends_when_its_domain_is_renamed_to_another_tenant(self):
         self.server.ctl("journal", "set", self.ann, "--to", self.sink)
         self.server.ctl("tenant", "set", f"next-{self.tenant}")
-        self.provider.put(f"/domains/next-{self.domain}", {"tenant": f"next-{self.tenant}", "no_dkim": True})
-        self.assertIn("the user's journal ends", self.server.ctl("domain", "rename", self.domain, f"next-{self.domain}").stderr)
+        self.provider.put(f"/domains/next-{self.domain}", {"tenant": f"next-{self.tenant}", "pending": False, "no_dkim": True})
+        self.assertIn("the user's journal ends", self.server.ctl("domain", "rename", self.domain, f"next-{self.domain}", "--move").stderr)
 
     def test_a_target_that_gets_another_tenant_receives_nothing(self):
         domain, _, (target, *_) = self.journaled_customer()
         self.server.ctl("journal", "set", self.domain, "--to", target)
-        self.server.ctl("domain", "set", domain, "--tenant", self.tenant)
+        self.server.ctl("domain", "set", domain, "--move", "--tenant", self.tenant)
         self.send("hello", self.ann)
         eventually(lambda: "belongs to another tenant" in self.ask("journal", "show", self.domain)["why"], "the reason")
         self.assertEqual(self.counts([target]), {0: 1})
@@ -264,8 +264,8 @@ class Customers(api.ApiCase, Case):
 
     def test_a_renamed_domain_keeps_its_journal_and_a_merge_does_not_spread_it(self):
         renamed, merged = f"new-{self.domain}", f"merged-{self.domain}"
-        self.server.ctl("domain", "rename", self.domain, renamed)
-        self.provider.put(f"/domains/{merged}", {"tenant": self.tenant, "no_dkim": True})
+        self.server.ctl("domain", "rename", self.domain, renamed, "--pending", "no")
+        self.provider.put(f"/domains/{merged}", {"tenant": self.tenant, "pending": False, "no_dkim": True})
         self.people("resident", 1, merged)
         self.assertEqual(self.ask("journal", "show", renamed)["to"], self.sink)
         self.assertIn("`journal` setting", self.server.ctl("domain", "rename", renamed, merged).stderr)

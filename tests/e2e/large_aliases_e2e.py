@@ -61,7 +61,7 @@ class Case(tokens_e2e.Case):
 
     def rename_the_domain(self, members):
         renamed = "new-" + self.domain
-        self.server.ctl("domain", "rename", self.domain, renamed, "--no-alias")
+        self.server.ctl("domain", "rename", self.domain, renamed, "--no-alias", "--pending", "no")
         self.assert_targets(f"all@{renamed}", [m.replace("@" + self.domain, "@" + renamed) for m in members])
         self.server.ctl("domain", "remove", renamed, "--recursive")
 

@@ -46,7 +46,7 @@ class Pending(api.ApiCase):
     def tenant(self, name):
         """It has the proven domain NAME.test with the user u. Returns its client."""
         self.provider.put(f"/tenants/{name}", {})
-        self.provider.put(f"/domains/{name}.test", {"tenant": name, "no_dkim": True})
+        self.provider.put(f"/domains/{name}.test", {"tenant": name, "pending": False, "no_dkim": True})
         self.user(f"u@{name}.test")
         return self.api.client(self.provider.post("/tokens", {"name": name, "role": "tenant", "scope": name})["token"])
 

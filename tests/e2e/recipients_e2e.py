@@ -387,7 +387,7 @@ class Delimiters(SendingCase):
         rows = "address,password,targets,id\nida@panel.test,{PLAIN}a long password,,1\n%s@panel.test,{PLAIN}a long password,,2\n"
         self.ctl(run, rows % "ida-a" + "ida-b@panel.test,,x@far.test,\nno-body@panel.test,,x@far.test,\n")
         self.assertEqual(self.warned(run, rows % "anke"), ["ida-a > ida", "ida-b > ida"])
-        state = {"tenant": "acme", "domains": [{"domain": "acme.test"}], "aliases": []}
+        state = {"tenant": "acme", "domains": [{"domain": "acme.test", "pending": False}], "aliases": []}
         for names, expected in (["ida"], []), (["ida", "ida-c"], ["ida-c < ida"]), (["ida"], ["ida-c > ida"]):
             state["aliases"] = [{"alias": f"{name}@acme.test", "targets": [f"{name}@far.test"]} for name in names]
             self.assertEqual(self.warned("apply - --write --prune", json.dumps(state)), expected)

@@ -66,7 +66,7 @@ class Case(api.ApiCase):
     def customer(self, **members):
         name = f"t{next(NUMBERS)}"
         self.provider.put(f"/tenants/{name}", {})
-        self.provider.put(f"/domains/{name}.test", {"tenant": name, "no_dkim": True, **members})
+        self.provider.put(f"/domains/{name}.test", {"tenant": name, "pending": False, "no_dkim": True, **members})
         return name, f"{name}.test", self.user(f"ann@{name}.test")
 
     def user(self, address):
@@ -204,7 +204,7 @@ class Links(Case):
         changes = {
             "password": lambda: self.provider.patch(self.at, {"password": NEW}),
             "disabled": lambda: [self.provider.patch(self.at, {"disabled": d}) for d in (True, False)],
-            "owner": lambda: [self.provider.patch(f"/domains/{self.domain}", {"tenant": t}) for t in (other, self.tenant)],
+            "owner": lambda: [self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": t}) for t in (other, self.tenant)],
             "renamed": lambda: (self.provider.post(f"{self.at}/rename", {"to": f"anna@{self.domain}", "no_alias": True}), self.user(self.ann)),
             "removed": lambda: (self.provider.delete(self.at, (200, 204)), self.user(self.ann)),
             "withdrawn": lambda: self.provider.post(f"{self.at}/recovery/remove", {}),
@@ -466,7 +466,7 @@ class More(Case):
         link = self.reset_link()
         self.confirm("new-" + self.home)
         self.assertEqual(self.works(link), [False])
-        self.provider.patch(f"/domains/{self.domain}", {"tenant": self.customer()[0]})
+        self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": self.customer()[0]})
         self.assertIsNone(self.shown()["recovery_address"])
         self.confirm(self.home)
         self.assertIn("recovery address", str(self.provider.patch(self.at, {"password": NEW})["warnings"]))

@@ -549,7 +549,7 @@ class SlowDown(RelayCase):
     def writer(self, domain: str, tenant: str = "") -> str:
         self.server.ctl("domain", "add", domain, "--no-dkim")
         if tenant:
-            self.server.ctl("domain", "set", domain, "--tenant", tenant)
+            self.server.ctl("domain", "set", domain, "--move", "--tenant", tenant)
         return self.new_user(f"news@{domain}")
 
     def attempt(self, relay: Relay, user: str, address: str) -> str:

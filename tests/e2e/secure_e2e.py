@@ -458,7 +458,7 @@ class StaysEnded(Case):
         browser = self.sign_in(self.ann)
         self.provider.patch(f"/tenants/{self.tenant}", {"suspended": True})
         for tenant in self.order()[0], self.tenant:
-            self.provider.patch(f"/domains/{self.domain}", {"tenant": tenant})
+            self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": tenant})
             self.assertEqual(self.alive(browser), [False])
         self.provider.patch(f"/tenants/{self.tenant}", {"suspended": False})
         self.assertEqual(self.alive(browser, self.sign_in(self.ann)), [False, True])

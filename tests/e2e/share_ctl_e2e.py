@@ -293,7 +293,7 @@ class DomainRename(Renaming):
 
         guest.must(f'SELECT "Other Users/info@{new}/Sent"')
         self.ctl("tenant", "set", "buyer")
-        self.ctl("domain", "set", old, "--tenant", "buyer")
+        self.ctl("domain", "set", old, "--move", "--tenant", "buyer")
 
         def lost():
             with contextlib.suppress(OSError, Closed):

@@ -136,7 +136,7 @@ class TwoDomains(ScriptCase):
         for tenant, domain in ("firm", "firm.test"), ("firm", "brand.test"), ("rival", "rival.test"):
             self.server.ctl("tenant", "set", tenant)
             self.server.ctl("domain", "add", domain, "--no-dkim")
-            self.server.ctl("domain", "set", domain, "--tenant", tenant)
+            self.server.ctl("domain", "set", domain, "--move", "--tenant", tenant)
         user, second = self.limited("boss@firm.test"), self.user("helper@brand.test", 'redirect "h1@far.test"; redirect "h2@far.test";')
         rival = self.user("fan@rival.test", 'redirect "i1@far.test"; redirect "i2@far.test";')
         for _ in range(2):

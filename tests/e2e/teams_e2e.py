@@ -75,7 +75,7 @@ class Usual(TeamsCase):
         for tenant, domains in ("firm", ("firm.test", "büro.test", "shop.test")), ("rival", ("rival.test",)):
             ctl("tenant", "set", tenant)
             for domain in domains:
-                self.operator.put(f"/domains/{domain}".replace("ü", "%C3%BC"), {"tenant": tenant, "no_dkim": True})
+                self.operator.put(f"/domains/{domain}".replace("ü", "%C3%BC"), {"tenant": tenant, "pending": False, "no_dkim": True})
         ctl("domain", "alias", "büro.test", "firm.test")
         sender, reader, deputy = (self.new_user(f"{name}@firm.test") for name in ("sender", "reader", "deputy"))
         team = "info@firm.test"

@@ -40,7 +40,7 @@ class Tenants(api.ApiCase, login_ways_e2e.Ways):
         """A tenant with the domain NAME.test, and its client."""
         self.provider.put(f"/tenants/{name}", {"limits": limits}, 201)
         for domain in (f"{name}.test", *domains):
-            self.provider.put(f"/domains/{domain}", {"tenant": name, "no_dkim": True}, 201)
+            self.provider.put(f"/domains/{domain}", {"tenant": name, "pending": False, "no_dkim": True}, 201)
         return self.api.client(self.provider.post("/tokens", {"name": name, "role": "tenant", "scope": name})["token"])
 
     def user(self, client, address, want=201, **members):
@@ -135,9 +135,9 @@ class Owners(Tenants):
         for name, quota in (("a", MIB), ("b", 2 * MIB), ("c", 0)):
             self.user(self.provider, f"{name}@bücher.test", quota_bytes=quota)
         self.deliver("a@xn--bcher-kva.test", MESSAGE)
-        self.assertEqual(self.provider.patch("/domains/bücher.test", {"tenant": "buyer"}, 409)["code"], "quota_limit")
+        self.assertEqual(self.operator.patch("/domains/bücher.test", {"move": True, "tenant": "buyer"}, 409)["code"], "quota_limit")
         self.provider.patch("/tenants/buyer", {"limits": {"quota_bytes": 3 * MIB}})
-        self.assertEqual(self.provider.patch("/domains/bücher.test", {"tenant": "buyer"})["domain"], "xn--bcher-kva.test")
+        self.assertEqual(self.operator.patch("/domains/bücher.test", {"move": True, "tenant": "buyer"})["domain"], "xn--bcher-kva.test")
         usage = self.provider.get("/tenants/buyer/usage")
         self.assertEqual([usage[k] for k in ("domains", "users", "quota_bytes", "unlimited_users", "used_messages")], [2, 3, 3 * MIB, 1, 1])
         self.assertEqual([(d["domain"], d["users"]) for d in self.provider.items("/domains?tenant=buyer&search=büch")], [("xn--bcher-kva.test", 3)])
@@ -146,7 +146,7 @@ class Owners(Tenants):
         self.order("capped", quota_bytes=MIB)
         self.domain("loose.test")
         self.user(self.provider, "u@loose.test")
-        self.assertIn(": 1 users of this domain have no quota", self.server.ctl("domain", "set", "loose.test", "--tenant", "capped").stderr)
+        self.assertIn(": 1 users of this domain have no quota", self.server.ctl("domain", "set", "loose.test", "--move", "--tenant", "capped").stderr)
         self.assertIn("counts.unlimited_users\t1", self.ctl("tenant", "show", "capped"))
 
     def test_a_domain_that_moves_or_goes_loses_its_ties_to_the_old_owner(self):
@@ -157,8 +157,8 @@ class Owners(Tenants):
         t.put("/users/ann@seller.test/identities", {"grants": ["@seller.test", "@sold.test", "boss@ended.test"]})
         t.put("/users/bob@sold.test/identities", {"grants": ["@seller.test", "@sold.test"]})
         t.patch("/domains/sold.test", {"alias_of": "seller.test"})
-        self.assertEqual(self.provider.patch("/domains/sold.test", {"tenant": "heir"}, 409)["code"], "alias_domain")
-        self.provider.patch("/domains/sold.test", {"tenant": "heir", "alias_of": None})
+        self.assertEqual(self.operator.patch("/domains/sold.test", {"move": True, "tenant": "heir"}, 409)["code"], "alias_domain")
+        self.operator.patch("/domains/sold.test", {"move": True, "tenant": "heir", "alias_of": None})
         t.delete("/domains/ended.test")
         self.assertEqual([self.grants("ann@seller.test"), self.grants("bob@sold.test")], [["@seller.test"], ["@sold.test"]])
         t.get("/users/bob@sold.test", 404)
@@ -195,7 +195,7 @@ class Owners(Tenants):
 
 class Orders(Tenants):
     def billing(self, **members):
-        return self.api.client(self.operator.post("/tokens", {"name": "billing", "role": "provider", "domain_moves": False, **members})["token"])
+        return self.api.client(self.operator.post("/tokens", {"name": "billing", "role": "provider", **members})["token"])
 
     def recipe(self):
         """Runs the manual's order as it stands, against the API that runs already."""
@@ -209,7 +209,7 @@ class Orders(Tenants):
         ann = "ann@acme.example"
         self.user(self.order("earlier", "acme.example"), ann)
         for owner, code in ("earlier", "domain_taken"), (None, "domain_taken"), ("acme", "precondition_failed"):
-            self.provider.patch("/domains/acme.example", {"tenant": owner})
+            self.operator.patch("/domains/acme.example", {"move": True, "tenant": owner})
             done = self.recipe()
             self.assertNotEqual(done.returncode, 0)
             self.assertEqual(re.findall(r'"code": ?"(\w+)"', done.stdout), [code])
@@ -221,33 +221,59 @@ class Orders(Tenants):
         self.assertTrue(self.enters("imap", ann, "a long password"))
         self.assertTrue(self.provider.get("/domains/acme.example")["pending"])
 
-    def test_a_token_without_moves_gives_nothing_to_another_owner(self):
+    def test_nothing_gets_another_owner_without_both_the_option_and_the_right(self):
         billing, mine = self.billing(), self.order("mine", "bücher.test", "gone.test")
+        mover = self.billing(domain_moves=True)
         self.order("theirs")
         billing.put("/domains/nobodys.test", {"no_dkim": True}, 201)
         for address in "ann@mine.test", "bob@gone.test", "cat@nobodys.test":
             self.user(billing, address)
         bob = billing.get("/users/bob@gone.test")["account"]
         billing.delete("/domains/gone.test?recursive=true")
-        billing.put("/domains/gone.test", {"tenant": "theirs", "no_dkim": True}, 201)
+        billing.put("/domains/gone.test", {"tenant": "theirs", "pending": False, "no_dkim": True}, 201)
         before = self.provider.items("/domains"), self.provider.items("/users")
         for method, path, body in (
             ("PUT", "/domains/mine.test", {"tenant": "theirs"}), ("PATCH", "/domains/MINE.test", {"tenant": None}),
             ("PUT", "/domains/xn--bcher-kva.test", {"tenant": "theirs"}), ("PUT", "/domains/nobodys.test", {"tenant": "theirs"}),
             ("POST", "/domains/mine.test/rename", {"to": "theirs.test"}), ("POST", "/domains/mine.test/rename", {"to": "nobodys.test"}),
             ("POST", "/domains/nobodys.test/rename", {"to": "theirs.test"}), ("POST", "/users/ann@mine.test/rename", {"to": "ann@theirs.test"}),
-            ("POST", "/users/bob@gone.test/restore", {"account": bob}), ("POST", "/users/bob@gone.test/restore", {}),
         ):
-            self.assertEqual(billing.expect(method, path, body, 409, None)["code"], "domain_taken", path)
-        billing.post("/apply", {"tenant": "theirs", "domains": [{"domain": "mine.test"}]}, 409)
+            for client, more in (billing, {}), (billing, {"move": True}), (mover, {}), (self.operator, {}), (self.operator, {"move": False}):
+                refusal = client.expect(method, path, {**body, **more}, 409, None)
+                self.assertEqual(refusal["code"], "domain_taken", path)
+                self.assertIn("`move`", refusal["detail"])
+        for body in {"account": bob}, {}:
+            self.assertEqual(billing.post("/users/bob@gone.test/restore", body, 409)["code"], "domain_taken")
+        for command in ("domain set mine.test --tenant theirs", "domain set mine.test --tenant=", "domain set nobodys.test --tenant mine",
+                        "domain rename mine.test theirs.test", "user rename ann@mine.test ann@theirs.test"):
+            self.assertIn("--move", self.server.ctl(*command.split(), check=False).stderr, command)
+        self.operator.post("/apply", {"tenant": "theirs", "domains": [{"domain": "mine.test"}]}, 409)
+        self.operator.post("/apply", {"tenant": "theirs", "domains": [{"domain": "mine.test", "move": True}]}, 422)
         self.assertEqual((self.provider.items("/domains"), self.provider.items("/users")), before)
         self.assertNotIn("warnings", billing.put("/domains/mine.test", {"tenant": "mine"}, 200))
         self.assertNotIn("warnings", billing.post("/domains/mine.test/rename", {"to": "mine2.test"}))
         billing.post("/users/bob@gone.test/restore", {"to": "bob@mine2.test"})
         self.assertEqual([row["user"] for row in mine.items("/users")], ["ann@mine2.test", "bob@mine2.test"])
+        self.assertEqual(mover.patch("/domains/nobodys.test", {"tenant": "mine", "move": True})["tenant"], "mine")
+
+    def test_a_tenants_new_domain_is_pending_unless_the_caller_says_otherwise(self):
+        self.order("shop", "old1.test", "old2.test")
+        for body, pending in ({}, True), ({"pending": False}, False):
+            n = 1 + pending
+            self.provider.put(f"/domains/put{n}.test", {"tenant": "shop", "no_dkim": True, **body}, 201)
+            self.provider.put(f"/domains/alias{n}.test", {"alias_of": "shop.test", "no_dkim": True, **body}, 201)
+            self.provider.post("/apply", {"tenant": "shop", "domains": [{"domain": f"applied{n}.test", "no_dkim": True, **body}]})
+            self.provider.post(f"/domains/old{n}.test/rename", {"to": f"renamed{n}.test", **body})
+            for way in "put", "alias", "applied", "renamed":
+                self.assertEqual(self.provider.get(f"/domains/{way}{n}.test")["pending"], pending, way)
+        self.assertTrue(self.json("domain", "set", "typed.test", "--tenant", "shop", "--no-dkim")["pending"])
+        self.assertFalse(self.provider.put("/domains/providers.test", {"no_dkim": True}, 201)["pending"])
+        repeated = self.provider.put("/domains/put1.test", {"tenant": "shop", "no_dkim": True}, 200)
+        self.assertEqual((repeated["pending"], "warnings" in repeated), (False, False))
+        self.provider.post("/apply?dry_run=true", {"tenant": "shop", "domains": [{"domain": "dotless"}]}, 422)
 
     def test_of_orders_at_the_same_moment_one_gets_the_domain(self):
-        billing, names = self.billing(), [f"rival{i}" for i in range(6)]
+        billing, names = self.operator, [f"rival{i}" for i in range(6)]
         for name in names:
             billing.put(f"/tenants/{name}", {})
         answers = together([lambda name=name: billing.call("PUT", "/domains/wanted.test", {"tenant": name, "no_dkim": True}) for name in names])
@@ -258,38 +284,38 @@ class Orders(Tenants):
         def session(**body):
             answer = self.api.client(headers={"X-Pillarbox-Console": "1"}).call("POST", "/login", body)
             return self.api.client(headers={"Cookie": answer.headers["Set-Cookie"].split(";")[0], "X-Pillarbox-Console": "1"})
-        billing = self.billing(role="operator")
+        billing = self.billing(role="operator", domain_moves=False)
         self.order("kept")
         for address in "clerk@kept.test", "chief@kept.test":
             self.user(billing, address)
-        self.provider.put("/administrators/chief@kept.test", {"role": "provider"})
+        self.operator.put("/administrators/chief@kept.test", {"role": "provider", "domain_moves": True})
         self.assertFalse(billing.put("/administrators/clerk@kept.test", {"role": "provider"})["domain_moves"])
         for made in (billing, self.api.client(billing.post("/tokens", {"name": "child", "role": "provider"})["token"]),
                      session(link=billing.post("/login-links", {"role": "provider"})["link"]), session(address="clerk@kept.test", password=PASSWORD)):
             self.assertFalse(made.get("/me")["domain_moves"])
-            made.patch("/domains/kept.test", {"tenant": None}, 409)
+            made.patch("/domains/kept.test", {"move": True, "tenant": None}, 409)
             for method, path in ("POST", "/tokens"), ("POST", "/login-links"), ("PUT", "/administrators/clerk@kept.test"):
                 body = {"role": "provider", "domain_moves": True, **({"name": "free"} if path == "/tokens" else {})}
                 self.assertEqual(made.expect(method, path, body, 403, None)["code"], "stronger_than_caller")
             self.assertEqual(made.patch("/users/chief@kept.test", {"password": "a known password"}, 403)["code"], "stronger_administrator")
-        self.assertTrue(self.provider.get("/me")["domain_moves"])
+        self.assertEqual([client.get("/me")["domain_moves"] for client in (self.operator, self.provider)], [True, False])
 
     def test_each_move_warns_with_both_owners_and_the_number_of_mailboxes(self):
         seller, _ = self.order("seller", "given.test", "merged.test"), self.order("buyer")
         for address in "ann@given.test", "bob@given.test", "cat@merged.test", "dan@seller.test", "eve@seller.test":
             self.user(seller, address)
-        self.assertRegex(" ".join(self.provider.put("/domains/given.test", {"tenant": "buyer"})["warnings"]), "seller to .* buyer, with 2 mailboxes")
-        self.assertRegex(self.server.ctl("domain", "set", "given.test", "--tenant", "").stderr, "buyer to no tenant, with 2 mailboxes")
+        self.assertRegex(" ".join(self.operator.put("/domains/given.test", {"move": True, "tenant": "buyer"})["warnings"]), "seller to .* buyer, with 2 mailboxes")
+        self.assertRegex(self.server.ctl("domain", "set", "given.test", "--move", "--tenant", "").stderr, "buyer to no tenant, with 2 mailboxes")
         with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:2"):
-            self.assertEqual(self.server.ctl("domain", "set", "given.test", "--tenant", "seller", check=False).returncode, -signal.SIGKILL)
-        self.assertRegex(self.server.ctl("domain", "set", "given.test", "--tenant", "seller").stderr, "no tenant to .* seller, with 2 mailboxes")
+            self.assertEqual(self.server.ctl("domain", "set", "given.test", "--move", "--tenant", "seller", check=False).returncode, -signal.SIGKILL)
+        self.assertRegex(self.server.ctl("domain", "set", "given.test", "--move", "--tenant", "seller").stderr, "no tenant to .* seller, with 2 mailboxes")
         self.ctl("identity", "add", "dan@seller.test", "@merged.test")
         self.ctl("identity", "add", "cat@merged.test", "@seller.test")
         self.ctl("domain", "alias", "given.test", "merged.test")
-        self.assertEqual(self.provider.post("/domains/merged.test/rename", {"to": "buyer.test"}, 409)["code"], "alias_domain")
+        self.assertEqual(self.operator.post("/domains/merged.test/rename", {"to": "buyer.test", "move": True}, 409)["code"], "alias_domain")
         self.provider.patch("/domains/given.test", {"alias_of": None})
         for verb in ("domain", "rename", "merged.test", "buyer.test"), ("user", "rename", "eve@seller.test", "eve@buyer.test"):
-            self.assertRegex(self.server.ctl(*verb).stderr, "seller to .* buyer, with 1 mailbox")
+            self.assertRegex(self.server.ctl(*verb, "--move").stderr, "seller to .* buyer, with 1 mailbox")
         self.assertNotIn("buyer.test", self.ctl("identity", "list", "dan@seller.test"))
         self.assertNotIn("seller.test", self.ctl("identity", "list", "cat@buyer.test"))
 
@@ -335,19 +361,19 @@ class UnderWay(Tenants):
         moved = self.api.token("domain", "moved.test")
         for method, octets, request, *changes in (
             (self.ALIAS_SET, b"all@", lambda: moved.call("PUT", "/aliases/all@moved.test", {"targets": ["old@elsewhere.test"]}),
-             "domain set moved.test --tenant new"),
+             "domain set moved.test --tenant new --move"),
             (self.ALIAS_SET, b"all@", lambda: old.call("PUT", "/aliases/all@readded.test", {"targets": ["old@elsewhere.test"]}),
-             "domain remove readded.test", "domain set readded.test --tenant new --no-dkim"),
+             "domain remove readded.test", "domain set readded.test --tenant new --no-dkim --pending no"),
             (self.RESOLVE, b"dan@", lambda: old.call("POST", "/users/dan@again.test/app-passwords", {"name": "late"}),
-             "domain remove again.test", "domain set again.test --tenant new --no-dkim", "user import dan@again.test"),
+             "domain remove again.test", "domain set again.test --tenant new --no-dkim --pending no", "user import dan@again.test"),
             (self.SCRIPT_PUT, b"late", lambda: old.call("PUT", "/users/bob@old.test/scripts/late", self.SCRIPT),
-             "user rename bob@old.test bob@new.test"),
+             "user rename bob@old.test bob@new.test --move"),
             (self.APP_PASSWORD_SET, b"late", lambda: old.call("POST", "/users/eve@old.test/app-passwords", {"name": "late"}),
              "user remove eve@old.test", f"user restore eve@old.test --as eve@new.test --account {eve}"),
             (self.DIRECTORY_LIST, b"read.test", lambda: old.call("GET", "/aliases"),
-             "domain set read.test --tenant new", "alias add secret@read.test new@elsewhere.test"),
+             "domain set read.test --tenant new --move", "alias add secret@read.test new@elsewhere.test"),
             (self.SCRIPT_PUT, b"late", lambda: old.call("PUT", "/users/cat@old.test/scripts/late", self.SCRIPT),
-             "domain set old.test --tenant new"),
+             "domain set old.test --tenant new --move"),
         ):
             with self.subTest(changes[0]):
                 self.assertEqual(self.overtaken(method, octets, request, *changes), 503)
@@ -371,12 +397,13 @@ class UnderWay(Tenants):
                 self.assertEqual(self.overtaken(self.ACCOUNT, b"", late(b, f"{name}@b.test"), *changes, f"{restore} {name}@c.test"), 503)
                 self.assertEqual(c.items(f"/users/{name}@c.test/app-passwords"), [])
         for request, owner, address, *changes in (
-            (late(a, "ann@again.a.test"), b, "ann@again.a.test", "killed 2 domain set again.a.test --tenant b",
-             "identity add cat@a.test @again.a.test", "domain set again.a.test --tenant b"),
-            (late(a, "bob@twice.a.test"), c, "bob@twice.a.test", "killed 2 domain set twice.a.test --tenant b",
-             "killed 2 domain set twice.a.test --tenant c", "domain set twice.a.test --tenant c"),
-            (late(a, "dan@renamed.a.test"), c, "dan@c.test", "killed 3 domain rename renamed.a.test b.test", "user rename dan@b.test dan@c.test"),
-            (late(a, "eve@kept.a.test"), c, "eve@c.test", "killed 2 domain set kept.a.test --tenant b", "user remove eve@kept.a.test",
+            (late(a, "ann@again.a.test"), b, "ann@again.a.test", "killed 2 domain set again.a.test --tenant b --move",
+             "identity add cat@a.test @again.a.test", "domain set again.a.test --tenant b --move"),
+            (late(a, "bob@twice.a.test"), c, "bob@twice.a.test", "killed 2 domain set twice.a.test --tenant b --move",
+             "killed 2 domain set twice.a.test --tenant c --move", "domain set twice.a.test --tenant c --move"),
+            (late(a, "dan@renamed.a.test"), c, "dan@c.test", "killed 3 domain rename renamed.a.test b.test --move",
+             "user rename dan@b.test dan@c.test --move"),
+            (late(a, "eve@kept.a.test"), c, "eve@c.test", "killed 2 domain set kept.a.test --tenant b --move", "user remove eve@kept.a.test",
              f"user restore eve@kept.a.test --as eve@c.test --account {eve}"),
         ):
             with self.subTest(address):
@@ -384,14 +411,14 @@ class UnderWay(Tenants):
                 self.assertEqual(owner.items(f"/users/{address}/app-passwords"), [])
         self.assertNotIn("again.a.test", self.ctl("identity", "list", "cat@a.test"))  # added as if just before the owner changed
         with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:1"):  # nothing is left to write
-            self.ctl("domain", "set", "twice.a.test", "--tenant", "c", "--no-dkim")
+            self.ctl("domain", "set", "twice.a.test", "--move", "--tenant", "c", "--no-dkim")
 
     def test_other_tenants_and_later_requests_are_not_hindered(self):
         first, second = self.order("first", "leaves.test"), self.order("second")
         self.user(first, "ann@first.test")
         self.user(second, "ann@second.test")
         self.assertEqual(self.overtaken(self.SCRIPT_PUT, b"late", lambda: second.call("PUT", "/users/ann@second.test/scripts/late", self.SCRIPT),
-                                        "domain set leaves.test --tenant second"), 201)
+                                        "domain set leaves.test --tenant second --move"), 201)
         first.put("/users/ann@first.test/scripts/late", self.SCRIPT, 201)
 
 
@@ -437,7 +464,7 @@ class OtherLogins(Tenants):
         master = self.master("support", "--protocols", "imap,submission")
         own, supported = self.session(ann, "the panel's"), self.session(master, login_ways_e2e.MASTER, ann)
         self.provider.put("/tenants/late", {"suspended": True})
-        self.provider.patch("/domains/joins.test", {"tenant": "late"})  # the sessions are older than the owner
+        self.operator.patch("/domains/joins.test", {"move": True, "tenant": "late"})  # the sessions are older than the owner
         self.only_end([own], [supported])
         eventually(lambda: not self.enters("imap", ann, "the panel's"), "the refusal")
         self.assertEqual(self.entered(master, login_ways_e2e.MASTER, ann), {"imap"})
@@ -569,8 +596,8 @@ class Large(Tenants):
             print(f"\n{what}, {n} users: {time.monotonic() - begun:.2f} s", flush=True)
             return result
 
-        timed("adoption", lambda: self.provider.patch("/domains/large.test", {"tenant": "first"}))
-        timed("move", lambda: self.provider.patch("/domains/large.test", {"tenant": "second"}))
+        timed("adoption", lambda: self.operator.patch("/domains/large.test", {"move": True, "tenant": "first"}))
+        timed("move", lambda: self.operator.patch("/domains/large.test", {"move": True, "tenant": "second"}))
         usage = timed("usage", lambda: self.provider.get("/tenants/second/usage"))
         self.assertEqual([usage[k] for k in ("users", "quota_bytes", "unlimited_users")], [n, n * MIB, 0])
         self.assertEqual(self.counts("first")["users"], 0)

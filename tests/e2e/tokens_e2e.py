@@ -46,7 +46,7 @@ class Case(api.ApiCase):
 
     def domain_add(self, domain, tenant):
         self.server.ctl("domain", "add", domain, "--no-dkim")
-        self.provider.patch(f"/domains/{domain}", {"tenant": tenant})
+        self.operator.patch(f"/domains/{domain}", {"move": True, "tenant": tenant})
 
     def user_add(self, address):
         self.provider.put(f"/users/{address}", {"password_hash": HASH})
@@ -117,8 +117,8 @@ class Tokens(Case):
         def three():
             return self.token("tenant", self.tenant), self.token("domain", self.domain), self.token("user", self.ann)
         tokens = three()
-        self.provider.patch(f"/domains/{self.domain}", {"tenant": self.order()[0]})
-        self.provider.patch(f"/domains/{self.domain}", {"tenant": self.tenant})
+        self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": self.order()[0]})
+        self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": self.tenant})
         self.assertEqual(self.alive(*tokens), [True, False, False])
         tokens = three()
         self.provider.post(f"/users/{self.ann}/rename", {"to": f"anna@{self.domain}"})
@@ -249,7 +249,7 @@ class Administrators(Case):
         self.operator.delete(f"/administrators/{self.ann}")
         self.assertEqual((self.alive(ann, customer), self.sign_in(self.ann).me["role"]), ([False, False], "user"))
         self.operator.put(f"/administrators/{self.ann}", {"role": "provider"})
-        self.provider.patch(f"/domains/{self.domain}", {"tenant": tenant})
+        self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": tenant})
         self.assertEqual(self.sign_in(self.ann).me["role"], "user")
 
 

@@ -40,7 +40,7 @@ class Records(api.ApiCase):
 
     def order(self, name, *users):
         tenant = self.provider.put("/tenants/" + name, {"external_id": "no-" + name})
-        self.provider.put(f"/domains/{name}.test", {"tenant": name})
+        self.provider.put(f"/domains/{name}.test", {"tenant": name, "pending": False})
         for user in users:
             self.provider.put(f"/users/{user}@{name}.test", {"password": PASSWORD})
         return tenant["tenant_id"]
@@ -97,7 +97,7 @@ class OverTime(case.ServerCase):
 
     def test_counts_outlast_a_crash_a_move_and_a_restore_and_are_kept_for_13_months(self):
         self.server.ctl("tenant", "set", "acme")
-        self.server.ctl("domain", "set", pillarbox.DOMAIN, "--tenant", "acme")
+        self.server.ctl("domain", "set", pillarbox.DOMAIN, "--move", "--tenant", "acme")
         for shard in "1", "2", "3":
             self.deliver("alice", message("shop@far.test").encode())
             self.server.ctl("account", "move", self.address("alice"), "--to-shard", shard)
@@ -142,7 +142,7 @@ class LongRounds(case.ServerCase):
         ctl("tenant", "set", "acme")
         for user in users:
             ctl("domain", "add", user[2:], "--no-dkim")
-            ctl("domain", "set", user[2:], "--tenant", "acme")
+            ctl("domain", "set", user[2:], "--move", "--tenant", "acme")
         ctl("account", "import", "-", stdin="".join(f"{user}:{{SHA}}{'A' * 27}=\n" for user in users))
         for first in range(0, len(users), 40):
             self.smtp().sendmail("shop@far.test", users[first:first + 40], message("shop@far.test"))
@@ -173,7 +173,7 @@ class Cluster(NodesCase):
         a.ctl("shard", "move", "1", "1", "2")
         for tenant, shard in ("far", "1"), ("near", "2"):
             a.ctl("tenant", "set", tenant)
-            a.ctl("domain", "set", tenant + ".test", "--tenant", tenant)
+            a.ctl("domain", "set", tenant + ".test", "--tenant", tenant, "--pending", "no")
             a.ctl("user", "add", f"ann@{tenant}.test", stdin=PASSWORD)
             a.ctl("account", "move", f"ann@{tenant}.test", "--to-shard", shard)
         for node in a, b:

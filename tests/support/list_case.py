@@ -87,7 +87,7 @@ class ListCase(SendingCase):
     def customer(self, name):
         self.server.add_domain(f"{name}.test")
         self.server.arrange("tenant", "set", name)
-        self.server.arrange("domain", "set", f"{name}.test", "--tenant", name)
+        self.server.arrange("domain", "set", f"{name}.test", "--tenant", name, "--move")
         return f"{name}.test"
 
     def send(self, subject, *to, sender=PROVEN, author=None, client=None, spam=False, fields=""):

@@ -78,7 +78,7 @@ static enum err me_run(struct verb *v)
     VERB_FIELDS(v, {"role", .text = verb_role_name(id->principal.role)}, verb_text_value("scope", t->scope),
                 verb_text_value("tenant", id->principal.tenant), verb_text_value("mailbox", mailbox),
                 {"name", .text = name}, {"login", .text = id->login}, {"read_only", .flag = t->read_only},
-                {"domain_moves", .flag = !t->no_domain_moves}, {"suspended", .flag = id->principal.suspended},
+                {"domain_moves", .flag = verb_token_may_move(t)}, {"suspended", .flag = id->principal.suspended},
                 {"totp", .flag = totp, .none = id->leaderless}, {"by_link", .flag = t->by_link},
                 {"expires", .seconds = t->expires_s, .none = t->expires_s == 0}, {"version", .text = PB_VERSION});
     return OK;

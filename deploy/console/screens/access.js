@@ -94,7 +94,7 @@ function administratorsCard() {
     save: (values) => api.create(path`/administrators/${values.text('address')}`, grantOf(values),
       'address', t('access.has_role')),
   }, addressField('address', t('common.mailbox'), { hint: t('access.mailbox_hint') }),
-  grantFields(['domain', 'tenant', 'provider', 'operator'], ['provider', 'operator']));
+  grantFields(['domain', 'tenant', 'provider', 'operator'], ['operator']));
   /** @param {string} address */
   const remove = (address) => formDialog({
     title: rich('access.remove_question', { address: text(address) }), submit: t('access.remove'), message: t('access.removed'), done: list.reload, danger: true,

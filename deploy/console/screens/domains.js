@@ -30,10 +30,10 @@ export function addDomain(tenant) {
   formDialog({
     title: t('domains.add_title'), submit: t('common.add_domain'), message: t('domains.added'),
     save: (values) => api.create(path`/domains/${values.text('domain')}`,
-      { tenant: values.text('tenant') || undefined, pending: values.flag('pending') || undefined }, 'domain'),
+      { tenant: values.text('tenant') || undefined, pending: values.flag('pending') }, 'domain'),
     done: ({ domain }) => show(domain),
   }, domainField(), field('tenant', t('common.tenant'), { value: tenant, hint: t('domains.tenant_hint') }),
-  checkbox('pending', t('domains.wait'), false, t('domains.wait_hint')));
+  checkbox('pending', t('domains.wait'), true, t('domains.wait_hint')));
 }
 
 /** @param {() => unknown} changed */

@@ -121,6 +121,9 @@ static enum err token_add_prepare(struct op_context *ox, const Pb__OpTokenSet *r
     if (p->maker != NULL && p->maker->token->no_domain_moves && ox->head.level >= LEVEL_DOMAIN_MOVES) {
         p->made.no_domain_moves = true;
     }
+    if (p->maker != NULL && !dir_token_may_move(p->maker->token) && ox->head.level >= LEVEL_EXPLICIT_MOVES) {
+        p->made.domain_moves = false;
+    }
     TRY(token_names_check(ox, req, p));
     TRY(store_optional(dir_token_get(&ox->store, p->made.id, ox->arena, &taken)));
     if (taken != NULL) {

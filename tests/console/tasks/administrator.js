@@ -51,7 +51,7 @@ export const short = {
 export const long = {
   async anInternationalisedDomainIsShownAsPeopleWriteIt(tab, world) {
     await world.put('/tenants/books', {});
-    for (const domain of ['xn--bcher-kva.example', 'books.example']) await world.put(`/domains/${domain}`, { tenant: 'books', no_dkim: true });
+    for (const domain of ['xn--bcher-kva.example', 'books.example']) await world.put(`/domains/${domain}`, { tenant: 'books', pending: false, no_dkim: true });
     await tab.go(await world.link('tenant', 'books'));
     await tab.sees('bücher.example');
     await tab.press('xn--bcher-kva.example');
@@ -62,7 +62,7 @@ export const long = {
     await tab.go(await world.link('provider'));
     await tab.go('#/domains');
     await tab.press('Add domain');
-    await tab.field('Wait for proof').check();
+    assert.ok(await tab.field('Wait for proof').isChecked());
     await tab.submit('Add domain', { Domain: 'waits.example' });
     await tab.sees('Waiting for proof');
     await tab.sees((await world.get('/domains/waits.example')).record_value);

@@ -148,6 +148,12 @@ static enum err step_try(struct verb *v, const struct verb_plan *p, const struct
         json_object_del(known, "tenant");
         waits = is_yet_to_come(v, p, STATE_DOMAIN, json_string_value(json_object_get(known, "alias_of")));
     }
+    /* Without its tenant, a new domain would not be checked as the pending domain that it will be. */
+    if (s->kind == STATE_DOMAIN && s->present == NULL && json_object_get(known, "pending") == NULL &&
+        json_object_set_new(known, "pending", json_true()) != 0) {
+        *out = (struct verb_nested_end){.why = "out of memory"};
+        return ERR_NOMEM;
+    }
     if (waits) {
         json_object_del(known, "alias_of");
     }

@@ -5,7 +5,6 @@
 
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/tenants/pending.h"
-#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/config/config.h"
 #include "proto/message/mail_address.h"
 
@@ -34,14 +33,14 @@ static enum err new_domain_check(struct verb *v, const struct verb_plan *p, cons
                               "the domain is not one of yours; a new domain must be claimed first");
     }
     enum err e = verb_domain_owner(v, s->name, &owner);
-    if (e == OK &&
-        (json_is_true(json_object_get(s->wanted, "pending")) || (verb_domain_is_pending(owner) && !verb_may_move(v)))) {
+    if (e == OK && verb_domain_is_pending(owner)) {
         return second_order_fail(v, p, s);
     }
     if (e == OK) {
+        verb_code(v, "domain_taken");
         return verb_step_fail(v, s, ERR_EXISTS, "",
                               "the domain exists, but is not this tenant's; assign the domain to the tenant first, by "
-                              "setting the domain's `tenant`");
+                              "setting the domain's `tenant` together with `move`");
     }
     if (e == ERR_NOTFOUND) {
         return OK;
@@ -55,6 +54,9 @@ static enum err wanted_domain_check(struct verb *v, const struct verb_plan *p, c
     if (tenant != NULL && !slice_eq_str(slice_str(json_string_value(tenant)), verb_state_tenant(&p->wanted))) {
         return verb_step_fail(v, s, ERR_INVAL, "tenant",
                               "the domain's tenant must be the document's tenant, or be omitted");
+    }
+    if (json_object_get(s->wanted, "move") != NULL) {
+        return verb_step_fail(v, s, ERR_INVAL, "move", "a document cannot move a domain; use `domain set --move`");
     }
     if (s->present == NULL) {
         return new_domain_check(v, p, s);

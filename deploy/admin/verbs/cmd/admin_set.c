@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/recovery/link.h"
 #include "deploy/admin/verbs/tokens/rights.h"
+#include "storage/directory/token_state.h"
 
 static const struct verb_param admin_set_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT,
@@ -22,7 +23,7 @@ static bool grant_is_same(const Pb__Token *x, const Pb__Token *y)
 {
     return x->role == y->role && strcmp(x->scope, y->scope) == 0 && !x->read_only == !y->read_only &&
            strcmp(x->networks, y->networks) == 0 && x->until_s == y->until_s &&
-           !x->no_domain_moves == !y->no_domain_moves;
+           dir_token_may_move(x) == dir_token_may_move(y);
 }
 
 /* The answer only decides on a warning, so a failed read does not fail the verb. */

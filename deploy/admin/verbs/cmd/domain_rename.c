@@ -38,9 +38,10 @@ static const struct verb_param domain_rename_params[] = {
     {"new_domain", PARAM_NEW_DOMAIN, PARAM_ARG | PARAM_OWNED,
      "New name of the domain. This may be a domain that is already hosted here.", .member = "to"},
     {"no_alias", PARAM_FLAG, PARAM_OPTION, "Remove the old domain instead of keeping its addresses as aliases."},
-    {"pending", PARAM_FLAG, PARAM_OPTION,
-     "Add the new domain in the state `pending`, in which it stays until a DNS record proves that the tenant owns the "
-     "domain."},
+    {"pending", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
+     "Whether a new domain stays in the state `pending` until a DNS record proves who owns it. This is the default if "
+     "the old domain is pending or belongs to a tenant."},
+    VERB_MOVE_PARAM("Allow a merge into a domain of another owner. That owner gets the users and all their mail."),
     {NULL},
 };
 
@@ -186,13 +187,14 @@ static enum err arrival_plan(struct verb *v, struct renaming *r, bool *out_limit
     const Pb__Tenant *owner;
     TRY(verb_transfer_open(v, r->old_domain, &old));
     TRY(verb_transfer_open(v, r->new_domain, &r->arrival));
-    if (old.pending || verb_given(v, "pending")) { /* a rename proves nothing */
+    const bool asks_pending = verb_number(v, "pending") != 0;
+    if (verb_given(v, "pending") ? asks_pending : old.pending || old.from != 0) { /* A rename proves nothing. */
         TRY(verb_transfer_plan_pending(v, &r->arrival));
     }
     if (verb_is_scoped(v) && r->arrival.from != old.from) { /* one of them has gone meanwhile */
         return ERR_NOTFOUND;
     }
-    if (verb_given(v, "pending") && !r->arrival.pending) {
+    if (asks_pending && !r->arrival.pending) {
         verb_proven_warn(v, r->arrival.domain);
     }
     if (old.from != 0 && !r->arrival.exists) {

@@ -16,7 +16,8 @@ static const struct verb_param domain_set_params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT,
      "Name of the domain, in Unicode or Punycode. Adding a new domain requires the provider role."},
     {"tenant", PARAM_TENANT, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
-     "Tenant that owns the domain. Changing the owner requires the provider role.", .label = "TENANT"},
+     "Tenant that owns the domain. Changing the owner of an existing domain requires `move`.", .label = "TENANT"},
+    VERB_MOVE_PARAM("Allow an existing domain to get another owner, together with its users and all their mail."),
     {"default_quota", PARAM_BYTES, PARAM_OPTION | PARAM_NULLABLE,
      "Default storage quota for new users of the domain. 0 means unlimited.", .label = "BYTES",
      .member = "default_quota_bytes"},
@@ -31,9 +32,9 @@ static const struct verb_param domain_set_params[] = {
      .choices = "no|all|listed"},
     {"no_dkim", PARAM_FLAG, PARAM_OPTION, "Do not generate DKIM keys if the domain is new."},
     {"pending", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
-     "If true, a new domain stays in the state `pending` until a DNS record proves who owns it; an existing domain is "
-     "not affected. A caller with the provider role can set this to false to accept a pending domain without that "
-     "proof."},
+     "Whether a new domain stays in the state `pending` until a DNS record proves who owns it. This is the default for "
+     "a tenant's domain. A proven domain never becomes pending again. A caller with the provider role can set this to "
+     "false to accept a new or pending domain without that proof."},
     {"follow_mx", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
      "Whether mail from other hosted domains to this domain is routed by its MX records, because the domain has moved "
      "to another server. Changing this requires the provider role."},
@@ -61,7 +62,7 @@ static enum err second_order_check(struct verb *v, const struct verb_transfer *t
     const bool other_owner = t->exists && !verb_is_scoped(v) &&
                              (verb_given(v, "tenant") || verb_cleared(v, "tenant")) &&
                              strcmp(verb_text_or(v, "tenant", ""), t->from_name) != 0;
-    if (!other_owner || !(orders_as_pending(v) || (t->pending && !verb_may_move(v)))) {
+    if (!other_owner || verb_move_allowed(v) || !(t->pending || orders_as_pending(v))) {
         return OK;
     }
     v->precondition_checked = true;
@@ -154,11 +155,26 @@ static enum err alias_of_plan(struct verb *v, struct domain_change *c)
     return alias_room_check(v, c);
 }
 
+/* A new domain serves a tenant if it belongs to one, or if it is an alias of a tenant's domain. */
+static enum err serves_tenant(struct verb *v, bool *out)
+{
+    const Pb__HostedDomain *target = NULL;
+    if (verb_given(v, "alias_of")) {
+        TRY(store_optional(verb_domain_owner(v, verb_text(v, "alias_of"), &target)));
+    }
+    *out = verb_given(v, "tenant") || (target != NULL && target->tenant != 0);
+    return OK;
+}
+
 /* An order may be repeated after the proof, so it makes only a new domain pending. */
 static enum err pending_plan(struct verb *v, struct domain_change *c)
 {
     struct verb_transfer *t = &c->transfer;
-    if (orders_as_pending(v)) {
+    bool pending = orders_as_pending(v);
+    if (!t->exists && !verb_given(v, "pending")) {
+        TRY(serves_tenant(v, &pending));
+    }
+    if (pending) {
         return verb_transfer_plan_pending(v, t);
     }
     c->proves = verb_given(v, "pending") && t->pending;

@@ -18,6 +18,7 @@ static const struct verb_param user_rename_params[] = {
      "New email address of the user, which is also the new login name.", .member = "to"},
     {"no_alias", PARAM_FLAG, PARAM_OPTION,
      "Do not keep the old address as an alias, so that its mail no longer reaches the user."},
+    VERB_MOVE_PARAM("Allow a new address whose domain has another owner. That owner gets the user and all the mail."),
     {NULL},
 };
 

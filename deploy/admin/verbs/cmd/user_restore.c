@@ -124,7 +124,7 @@ static struct account_ref owner_of(const struct restoring *r)
     return owner;
 }
 
-/* For some seconds after the removal the shard is still dropping the account's queued mail. */
+/* For some seconds after the removal the shard is still going through the account's queued mail. */
 static enum err account_revive(struct verb *v, const struct restoring *r)
 {
     Pb__OpAccountRestore op = PB__OP_ACCOUNT_RESTORE__INIT;

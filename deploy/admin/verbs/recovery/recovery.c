@@ -105,6 +105,9 @@ static enum err rights_find(struct verb *v, struct verb_recovery_user *io)
         const Pb__Token *t = grant->token;
         TRY(buf_printf(&facts, "%d %d %d %" PRId64 " %s", (int)t->role, t->read_only, t->no_domain_moves, t->until_s,
                        t->networks));
+        if (t->domain_moves) {
+            TRY(buf_append_str(&facts, " moves"));
+        }
         io->role = verb_token_role(t);
         io->rights = facts_digest(&facts);
     }

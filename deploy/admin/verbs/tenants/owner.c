@@ -381,7 +381,7 @@ enum err verb_transfer_check_rename(struct verb *v, const struct verb_transfer *
         return OK;
     }
     TRY(verb_domain_owner(v, r->from, &old));
-    if (old->tenant == arrival->to ? old->tenant != 0 : !verb_may_move(v)) { /* the second is refused as a move */
+    if (old->tenant == arrival->to ? old->tenant != 0 : !verb_move_allowed(v)) { /* the second is refused as a move */
         return OK;
     }
     return verb_fail(

@@ -4,6 +4,7 @@
 #include "deploy/admin/verbs/domains/add.h"
 #include "deploy/admin/verbs/tenants/claims.h"
 #include "deploy/admin/verbs/tenants/ties.h"
+#include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/zone/zone.h"
 
@@ -90,18 +91,15 @@ enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenan
         TRY(verb_contest_add(v, d->name));
     }
     if (tenant == NULL || d->state != PB__DOMAIN_STATE__DOMAIN_PENDING) {
-        verb_code(v, "domain_taken");
-        return verb_fail_on(v, ERR_EXISTS, "domain", domain,
-                            "the domain is already hosted here for another owner, and adding it as a pending domain "
-                            "cannot change its owner");
+        return verb_move_refuse(v, "domain", domain);
     }
     TRY(rival_claim_open(v, d->name, tenant, &r));
     verb_code(v, "domain_taken");
     return verb_fail_on(
         v, ERR_EXISTS, "domain", domain,
         "somebody else has ordered this domain, but has not proven ownership. The tenant for which you tried to add "
-        "the domain now has a claim on it, and will get the domain once DNS has the TXT record %s with the text %s",
-        r.name, r.value);
+        "the domain now has a claim on it, and will get the domain once DNS has the TXT record %s with the text %s. %s",
+        r.name, r.value, verb_move_advice(v));
 }
 
 void verb_proven_warn(struct verb *v, const char *domain)

@@ -4,6 +4,7 @@
 #include "deploy/admin/verbs/tokens/token.h"
 #include "proto/base/networks.h"
 #include "proto/base/scope.h"
+#include "storage/directory/token_state.h"
 
 #define WHY_BYTES_MAX 1024
 
@@ -16,10 +17,15 @@ const Pb__Token *verb_bearer_token(const struct verb *v)
     return b->token;
 }
 
+bool verb_token_may_move(const Pb__Token *t)
+{
+    return dir_token_may_move(t);
+}
+
 bool verb_may_move(const struct verb *v)
 {
     const Pb__Token *own = verb_bearer_token(v);
-    return own == NULL || !own->no_domain_moves;
+    return own == NULL || dir_token_may_move(own);
 }
 
 /* A caller that ends, or is bound to networks, would escape that by the password of an administrator of its own role
@@ -41,10 +47,9 @@ static bool bearer_outlasts(const struct verb *v, const Pb__Token *grant)
             theirs.n > 0 && networks_within(&theirs, &mine));
 }
 
-/* Only the roles without a scope can move a domain. */
 static bool bearer_moves_as(const struct verb *v, const Pb__Token *grant)
 {
-    return verb_may_move(v) || grant->no_domain_moves || grant->role > PB__TOKEN_ROLE__TOKEN_PROVIDER;
+    return verb_may_move(v) || !dir_token_may_move(grant);
 }
 
 enum err verb_administrator_outranks(struct verb *v, const char *address, bool *out)

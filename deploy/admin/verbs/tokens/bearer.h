@@ -17,9 +17,11 @@ struct verb_bearer {
 
 /* NULL for ctl. */
 const Pb__Token *verb_bearer_token(const struct verb *v);
-/* False for a token with `domain_moves: false`. The directory's entry must then compare the owners too, since another
- * request may come between a check and the write. */
+/* False for a token without the right `domain_moves`. The directory's entry must then compare the owners too, since
+ * another request may come between a check and the write. */
 bool verb_may_move(const struct verb *v);
+/* Returns whether this token has that right. */
+bool verb_token_may_move(const Pb__Token *t);
 
 /* Whoever can set a mailbox's password gets the role that it was granted. So this must pass before a user is changed.
  * ERR_PERM, which it reports: the user is an administrator with rights that the caller lacks. It passes if there is no

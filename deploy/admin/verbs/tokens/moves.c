@@ -5,16 +5,43 @@
 #include "deploy/admin/verbs/verb.h"
 #include "storage/mailbox/key.h"
 
+static bool has_move_param(const struct verb *v)
+{
+    return verb_param_find(v->def, "move") != NULL;
+}
+
+bool verb_move_allowed(const struct verb *v)
+{
+    return has_move_param(v) && verb_given(v, "move") && verb_may_move(v);
+}
+
+const char *verb_move_advice(const struct verb *v)
+{
+    if (!verb_may_move(v) && has_move_param(v)) {
+        return "A move needs `move`, and a token or an administrator with the right `domain_moves`";
+    }
+    if (!verb_may_move(v)) {
+        return "A move needs a token or an administrator with the right `domain_moves`";
+    }
+    if (!has_move_param(v)) {
+        return "To change the owner, use `domain set` or `user rename` with --move";
+    }
+    if (verb_form(v) == FORM_DATA) {
+        return "To move it with all its mail, repeat the request with `move`";
+    }
+    return "To move it with all its mail, repeat the command with --move";
+}
+
 enum err verb_move_refuse(struct verb *v, const char *param, const char *subject)
 {
     verb_code(v, "domain_taken");
-    return verb_fail_on(v, ERR_EXISTS, param, subject,
-                        "this name is hosted here already, and you are not allowed to move it to another owner");
+    return verb_fail_on(v, ERR_EXISTS, param, subject, "this name is hosted here for another owner. %s",
+                        verb_move_advice(v));
 }
 
 enum err verb_move_check(struct verb *v, const char *param, const char *subject, struct verb_move move)
 {
-    if (move.from != move.to && !verb_may_move(v)) {
+    if (move.from != move.to && !verb_move_allowed(v)) {
         return verb_move_refuse(v, param, subject);
     }
     return OK;

@@ -10,9 +10,18 @@ struct verb_move {
     uint64_t to;
 };
 
-/* Reports the refusal of a caller without verb_may_move: ERR_EXISTS, with the code domain_taken. */
+#define VERB_MOVE_PARAM(help)                                                                                          \
+    {                                                                                                                  \
+        "move", PARAM_FLAG, PARAM_OPTION, help, .role = ROLE_PROVIDER                                                  \
+    }
+
+/* Returns whether the request has VERB_MOVE_PARAM, and its caller has the right to move. */
+bool verb_move_allowed(const struct verb *v);
+/* Returns a sentence that tells the caller what a move needs. */
+const char *verb_move_advice(const struct verb *v);
+/* Reports that a move is not allowed: ERR_EXISTS, with the code domain_taken. */
 enum err verb_move_refuse(struct verb *v, const char *param, const char *subject);
-/* That refusal, if the owners differ and the caller may not move. */
+/* Reports that refusal if the owners differ and verb_move_allowed is false. */
 MUST_CHECK enum err verb_move_check(struct verb *v, const char *param, const char *subject, struct verb_move move);
 /* Warns with both owners' names, if they differ. */
 MUST_CHECK enum err verb_move_warn(struct verb *v, const char *subject, struct verb_move move, uint64_t mailboxes);

@@ -7,6 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "storage/directory/token_state.h"
 
 #define WHY_BYTES_MAX 1024
 #define LOGIN_BYTES_MAX 330
@@ -86,15 +87,24 @@ static enum err role_take(struct verb *v, Pb__Token *io)
     return scope_take(v, role, scope, io);
 }
 
+/* Only an operator gets the right by default. The roles with a scope cannot move anything. */
 static enum err domain_moves_take(struct verb *v, Pb__Token *io)
 {
     const bool given = verb_given(v, "domain_moves");
-    const bool wanted = given && verb_number(v, "domain_moves") != 0;
+    const bool is_operator = io->role == PB__TOKEN_ROLE__TOKEN_OPERATOR;
+    const bool wanted = given ? verb_number(v, "domain_moves") != 0 : is_operator && verb_may_move(v);
+    if (io->role > PB__TOKEN_ROLE__TOKEN_PROVIDER) {
+        return OK;
+    }
     if (wanted && !verb_may_move(v)) {
         return stronger_fail(v, "domain_moves");
     }
-    io->no_domain_moves = !verb_may_move(v) || (given && !wanted);
-    if (io->no_domain_moves) { /* older nodes would not enforce it */
+    io->no_domain_moves = !wanted;
+    io->domain_moves = wanted && !is_operator;
+    if (io->domain_moves) {
+        return verb_require(v, FEATURE_EXPLICIT_MOVES);
+    }
+    if (!wanted && (given || is_operator)) { /* Older nodes would not enforce the restriction. */
         return verb_require(v, FEATURE_DOMAIN_MOVES);
     }
     return OK;
@@ -196,7 +206,7 @@ enum err verb_rights_values(struct verb *v, const Pb__Token *t, struct verb_valu
     *out++ = (struct verb_value){"networks", .texts = networks, .n = n};
     *out++ = (struct verb_value){"created", .seconds = t->created_s};
     *out++ = (struct verb_value){"expires", .seconds = t->expires_s, .none = t->expires_s == 0};
-    *out =
-        (struct verb_value){"domain_moves", .flag = !t->no_domain_moves, .hidden = t->no_domain_moves ? 0 : FORM_LINES};
+    *out = (struct verb_value){"domain_moves", .flag = dir_token_may_move(t),
+                               .hidden = t->role <= PB__TOKEN_ROLE__TOKEN_PROVIDER ? 0 : FORM_LINES};
     return OK;
 }

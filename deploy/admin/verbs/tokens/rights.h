@@ -9,8 +9,8 @@
      "The tenant, domain or user that the role is limited to. Applies only to the roles `tenant`, `domain` and "       \
      "`user`."},                                                                                                       \
         {"domain_moves", PARAM_BOOL, PARAM_OPTION,                                                                     \
-         "Whether the token or administrator may move domains and accounts to another owner. By default, this is "     \
-         "allowed only if the caller may do so."},                                                                     \
+         "Whether the token or administrator may move domains and accounts to another owner. A provider may not by "   \
+         "default. An operator may by default, if the caller may."},                                                   \
     {                                                                                                                  \
         "read_only", PARAM_FLAG, PARAM_OPTION, "Allow only reading, and no changes."                                   \
     }

@@ -348,7 +348,9 @@ static const char *token_words(struct arena *a, const Pb__Token *t)
     if (t->read_only) {
         words = word_append(a, words, "read_only", "yes");
     }
-    if (t->no_domain_moves) {
+    if (t->domain_moves) {
+        words = word_append(a, words, "domain_moves", "yes");
+    } else if (t->no_domain_moves && t->role == PB__TOKEN_ROLE__TOKEN_OPERATOR) {
         words = word_append(a, words, "domain_moves", "no");
     }
     words = word_append(a, words, "networks", t->networks);

@@ -226,7 +226,7 @@ enum err verb_rename_in_directory(struct verb *v, const struct verb_rename *r, s
     op.account = account.v;
     op.quota_bytes = row->quota_bytes;
     op.alias_goes = !r->keep_old;
-    op.same_owner = !verb_may_move(v);
+    op.same_owner = !verb_move_allowed(v);
     op.with_domain = r->of_domain != NULL;
     op.vacates = r->vacates;
     op.replaces_alias = r->replaces_alias;

@@ -30,7 +30,7 @@ MUST_CHECK enum err verb_rename_check_user(struct verb *v, const char *name, str
 MUST_CHECK enum err verb_rename_check_domain(struct verb *v, const char *domain);
 
 /* Renames a user in the directory, and leaves an alias. ERR_EXISTS: the name is taken. ERR_NOTFOUND. ERR_QUOTA: a
- * tenant's limit, for verb_tenant_refusal. ERR_PERM: the caller may not give the user to another owner. ERR_STALE: the
+ * tenant's limit, for verb_tenant_refusal. ERR_PERM: the request may not give the user to another owner. ERR_STALE: the
  * directory has no `of_domain` any more. */
 MUST_CHECK enum err verb_rename_in_directory(struct verb *v, const struct verb_rename *r, struct shard_id shard,
                                              struct account_id account);

@@ -1,4 +1,5 @@
 extern "C" {
+#include "storage/directory/token_state.h"
 #include "storage/directory/tokens.h"
 #include "proto/cluster/level.h"
 #include "proto/schema/replica.pb-c.h"
@@ -105,6 +106,26 @@ TEST_F(Tokens, AreChecked)
     EXPECT_EQ(ERR_NOTFOUND, add(of_an_earlier_ann));
     ASSERT_EQ(OK, add({1, kBearer, kOperator}));
     EXPECT_EQ(ERR_EXISTS, add({1, kBearer, kOperator}));
+}
+
+TEST_F(Tokens, AProviderMovesDomainsOnlyIfAMakerWithThatRightHasGrantedIt)
+{
+    const auto may_move = [&](uint64_t id) {
+        Pb__ReadTokens q = PB__READ_TOKENS__INIT;
+        q.id = id;
+        Result r = s.read(METHOD_TOKENS, &q.base);
+        return dir_token_may_move(UNPACK(Pb__ReadTokensResult, pb__read_tokens_result, r)->tokens[0]->token);
+    };
+    s.level = LEVEL_EXPLICIT_MOVES;
+    ASSERT_EQ(OK, add({1, kBearer, kOperator}));
+    ASSERT_EQ(OK, add({2, kBearer, PB__TOKEN_ROLE__TOKEN_PROVIDER})); /* Release 0.5.0 stored it like this. */
+    for (const uint64_t maker : {1U, 2U}) {
+        TokenOp granted(10 + maker, kBearer, PB__TOKEN_ROLE__TOKEN_PROVIDER);
+        granted.op.add->domain_moves = true;
+        ASSERT_EQ(OK, add(granted, maker));
+        EXPECT_EQ(maker == 1, may_move(maker));
+        EXPECT_EQ(maker == 1, may_move(10 + maker));
+    }
 }
 
 TEST_F(Tokens, AReplicaGivesOnlyOperatorsTokensThatCount)
