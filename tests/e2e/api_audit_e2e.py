@@ -141,7 +141,7 @@ class Trace(Tenants):
         self.assertEqual(sorted(e["sentence"] for e in self.trace(self.a, query, 4)), [
             'The message from x@far.test to filed@a.test was delivered to the folder "Work/2026".',
             "The message from x@far.test to in@a.test was delivered to the inbox.",
-            'The message from x@far.test to junked@a.test was delivered as junk to the folder "Junk".',
+            'The message from x@far.test to junked@a.test was delivered as junk to the folder "Junk". POP3 does not show the Junk folder.',
             "The message from x@far.test to ruled@a.test was not stored, as a rule of the mailbox has asked."])
         self.assertNotIn("b.test", json.dumps(self.a.items("/trace?" + query)))
         self.assertNotIn("a.test", json.dumps(self.trace(self.b, query, 2)))

@@ -182,7 +182,7 @@ class Customers(api.ApiCase, Rules):
         self.assertEqual(self.provider.get(self.route)["rules"], [])
         self.provider.patch(self.route, {"trash": "30d"})
         self.provider.put(f"/domains/new-{self.domain}", {"tenant": self.tenant, "pending": False, "no_dkim": True})
-        self.ctl("domain", "rename", self.domain, "new-" + self.domain)
+        self.ctl("domain", "rename", self.domain, "new-" + self.domain, "--move")
         self.assertEqual(self.provider.get(f"/domains/new-{self.domain}/autoexpunge")["rules"], [])
 
     def test_apply_and_tenant_state_carry_the_rules(self):

@@ -145,7 +145,9 @@ class All(Case):
         self.assertEqual([self.cost(self.user), self.cost(self.colleague, self.strangers[0])], [(0, 0), (1, 2)])
 
 
-class Default(Case):
+class Uncounted(Case):
+    settings = {"limits.count_local": "none"}
+
     def test_no_mailbox_counts_and_a_hold_stops_none(self):
         self.assertEqual(self.cost(*self.strangers), (0, 0))
         self.hold()

@@ -97,8 +97,8 @@ class Level2(case.ServerCase):
         self.assertIn(b"* SORT 3 1", c.must("UID SORT (FROM SUBJECT) UTF-8 UID 1:3"))
         self.assertIn(b"* THREAD (1)(3)", c.must("UID THREAD REFERENCES UTF-8 UID 1:3"))
 
-    def test_its_domain_only_marks_mail_that_fails_dmarc_until_it_is_told_more(self) -> None:
-        self.assertIn("dmarc\tmark\n", self.server.ctl("domain", "dmarc", "example.test").stdout)
+    def test_its_domain_has_the_default_dmarc_setting_until_it_is_changed(self) -> None:
+        self.assertIn("dmarc\tquarantine\n", self.server.ctl("domain", "dmarc", "example.test").stdout)
         self.assertIn("dmarc\treject\n", self.server.ctl("domain", "dmarc", "example.test", "reject").stdout)
 
     def test_old_and_compressed_mail_lie_side_by_side(self) -> None:

@@ -98,8 +98,8 @@ class Told(case.ServerCase):
             c, offered = self.greeted(first_bytes)
             self.assertFalse(offered)
             self.assertEqual([c.ask(command)[0] for command in ("XCLIENT ADDR=192.0.2.7", "MAIL FROM:<>", "QUIT")], [550, 451, 221])
-        got = self.swaks(PORTS["lmtp"], "--protocol LMTP --proxy UNKNOWN")
-        self.assertIn("Received: from proxy.example.test by", got)
+        c = self.behind("lmtp", b"PROXY UNKNOWN\r\n")
+        self.assertEqual([c.reply()[0], c.ask("LHLO proxy.example.test")[0], c.ask("MAIL FROM:<>")[0]], [220, 250, 451])
 
     def throttled(self, first_bytes):
         """Whether guessing is stopped by the limit of an address. Twice the limit, since a minute may end meanwhile."""

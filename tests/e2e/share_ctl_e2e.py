@@ -187,7 +187,7 @@ class Renaming(Shares):
 
 
 class Leavers(Renaming):
-    settings = {}
+    settings = {"storage.undelete_retention": "0"}
 
     @classmethod
     def setUpClass(cls):

@@ -45,7 +45,7 @@ class Site(unittest.TestCase):
         self.assertEqual(self.entries("keys"), sorted(re.findall(r"^([^#\s]+):", printed("config"), re.M)))
 
     def test_each_command_is_on_its_page(self):
-        own = ["pillarbox " + name for name in re.findall(r"^  (\w+)", printed("help"), re.M)]
+        own = ["pillarbox " + name for name in re.findall(r"^  ([\w-]+)", printed("help"), re.M)]
         self.assertEqual(self.entries("commands"), sorted(own + ["ctl " + verb for verb in verbs()]))
         self.assertRegex(self.page("commands"), r'(?s)<dt id="ctl-user-add">(?:(?!<dt).)*<li><code>--quota BYTES</code> \w')
 

@@ -139,10 +139,11 @@ class TwoDomains(ScriptCase):
             self.server.ctl("domain", "set", domain, "--move", "--tenant", tenant)
         user, second = self.limited("boss@firm.test"), self.user("helper@brand.test", 'redirect "h1@far.test"; redirect "h2@far.test";')
         rival = self.user("fan@rival.test", 'redirect "i1@far.test"; redirect "i2@far.test";')
+        clerk = self.limited("clerk@firm.test")
         for _ in range(2):
-            self.submit(user, rival)
+            self.submit(clerk, rival)  # The rival's mailbox counts for the clerk, but its redirects do not.
         self.remote.wait_messages(2, to="i2@far.test")
-        self.assertNotIn(user, self.held_accounts())
+        self.assertNotIn(clerk, self.held_accounts())
         self.assert_second_message_holds(user, lambda: self.submit(user, second), "h")
         self.submit(user, second)
         self.wait_queued(["h1@far.test", "h2@far.test"] * 2, "--from", user)

@@ -27,7 +27,8 @@ export const short = {
     await tab.ask('Sign in as', 'Continue');
     await tab.sees('This account is suspended');
     await tab.heading('Domains');
-    assert.deepEqual(await tab.page.locator('tbody td:first-child').allTextContents(), ['order.example']);
+    assert.deepEqual(await tab.page.locator('tbody td:first-child a').allTextContents(), ['order.example']);
+    await tab.sees('Pending');
   },
 };
 

@@ -4,6 +4,7 @@
 extern "C" {
 #include "replication/offline/check.h"
 #include "proto/cluster/level.h"
+#include "proto/schema/queue.pb-c.h"
 #include "storage/apply/context/staging.h"
 #include "storage/apply/account/summarizing.h"
 #include "storage/check/check.h"
@@ -404,6 +405,39 @@ void World::end_unfinished()
     node.check();
 }
 
+/* The queue keeps a removed account's outgoing mail, and this world has no relay that would send it. */
+void World::drop_queued_mail()
+{
+    struct kv_txn *t;
+    struct kv_cursor *c;
+    struct slice k;
+    struct slice v;
+    ASSERT_EQ(kv_begin(node.kv, false, &t), OK);
+    ASSERT_EQ(kv_cursor_open(t, &c), OK);
+    for (uint32_t s = 0; s < options_.shards; s++) {
+        const std::string accounts = std::string(reinterpret_cast<const char *>(runs_[s].prefix), 4) + "Sa";
+        enum err e = kv_cursor_seek(c, slice_make(accounts.data(), accounts.size()), &k, &v);
+        for (; e == OK && memcmp(k.p, accounts.data(), accounts.size()) == 0; e = kv_cursor_next(c, &k, &v)) {
+            const uint8_t *rest = k.p + accounts.size(); /* account(8) table(1) email(8) parcel(4) */
+            if (k.n != accounts.size() + 21 || rest[8] != ACCOUNT_PARCELS) {
+                continue;
+            }
+            Pb__QueueRef ref = PB__QUEUE_REF__INIT;
+            Pb__QueueRef *refs[] = {&ref};
+            Pb__OpQueueChange op = PB__OP_QUEUE_CHANGE__INIT;
+            ref.account = get_be64(rest);
+            ref.email = get_be64(rest + 9);
+            ref.parcel = get_be32(rest + 17);
+            op.how = PB__OP_QUEUE_CHANGE__HOW__DROP;
+            op.refs = refs;
+            op.n_refs = 1;
+            queue_.push_back(request(s, METHOD_QUEUE_CHANGE, 0, &op.base));
+        }
+    }
+    kv_cursor_close(c);
+    kv_abort(t);
+}
+
 /* Removes everything: accounts and names, and with time the records of requests, uploads and copies. */
 void World::end_empty()
 {
@@ -428,6 +462,9 @@ void World::end_empty()
         queue_.push_back(request(0, METHOD_ALIAS_SET, 0, &op.base));
     }
     for (int i = 0; i < 150 && !testing::Test::HasFailure(); i++) {
+        if (i == 10 && options_.level >= LEVEL_REMOVED_SENDERS) {
+            drop_queued_mail();
+        }
         step(none, 0);
         node.advance(60000);
     }

@@ -185,6 +185,7 @@ Outcome Model::run(const Entry &e)
         {METHOD_AUDIT_ADD, &Model::summarize},
         {METHOD_AUDIT_DROP, &Model::summarize},
         {METHOD_TOKEN_SET, &Model::summarize},
+        {METHOD_QUEUE_CHANGE, &Model::summarize},
         {METHOD_UNDELETE, &Model::undelete},
         {METHOD_KEPT_DROP, &Model::kept_drop},
     };

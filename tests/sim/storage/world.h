@@ -213,6 +213,7 @@ class World : public sim::Workload
     void housekeep(uint32_t shard, struct kv_txn *t, bool always);
     void drop_kept(uint32_t shard);
     void end_unfinished();
+    void drop_queued_mail();
     void end_empty();
     void check_empty();
 
