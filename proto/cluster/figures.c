@@ -94,6 +94,7 @@ static const struct source {
     [FIGURE_CONFIG_FALLBACK] = {"pillarbox_config_fallback", OF_NODES, NULL},
     [FIGURE_WEBHOOKS_FAILING] = {"pillarbox_webhooks_failing", OF_NODES, NULL},
     [FIGURE_OPERATOR_REFUSED] = {"pillarbox_rpc_operator_refused_total", OF_NODES | EVENTS, NULL},
+    [FIGURE_CONFINED] = {"pillarbox_confined", OF_NODES | OF_CLIENTS, NULL},
 };
 
 /* --- certificates --- */

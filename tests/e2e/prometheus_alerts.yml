@@ -243,6 +243,15 @@ tests:
       - {eval_time: 1m, exp_samples: [], expr: *firing}
       - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxConfigRefused", instance="a"}', value: 1}], expr: *firing}
 
+  - name: a process could not confine itself
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_confined{job="pillarbox", instance="a"}', values: 0x10}
+      - {series: 'pillarbox_confined{job="pillarbox", instance="b"}', values: 1x10}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxNotConfined", instance="a"}', value: 1}], expr: *firing}
+
   - name: replicas share a host, whichever node leads their shards
     interval: 1m
     input_series:

@@ -18,14 +18,15 @@
 
 METRIC_GAUGE(
     metric_confined, "pillarbox_confined",
-    "1 if both Landlock and seccomp confine the process, and 0 if confine.enabled is false or either of them is "
-    "unavailable.");
+    "1 if both Landlock and seccomp confine the process, and 0 if either of them is unavailable. The metric is absent "
+    "if confine.enabled is false.");
 
 /* Constant once threads run. */
 static struct {
     struct paths paths;
     long landlock_abi_min;
     pid_t child;
+    bool enabled;
     bool landlock;
     bool seccomp;
 } confinement;
@@ -112,6 +113,7 @@ enum err confinement_begin(const struct service *s, char **argv)
     if (!s->config->confine_enabled) {
         return OK;
     }
+    confinement.enabled = true;
     (void)prctl(PR_SET_DUMPABLE, 0UL); /* a limit on the size would not stop a dump to a pipe */
     TRY(paths_init(paths, s->config, paths_roles_of(s->name)));
     TRY(paths_add(paths, slice_str(s->options->file), PATH_FILE));
@@ -128,9 +130,12 @@ enum err confinement_begin(const struct service *s, char **argv)
 
 void confinement_complete(void)
 {
-    metric_register(&metric_confined);
-    if (confinement.seccomp && part_works("seccomp", syscalls_forbid_rings()) && confinement.landlock) {
-        metric_set(&metric_confined, 1);
+    if (!confinement.enabled) {
+        return;
+    }
+    const bool complete = confinement.seccomp && part_works("seccomp", syscalls_forbid_rings()) && confinement.landlock;
+    metric_set(&metric_confined, complete);
+    if (complete) {
         log_info("confine.ready", "the process is confined");
     }
 }

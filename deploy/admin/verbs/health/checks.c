@@ -63,7 +63,8 @@ const struct health_check health_checks[CHECKS] = {
         {"lmtp_deferred", "PillarboxLmtpDeferred", HEALTH_CRITICAL, "frontends",
          "All users whose mail arrives by LMTP from another host. That host keeps the mail, and tries again later.",
          "List the delivering servers in lmtp.networks, and restart the process. The log event "
-         "lmtp.refused shows their addresses. If none of them is yours, list 127.0.0.1 and ::1.",
+         "lmtp.refused shows their addresses. Add 127.0.0.1 and ::1 if local programs deliver too, or if none of those "
+         "hosts is yours.",
          NULL},
     [CHECK_FILTER_DOWN] = {"filter_down", "PillarboxFilterDown", HEALTH_CRITICAL, "frontends",
                            "All users whose mail passes through this filter. The senders are told to try again later.",
@@ -220,6 +221,13 @@ const struct health_check health_checks[CHECKS] = {
          "Set cluster.operator_ca on the storage nodes, and give ctl and backups a certificate of that CA. Give an API "
          "server a certificate of cluster.api_ca. The log event rpc.forbidden shows the caller's address. If the "
          "caller is not yours, look for an intruder on that frontend.",
+         NULL},
+    [CHECK_NOT_CONFINED] =
+        {"not_confined", "PillarboxNotConfined", HEALTH_WARNING, "nodes",
+         "Nobody yet. An intruder in this process could use more files or system calls than its role needs.",
+         "The log event confine.missing shows whether Landlock or seccomp is missing. Allow it in the kernel, the "
+         "systemd unit or the container's profile, and restart the process. To run without any sandbox, set "
+         "confine.enabled to false.",
          NULL},
     [CHECK_BACKUP_OLD] = {"backup_old", "PillarboxBackupOld", HEALTH_WARNING, "backup",
                           "All users: a restore would lose the mail that has arrived since the last backup.",

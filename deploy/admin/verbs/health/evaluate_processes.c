@@ -1,4 +1,6 @@
-/* Frontends, relays and the API: whether they run, and what only they know. */
+/* Frontends, relays and the API: whether they run, and what only they know. Also whether each process is confined. */
+#include <string.h>
+
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/health/advice.h"
 #include "deploy/admin/verbs/health/evaluate.h"
@@ -175,10 +177,52 @@ static void access_rules_evaluate(const struct health_survey *s, struct findings
     }
 }
 
+/* --- confinement --- */
+
+/* A process lacks the figure if confine.enabled is false, or if it runs an older release. */
+static bool confinement_has_failed(const Pb__Process *p)
+{
+    const Pb__Figure *confined = health_figure(p, FIGURE_CONFINED);
+    return confined != NULL && confined->value == 0;
+}
+
+static void unconfined_add(struct findings *f, const Pb__Process *p, const char *name, const char *title)
+{
+    finding_add(f, CHECK_NOT_CONFINED, "%s is not fully confined, although confine.enabled is true.", title)->command =
+        advice_log_command(f, p->pod, name);
+}
+
+/* `pillarbox all` reports both as a node and as a frontend. */
+static bool is_beside_unconfined_node(const struct health_survey *s, const struct health_process *p)
+{
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        if (p->report->role == PB__PROCESS__ROLE__FRONTEND && strcmp(n->name, p->name) == 0 &&
+            confinement_has_failed(n->said->self)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void confinement_evaluate(const struct health_survey *s, struct findings *f)
+{
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        if (confinement_has_failed(n->said->self)) {
+            unconfined_add(f, n->said->self, n->name, n->title);
+        }
+    }
+    for (const struct health_process *p = s->processes; p < s->processes + s->n_processes; p++) {
+        if (p->up && confinement_has_failed(p->report) && !is_beside_unconfined_node(s, p)) {
+            unconfined_add(f, p->report, p->name, p->title);
+        }
+    }
+}
+
 void evaluate_processes(const struct health_survey *s, struct findings *f)
 {
     frontends_evaluate(s, f);
     access_rules_evaluate(s, f);
+    confinement_evaluate(s, f);
     for (const struct health_process *p = s->processes; p < s->processes + s->n_processes; p++) {
         if (p->up) {
             up_evaluate(s, p, f);

@@ -74,6 +74,15 @@ groups:
           summary: "{{ $labels.instance }} is running with its previous configuration"
           description: The new configuration does not work, and a rollout halts at this node. The log event config.fallback shows which key is wrong.
 
+      # A process has no such series if confine.enabled is false.
+      - alert: PillarboxNotConfined
+        expr: pillarbox_confined == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is not fully confined, although confine.enabled is true"
+          description: The log event confine.missing shows whether Landlock or seccomp is missing. Allow it in the kernel, the systemd unit or the container's profile, and restart the process.
+
       - alert: PillarboxReplicasOnOneHost
         expr: sum without (instance) (pillarbox_shards_sharing_host) > 0
         for: 15m
