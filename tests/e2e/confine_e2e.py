@@ -19,6 +19,7 @@ import tempfile
 import unittest
 
 import case
+import health
 import pillarbox
 from acme_lab import events, served
 from polling import eventually
@@ -129,6 +130,32 @@ class Refusals(ConfinedCase):
             self.server.add_domain()
             self.server.stop()
 
+    def test_health_reports_each_process_whose_confinement_has_failed(self):
+        failing = {**probe_environment(), "PROBE_SANDBOX_FAULT": "rules"}
+
+        def reported():
+            found = health.wait(self.server, lambda found: len(found["processes"]) == 2, "the frontend's report")
+            return [finding["summary"].split()[0].lower() for finding in health.named(found, "not_confined")]
+
+        self.prepare()
+        self.serve("all", env=failing)
+        self.assertIn("confine.missing", health.finds(self.server, "PillarboxNotConfined")["action"])
+        self.assertEqual(reported(), ["node"])
+        self.server.stop()
+
+        self.prepare(split=True)
+        self.serve("storage", "--set", "confine.enabled=false", env=failing)
+        self.serve("frontend", env=failing)
+        health.finds(self.server, "not_confined")
+        self.assertEqual(reported(), ["frontend"])
+        self.server.stop()
+
+    def test_a_process_that_is_not_meant_to_be_confined_raises_no_alert(self):
+        self.prepare({"confine.enabled": "false"})
+        self.serve("all")
+        self.assertNotIn("pillarbox_confined", self.server.get("/metrics")[1])
+        self.server.stop()
+
     @unittest.skipUnless(os.getuid() == 0, "the other tests run without root already")
     def test_without_root(self):
         self.prepare()
@@ -161,7 +188,7 @@ class Working(ConfinedCase):
         self.server.start()
         self.server.add_domain()
         self.assertEqual(self.server.processes.pop().terminate(), 0)
-        for name in "volume.mdb-wal0", "volume.mdb-wal1":
+        for name in "volume.mdb-wal0", "volume.mdb-wal1", "node.id":
             (self.folder / "data" / name).symlink_to((self.folder / "data" / name).rename(self.folder / name))
         self.serve("all")
         self.server.add_user("alice")

@@ -103,7 +103,13 @@ static void folder_close(DIR **folder)
     }
 }
 
-/* The data directory, and the store's files that an operator has moved to another disk and replaced by links. */
+/* A link with another name, such as one to the backups, must not give the node access to its target. */
+static bool is_name_of_node_file(const char *name)
+{
+    return strstr(name, ".mdb") != NULL || slice_istarts_with(slice_str(name), "node.");
+}
+
+/* The data directory, and the node's files that an operator has moved to another disk and replaced by links. */
 static enum err data_dir_add(struct paths *p, struct slice name, enum path_use use)
 {
     TRY(paths_add(p, name, use));
@@ -113,7 +119,7 @@ static enum err data_dir_add(struct paths *p, struct slice name, enum path_use u
     SCOPED(folder_close) DIR *folder = opendir(p->first->name);
     for (const struct dirent *it; folder != NULL && (it = readdir(folder)) != NULL;) {
         struct stat st;
-        if (strstr(it->d_name, ".mdb") != NULL && fstatat(dirfd(folder), it->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+        if (is_name_of_node_file(it->d_name) && fstatat(dirfd(folder), it->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
             S_ISLNK(st.st_mode)) {
             TRY(child_add(p, name, it->d_name, PATH_WRITE));
         }
