@@ -36,7 +36,7 @@ class Listed(LmtpCase):
                 "lmtp.networks": f"{LISTED}, {BALANCER}, 192.0.2.0/24, 2001:db8::/32", "proxy.networks": BALANCER, "smtp.xclient_networks": f"{LISTED}, {STRANGER}"}
 
     def assert_refused(self, c: wire.Smtp) -> None:
-        self.assertEqual(c.reply(), (554, ["554 5.7.1 your address is not in lmtp.networks"]))
+        self.assertEqual(c.reply(), (421, ["421 4.7.1 your address is not in lmtp.networks"]))
         self.assertTrue(c.closed())
 
     def test_only_listed_addresses_get_in_and_loopback_is_not_implied(self) -> None:

@@ -34,7 +34,7 @@ enum err lmtp_networks_refuse(struct smtp_session *s)
         return smtp_reply_close(s, 421, "4.7.1",
                                 "LMTP accepts only loopback clients; list the delivering servers in lmtp.networks");
     }
-    return smtp_reply_close(s, 554, "5.7.1", "your address is not in lmtp.networks");
+    return smtp_reply_close(s, 421, "4.7.1", "your address is not in lmtp.networks");
 }
 
 enum err lmtp_networks_defer_mail(struct smtp_session *s)

@@ -6,8 +6,8 @@
 /* Whether this is an LMTP session whose client is outside the networks, or has no address. Behind a load balancer, the
  * client is the one that the PROXY header names. */
 bool lmtp_networks_exclude(const struct smtp_session *s);
-/* Logs the refusal of an excluded client, replies, and closes the connection. If the operator has listed no networks,
- * the client may well be the operator's own mail server. The reply is then temporary, and counts as an outage. */
+/* Logs the refusal of an excluded client, replies, and closes the connection. The reply is temporary, because the
+ * client may be the operator's own mail server. It counts as an outage if the operator has listed no networks. */
 MUST_CHECK enum err lmtp_networks_refuse(struct smtp_session *s);
 /* Refuses the MAIL command of an excluded client that has no address. Such a client is greeted, because it may be a
  * load balancer's health check. */

@@ -52,7 +52,7 @@ struct smtp_server_config {
 
     const struct script_config *scripts;  /* NULL: no Sieve script is run */
     const struct networks *lmtp_networks; /* who may use LMTP; NULL: everybody */
-    bool lmtp_networks_unset;             /* The operator has listed no networks, so refusals are temporary. */
+    bool lmtp_networks_unset;             /* The operator has listed no networks, so refusals are an outage. */
 
     /* Mail from other servers. NULL: there is none of it. */
     const struct networks *xclient_networks;
