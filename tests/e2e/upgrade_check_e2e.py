@@ -98,6 +98,16 @@ class OneProcess(LastRelease):
         self.assertRegex(run(*where).stdout, r"(?s)^No step is required.*\nreview    These domains .*\n  affects a.example, c.example\n  do      List")
         self.assertEqual(server.ctl("audit", "list").stdout, audit)
 
+    def test_a_generated_file_keeps_the_old_defaults(self):
+        server = self.reporting({})
+        file = pathlib.Path(server.folder, "pillarbox.yaml")
+        text = subprocess.check_output([self.older, "config", *server.options()], text=True, timeout=pillarbox.CTL_S)
+        file.write_text(text)
+        self.assertEqual(self.check("review", "--config", str(file)), {"generated_defaults": list(OLD_VALUES)})
+        file.write_text(text.replace("confine.enabled: false", "confine.enabled: true").replace("rspamd.forward_junk: true", ""))
+        self.assertEqual(self.check("review", "--config", str(file)), {
+            "generated_defaults": ["storage.undelete_retention", "storage.backup_age_max", "limits.count_local"], "forward_junk": ["rspamd.forward_junk"]})
+
     def test_domains_are_read_in_pages(self):
         server = self.reporting({})
         names, last = [f"d{n:04}.example" for n in range(520)], [f"z{n}.example" for n in range(10)]
@@ -151,7 +161,8 @@ class OneProcess(LastRelease):
         self.assertEqual(self.check("incomplete", "--data", server.data), {**DEFAULT_STEPS, "count_local": ["limits.count_local"]})
         self.assertIn("The running cluster", self.gaps)
         self.assertEqual(self.check("incomplete", "--data", f"{server.folder}/none"), {})
-        for words, message in ((["--jsno"], "--json"), (["--set", "lmtp.network=x"], "unknown key"), (["--config", f"{server.folder}/none"], "none")):
+        for words, message in ((["--jsno"], "--json"), (["--set", "lmtp.network=x"], "unknown key"), (["--config", f"{server.folder}/none"], "none"),
+                               (["--data", server.data, "--set", "lmtp.networks=10.0.0.0/33"], "10.0.0.0/33")):
             r = run(*words)
             self.assertEqual((r.returncode, r.stdout), (2, ""), r.stderr)
             self.assertIn(message, r.stderr)

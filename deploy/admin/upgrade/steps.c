@@ -134,6 +134,30 @@ static enum err count_local_find(struct site *s, struct site_names *affected)
     return key_add_if_unset(s, affected, "limits.count_local", strcmp(s->config.limits_count_local, "none") == 0);
 }
 
+/* `pillarbox config` prints every key, so the operator has not chosen the default values in such a file. */
+static enum err generated_defaults_find(struct site *s, struct site_names *affected)
+{
+    const struct config *c = &s->config;
+    const struct {
+        const char *key;
+        bool has_old_default;
+    } keys[] = {{"storage.undelete_retention", c->storage_undelete_ms == 0},
+                {"storage.backup_age_max", c->storage_backup_age_max_ms == 0},
+                {"confine.enabled", !c->confine_enabled},
+                {"rspamd.forward_junk", c->rspamd_forward_junk},
+                {"limits.count_local", strcmp(c->limits_count_local, "none") == 0}};
+    size_t given = 0;
+    for (size_t i = 0; i < config_keys_n; i++) {
+        given += s->given[i];
+    }
+    for (size_t i = 0; given > config_keys_n / 2 && i < sizeof(keys) / sizeof(keys[0]); i++) {
+        if (keys[i].has_old_default && !site_key_is_unset(s, keys[i].key, true)) {
+            TRY(site_names_add(s, affected, "%s", keys[i].key));
+        }
+    }
+    return OK;
+}
+
 static enum err milters_find(struct site *s, struct site_names *affected)
 {
     TRY(key_add_if_set(s, affected, "milter.servers"));
@@ -212,7 +236,8 @@ static enum err zone_detection_find(struct site *s, struct site_names *affected)
 const struct upgrade_step upgrade_steps[] = {
     {"lmtp_networks", true, SITE_FRONTEND_CONFIG, lmtp_networks_find,
      "An empty lmtp.networks admits only loopback clients, so LMTP mail from other hosts will be deferred.",
-     "List the delivering servers in lmtp.networks. If no other host delivers by LMTP, list 127.0.0.1 and ::1."},
+     "List the delivering servers in lmtp.networks. Add 127.0.0.1 and ::1 if local programs deliver too, or if no "
+     "other host does."},
     {"base_lmtp_networks", true, SITE_FRONTEND_CONFIG, base_lmtp_networks_find,
      "The kustomize base will stop admitting all private networks to LMTP, so mail from other pods will be deferred.",
      "In your overlay's frontend.yaml, set lmtp.networks to the networks of the delivering pods. If no pod delivers by "
@@ -227,6 +252,9 @@ const struct upgrade_step upgrade_steps[] = {
      "Set cluster.certificate and the CAs on all processes. If the network is trusted, set `cluster.plain: true` "
      "instead."},
 
+    {"generated_defaults", false, SITE_CONFIG, generated_defaults_find,
+     "The file was written by `pillarbox config`, so it keeps the last release's unsafe defaults.",
+     "Delete these keys from the file, unless you have chosen their values. Then run this check again."},
     {"undelete_retention", false, SITE_STORAGE_CONFIG, retention_find,
      "Deleted mail and removed users will be kept for 7 days.",
      "Allow disk space for a week of deletions, or set storage.undelete_retention to 0."},

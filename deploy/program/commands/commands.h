@@ -13,3 +13,6 @@ int upgrade_check_command_run(const struct command *self, int argc, char **argv)
 extern const char probe_command_more[];
 extern const char reload_command_more[];
 extern const char upgrade_check_more[];
+
+/* Runs the checks of `pillarbox config`. Returns false after printing what a server would refuse. */
+bool config_command_accepts(const struct config *c);

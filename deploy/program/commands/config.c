@@ -20,20 +20,25 @@ static enum err keys_print(const struct config *c)
     return ERR_HERE(ERR_IO);
 }
 
+bool config_command_accepts(const struct config *c)
+{
+    SCOPED_BUF(why, TEXT_BYTES_MAX);
+    if (config_check_all(c, &why) != OK) {
+        struct slice w = slice_trim(buf_slice(&why));
+        fprintf(stderr, "pillarbox: the configuration was refused\n%.*s\n", (int)w.n, (const char *)w.p);
+        return false;
+    }
+    return true;
+}
+
 int config_command_run(const struct command *self, int argc, char **argv)
 {
     struct config_options o = {0};
     SCOPED(config_fini) struct config c = {0};
-    SCOPED_BUF(why, TEXT_BYTES_MAX);
     if (!launch_options_parse(self, argc, argv, &o)) {
         return COMMAND_USAGE;
     }
-    if (!launch_load_and_warn(&o, &c)) {
-        return 2;
-    }
-    if (config_check_all(&c, &why) != OK) {
-        struct slice w = slice_trim(buf_slice(&why));
-        fprintf(stderr, "pillarbox: the configuration was refused\n%.*s\n", (int)w.n, (const char *)w.p);
+    if (!launch_load_and_warn(&o, &c) || !config_command_accepts(&c)) {
         return 2;
     }
     return getenv("PILLARBOX_QUIET") == NULL && keys_print(&c) != OK;

@@ -108,7 +108,7 @@ int upgrade_check_command_run(const struct command *self, int argc, char **argv)
     struct config_options o = {0};
     SCOPED(config_fini) struct config c = {0};
     ctl_options_parse(&argc, argv, &o);
-    if (!ctl_config_load(self->name, !names_node(argc, argv), &o, &c)) {
+    if (!ctl_config_load(self->name, !names_node(argc, argv), &o, &c) || !config_command_accepts(&c)) {
         return 2;
     }
     const int rc = ctl_run_command(&c, &o, &upgrade_check, argc, argv);
