@@ -47,6 +47,11 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
     if (backend_has(cfg->backend, FEATURE_DELIVERED_TO)) {
         recipient_fields_fill(d->fields, delivery_fields_offset(buf_slice(&mail->header)), &row);
     }
+    if (d->inherited) {
+        struct slice digest;
+        TRY(spooled_late_digest(mail, arena, &digest));
+        row.late_digest = (ProtobufCBinaryData){digest.n, (uint8_t *)(uintptr_t)digest.p};
+    }
     script_decision_fill(decision, &row);
     op.outcomes = decision->ran;
     op.id = (char *)(uintptr_t)d->id;

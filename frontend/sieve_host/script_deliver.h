@@ -31,6 +31,7 @@ struct script_delivery {
     bool notice; /* these two as in Recipient */
     bool expendable;
     bool has_vacation; /* of its ResolvedTarget */
+    bool inherited;    /* As in QueueParcel. */
     bool user_spam;    /* As in struct submit. */
     /* If this is not empty, no script runs, and the account gets at most one message a day with this key. */
     struct slice daily_key;

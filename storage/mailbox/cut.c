@@ -1,6 +1,5 @@
 #include "storage/mailbox/cut.h"
 
-#include "proto/base/hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/content.h"
@@ -75,23 +74,14 @@ enum err cut_late_has(const struct store *s, struct account_id a, const struct u
     return store_optional(e);
 }
 
-struct u128 cut_digest_extend(struct u128 digest, struct slice bytes)
-{
-    struct u128 next;
-    put_le64(next.b, siphash24(digest.b, bytes.p, bytes.n));
-    digest.b[0] ^= 1;
-    put_le64(next.b + 8, siphash24(digest.b, bytes.p, bytes.n));
-    return next;
-}
-
 enum err cut_digest_of(const struct store *s, struct body_ref body, struct u128 *out)
 {
     struct u128 digest = {{0}};
     SCOPED_BUF(octets, SIZE_MAX / 2);
-    for (uint64_t at = 0; at < body.bytes; at += CUT_DIGEST_STEP_BYTES) {
+    for (uint64_t at = 0; at < body.bytes; at += LATE_DIGEST_STEP_BYTES) {
         buf_reset(&octets);
-        TRY(store_required(content_body_read(s, body, at, u64_min(body.bytes - at, CUT_DIGEST_STEP_BYTES), &octets)));
-        digest = cut_digest_extend(digest, buf_slice(&octets));
+        TRY(store_required(content_body_read(s, body, at, u64_min(body.bytes - at, LATE_DIGEST_STEP_BYTES), &octets)));
+        digest = late_digest_extend(digest, buf_slice(&octets));
     }
     *out = digest;
     return OK;

@@ -3,14 +3,14 @@
  *
  *   'c' cluster(16)   its cut: where it stood when that cluster was replaced
  *   'i' digest(16)    only in account 0: a handoff was inherited; the digest is of its message and of an account(8)
- *   'l' key(16)       it has taken this late mail */
+ *   'l' key(16)       it has this copy of a message, from late mail or from an inherited parcel */
 #pragma once
 
+#include "proto/mail/late_digest.h"
 #include "storage/mailbox/row.h"
 
 #define CUT_KEY_BYTES 17 /* behind the table's letter */
 #define CUT_VALUE_BYTES 16
-#define CUT_DIGEST_STEP_BYTES 65536u /* stored digests depend on it */
 
 /* Little-endian, also on the wire. */
 struct cut {
@@ -30,7 +30,5 @@ MUST_CHECK enum err cut_inherited_next(const struct store *s, struct u128 *io_di
 MUST_CHECK enum err cut_late_put(const struct store *s, struct account_id a, const struct u128 *key);
 MUST_CHECK enum err cut_late_has(const struct store *s, struct account_id a, const struct u128 *key, bool *out);
 
-/* The digest of what `digest` stands for, followed by these bytes. */
-struct u128 cut_digest_extend(struct u128 digest, struct slice bytes);
-/* Of a message's octets. It calls a codec, so apply must not use it. ERR_CORRUPT. */
+/* Computes the digest of a message's octets. It calls a codec, so apply must not use it. ERR_CORRUPT. */
 MUST_CHECK enum err cut_digest_of(const struct store *s, struct body_ref body, struct u128 *out);

@@ -455,6 +455,56 @@ class Mishaps(SitesCase):
         self.assert_sound(second)
 
 
+class Inherited(SitesCase):
+    """The last backup has queued mail for local users, which the old site has delivered afterwards."""
+
+    def setUp(self):
+        super().setUp()
+        members = [address(f"member{n}") for n in range(450)]
+        self.first.ctl("account", "import", "-", stdin=users_table(members))
+        self.first.ctl("alias", "add", address("all"), address("alice"), *members)
+        self.first.ctl("sieve", "put", address("alice"), "--name", "s", "--activate", stdin='require "fileinto"; fileinto "Archive"; keep;')
+        self.first.add_user("carol")
+        self.first.ctl("sieve", "put", address("carol"), "--name", "s", "--activate", stdin=f'redirect "{address("bob")}";')
+        self.first.ctl("queue", "stop")
+        self.first.deliver("short", "all")
+        self.first.deliver("long", "all", "carol", size=200_000)
+        self.assertEqual(set(self.first.queue()), {address("all"), address("bob")})
+        self.rotate()
+        self.second = self.standby_site()
+        self.first.ctl("queue", "start")
+        self.await_copies(self.first)
+        self.first.kill9()
+        self.promote(self.second, "--force")
+        self.second.ctl("queue", "start")
+
+    def copies(self, site):
+        return {user["used_messages"] for user in json.loads(site.ctl("user", "list", "--usage", "--json").stdout) if "member" in str(user)}
+
+    def await_copies(self, site):
+        eventually(lambda: not site.queue() and min(self.copies(site)) >= 2 and len(site.subjects("bob")) >= 2, "all copies")
+
+    def release(self):
+        self.second.says("queue", "release", "--state", "held", "--kind", "own,forwarded,notice")
+        self.await_copies(self.second)
+
+    def assert_one_copy_each(self):
+        self.assertEqual(self.copies(self.second), {2})
+        self.assertEqual([self.second.subjects(*box) for box in (["alice"], ["alice", "Archive"], ["bob"])],
+                         [["long", "saved", "short"], ["long", "short"], ["long", "saved"]])
+        self.assert_sound(self.second)
+
+    def test_a_release_skips_the_copies_that_late_mail_has_recovered(self):
+        self.second.says("cluster", "late-mail", self.first.data)
+        self.release()
+        self.assert_one_copy_each()
+
+    def test_late_mail_skips_the_copies_that_a_release_has_delivered(self):
+        self.release()
+        self.second.says("cluster", "late-mail", self.first.data)
+        self.assert_one_copy_each()
+
+
 class LastRelease(SitesCase):
     def setUp(self):
         self.program, why = older.build()

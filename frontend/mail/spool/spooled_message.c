@@ -3,6 +3,7 @@
 #include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/late_digest.h"
 #include "proto/message/authres.h"
 #include "proto/message/message.h"
 
@@ -95,6 +96,33 @@ enum err spooled_read(const struct spooled_message *h, uint64_t offset, struct b
         return OK;
     }
     return spool_read(&h->body, offset - separator(h).n, scratch, out);
+}
+
+/* Appends the octets from `at` up to `end`. */
+static enum err spooled_range_read(const struct spooled_message *h, uint64_t at, uint64_t end, struct buf *out)
+{
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
+    for (struct slice piece; at < end; at += piece.n) {
+        TRY(spooled_read(h, at, &scratch, &piece));
+        piece.n = u64_min(piece.n, end - at);
+        TRY(buf_append_slice(out, piece));
+    }
+    return OK;
+}
+
+enum err spooled_late_digest(const struct spooled_message *h, struct arena *arena, struct slice *out)
+{
+    const uint64_t bytes = spooled_bytes(h);
+    struct u128 *digest = arena_zalloc(arena, sizeof(*digest));
+    TRY_ALLOC(digest);
+    SCOPED_BUF(step, LATE_DIGEST_STEP_BYTES);
+    for (uint64_t at = 0; at < bytes; at += LATE_DIGEST_STEP_BYTES) {
+        buf_reset(&step);
+        TRY(spooled_range_read(h, at, u64_min(at + LATE_DIGEST_STEP_BYTES, bytes), &step));
+        *digest = late_digest_extend(*digest, buf_slice(&step));
+    }
+    *out = slice_make(digest->b, sizeof(digest->b));
+    return OK;
 }
 
 struct spooled_message spooled_with_header(const struct spooled_message *h, struct slice header)

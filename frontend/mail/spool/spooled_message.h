@@ -3,6 +3,7 @@
 #pragma once
 
 #include "frontend/mail/spool/spool.h"
+#include "proto/base/arena.h"
 
 #define SPOOLED_HEADER_BYTES_MAX (1024 * 1024)
 #define SPOOLED_PIECE_BYTES (32 * 1024)
@@ -31,6 +32,8 @@ uint64_t spooled_bytes(const struct spooled_message *h);
  * in `scratch`, a buf with the limit SPOOLED_PIECE_BYTES. ERR_IO, ERR_NOMEM. */
 MUST_CHECK enum err spooled_read(const struct spooled_message *h, uint64_t offset, struct buf *scratch,
                                  struct slice *out);
+/* Computes the message's digest (proto/mail/late_digest.h), in the arena. ERR_IO, ERR_NOMEM. */
+MUST_CHECK enum err spooled_late_digest(const struct spooled_message *h, struct arena *arena, struct slice *out);
 
 /* A view of the message with other fields, which only reads. It owns nothing, and must not be finished. */
 struct spooled_message spooled_with_header(const struct spooled_message *h, struct slice header);

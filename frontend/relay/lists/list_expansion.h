@@ -44,6 +44,7 @@ struct list_expansion {
     struct list_member *mailboxes, *remotes; /* `mailboxes` also has the members with a failure. */
     size_t n_mailboxes, n_remotes;
     uint32_t next_step;
+    struct slice late_digest; /* Empty unless the parcel is inherited from a replaced site. */
 
     enum err deferred;           /* Why some member was left for the next attempt. OK: none was. */
     const char *status, *reason; /* The attempt's result, if it is more precise than the error. */

@@ -118,6 +118,7 @@ static enum err mailbox_decide(const struct list_expansion *x, struct mailbox_st
         TRY(script_decide(&x->mail, &r, arena, decision));
     }
     io->account = t->account;
+    io->late_digest = (ProtobufCBinaryData){x->late_digest.n, (uint8_t *)(uintptr_t)x->late_digest.p};
     io->expendable = screen_is_expendable(r.junk, x->submit.user_spam);
     io->member = io->alias_served = x->answer->n_targets > 1; /* A member who was just removed causes no bounce. */
     script_decision_fill(decision, io);

@@ -167,6 +167,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .forward_owner = forward_owner_of_parcel(work->parcel),
         .unproven_authors = work->message->unproven_authors,
         .user_spam = queue_kind_is_user_spam(work->message),
+        .inherited = work->parcel->inherited,
         .has_sieve = d->target->has_sieve && work->message->journal == NULL,
         .has_vacation = d->target->has_vacation,
         .mailbox = work->message->mailbox,

@@ -10,6 +10,7 @@
 #include "storage/apply/delivery/journal_copies.h"
 #include "storage/apply/delivery/short_notice.h"
 #include "storage/apply/delivery/source_mail.h"
+#include "storage/mailbox/cut.h"
 #include "storage/mailbox/mail_counts.h"
 #include "storage/mailbox/remote.h"
 
@@ -278,6 +279,37 @@ static enum err deliver_to(struct op_context *ox, struct delivery *d, struct op_
     return deliver_copy(ox, &d->mail, a, r, d->statuses[recipient]);
 }
 
+/* After a failover, the copies from an inherited parcel have the same keys as the old site's copies, which late mail
+ * brings over. The account gets only the first to arrive. */
+static enum err deliver_unless_recovered(struct op_context *ox, struct delivery *d, struct op_account *a,
+                                         size_t recipient)
+{
+    const ProtobufCBinaryData given = d->req->recipients[recipient]->late_digest;
+    struct u128 digest;
+    bool recovered;
+    if (given.len != sizeof(digest.b) || ox->head.level < LEVEL_INHERITED_ONCE) {
+        return deliver_to(ox, d, a, recipient);
+    }
+    memcpy(digest.b, given.data, given.len);
+    struct u128 key = late_digest_copy_key(digest, 0);
+    TRY(cut_late_has(&ox->store, a->id, &key, &recovered));
+    const Pb__Outcome *outcome = d->outcomes != NULL ? d->outcomes[recipient] : NULL;
+    if (recovered) {
+        if (outcome != NULL) {
+            d->outcomes[recipient] = NULL;
+        }
+        d->any_recovered = ox->changed = true;
+        return OK;
+    }
+    TRY(deliver_to(ox, d, a, recipient));
+    const size_t copies = outcome != NULL ? outcome->n_copies : 1;
+    for (uint32_t i = 0; i < copies && d->statuses[recipient]->mailbox != 0; i++) {
+        key = late_digest_copy_key(digest, i);
+        TRY(cut_late_put(&ox->store, a->id, &key));
+    }
+    return OK;
+}
+
 /* Scripts that ran before the account was frozen may have sent their copies as pending deliveries, which the first
  * shard of a handoff has activated. The message must not be queued beside those. */
 static bool is_left_to_pending(const struct delivery *d, size_t recipient)
@@ -324,7 +356,7 @@ static enum err deliver_one(struct op_context *ox, struct delivery *d, size_t re
     struct delivery_fields fields = {.delivered_bytes = 0};
     TRY(set_delivery_fields(ox, d, a, recipient, &fields));
     d->mail.delivery_fields = &fields;
-    enum err e = deliver_to(ox, d, a, recipient);
+    enum err e = deliver_unless_recovered(ox, d, a, recipient);
     d->mail.delivery_fields = NULL;
     d->statuses[recipient]->full = ox->head.level >= LEVEL_QUOTA && quota_is_full(&a->row);
     return e;
@@ -510,7 +542,7 @@ enum err delivery_end(struct op_context *ox, struct delivery *d)
     if (ox->changed && ox->head.level >= LEVEL_USAGE_RECORDS) {
         TRY(count_mail(ox, d));
     }
-    if (d->outcomes == NULL || !ox->changed || body->uses > 0 || body->staged_index == 0) {
+    if ((d->outcomes == NULL && !d->any_recovered) || !ox->changed || body->uses > 0 || body->staged_index == 0) {
         return OK;
     }
     return stage_kill(ox, body->staged_index, &body->staged);

@@ -15,6 +15,7 @@ struct delivery {
      * the copy waits. 0: no handoff. */
     uint32_t *away;
     bool any_away;
+    bool any_recovered;           /* Some recipient has the message already, as late mail. */
     bool queued;                  /* set by the caller: the queue takes the message too */
     bool exempt;                  /* set by the caller: plain copies pass the quota, and cause no warning */
     Pb__DeliverStatus **statuses; /* for each recipient, from delivery_store on */

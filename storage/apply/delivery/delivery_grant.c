@@ -25,6 +25,7 @@ static enum err grant_flags(uint32_t flags, uint32_t allowed)
 static enum err grant_parcel(const Pb__QueueParcel *p, bool local)
 {
     TRY(grant_if(p->action == PB__QUEUE_ACTION__ACTION_NONE && p->reply == NULL && !p->for_owner && !p->in_doubt));
+    TRY(grant_if(!p->inherited));
     TRY(grant_if(p->owner == 0 || p->privacy != PB__FORWARD_PRIVACY__FORWARD_OPEN));
     if (local) {
         return grant_if(p->site == queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME)));
@@ -108,6 +109,7 @@ static enum err grant_recipients(struct grant_context *g, Pb__Recipient *const *
     for (size_t i = 0; i < n; i++) {
         Pb__Recipient fallback;
         TRY(grant_if(!all[i]->notice && !all[i]->inherited));
+        TRY(grant_if(all[i]->late_digest.len == 0 || g->caller == RESTRICTED_RELAY));
         TRY(grant_outcome(g, all[i]));
         if (all[i]->post != NULL) {
             TRY(outcome_fallback(g->arena, all[i], &fallback));

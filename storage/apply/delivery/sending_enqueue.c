@@ -175,6 +175,7 @@ static enum err add_parcel(struct intake *in, const Pb__QueueParcel *from)
     content.domain = from->domain;
     content.rcpts = list;
     content.n_rcpts = from->n_rcpts;
+    content.inherited = from->inherited && in->mail.q->ox->head.level >= LEVEL_INHERITED_ONCE;
     if (in->mail.account.v == 0 && in->location->owner != 0 && in->mail.q->ox->head.level >= LEVEL_NOTICES) {
         content.owner = in->location->owner;
         content.owner_shard = in->mail.q->ox->head.shard.v;

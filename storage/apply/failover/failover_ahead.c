@@ -52,11 +52,23 @@ static enum err parcel_hold(struct queue_work *q, const struct parcel *found)
     p.row.warn_ms = 0;
     p.row.expires_ms = u64_max(p.row.expires_ms, q->now_ms + QUEUE_INHERITED_MS);
     p.content->in_doubt = parcel_is_source_mail(&p.row);
+    p.content->inherited = q->ox->head.level >= LEVEL_INHERITED_ONCE;
     if (!parcel_is_notice(&p.row) && p.row.command == PARCEL_COMMAND_NONE) { /* a notice's reply is its content */
         p.row.command = PARCEL_COMMAND_HOLD;
         TRY(queue_reply_new(q->ox, QUEUE_STATUS_HELD, QUEUE_INHERITED_REASON, &p.content->reply));
     }
     TRY(queue_parcel_obey(&p));
+    return queue_parcel_close(&p);
+}
+
+static enum err parcel_mark_inherited(struct queue_work *q, const struct parcel *found)
+{
+    struct queue_parcel p;
+    if (q->ox->head.level < LEVEL_INHERITED_ONCE) {
+        return OK;
+    }
+    TRY(queue_parcel_open(q, found, &p));
+    p.content->inherited = true;
     return queue_parcel_close(&p);
 }
 
@@ -70,7 +82,7 @@ static enum err next_parcel_hold(struct queue_work *q, struct failover_walk *at)
     at->parcel = found.id.number + 1;
     TRY(store_required(queued_get_row(q->store, found.id.account, found.id.email, &mail)));
     if (found.row.state == PARCEL_HELD || (mail.flags & QUEUE_FLAG_JOURNAL) != 0) {
-        return OK;
+        return store_required(parcel_mark_inherited(q, &found));
     }
     return store_required(parcel_hold(q, &found));
 }

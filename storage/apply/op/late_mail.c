@@ -116,7 +116,7 @@ static enum err copy_store(struct op_context *ox, const Pb__OpLateMail *req, str
 /* Replicas of the old site may have a message's recipients in different parcels, so each has a key of its own. */
 static struct u128 recipient_key(const struct late_mail_plan *p, const Pb__QueueRcpt *r)
 {
-    return cut_digest_extend(p->key, slice_str(r->address));
+    return late_digest_extend(p->key, slice_str(r->address));
 }
 
 static enum err parcel_plan(struct op_context *ox, const Pb__QueueParcel *from, struct late_mail_plan *p)
@@ -126,6 +126,7 @@ static enum err parcel_plan(struct op_context *ox, const Pb__QueueParcel *from, 
     parcel->rcpts = arena_calloc(ox->arena, from->n_rcpts, sizeof(Pb__QueueRcpt *));
     TRY_ALLOC(parcel->rcpts);
     parcel->n_rcpts = 0;
+    parcel->inherited = ox->head.level >= LEVEL_INHERITED_ONCE; /* A list's `served` may be incomplete. */
     for (size_t i = 0; i < from->n_rcpts; i++) {
         const struct u128 key = recipient_key(p, from->rcpts[i]);
         bool has;
@@ -147,8 +148,8 @@ static enum err mail_plan(struct op_context *ox, const Pb__QueueMail *mail, stru
         return ERR_INVAL;
     }
     if (journal_is_copy(mail)) { /* One message can have several copies for one address. */
-        p->key = cut_digest_extend(p->key, slice_str(mail->message->journal->owner));
-        p->key = cut_digest_extend(p->key, pb_slice(mail->message->prefix));
+        p->key = late_digest_extend(p->key, slice_str(mail->message->journal->owner));
+        p->key = late_digest_extend(p->key, pb_slice(mail->message->prefix));
     }
     p->queued = *mail;
     p->queued.n_parcels = 0;

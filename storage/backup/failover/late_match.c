@@ -111,7 +111,7 @@ enum err late_cut_find(const struct late_shard *s, struct shard_id shard, struct
 
 static bool is_inherited(const struct late_search *x, const struct late_message *m, struct account_id a)
 {
-    const struct u128 digest = cut_digest_extend(m->digest, slice_make(&a.v, sizeof(a.v)));
+    const struct u128 digest = late_digest_extend(m->digest, slice_make(&a.v, sizeof(a.v)));
     const size_t n = x->inherited.len / sizeof(digest);
     return n > 0 && bsearch(&digest, x->inherited.base, n, sizeof(digest), digest_compare) != NULL;
 }
@@ -121,7 +121,7 @@ enum err late_item_give(const struct late_shard *s, const struct late_message *m
                         struct late_item *item)
 {
     const struct match *match = match_find(s->search, item->account, 1);
-    const struct u128 key = cut_digest_extend(m->digest, slice_make(&number, sizeof(number)));
+    const struct u128 key = late_digest_copy_key(m->digest, number);
     if (!late_is_wanted(s->cfg, item->account) || is_inherited(s->search, m, item->account)) {
         return OK;
     }

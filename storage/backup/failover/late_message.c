@@ -67,10 +67,10 @@ static enum err archived_digest(const struct late_shard *s, struct late_message 
     struct u128 digest = {{0}};
     SCOPED_BUF(octets, SIZE_MAX / 2);
     late_message_attach(s, io, &item);
-    for (uint32_t at = 0; at < io->email.body_bytes; at += CUT_DIGEST_STEP_BYTES) {
+    for (uint32_t at = 0; at < io->email.body_bytes; at += LATE_DIGEST_STEP_BYTES) {
         buf_reset(&octets);
-        TRY(late_body_read(&body, at, u32_min(io->email.body_bytes - at, CUT_DIGEST_STEP_BYTES), &octets));
-        digest = cut_digest_extend(digest, buf_slice(&octets));
+        TRY(late_body_read(&body, at, u32_min(io->email.body_bytes - at, LATE_DIGEST_STEP_BYTES), &octets));
+        digest = late_digest_extend(digest, buf_slice(&octets));
     }
     io->digest = digest;
     return OK;

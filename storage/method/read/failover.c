@@ -48,7 +48,7 @@ static enum err directory_list(struct failover_page *p)
 
 static enum err digest_add(const struct failover_page *p, struct u128 message, uint64_t account)
 {
-    const struct u128 digest = cut_digest_extend(message, slice_make(&account, sizeof(account)));
+    const struct u128 digest = late_digest_extend(message, slice_make(&account, sizeof(account)));
     return buf_append(p->items, &digest, sizeof(digest));
 }
 
