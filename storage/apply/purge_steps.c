@@ -323,7 +323,7 @@ static enum err purge_removed_sender(struct op_context *ox, const struct op_acco
     if (no_parcels) {
         TRY(queue_purge(ox, a, out_done));
     } else {
-        TRY(queue_removed_step(ox, &next, out_done));
+        TRY(queue_removed_step(ox, a, &next, out_done));
         key_u64(&position, next.email);
         key_u32(&position, next.number);
     }

@@ -160,6 +160,9 @@ static enum err hold_row(void *ctx, const struct key *prefix, struct slice rest,
     struct account_id listed;
     bool found;
     (void)value;
+    if (rest.n == 1 && rest.p[0] == HOLD_SAVED_SUFFIX && account_readable(a->row.state) != OK) {
+        return OK;
+    }
     TRY(check_found(hold_next(&a->run->store, a->id.v, &listed), &found));
     if (rest.n != 0 || !found || listed.v != a->id.v) {
         check_problem_row(a->run, prefix, rest,

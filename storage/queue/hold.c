@@ -8,12 +8,16 @@ static void index_key(struct key *k, const struct store *s, uint64_t account)
     key_u64(k, account);
 }
 
-enum err hold_get(const struct store *s, struct account_id a, struct hold *out)
+static void saved_hold_key(struct key *k, const struct store *s, struct account_id a)
 {
-    struct key k;
+    key_account(k, s, a, ACCOUNT_HOLD);
+    key_u8(k, HOLD_SAVED_SUFFIX);
+}
+
+static enum err hold_row_get(const struct store *s, const struct key *k, struct hold *out)
+{
     struct slice value;
-    key_account(&k, s, a, ACCOUNT_HOLD);
-    enum err e = store_get(s, &k, &value);
+    enum err e = store_get(s, k, &value);
     if (e == ERR_NOTFOUND) {
         *out = (struct hold){.on = false};
         return OK;
@@ -25,6 +29,22 @@ enum err hold_get(const struct store *s, struct account_id a, struct hold *out)
     *out = (struct hold){.on = true, .since_ms = get_le64(value.p)};
     memcpy(out->reason, value.p + 8, value.n - 8);
     return OK;
+}
+
+static enum err hold_row_put(const struct store *s, const struct key *k, uint64_t since_ms, struct slice reason)
+{
+    uint8_t value[8 + QUEUE_REPLY_BYTES_MAX];
+    ASSERT(reason.n <= QUEUE_REPLY_BYTES_MAX);
+    put_le64(value, since_ms);
+    memcpy(value + 8, reason.p, reason.n);
+    return store_put_row(s, k, value, 8 + reason.n);
+}
+
+enum err hold_get(const struct store *s, struct account_id a, struct hold *out)
+{
+    struct key k;
+    key_account(&k, s, a, ACCOUNT_HOLD);
+    return hold_row_get(s, &k, out);
 }
 
 enum err hold_get_switch(const struct store *s, struct hold *out)
@@ -52,12 +72,8 @@ enum err hold_next(const struct store *s, uint64_t from, struct account_id *out)
 enum err hold_put(const struct store *s, struct account_id a, uint64_t since_ms, struct slice reason)
 {
     struct key k;
-    uint8_t value[8 + QUEUE_REPLY_BYTES_MAX];
-    ASSERT(reason.n <= QUEUE_REPLY_BYTES_MAX);
-    put_le64(value, since_ms);
-    memcpy(value + 8, reason.p, reason.n);
     key_account(&k, s, a, ACCOUNT_HOLD);
-    TRY(store_put_row(s, &k, value, 8 + reason.n));
+    TRY(hold_row_put(s, &k, since_ms, reason));
     index_key(&k, s, a.v);
     return store_put(s, &k, slice_make(NULL, 0));
 }
@@ -68,5 +84,38 @@ enum err hold_del(const struct store *s, struct account_id a)
     key_account(&k, s, a, ACCOUNT_HOLD);
     TRY(store_del_any(s, &k));
     index_key(&k, s, a.v);
+    return store_del_any(s, &k);
+}
+
+enum err hold_save(const struct store *s, struct account_id a)
+{
+    struct key k;
+    struct hold hold;
+    TRY(hold_get(s, a, &hold));
+    if (!hold.on) {
+        return OK;
+    }
+    saved_hold_key(&k, s, a);
+    TRY(hold_row_put(s, &k, hold.since_ms, slice_str(hold.reason)));
+    return hold_del(s, a);
+}
+
+enum err hold_resume(const struct store *s, struct account_id a)
+{
+    struct key k;
+    struct hold hold;
+    saved_hold_key(&k, s, a);
+    TRY(hold_row_get(s, &k, &hold));
+    if (!hold.on) {
+        return OK;
+    }
+    TRY(store_del_must(s, &k));
+    return hold_put(s, a, hold.since_ms, slice_str(hold.reason));
+}
+
+enum err hold_del_saved(const struct store *s, struct account_id a)
+{
+    struct key k;
+    saved_hold_key(&k, s, a);
     return store_del_any(s, &k);
 }

@@ -5,6 +5,8 @@
 #include "proto/mail/queue.h"
 #include "storage/mailbox/key.h"
 
+#define HOLD_SAVED_SUFFIX 's' /* It follows ACCOUNT_HOLD in the key of a saved hold. */
+
 struct hold {
     bool on;
     uint64_t since_ms;
@@ -20,3 +22,10 @@ MUST_CHECK enum err hold_next(const struct store *s, uint64_t from, struct accou
 MUST_CHECK enum err hold_put(const struct store *s, struct account_id a, uint64_t since_ms, struct slice reason);
 /* Deletes it if it is there. */
 MUST_CHECK enum err hold_del(const struct store *s, struct account_id a);
+
+/* From LEVEL_REMOVED_SENDERS on, a removed account that can be restored has its hold saved. A saved hold stops no mail,
+ * so an administrator can release the account's parcels. These functions do nothing if there is no such hold. */
+MUST_CHECK enum err hold_save(const struct store *s, struct account_id a);
+/* Puts the saved hold back into effect. */
+MUST_CHECK enum err hold_resume(const struct store *s, struct account_id a);
+MUST_CHECK enum err hold_del_saved(const struct store *s, struct account_id a);

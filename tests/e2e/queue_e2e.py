@@ -148,14 +148,32 @@ class Queue(QueueCase):
         self.server.ctl("queue", "hold", "--account", client.user, "--reason", "complaints")
         spam, _ = send(client, "victim@held.test"), send(client, "friend@held.test")
         self.assertIn("drops the mail: 2", self.server.ctl("user", "remove", client.user).stderr)
-        self.server.ctl("user", "restore", client.user)  # This waits until the shard has processed the removal.
+        self.server.ctl("user", "restore", client.user)
         self.server.ctl("user", "remove", client.user, "--erase")
         self.assertEqual([(p["state"], p["held"]) for p in self.ask("queue", "list")], [("held", "complaints")] * 2)
         self.assertEqual(self.ask("queue", "drop", spam)["recipients"], 1)
-        self.assertEqual(self.ask("queue", "release", "--from", client.user)["recipients"], 1)
+        eventually(lambda: self.server.ctl("queue", "release", "--from", client.user, check=False).returncode == 0, "the shard to process the removal")
         self.remote.wait_messages(to="friend@held.test")
         self.wait_queued([])
         self.assertEqual(self.remote.messages_to("victim@held.test"), [])
+
+    def test_a_restored_user_is_still_on_hold_and_has_used_as_much_of_the_limits(self):
+        def state():
+            return self.ask("limit", "show", client.user), self.ask("queue", "status")
+        client = self.sender("returning")
+        send(client, "first@returning.test")
+        self.remote.wait_messages(to="first@returning.test")
+        self.wait_queued([])
+        self.server.ctl("queue", "hold", "--account", client.user, "--reason", "complaints")
+        before = state()
+        for _ in range(2):
+            self.server.ctl("user", "remove", client.user)
+            self.server.ctl("user", "restore", client.user)
+            self.assertEqual(state(), before)
+        send(self.submission("returning"), "second@returning.test")
+        self.wait_queued(["second@returning.test"], "--state", "held")
+        self.server.ctl("queue", "release", "--from", client.user)
+        self.remote.wait_messages(to="second@returning.test")
 
     def test_the_next_holder_of_an_address_gets_no_bounce_of_a_removed_user(self):
         message = self.deferred(self.sender("former"), "later@former.test")

@@ -1,5 +1,5 @@
-/* OpAccountRestore: an account that was removed and kept lives again, with its mail, password and quota. ERR_NOTFOUND,
- * ERR_INVAL, ERR_LIMIT; ERR_LOCKED: OpPurge has not been through its queued mail yet.
+/* OpAccountRestore: an account that was removed and kept lives again, with its mail, password, quota and hold.
+ * ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT; ERR_LOCKED: OpPurge has not been through its queued mail yet.
  *
  * From LEVEL_PRUNE on, an account that gets another address is local and forgets its source, which may have another
  * customer under that address. */
@@ -8,6 +8,7 @@
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/restorable.h"
+#include "storage/queue/hold.h"
 
 struct account_restore_plan {
     struct op_account *account;
@@ -49,6 +50,7 @@ static enum err account_restore_commit(struct op_context *ox, const void *reques
         p->remote->remote = false;
         TRY(remote_put(&ox->store, p->account->id, p->remote));
     }
+    TRY(hold_resume(&ox->store, p->account->id));
     TRY(restorable_del(&ox->store, p->account->id));
     return account_op_secret_put(ox, p->account, &p->secret);
 }

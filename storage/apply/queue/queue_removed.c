@@ -60,7 +60,8 @@ static enum err parcels_visit(struct queue_work *q, struct parcel_id *io_next)
     return OK;
 }
 
-enum err queue_removed_step(struct op_context *ox, struct parcel_id *io_next, bool *out_done)
+enum err queue_removed_step(struct op_context *ox, const struct op_account *a, struct parcel_id *io_next,
+                            bool *out_done)
 {
     struct queue_work q;
     TRY(queue_work_begin(&q, ox));
@@ -71,7 +72,7 @@ enum err queue_removed_step(struct op_context *ox, struct parcel_id *io_next, bo
     if (!*out_done) {
         return OK;
     }
-    return queue_forget_account(&ox->store, io_next->account);
+    return queue_forget_account(ox, a);
 }
 
 enum err queue_removed_notice(struct queue_work *q, const struct parcel *notice, bool *out_ended)

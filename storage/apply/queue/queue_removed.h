@@ -8,7 +8,8 @@
 /* One bounded step of OpPurge through the account's parcels. Mail that waited to be delivered to the account fails. A
  * hold on the account becomes a hold on each parcel, since an administrator cannot release a removed account.
  * io_next is the first parcel that has not been visited. out_done: all parcels have been visited. */
-MUST_CHECK enum err queue_removed_step(struct op_context *ox, struct parcel_id *io_next, bool *out_done);
+MUST_CHECK enum err queue_removed_step(struct op_context *ox, const struct op_account *a, struct parcel_id *io_next,
+                                       bool *out_done);
 
 /* Gives up a notice for a removed sender, because somebody else may have the sender's address by now. Leaves all other
  * notices alone, and sets out_ended only if it has closed this one. */

@@ -137,14 +137,19 @@ static enum err purge_queued_rows(struct queue_work *q, const struct op_account 
     return OK;
 }
 
-enum err queue_forget_account(const struct store *s, struct account_id a)
+enum err queue_forget_account(struct op_context *ox, const struct op_account *a)
 {
+    const struct store *s = &ox->store;
     struct key counts;
-    key_account(&counts, s, a, ACCOUNT_SEND_COUNTS);
+    TRY(source_queue_del(s, a->id));
+    if (a->row.state == ACCOUNT_RESTORABLE && ox->head.level >= LEVEL_REMOVED_SENDERS) {
+        return hold_save(s, a->id);
+    }
+    key_account(&counts, s, a->id, ACCOUNT_SEND_COUNTS);
     TRY(store_del_any(s, &counts));
-    TRY(future_release_del(s, a));
-    TRY(source_queue_del(s, a));
-    return hold_del(s, a);
+    TRY(future_release_del(s, a->id));
+    TRY(hold_del_saved(s, a->id));
+    return hold_del(s, a->id);
 }
 
 enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *out_done)
@@ -157,5 +162,5 @@ enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *ou
         return queue_work_end(&q);
     }
     TRY(queued_bytes_put(q.store, a->id, 0));
-    return queue_forget_account(q.store, a->id);
+    return queue_forget_account(ox, a);
 }
