@@ -117,6 +117,33 @@ class Everywhere(api.ApiCase):
         self.assertEqual(self.remove(self.operator, found[0], **which)["total_messages"], 2)
         self.assertEqual(len(self.texts(self.ann)), 3)
 
+    def test_a_large_message_is_listed_once_however_often_it_was_delivered(self):
+        padding = "padding\r\n" * 40_000
+        for user, text in (self.ann, "Evil"), (self.bob, "Evil"), (self.cy, "Evil"), (self.cy, "Emil"):
+            self.smtp().sendmail("x@evil.example", [user], message(self.id, more=f"To: {user}\r\n", text=f"{padding}Pay {text}.\r\n{padding}"))
+        eventually(lambda: len(self.texts(self.ann) + self.texts(self.bob) + self.texts(self.cy)) == 4, "the deliveries")
+        genuine, forged = sorted(self.search(self.operator, message_id=self.id)["messages"], key=lambda m: m["copies"])
+        self.assertEqual((genuine["copies"], self.remove(self.operator, forged, message_id=self.id)["total_messages"]), (1, 3))
+        self.assertEqual(self.texts(self.cy), ["Emil"])
+
+    def test_it_names_the_removed_users_that_a_restore_would_bring_back_with_the_message(self):
+        def unreached(result):
+            return [(row["name"], row["code"]) for row in result["unreached"]]
+        for user in self.bob, self.stranger:
+            self.deliver(user, message(self.id))
+            self.server.ctl("user", "remove", user)
+            self.addCleanup(self.server.ctl, "user", "remove", user, "--erase")
+        admin, which, bob = self.api.token("domain", self.domain), {"message_id": self.id, "since": "2d", "write": True}, (self.bob, "removed")
+        for selection in {"address": self.domain}, {"all": True}:
+            self.assertEqual(unreached(admin.post("/messages/expunge", selection | which)), [bob])
+        for selection in {"tenant": self.tenant}, {"file": self.domain}:
+            self.assertEqual(unreached(self.operator.post("/messages/expunge", selection | which)), [bob])
+        self.assertCountEqual([row["name"] for row in self.expunge("--all", "--message-id", self.id, "--write", status=1)["unreached"]], [self.bob, self.stranger])
+        self.assertEqual(unreached(self.expunge(self.ann, "--message-id", self.id)), [])
+        eventually(lambda: unreached(self.search(admin, message_id=self.id, since="1s")) == [], "the removal to be older than the search")
+        self.server.ctl("user", "restore", self.bob)
+        self.assertEqual(self.counts(self.expunge(self.domain, "--message-id", self.id, "--write")), {self.bob: 1})
+
     def test_no_more_copies_go_than_were_listed(self):
         c = self.wire_imap(self.ann, "INBOX")
         c.append("INBOX", message(self.id))

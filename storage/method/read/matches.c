@@ -112,19 +112,20 @@ static enum err match_describe(const struct matches_page *p, struct slice header
 }
 
 static enum err matches_append(struct matches_page *p, const struct matches_candidate *c, const struct email_row *email,
-                               struct buf *start)
+                               struct slice start)
 {
     Pb__Match *m = arena_alloc(p->arena, sizeof(*m));
     uint8_t *fingerprint = arena_alloc(p->arena, FINGERPRINT_BYTES);
     TRY_ALLOC(m);
     TRY_ALLOC(fingerprint);
     pb__match__init(m);
-    TRY(match_describe(p, buf_slice(start), m));
+    TRY(match_describe(p, start, m));
     TRY(fingerprint_compute(&p->store, email, start, fingerprint));
     m->fingerprint = (ProtobufCBinaryData){FINGERPRINT_BYTES, fingerprint};
     m->internal_s = c->internal_s;
     m->kept_ms = c->at.ms;
     m->mailbox = c->at.mailbox;
+    p->read_bytes += email_bytes(email);
     p->reply_bytes += pb__match__get_packed_size(m);
     p->uids[p->n] = c->at.uid;
     p->sizes[p->n] = c->size;
@@ -142,7 +143,7 @@ static enum err matches_add(struct matches_page *p, const struct matches_candida
     TRY(email_get(&p->store, (struct account_id){p->req->account}, c->email, &email));
     TRY(fingerprint_header_read(&p->store, &email, &start));
     if (header_matches(p->req, buf_slice(&start))) {
-        TRY(matches_append(p, c, &email, &start));
+        TRY(matches_append(p, c, &email, buf_slice(&start)));
     }
     p->headers++;
     p->read_bytes += start.len;

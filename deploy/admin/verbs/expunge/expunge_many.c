@@ -6,11 +6,14 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/selection.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/expunge/expunge_domains.h"
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/users/removed.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -41,10 +44,12 @@ const struct verb_cell verb_expunge_account_cells[] = {
 };
 
 const struct verb_cell verb_expunge_unreached_cells[] = {
-    {"name", CELL_TEXT, "Address of a user, a domain, the queue ID of a message, `queue`, or `shard N`."},
+    {"name", CELL_TEXT,
+     "Address of a user, a domain, the queue ID of a message, `queue`, `removed users`, or `shard N`."},
     {"reason", CELL_TEXT, "Why matching messages may remain there."},
     {"code", CELL_TEXT,
-     "The reason for programs: `rights`, `alias`, `queued`, `later`, `remote`, `damaged`, `unavailable`, `missing` or "
+     "The reason for programs: `rights`, `alias`, `queued`, `later`, `remote`, `removed`, `damaged`, `unavailable`, "
+     "`missing` or "
      "`failed`.",
      .only = FORM_DATA},
     {NULL},
@@ -406,6 +411,63 @@ static void unreached_accounts_give(struct verb *v, struct expunge_job *job)
     }
 }
 
+/* A file's domains are known only by the users that they have selected. */
+static bool expunge_searches_domain(const struct verb *v, const struct expunge_job *job, const char *domain)
+{
+    const struct verb_texts searched = expunge_domains_names(&job->domains.searched);
+    for (size_t i = 0; i < searched.n; i++) {
+        if (strcmp(searched.list[i], domain) == 0) {
+            return true;
+        }
+    }
+    const size_t n_from_file = verb_given(v, "file") ? job->selection.n : 0;
+    for (size_t i = 0; i < n_from_file; i++) {
+        const struct selected_account *a = &job->selection.accounts[i];
+        if (!a->named && strcmp(mail_address_domain(a->name), domain) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err removed_user_give(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *a, void *user)
+{
+    struct expunge_job *job = user;
+    const Pb__HostedDomain *domain = NULL;
+    (void)shard;
+    if ((int64_t)(a->removed_ms / 1000) < job->filter.since_s) {
+        return OK;
+    }
+    if (!verb_given(v, "all")) {
+        TRY(store_optional(verb_domain_owner(v, a->name, &domain)));
+        if (domain == NULL || !expunge_searches_domain(v, job, domain->name)) {
+            return OK;
+        }
+    }
+    unreached_give(v, job, a->name,
+                   UNREACHED("removed", "the user is removed; repeat this command if you restore the user"));
+    return OK;
+}
+
+/* A removed account cannot be searched, but it comes back with all its mail. A shard that does not answer has a row
+ * already, since its queue was not read. */
+static void unreached_removed_give(struct verb *v, struct expunge_job *job)
+{
+    VERB_OWN_ARENA(v);
+    bool unread = false;
+    if (!verb_expunge_names_message(&job->filter) || mail_address_has_at(slice_str(verb_text_or(v, "address", "")))) {
+        return;
+    }
+    for (struct shard_id shard = {1}; shard.v <= job->shards.shards; shard.v++) {
+        if (!job->shards.missing[shard.v] && verb_removed_shard_list(v, shard, "", removed_user_give, job) != OK) {
+            unread = true;
+        }
+    }
+    if (unread) {
+        unreached_give(v, job, "removed users", UNREACHED("unavailable", "the removed users could not be listed"));
+    }
+}
+
 static void unreached_queue_give(struct verb *v, struct expunge_job *job)
 {
     for (struct slice rest = buf_slice(&job->waiting); rest.n > 0;) {
@@ -469,6 +531,7 @@ static enum err expunge_results_give(struct verb *v, struct expunge_job *job)
     }
     expunge_accounts_give(v, job);
     verb_list(v, "unreached");
+    unreached_removed_give(v, job);
     unreached_accounts_give(v, job);
     unreached_queue_give(v, job);
     if (job->domains.leads_outside) {

@@ -40,8 +40,8 @@ static enum err kept_is_callers(struct verb *v, const Pb__RemovedAccount *a, boo
     return OK;
 }
 
-static enum err shard_list(struct verb *v, struct shard_id shard, const char *name, verb_removed_visit visit,
-                           void *user)
+enum err verb_removed_shard_list(struct verb *v, struct shard_id shard, const char *name, verb_removed_visit visit,
+                                 void *user)
 {
     Pb__ReadRemoved req = PB__READ_REMOVED__INIT;
     req.name = (char *)(uintptr_t)name;
@@ -68,7 +68,7 @@ enum err verb_removed_list(struct verb *v, const char *name, verb_removed_visit 
     uint32_t shards;
     TRY(verb_shards(v, &shards));
     for (uint32_t i = 1; i <= shards; i++) {
-        TRY(shard_list(v, (struct shard_id){i}, name, visit, user));
+        TRY(verb_removed_shard_list(v, (struct shard_id){i}, name, visit, user));
     }
     return OK;
 }

@@ -10,6 +10,9 @@ typedef enum err (*verb_removed_visit)(struct verb *v, struct shard_id shard, co
 /* Visits those that had the name (as it is stored), with their `directory`; they stay in the arena. With "" it visits
  * all, and resets the arena between pages. A caller with a scope gets only its own. */
 MUST_CHECK enum err verb_removed_list(struct verb *v, const char *name, verb_removed_visit visit, void *user);
+/* Works like verb_removed_list for one shard. */
+MUST_CHECK enum err verb_removed_shard_list(struct verb *v, struct shard_id shard, const char *name,
+                                            verb_removed_visit visit, void *user);
 /* Whether this one is kept. */
 MUST_CHECK enum err verb_removed_is_kept(struct verb *v, struct shard_id shard, struct account_id account, bool *out);
 /* Before an account is made for a name that the directory has already. ERR_EXISTS: the name has a forward, settings or
