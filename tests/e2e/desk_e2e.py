@@ -190,7 +190,8 @@ class Holds(Desk):
         self.provider.delete("/tenants/bulk?recursive=true", (200, 204))
         self.assertFalse(self.provider.put("/tenants/bulk", {})["held"])
         self.assertEqual(sum(len(item["to"]) for item in self.provider.items("/queue?from=bulk.test&state=held")), 1202)
-        self.provider.post("/queue/release", {"id": self.id_of("borrowed@outside.test")})
+        self.assertEqual(self.provider.post("/queue/release", {"to": "borrowed@outside.test"})["recipients"], 0)
+        self.assertEqual(self.provider.post("/queue/release", {"from": "bulk.test", "to": "borrowed@outside.test"})["recipients"], 1)
         self.real.wait_messages(1, to="borrowed@outside.test")
         self.provider.post("/queue/drop", {"from": "bulk.test"})
 
@@ -214,7 +215,8 @@ class Holds(Desk):
             self.send("u@shifty.test", to, LATER)
         self.server.ctl("domain", "rename", "shifty.test", "shifted.test", "--no-alias", "--pending", "no")
         self.assertEqual(self.provider.post("/queue/hold", {"tenant": "shifty"})["recipients"], 2)
-        self.assertEqual(self.provider.post("/queue/release", {"to": "renamed@outside.test"})["recipients"], 0)
+        for selection in {"to": "renamed@outside.test"}, {"from": "shifty.test"}:
+            self.assertEqual(self.provider.post("/queue/release", selection)["recipients"], 0)
         self.provider.post("/queue/release", {"tenant": "shifty"})
         self.assertEqual(self.states("shifty"), {"renamed": "waiting", "u": "scheduled"})
 

@@ -126,7 +126,7 @@ enum err verb_queue_change_parcels(struct verb *v, struct shard_id shard, const 
             TRY(verb_queue_change_commit(v, shard, ch, &op));
             op.recipient = recipient;
         }
-        TRY(verb_queue_tenant_blocks(v, ch, item, &blocked));
+        TRY(verb_queue_tenant_blocks(v, shard, ch, item, &blocked));
         if (!blocked && change_takes(ch, item)) {
             op.refs[op.n_refs++] = item->ref;
             ch->chosen += item->parcel->n_rcpts;
@@ -158,7 +158,7 @@ enum err verb_queue_change_handoffs(struct verb *v, struct shard_id shard, const
     for (size_t i = 0; i < r->n_items; i++) {
         const Pb__QueueItem *item = r->items[i];
         bool blocked;
-        TRY(verb_queue_tenant_blocks(v, ch, item, &blocked));
+        TRY(verb_queue_tenant_blocks(v, shard, ch, item, &blocked));
         if (blocked || !change_takes_handoff(ch, item)) {
             continue;
         }
@@ -326,8 +326,8 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
         verb_warn(v, "journal copies were not changed; to change them, repeat the command with --journal");
     }
     if (ch->met_held_tenant) {
-        verb_warn(
-            v, "the mail of a held tenant stays held; release the tenant, or release individual messages by their ids");
+        verb_warn(v, "the mail of a held tenant stays held; release the tenant, or release individual messages by "
+                     "their ids; if its domain was removed, select that domain as the sender");
     }
     if (ch->busy > 0) {
         return verb_fail(v, ERR_LOCKED, NULL,

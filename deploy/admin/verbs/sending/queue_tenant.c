@@ -6,6 +6,7 @@
 
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/sending/queue_change.h"
@@ -41,7 +42,31 @@ static bool tenant_sweep_selects(const struct queue_change *ch, const Pb__QueueI
            (item->state != PB__QUEUE_ITEM__STATE__HELD || item->account_held);
 }
 
-enum err verb_queue_tenant_blocks(struct verb *v, struct queue_change *ch, const Pb__QueueItem *item, bool *out)
+/* Judges mail that a tenant's hold has stopped. If its domain is not hosted any more, the tenant may have renamed it,
+ * and may still be on hold. But no tenant selects the mail of a removed user, so naming that sender releases it. */
+static enum err lost_domain_blocks(struct verb *v, struct shard_id shard, const struct queue_change *ch,
+                                   const Pb__QueueItem *item, bool *out)
+{
+    const Pb__HostedDomain *domain = NULL;
+    const Pb__ReadAccountResult *sender = NULL;
+    struct account_id account = {item->ref != NULL ? item->ref->account : item->sender_account};
+    TRY(store_optional(verb_domain_owner(v, item->message->originator, &domain)));
+    *out = domain == NULL;
+    if (!*out || ch->filter.from[0] == '\0') {
+        return OK;
+    }
+    if (account.v == 0 && item->message->author != NULL) {
+        account.v = item->message->author->account;
+    }
+    if (account.v != 0) {
+        TRY(store_optional(verb_account_read(v, shard, account, &sender)));
+    }
+    *out = sender != NULL;
+    return OK;
+}
+
+enum err verb_queue_tenant_blocks(struct verb *v, struct shard_id shard, struct queue_change *ch,
+                                  const Pb__QueueItem *item, bool *out)
 {
     struct backend *backend;
     *out = ch->whole_tenant && !tenant_sweep_selects(ch, item);
@@ -53,9 +78,7 @@ enum err verb_queue_tenant_blocks(struct verb *v, struct queue_change *ch, const
     TRY(verb_backend(v, &backend));
     TRY(tenant_hold_find(backend, item->message->originator, out));
     if (!*out && strcmp(item->held, TENANT_HOLD_REASON) == 0) {
-        const Pb__HostedDomain *domain = NULL;
-        TRY(store_optional(verb_domain_owner(v, item->message->originator, &domain)));
-        *out = domain == NULL; /* A tenant must not escape its hold by renaming or removing the domain. */
+        TRY(lost_domain_blocks(v, shard, ch, item, out));
     }
     ch->met_held_tenant = ch->met_held_tenant || *out;
     return OK;
