@@ -145,6 +145,18 @@ class Leave(Case):
             self.assertEqual((ctl.wait(), self.admin.get(self.at)["disabled"]), (1, False))
         self.sign_in(self.ann)
 
+    def test_the_forward_of_an_earlier_run_ends_only_on_request(self):
+        def targets():
+            return self.admin.get(self.at)["forward"]
+        self.admin.put(f"{self.at}/forward", {"targets": ["home@one.test"]})
+        self.leave()
+        self.assertEqual(targets(), [])
+        self.leave(forward=[self.bob])
+        for body in {"folders_to": self.bob}, {"remove": True}, {"dry_run": True}:
+            self.assertEqual((self.leave(422, **body)["field"], targets()), ("forward", [self.bob]))
+        self.server.ctl("user", "leave", self.ann, "--forward", "")
+        self.assertEqual(targets(), [])
+
     def test_no_script_of_the_person_discards_later_mail(self):
         self.admin.put(f"{self.at}/scripts/rules", {"text": "discard;", "active": True})
         self.leave()

@@ -179,7 +179,7 @@ class Staff(recovery_e2e.Case):
         self.admin.patch(self.at, {"disabled": False})
         imported(ann)
         self.assertCountEqual(self.aliases()["info"], ["ann", "bob"])
-        self.admin.post(f"{self.at}/leave", {"remove": True})
+        self.admin.post(f"{self.at}/leave", {"remove": True, "forward": []})
         self.assertEqual(imported(ann)["users_added"], 1)
 
     def test_cells_with_addresses_are_read_as_people_type_them(self):

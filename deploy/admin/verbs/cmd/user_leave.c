@@ -30,7 +30,8 @@ static enum err user_leave_folder_check(struct verb *v, const struct verb_param 
 static const struct verb_param user_leave_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user who is leaving."},
     {"forward", PARAM_ADDRESS, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
-     "Addresses to which the user's new mail is forwarded. If omitted, any existing forward is removed.",
+     "Addresses to which the user's new mail is forwarded. If omitted, the user's own forward is removed. The forward "
+     "of an earlier leaver must be repeated, or removed with an empty value.",
      .label = "ADDRESS"},
     {"reply", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
      "Text of the automatic reply to senders. If omitted, any existing vacation reply is turned off.", .label = "TEXT"},

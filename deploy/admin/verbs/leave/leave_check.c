@@ -3,12 +3,14 @@
 
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/context/wording.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/leave/leave.h"
 #include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/users/leaver.h"
 #include "deploy/admin/verbs/users/readers.h"
 #include "proto/base/minmax.h"
 #include "storage/mailbox/key.h"
@@ -76,10 +78,32 @@ static enum err target_check(struct verb *v, const struct verb_leave *l, const c
                      verb_safe(&v->arena, target));
 }
 
+/* A first run removes the user's own forward. But an administrator has chosen the forward of an earlier leaver, so it
+ * ends only on request. It is not simply kept, because an interrupted first run may have left the user's own. */
+static enum err earlier_forward_check(struct verb *v, const struct verb_leave *l)
+{
+    struct verb_targets forward;
+    bool has_left;
+    if (verb_given(v, "forward") || verb_cleared(v, "forward") ||
+        verb_require(v, FEATURE_LEAVER_FORWARD) == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(verb_leaver_is_marked(v, l->user.name, &has_left));
+    TRY(verb_alias_get(v, l->user.name, &forward));
+    if (!has_left || forward.n == 0) {
+        return OK;
+    }
+    return verb_fail(v, ERR_INVAL, "forward",
+                     "the user has left earlier, and the mail is forwarded to %s; repeat --forward to keep that "
+                     "forward, or give it an empty value to end the forward",
+                     verb_safe(&v->arena, forward.list[0]));
+}
+
 static enum err forward_check(struct verb *v, const struct verb_leave *l, uint64_t tenant_id)
 {
     const struct verb_texts targets = verb_texts(v, "forward");
     const Pb__Tenant *tenant;
+    TRY(earlier_forward_check(v, l));
     for (size_t i = 0; i < targets.n; i++) {
         TRY(target_check(v, l, targets.list[i]));
     }
