@@ -254,7 +254,11 @@ class Orders(Tenants):
         self.assertNotIn("warnings", billing.post("/domains/mine.test/rename", {"to": "mine2.test"}))
         billing.post("/users/bob@gone.test/restore", {"to": "bob@mine2.test"})
         self.assertEqual([row["user"] for row in mine.items("/users")], ["ann@mine2.test", "bob@mine2.test"])
+        cat = billing.get("/users/cat@nobodys.test")["account"]
+        billing.delete("/users/cat@nobodys.test")
+        self.assertIn("`account`", mover.post("/users/cat@nobodys.test/restore", {"to": "cat@theirs.test"}, 403)["detail"])
         self.assertEqual(mover.patch("/domains/nobodys.test", {"tenant": "mine", "move": True})["tenant"], "mine")
+        mover.post("/users/cat@nobodys.test/restore", {"account": cat})
 
     def test_a_tenants_new_domain_is_pending_unless_the_caller_says_otherwise(self):
         self.order("shop", "old1.test", "old2.test")

@@ -177,7 +177,7 @@ static enum err name_confirm(struct verb *v, struct restoring *r)
     return name_give(v, r);
 }
 
-/* Only who names the account may give one tenant's mail to another. */
+/* Only who names the account may give one owner's mail to another. */
 static enum err kept_owner_check(struct verb *v, struct restoring *r)
 {
     const Pb__HostedDomain *domain;
@@ -187,12 +187,12 @@ static enum err kept_owner_check(struct verb *v, struct restoring *r)
     if (r->refused) {
         return ERR_PERM;
     }
-    if (r->move.from != 0 && r->move.from != r->move.to && r->wanted == 0) {
+    if (r->move.from != r->move.to && r->wanted == 0) {
         return verb_fail(
             v, ERR_PERM, "account",
             "the account %" PRIu64
-            " was another tenant's when it was removed, so restoring it would transfer its mail to the tenant that now "
-            "owns the address. If you intend that, select the account explicitly with --account",
+            " had another owner when it was removed, so restoring it would transfer its mail to the present owner of "
+            "the address. If you intend that, select the account explicitly with --account",
             r->found->account);
     }
     return OK;
