@@ -205,6 +205,8 @@ class Recipients(SendingCase):
             table = "spam.example REJECT\nfriend@spam.example OK\n"
             refusal = self.server.ctl("sender", verb, user, "--file", "-", stdin=table, check=False)
             self.assertIn(f"the line says '{opposite}'", refusal.stderr)
+        for action in 'ERROR:"550 Go away"', "ERROR:5.7.1:550 no", '"550 Go away"', "REJECT:spam", "QUARANTINE:suspect":  # These are Sendmail's forms.
+            self.assertIn("the line says", self.server.ctl("sender", "allow", user, "--file", "-", stdin=f"spam.example {action}\n", check=False).stderr)
         self.assertEqual(self.server.ctl("sender", "list", user).stdout, "")
 
     def test_lists_go_along_with_their_user(self) -> None:

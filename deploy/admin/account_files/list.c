@@ -154,17 +154,26 @@ static enum list_action verdict_of(struct slice word)
     return LIST_NO_ACTION;
 }
 
-/* The first word on the right side of a line of access(5). Restrictions and their classes have underscores. */
+/* The first word on the right side of a line of access(5). Restrictions and their classes have underscores. Sendmail
+ * quotes a reply, and separates an action from its text with a colon. */
 static enum list_action action_of(struct slice word)
 {
     uint64_t code = 0;
-    if (verdict_of(word) != LIST_NO_ACTION || mail_address_has_at(word)) {
+    if (mail_address_has_at(word)) {
+        return LIST_NO_ACTION;
+    }
+    const bool has_text = slice_find(word, ':') < word.n;
+    word = part_take(&word, "\":");
+    if (has_text && slice_ieq_str(word, "ERROR")) {
+        return LIST_REJECTS;
+    }
+    if (verdict_of(word) != LIST_NO_ACTION) {
         return verdict_of(word);
     }
     if (word.n == 3 && slice_u64(word, &code) == OK && code >= 400 && code < 600) {
         return code >= 500 ? LIST_REJECTS : LIST_OTHER_ACTION;
     }
-    if (slice_iamong(word, "DUNNO DEFER HOLD FILTER REDIRECT BCC PREPEND WARN INFO SKIP ") ||
+    if (slice_iamong(word, "DUNNO DEFER HOLD QUARANTINE FILTER REDIRECT BCC PREPEND WARN INFO SKIP ") ||
         slice_find(word, '_') < word.n) {
         return LIST_OTHER_ACTION;
     }
