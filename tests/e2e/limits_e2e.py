@@ -24,6 +24,9 @@ OWN_BLOCKS = (
     ("RCPT", "554 5.7.0 Blocked - see https://support.proofpoint.com/dnsbl-lookup.cgi?ip=192.0.2.7"),
     ("RCPT", "550 5.7.1 Rejected: 2001:db8::7 is listed."),
     ("dot", "550 5.7.1 Gmail has detected that this message is likely suspicious due to the very low reputation of the sending IP address."),
+    ("RCPT", "550 5.7.1 Your IP 192.0.2.7 is listed at our RBL. See this URL for details: https://rbl.example/"),
+    ("RCPT", "550 5.7.1 Client host rejected: the reverse DNS record of 192.0.2.7 does not exist"),
+    ("dot", "550 5.7.1 This message was rejected because 192.0.2.7 is listed at bl.example"),
     ("dot", "550 5.7.25 The IP address sending this message does not have a PTR record setup."),
 )
 FAILURES = (

@@ -88,6 +88,8 @@ static bool status_names_recipient(const char *status)
 bool relay_reply_is_own_block(const struct relay_reply *reply)
 {
     /* Each phrase is matched against the output of words_write, so a space marks the start or the end of a word. */
+    static const char *const link_lists[] = {" uribl ", " surbl ", NULL};
+    static const char *const reverse_dns[] = {" ptr ", " rdns ", " reverse dns ", " reverse hostname ", NULL};
     static const char *const recipient_or_link[] = {" user unknown ",
                                                     " unknown user ",
                                                     " unknown recipient",
@@ -98,22 +100,26 @@ bool relay_reply_is_own_block(const struct relay_reply *reply)
                                                     " user not found ",
                                                     " mailbox not found ",
                                                     " recipient not found ",
-                                                    " uribl ",
-                                                    " surbl ",
                                                     " url ",
                                                     " urls ",
                                                     NULL};
-    static const char *const server[] = {" ip ",          " ips ",     " client host ", " your host ", " your server ",
-                                         " mail server ", " network ", " helo ",        " ehlo ",      " ptr ",
-                                         " rdns ",        " reverse ", " reputation ",  "dnsbl",       " rbl",
-                                         "blocklist",     "blacklist", "denylist",      " block list", " black list",
-                                         " spamhaus ",    " spamcop ", " barracuda",    " abusix ",    " uceprotect ",
-                                         " cloudmark ",   NULL};
+    static const char *const server[] = {
+        " ip ",          " ips ",       " client host ", " your host ", " your server ",
+        " mail server ", " network ",   " helo ",        " ehlo ",      " reverse ",
+        " reputation ",  "dnsbl",       " rbl",          "blocklist",   "blacklist",
+        "denylist",      " block list", " black list",   " spamhaus ",  " spamcop ",
+        " barracuda",    " abusix ",    " uceprotect ",  " cloudmark ", NULL};
     static const char *const content[] = {" this message ", " content ", " virus ", " mailbox ", NULL};
     char words[QUEUE_REPLY_BYTES_MAX + 3];
     words_write(reply, words);
-    if (status_names_recipient(reply->status) || has_phrase(words, recipient_or_link)) {
+    if (status_names_recipient(reply->status) || has_phrase(words, link_lists)) {
         return false;
     }
-    return has_phrase(words, server) || (quotes_ip_address(reply->text) && !has_phrase(words, content));
+    const bool quotes_ip = quotes_ip_address(reply->text);
+    /* Such a reply may go on to say that a record does not exist, or to point to a URL. */
+    if (has_phrase(words, reverse_dns) || (quotes_ip && strstr(words, " is listed ") != NULL)) {
+        return true;
+    }
+    return !has_phrase(words, recipient_or_link) &&
+           (has_phrase(words, server) || (quotes_ip && !has_phrase(words, content)));
 }
