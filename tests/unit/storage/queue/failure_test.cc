@@ -474,6 +474,32 @@ TEST_F(GivingUp, the_hold_of_a_removed_account_passes_to_all_its_parcels_which_d
     EXPECT_EQ(kTaken, report({lease(), {{kDelivered, {0}}}}));
 }
 
+TEST_F(GivingUp, the_hold_of_a_kept_account_returns_with_it_and_ends_with_its_erasure)
+{
+    Pb__OpAccountRestore restore = PB__OP_ACCOUNT_RESTORE__INIT;
+    Pb__OpAccountRemove erase = PB__OP_ACCOUNT_REMOVE__INIT;
+    restore.account = erase.account = kAlice;
+    restore.name = const_cast<char *>("alice@example.test");
+    erase.erase = true;
+    one.level = LEVEL_REMOVED_SENDERS;
+    one.keeps = true;
+    post();
+    hold(kAlice);
+    remove_alice();
+    command(PB__OP_QUEUE_CHANGE__HOW__RELEASE);
+    EXPECT_EQ(kTaken, report({lease(), {{kDelivered, {0}}}}));
+    ASSERT_EQ(OK, apply(METHOD_ACCOUNT_RESTORE, wire(restore.base), kAlice).status);
+    post();
+    EXPECT_FALSE(begin(parcel().ref));
+    command(PB__OP_QUEUE_CHANGE__HOW__DROP);
+    remove_alice();
+    ASSERT_EQ(OK, apply(METHOD_ACCOUNT_REMOVE, wire(erase.base), kAlice).status);
+    one.now_ms += kDayMs;
+    one.purge_all();
+    EXPECT_EQ("", queue() + one.check());
+    EXPECT_TRUE(rows_of(1).empty());
+}
+
 TEST_F(GivingUp, a_failure_of_a_removed_senders_mail_is_held_instead_of_bounced)
 {
     one.level = LEVEL_REMOVED_SENDERS;
