@@ -6,7 +6,6 @@
 
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/access/audit.h"
-#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/sending/queue_change.h"
@@ -42,24 +41,25 @@ static bool tenant_sweep_selects(const struct queue_change *ch, const Pb__QueueI
            (item->state != PB__QUEUE_ITEM__STATE__HELD || item->account_held);
 }
 
-/* Judges mail that a tenant's hold has stopped. If its domain is not hosted any more, the tenant may have renamed it,
+/* Checks mail that a tenant's hold has stopped. If its domain is not hosted any more, the tenant may have renamed it,
  * and may still be on hold. But no tenant selects the mail of a removed user, so naming that sender releases it. */
 static enum err lost_domain_blocks(struct verb *v, struct shard_id shard, const struct queue_change *ch,
                                    const Pb__QueueItem *item, bool *out)
 {
     const Pb__HostedDomain *domain = NULL;
     const Pb__ReadAccountResult *sender = NULL;
-    struct account_id account = {item->ref != NULL ? item->ref->account : item->sender_account};
+    Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
+    req.account = item->ref != NULL ? item->ref->account : item->sender_account;
     TRY(store_optional(verb_domain_owner(v, item->message->originator, &domain)));
     *out = domain == NULL;
     if (!*out || ch->filter.from[0] == '\0') {
         return OK;
     }
-    if (account.v == 0 && item->message->author != NULL) {
-        account.v = item->message->author->account;
+    if (req.account == 0 && item->message->author != NULL) {
+        req.account = item->message->author->account;
     }
-    if (account.v != 0) {
-        TRY(store_optional(verb_account_read(v, shard, account, &sender)));
+    if (req.account != 0) {
+        TRY(store_optional(verb_call(v, shard, (struct account_id){req.account}, rpc_account(&req, &sender))));
     }
     *out = sender != NULL;
     return OK;
