@@ -62,7 +62,10 @@ static enum err apply_setting(struct backend *b, const struct local_dmarc_config
     enum dmarc_policy setting = DMARC_POLICY_NONE;
     io->asked = asked.policy;
     if (!dmarc_disposition_is_none(asked)) {
-        const enum dmarc_policy unset = dmarc_setting_default(cfg->dns, buf_slice(&mail->content->header));
+        enum dmarc_policy unset = DMARC_POLICY_NONE;
+        if (!dmarc_default_accepts_undecided(cfg->dns, asked)) {
+            unset = dmarc_setting_default(buf_slice(&mail->content->header));
+        }
         TRY(dmarc_setting_get(b, mail->recipient, unset, &setting));
     }
     if (asked.undecided && setting != DMARC_POLICY_NONE) {

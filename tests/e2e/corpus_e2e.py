@@ -23,6 +23,7 @@ class Corpus(case.ServerCase):
     def setUpClass(cls):
         super().setUpClass()
         try:
+            cls.server.arrange("domain", "dmarc", "example.test", "mark")  # Otherwise messages with a malformed From go to Junk.
             cls.messages = mail.corpus()
             cls.sent = {}
             cls.sent["smtp"] = [mail.crlf(octets) for _, octets in cls.messages]

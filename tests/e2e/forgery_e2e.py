@@ -66,6 +66,27 @@ honest.test TXT "v=spf1 ip4:127.0.0.1 -all"
         self.send("several", "desk@plain.test", author=f"{PROVEN}, boss@plain.test")
         self.assertEqual([domain_of(self.copy_for("desk@far.test", s).sender) for s in ("foreign", "several")], ["plain.test", "example.test"])
 
+    def test_a_hosted_subdomain_does_not_vouch_for_its_organisation(self):
+        self.server.add_domain("lists.corp.test")
+        redirector, = self.people("subdomain", 1, "lists.corp.test")
+        self.script(redirector, 'redirect "subdomain@far.test";')
+        for author, to in ("corp.test", self.alias("news@lists.corp.test", "subdomain@far.test")), ("hr.corp.test", redirector):
+            self.send(author, to, author=f"boss@{author}")
+            self.assertEqual(domain_of(self.copy_for("subdomain@far.test", author).sender), "example.test")
+
+    def test_an_author_that_only_lenient_programs_find_gets_no_identity(self):
+        alias = self.alias("lenient@bank.test", "lenient@far.test")
+        authors = (f"boss@bank.test <{PROVEN}>", f"=?utf-8?q?=3Cboss=40bank.test=3E?= <{PROVEN}>", f"{PROVEN}\r\n\vFrom: boss@bank.test")
+        for number, author in enumerate(authors):
+            self.send(f"lenient{number}", alias, author=author)
+            copy = self.copy_for("lenient@far.test", f"lenient{number}")
+            self.assertEqual((copy.sender, b"d=bank.test" in copy.data), ("", False), author)
+
+    def test_a_message_without_an_author_keeps_its_sender(self):
+        alias = self.alias("cron@bank.test", "cron@far.test")
+        self.assertRegex(transact(self.smtp(), PROVEN, [alias], b"Subject: cron\r\n\r\nHello.\r\n"), "^250 ")
+        self.assertRegex(self.copy_for("cron@far.test", "cron").sender, "^SRS0=.*@bank.test$")
+
     def test_a_forgery_in_the_hosts_own_domain_keeps_its_sender_or_gets_no_identity(self):
         alias = self.alias("contact", "contact@far.test")
         user, = self.people("journaled", 1)
@@ -137,6 +158,19 @@ class HostElsewhere(Case):
 
 
 class WithoutDns(SendingCase):
+    settings = {"smtp.xclient_networks": "127.0.0.1"}
+
+    def test_mail_from_the_internet_is_deferred(self):
+        client = self.smtp()
+        client.ehlo()
+        self.assertEqual([client.docmd("XCLIENT ADDR=203.0.113.7")[0], client.ehlo()[0]], [220, 250])
+        self.assertRegex(transact(client, "boss@bank.test", [self.new_user("public")], b"From: boss@bank.test\r\n\r\n"), "^451 4.4.3 ")
+
+    def test_an_ambiguous_author_is_junk(self):
+        user = self.new_user("ambiguous")
+        self.assertRegex(transact(self.smtp(), "a@far.test", [user], b"From: a@far.test\r\nFrom: boss@bank.test\r\n\r\n"), "^250 ")
+        self.stored(user, 1, "Junk")
+
     def test_mail_arrives_but_an_author_of_ours_stays_unproven(self):
         user = self.new_user("offline")
         self.server.ctl("alias", "add", "--forward", user, user, "offline@far.test")

@@ -22,7 +22,7 @@ static bool begins_field(struct slice text, const char *name)
 
 /* Mail programs differ on where a field begins, and some show Sender in place of a missing From. A long header may be
  * incomplete. */
-static bool may_name_author(struct slice header)
+bool dmarc_may_name_author(struct slice header)
 {
     bool found = header.n > AUTHORLESS_BYTES_MAX;
     for (size_t i = 0; i < header.n && !found; i++) {
@@ -32,12 +32,14 @@ static bool may_name_author(struct slice header)
     return found;
 }
 
-enum dmarc_policy dmarc_setting_default(const struct dns *dns, struct slice header)
+enum dmarc_policy dmarc_setting_default(struct slice header)
 {
-    if ((dns != NULL && dns_has_only_failed(dns)) || !may_name_author(header)) {
-        return DMARC_POLICY_NONE;
-    }
-    return DMARC_POLICY_QUARANTINE;
+    return dmarc_may_name_author(header) ? DMARC_POLICY_QUARANTINE : DMARC_POLICY_NONE;
+}
+
+bool dmarc_default_accepts_undecided(const struct dns *dns, struct dmarc_disposition asked)
+{
+    return asked.undecided && asked.policy == DMARC_POLICY_NONE && dns_has_only_failed(dns);
 }
 
 static enum dmarc_policy policy_of_setting(const Pb__Setting *setting, enum dmarc_policy unset)

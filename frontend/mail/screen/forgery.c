@@ -1,6 +1,7 @@
 #include "frontend/mail/screen/forgery.h"
 
 #include "frontend/backend/backend_caches.h"
+#include "frontend/mail/screen/dmarc_setting.h"
 #include "frontend/mail/spool/spooled_message.h"
 #include "frontend/verify/lexical.h"
 #include "proto/base/hash.h"
@@ -9,6 +10,7 @@
 #include "proto/message/domain_name.h"
 #include "proto/message/idn.h"
 #include "proto/message/message.h"
+#include "proto/message/utf8.h"
 
 #define ANY_AUTHOR UINT64_MAX
 #define BITS_PER_DOMAIN 10 /* Each takes six bits of the domain's hash. */
@@ -145,56 +147,81 @@ static bool has_aligned_pass(const struct verdicts *v, const char *author)
     return passes;
 }
 
-/* For a domain whose DMARC record is missing or unknown. Much honest mail has no authentication at all, so such an
- * author counts only if this server's own identities could speak for it. */
-static enum err add_if_unproven(struct backend *b, const struct verdicts *v, const char *author, const char *hostname,
-                                uint64_t *io)
+/* For a domain whose DMARC record is missing or unknown. */
+static enum err add_if_unproven(struct backend *b, const struct verdicts *v, const char *author,
+                                struct forgery_authors *io)
 {
+    bool hosted;
     if (has_aligned_pass(v, author)) {
         return OK;
     }
-    const uint64_t bits = bits_of_domain(author);
-    bool ours = forgery_is_aligned(bits, hostname);
-    if (!ours) {
-        TRY(forgery_domain_is_hosted(b, author, &ours));
-    }
-    if (ours) {
-        *io |= bits;
+    TRY(forgery_domain_is_hosted(b, author, &hosted));
+    if (hosted) {
+        io->unproven |= bits_of_domain(author);
+    } else {
+        io->foreign |= bits_of_domain(author);
     }
     return OK;
 }
 
+/* Whether the From fields have no encoded word, and no "@" beside those of their addresses. */
+static bool has_only_plain_addresses(struct slice from)
+{
+    struct msg_authors authors = {.fields = from};
+    for (size_t i = 0; i < from.n; i++) {
+        if (slice_istarts_with(slice_sub(from, i, from.n), "=?") ||
+            (from.p[i] == '@' && msg_authors_next(&authors) != OK)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A lenient program may take a line that is no field for From. */
+static bool has_address_outside_fields(struct slice header)
+{
+    struct slice name, value, line;
+    while (msg_header_next(&header, &name, &value, &line)) {
+        if ((name.n == 0 || !utf8_is_ascii(name)) && mail_address_has_at(line)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Lists the domains in From if no program can find any other there. */
 static uint64_t bits_of_ambiguous(struct slice header)
 {
     const struct slice name = slice_str("From");
     SCOPED_BUF(from, 2 * SPOOLED_HEADER_BYTES_MAX);
-    if (slice_find(header, '\0') < header.n || msg_headers_select(header, &name, 1, false, &from) != OK) {
+    if (!dmarc_may_name_author(header)) {
+        return 0;
+    }
+    if (slice_find(header, '\0') < header.n || has_address_outside_fields(header) ||
+        msg_headers_select(header, &name, 1, false, &from) != OK || !has_only_plain_addresses(buf_slice(&from))) {
         return ANY_AUTHOR;
     }
     const uint64_t bits = bits_of_fields(buf_slice(&from), 0);
-    if (bits == 0 && from.len > 0) { /* An address may be hidden in quotes or in an encoded word. */
-        return ANY_AUTHOR;
-    }
-    return bits;
+    return bits == 0 ? ANY_AUTHOR : bits;
 }
 
 enum err forgery_authors_of_incoming(struct backend *b, const struct verdicts *v, struct slice header,
-                                     const char *hostname, uint64_t *out)
+                                     struct forgery_authors *out)
 {
     const struct dmarc_result *d = &v->dmarc;
-    uint64_t bits = 0;
+    struct forgery_authors found = {.unproven = 0};
     if (d->ambiguous || (d->verdict == VERDICT_TEMPERROR && d->domain[0] == '\0')) {
-        *out = bits_of_ambiguous(header);
+        *out = (struct forgery_authors){.unproven = bits_of_ambiguous(header)};
         return OK;
     }
     if (d->verdict == VERDICT_FAIL || (d->verdict == VERDICT_TEMPERROR && d->record.domain[0] != '\0')) {
-        bits = bits_of_domain(d->domain);
+        found.unproven = bits_of_domain(d->domain);
     } else if (d->verdict != VERDICT_PASS && d->domain[0] != '\0') {
-        TRY(add_if_unproven(b, v, d->domain, hostname, &bits));
+        TRY(add_if_unproven(b, v, d->domain, &found));
     }
     for (uint32_t i = 0; i < d->others.n; i++) {
-        TRY(add_if_unproven(b, v, d->others.list[i], hostname, &bits));
+        TRY(add_if_unproven(b, v, d->others.list[i], &found));
     }
-    *out = bits;
+    *out = found;
     return OK;
 }

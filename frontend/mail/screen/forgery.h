@@ -11,9 +11,16 @@
 #include "frontend/backend/backend.h"
 #include "frontend/verify/verdict.h"
 
-/* The unproven authors of a message from another server. hostname: ours. */
+struct forgery_authors {
+    uint64_t unproven;
+    /* Unauthenticated domains elsewhere whose DMARC record is missing or unknown. Much honest mail is like that, so
+     * they count as unproven only if one of this server's identities is aligned with them. */
+    uint64_t foreign;
+};
+
+/* Finds the authors of a message from another server that have not authenticated it. */
 MUST_CHECK enum err forgery_authors_of_incoming(struct backend *b, const struct verdicts *v, struct slice header,
-                                                const char *hostname, uint64_t *out);
+                                                struct forgery_authors *out);
 /* The unproven authors of a user's message whose From fields have an address that is none of the user's identities.
  * signing_domain is that of an identity in the same fields, or NULL. */
 uint64_t forgery_authors_of_user(struct slice from, const char *user, const char *signing_domain);

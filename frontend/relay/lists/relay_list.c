@@ -146,7 +146,7 @@ static enum err list_attempt(struct list_expansion *x)
     }
     x->screen.from =
         (struct sender_claims){x->mail.reverse_path, buf_slice(&x->mail.content->header), x->mail.verdicts};
-    x->screen.unset = dmarc_setting_default(x->mail.cfg->dmarc.dns, buf_slice(&x->mail.content->header));
+    x->screen.unset = dmarc_setting_default(buf_slice(&x->mail.content->header));
     if (x->work->parcel->inherited) {
         TRY(spooled_late_digest(x->mail.content, x->arena, &x->late_digest));
     }

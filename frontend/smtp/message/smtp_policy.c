@@ -2,6 +2,7 @@
 
 #include "frontend/mail/screen/dmarc_setting.h"
 #include "frontend/mail/screen/screen.h"
+#include "frontend/smtp/session/smtp_verify.h"
 #include "proto/base/outage.h"
 
 static enum dmarc_policy harder(enum dmarc_policy a, enum dmarc_policy b)
@@ -54,7 +55,10 @@ enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, str
     if (dmarc_disposition_is_none(asked)) {
         return OK;
     }
-    const enum dmarc_policy unset = dmarc_setting_default(s->cfg->verify_dns, header);
+    enum dmarc_policy unset = DMARC_POLICY_NONE;
+    if (smtp_verify_client_is_public(s) || !dmarc_default_accepts_undecided(s->cfg->verify_dns, asked)) {
+        unset = dmarc_setting_default(header);
+    }
     for (uint32_t i = 0; i < s->envelope.n_rcpts; i++) {
         TRY(rcpt_apply(s, &s->envelope.rcpts[i], asked.policy, unset, &ours));
     }

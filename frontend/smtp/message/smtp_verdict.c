@@ -15,6 +15,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define LOOKUP_BYTES_MAX (2 * 1024 * 1024)
 
@@ -180,7 +181,7 @@ static enum err stop_forwards(struct decision *j)
         screen.asked = dmarc_disposition_of(j->verdicts, j->s->cfg->trusted_sealers).policy;
     }
     if (screen.asked != DMARC_POLICY_NONE) {
-        screen.unset = dmarc_setting_default(j->s->cfg->verify_dns, buf_slice(&j->mail->header));
+        screen.unset = dmarc_setting_default(buf_slice(&j->mail->header));
     }
     if (e->shares_remotes) {
         smtp_envelope_forget_owners(e);
@@ -307,6 +308,32 @@ static enum err follow_filters(struct decision *j)
     return find_junk_folders(j);
 }
 
+/* Whether the host, or a domain that may pass the message on, is in the organisation of one of the authors. */
+static bool may_speak_for(const struct smtp_session *s, uint64_t authors)
+{
+    const struct smtp_envelope *e = &s->envelope;
+    bool aligned = forgery_is_aligned(authors, s->cfg->hostname);
+    for (uint32_t i = 0; i < e->n_mails && !aligned; i++) {
+        aligned = forgery_is_aligned(authors, mail_address_domain(e->mails[i].originator));
+    }
+    for (uint32_t i = 0; i < e->n_targets && !aligned; i++) {
+        aligned = e->targets[i].has_sieve && forgery_is_aligned(authors, mail_address_domain(e->targets[i].name));
+    }
+    return aligned;
+}
+
+static enum err find_unproven_authors(struct decision *j)
+{
+    struct smtp_session *s = j->s;
+    struct forgery_authors authors;
+    TRY(forgery_authors_of_incoming(s->cfg->backend, j->verdicts, buf_slice(&j->mail->header), &authors));
+    s->envelope.unproven_authors = authors.unproven;
+    if (authors.foreign != 0 && may_speak_for(s, authors.foreign)) {
+        s->envelope.unproven_authors |= authors.foreign;
+    }
+    return OK;
+}
+
 static enum err decide(struct decision *j)
 {
     struct smtp_session *s = j->s;
@@ -319,8 +346,7 @@ static enum err decide(struct decision *j)
         return OK;
     }
     if (j->verdicts != NULL && !s->authenticated) {
-        TRY(forgery_authors_of_incoming(s->cfg->backend, j->verdicts, buf_slice(&j->mail->header), s->cfg->hostname,
-                                        &s->envelope.unproven_authors));
+        TRY(find_unproven_authors(j));
     }
     TRY(query_filters(j));
     if (j->s->authenticated) {

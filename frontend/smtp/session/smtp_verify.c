@@ -14,6 +14,12 @@ static struct ip client_ip(const struct smtp_session *s)
     return ip_make(slice_make(client.b, sizeof(client.b)));
 }
 
+bool smtp_verify_client_is_public(const struct smtp_session *s)
+{
+    const struct ip ip = client_ip(s);
+    return ip_is_public(&ip);
+}
+
 struct dns_resolver smtp_verify_resolver(const struct smtp_session *s)
 {
     const struct ip ip = client_ip(s);

@@ -6,6 +6,8 @@
 #include "frontend/verify/verdict.h"
 
 bool smtp_verify_wanted(const struct smtp_session *s);
+/* Whether the client's address is on the internet, and not on this host or in a private network. */
+bool smtp_verify_client_is_public(const struct smtp_session *s);
 /* Its time begins now. */
 struct dns_resolver smtp_verify_resolver(const struct smtp_session *s);
 /* The envelope has its sender. Does not block. */
