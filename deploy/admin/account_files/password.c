@@ -43,11 +43,20 @@ static bool names_scheme(struct slice text)
     return hash_parse(text, NULL, &ignored) != ERR_NOTFOUND;
 }
 
+/* Whether an export has hidden the password, as in "xxxxxxxx", "[redacted]" or "<hidden>". */
+static bool is_masked(struct slice text)
+{
+    const uint8_t first = ascii_upper(text.p[0]);
+    const uint8_t last = text.p[text.n - 1];
+    return (first == '[' && last == ']') || (first == '<' && last == '>') ||
+           (first == 'X' && memcmp(text.p, text.p + 1, text.n - 1) == 0);
+}
+
 /* Whether a clear text may stand for a missing password. Programs write a few known marks. People write anything, so a
  * text in a staff list must be long enough for a password, and must not repeat one character. */
 static bool is_stand_in(const struct import_set *s, struct slice text)
 {
-    if (import_staff_is_placeholder(text) || slice_iamong(text, "x NP NULL \\N None ")) {
+    if (import_staff_is_placeholder(text) || is_masked(text) || slice_iamong(text, "NP NULL \\N None ")) {
         return true;
     }
     return s->is_staff_table && (text.n < STAFF_PASSWORD_BYTES_MIN || memcmp(text.p, text.p + 1, text.n - 1) == 0);

@@ -335,7 +335,7 @@ TEST(ImportStaff, APlaceholderIsNoPasswordEvenInAColumnOfPasswords)
     for (std::string cell : {"-", "--", "–", "n/a", "N/A", "#NV", "#N/A", "k. A.", "?", "!", "********", "NULL"}) {
         EXPECT_EQ(entries_of(file + cell, vouched), "al@a.test\n") << cell;
     }
-    for (std::string cell : {"keins", "tbd", "x", "0", "xxxxxxxxxx"}) {
+    for (std::string cell : {"keins", "tbd", "x", "0", "xxxxxxxxxx", "[redacted]"}) {
         expect_refused(file + cell, 2, "only a placeholder", vouched);
     }
     EXPECT_EQ(
@@ -347,7 +347,7 @@ TEST(ImportStaff, APlaceholderIsNoPasswordEvenInAColumnOfPasswords)
 
 TEST(ImportValues, AProgramsPlaceholderIsNoPassword)
 {
-    for (std::string mark : {"x", "NP", "NULL", "\\N", "None", "-", "n/a"}) {
+    for (std::string mark : {"x", "NP", "NULL", "\\N", "None", "-", "n/a", "XXXXXXXX", "[redacted]", "<hidden>"}) {
         expect_refused("al@a.test:" + mark + "::\nbo@a.test:*", 1, "only a placeholder", with_scheme("PLAIN"));
     }
     expect_refused("{\"address\":\"al@a.test\",\"password\":\"null\"}", 1, "only a placeholder", with_scheme("PLAIN"));
