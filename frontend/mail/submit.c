@@ -22,7 +22,6 @@
 
 #define HOLD_BYTES_MAX 400
 #define SPAM_HOLD_REASON "the message is likely spam"
-#define MILTER_HOLD_REASON "a milter has quarantined the message or refused its recipient"
 #define REPORT_LIFETIME_MS (24u * 3600 * 1000) /* RFC 8460, 5.5 */
 #define REDIRECT_KEEPS_FLAGS (QUEUE_FLAG_UTF8 | QUEUE_FLAG_TLS_OPTIONAL | QUEUE_FLAG_REQUIRETLS)
 
@@ -542,7 +541,7 @@ static void row_set_times(const struct submit *s, Pb__QueueMail *mail)
 /* If nobody releases a stranger's quarantined message, it must not be returned, because it may contain a virus. */
 static void row_set_quarantined(const struct submit *s, struct row *row)
 {
-    row->mail.hold = row_text(MILTER_HOLD_REASON);
+    row->mail.hold = row_text(QUEUE_MILTER_HOLD_REASON);
     if (s->junk && s->kind != SUBMIT_USER) {
         row->message.flags |= QUEUE_FLAG_EXPENDABLE;
     }

@@ -51,6 +51,8 @@ static inline uint32_t queue_notify_without_success(uint32_t notify)
 /* A relay that does not know one of these bits gets no mail that has it. */
 #define QUEUE_FLAGS_MUST 0xffff0000u
 
+#define QUEUE_MILTER_HOLD_REASON "a milter has quarantined the message or refused its recipient"
+
 #define QUEUE_PARCEL_RCPTS_MAX 50
 #define QUEUE_PARCEL_BYTES_MAX 2400 /* of a parcel's addresses and ORCPTs, with 12 more for each recipient */
 #define QUEUE_SEND_PARCELS_MAX 1000 /* of one OpSend */

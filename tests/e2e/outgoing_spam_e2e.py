@@ -100,6 +100,7 @@ class Verdicts(Case):
         self.at_end(packet("q", "virus"), packet("a"))
         self.assertRegex(self.submit(self.far, self.colleague), "^250 .*a milter has quarantined")
         self.stored(self.colleague, 1, "Junk")
+        self.assertIn("quarantined stays held", self.server.ctl("queue", "release", "--from", self.user).stderr)
         held, = self.ask("queue", "list", "--from", self.user)
         self.assertEqual((held["state"], held["to"]), ("held", [self.far]))
         self.server.ctl("queue", "release", held["id"])

@@ -68,12 +68,19 @@ static bool spares_journal_copy(const struct queue_change *ch, const Pb__QueueIt
            ch->how != PB__OP_QUEUE_CHANGE__HOW__RELEASE && ch->how != PB__OP_QUEUE_CHANGE__HOW__RETRY;
 }
 
+/* Quarantined mail may contain a virus, so it does not leave as a side effect of releasing its sender's account. */
+static bool spares_quarantined(const struct queue_change *ch, const Pb__QueueItem *item)
+{
+    return ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE && ch->filter.id[0] == '\0' &&
+           ch->filter.state != PB__QUEUE_ITEM__STATE__HELD && strcmp(item->held, QUEUE_MILTER_HOLD_REASON) == 0;
+}
+
 static bool change_takes(const struct queue_change *ch, const Pb__QueueItem *item)
 {
     if (item->account_held && !ch->whole_tenant && ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE) {
         return false;
     }
-    if ((ch->by_customer && is_protected(item)) || spares_journal_copy(ch, item)) {
+    if ((ch->by_customer && is_protected(item)) || spares_journal_copy(ch, item) || spares_quarantined(ch, item)) {
         return false;
     }
     return (unsigned)item->state < VERB_QUEUE_STATES && (actions[ch->how].states & (1u << item->state)) != 0;
@@ -120,6 +127,7 @@ enum err verb_queue_change_parcels(struct verb *v, struct shard_id shard, const 
         bool blocked;
         ch->found = true;
         ch->met_journal = ch->met_journal || spares_journal_copy(ch, item);
+        ch->met_quarantined = ch->met_quarantined || spares_quarantined(ch, item);
         ch->met_held_account = ch->met_held_account || (item->account_held && !ch->whole_tenant);
         /* The filter knows both spellings of a domain, and an operation only the one that it names. */
         if (ch->filter.to[0] != '\0' && !slice_ieq_str(slice_str(op.recipient), recipient)) {
@@ -324,6 +332,9 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
     }
     if (ch->met_journal) {
         verb_warn(v, "journal copies were not changed; to change them, repeat the command with --journal");
+    }
+    if (ch->met_quarantined) {
+        verb_warn(v, "mail that a milter has quarantined stays held; to release it, select the state `held` or its id");
     }
     if (ch->met_held_tenant) {
         verb_warn(v, "the mail of a held tenant stays held; release the tenant, or release individual messages by "

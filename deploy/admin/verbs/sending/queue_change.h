@@ -16,7 +16,8 @@ struct queue_change {
     bool found;
     bool met_held_account;
     bool met_held_tenant;
-    bool met_journal; /* The selection has journal copies, which were left alone. */
+    bool met_journal;     /* The selection has journal copies, which were left alone. */
+    bool met_quarantined; /* The selection has mail that a milter has quarantined, which stays held. */
     uint64_t accounts;
     uint64_t recipients;
     uint64_t left;    /* recipients of scheduled mail that the selection has passed over */
