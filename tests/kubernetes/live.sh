@@ -453,10 +453,11 @@ components_add() { # components_add COMPONENT...
 
 overlay_apply() { KUBECTL=$kubectl "$root/deploy/kubernetes/apply.sh" "$work/overlay" --namespace "$namespace"; }
 
-upgrade_check() { # A cluster with the old version's defaults needs no step that only the program can find.
+upgrade_check() { # upgrade_check [WORDS]: the check must require the one step with these words, or else no step
   local status=0
-  KUBECTL=$kubectl "$root/deploy/kubernetes/upgrade_check.sh" "$image" pillarbox-storage -n "$namespace" || status=$?
-  if [ $status -ne 0 ]; then
+  KUBECTL=$kubectl "$root/deploy/kubernetes/upgrade_check.sh" "$image" pillarbox-storage -n "$namespace" >"$work/check" || status=$?
+  cat "$work/check"
+  if [ $status -ne $# ] || ! is $# grep -c '^required' "$work/check" || ! is $# grep -c "^required.*${1:-}" "$work/check"; then
     failed=true
     printf '%-11s %-6s with status %s\n' check FAILED $status | tee -a "$work/results"
   fi
@@ -492,7 +493,7 @@ counts() { k get statefulset,deployment -o 'jsonpath={range .items[*]}{.metadata
 
 site_upgrade() { # with the steps of the changelog
   local before components=(no-mx)
-  upgrade_check
+  upgrade_check 'private networks to LMTP'
   ln -sfn "$root" "$work/pillarbox"
   overlay_write "$image"
   fails overlay_apply 2>"$work/refusal" || die "apply.sh has applied an overlay that lacks the steps"
