@@ -210,6 +210,20 @@ static enum err filling_find(const struct store *s, struct account_id account, s
     return OK;
 }
 
+enum err copy_staging_is_open(const struct store *s, struct account_id account, bool *out)
+{
+    struct copy_record record;
+    struct u128 id;
+    enum err e;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    TRY(copy_records_open(&sc, s, account));
+    do {
+        e = copy_records_next(&sc, &id, &record);
+    } while (e == OK && record.staging == 0);
+    *out = e == OK;
+    return store_optional(e);
+}
+
 enum err copy_staging_fill_all(const struct store *s, struct account_id account)
 {
     struct copy_record record;

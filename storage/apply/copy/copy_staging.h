@@ -42,5 +42,7 @@ MUST_CHECK enum err copy_staging_commit(struct op_context *ox, struct copy_step 
  * afterwards, the record is deleted and the staging mailbox is queued for a purge. */
 MUST_CHECK enum err copy_staging_settle(struct op_context *ox, struct op_account *a, const uint8_t id[16],
                                         struct copy_record *io);
+/* Returns whether a staging mailbox of the account has copies that may still appear in their destination. */
+MUST_CHECK enum err copy_staging_is_open(const struct store *s, struct account_id account, bool *out);
 /* Completes the account's committed copies in a temporary store that has no leader, so that it can be read. */
 MUST_CHECK enum err copy_staging_fill_all(const struct store *s, struct account_id account);

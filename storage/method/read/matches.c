@@ -8,6 +8,7 @@
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 #include "proto/schema/expunge.pb-c.h"
+#include "storage/apply/copy/copy_staging.h"
 #include "storage/mailbox/fingerprint.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/remote.h"
@@ -219,11 +220,13 @@ static enum err matches_find_kept(struct matches_page *p, Pb__ReadMatchesResult 
     const struct account_id a = {p->req->account};
     struct kept_key at = {p->req->from_ms, p->req->from_mailbox, p->req->from_uid};
     struct account_row account;
-    bool pending;
+    bool purging;
+    bool copying;
     SCOPED(kept_walk_close) struct kept_walk walk = {.scan = {.c = NULL}};
     TRY(account_get_live(&p->store, a, &account));
-    TRY(kept_is_pending(&p->store, a, &pending));
-    io->pending = pending;
+    TRY(kept_is_pending(&p->store, a, &purging));
+    TRY(copy_staging_is_open(&p->store, a, &copying));
+    io->pending = purging || copying;
     TRY(kept_walk_open(&walk, &p->store, a, &at));
     for (;; p->rows++) {
         struct kept_row row;

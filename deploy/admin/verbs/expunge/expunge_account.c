@@ -236,7 +236,8 @@ static enum err deleted_page_sweep(struct verb *v, struct verb_expunge *x, const
     return OK;
 }
 
-/* Storage keeps the messages of a deleted folder only when it purges that folder, which usually takes a second. */
+/* Storage keeps the messages of a deleted folder only when it purges that folder, and shows those of a large COPY only
+ * when that ends. Either usually takes a second. */
 static enum err deleted_page_read(struct verb *v, struct verb_expunge *x, const Pb__ReadMatches *req,
                                   const Pb__ReadMatchesResult **out)
 {

@@ -48,7 +48,7 @@ struct verb_expunge {
     uint64_t named_mailbox;          /* The id of the filter's mailbox, once it is known. */
     bool damaged;
     bool has_later; /* A copy of a chosen message stays, because the search had not counted it. */
-    bool pending;   /* The messages of a folder that was just deleted could not be searched. */
+    bool pending;   /* The messages of a folder that was just deleted, or of an unfinished COPY, were not searched. */
 };
 
 /* Expunges the matching messages, and resets the arena. ERR_NOTFOUND: the account or the filter's mailbox does not

@@ -180,7 +180,7 @@ static enum err expunge_visit_run(struct verb *v, const struct expunge_job *job,
     if (x.has_later) {
         io->unreached = UNREACHED("later", "the account has a copy that the search had not counted");
     } else if (x.pending) {
-        io->unreached = UNREACHED("failed", "the server is still removing a folder that the user has deleted");
+        io->unreached = UNREACHED("failed", "the server is still copying messages, or removing a deleted folder");
     }
     return e;
 }

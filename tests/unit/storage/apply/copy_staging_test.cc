@@ -1,5 +1,6 @@
 /* A COPY in staged steps shows all its messages or none. */
 extern "C" {
+#include "proto/schema/expunge.pb-c.h"
 #include "storage/apply/copy/copy_staging.h"
 }
 
@@ -138,6 +139,25 @@ TEST_F(CopyStaging, steps_change_nothing_that_sessions_can_see)
     EXPECT_EQ(1u, target_row().uidnext);
     EXPECT_EQ(before.modseq, account().modseq);
     EXPECT_EQ(before.used_bytes, account().used_bytes);
+}
+
+TEST_F(CopyStaging, a_search_for_phishing_is_told_that_copies_are_hidden)
+{
+    const auto pending = [&] {
+        Pb__ReadMatches req = PB__READ_MATCHES__INIT;
+        req.account = kAlice;
+        req.from = const_cast<char *>("sender@example.test");
+        req.kept = true;
+        const Result r = s.read(METHOD_MATCHES, &req.base);
+        EXPECT_EQ(OK, r.status);
+        return UNPACK(Pb__ReadMatchesResult, pb__read_matches_result, r)->pending != 0;
+    };
+    EXPECT_FALSE(pending());
+    ASSERT_EQ(OK, step(1, 3, false).status);
+    EXPECT_TRUE(pending());
+    ASSERT_EQ(OK, end("Target").status);
+    s.purge_all();
+    EXPECT_FALSE(pending());
 }
 
 TEST_F(CopyStaging, copies_follow_mail_that_arrived_meanwhile_and_survive_their_originals)
