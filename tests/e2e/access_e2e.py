@@ -181,7 +181,7 @@ class OlderFrontend(Ways):
             self.server.ctl("access", "remove", user)
             return self.server.ctl("access", "set", user, "--protocols", "imap", check=False).stderr
         eventually(lambda: "runs an older release" in refusal(), frontend.log)
-        self.assertIn("would make no journal copies", self.server.ctl("journal", "set", user, "--junk", "yes", check=False).stderr)
+        self.assertIn("would make no journal copies", self.server.ctl("journal", "set", user, "--junk", "no", check=False).stderr)
         health.finds(self.server, "journal_incomplete")
         health.finds(self.server, "access_ignored")
         self.server.ctl("access", "remove", restricted)

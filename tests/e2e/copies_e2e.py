@@ -51,9 +51,11 @@ class CopiesCase(ArchiveCase):
         self.restore(site, *options, source=source)
         return site if running else site.start()
 
+    def backup_keys(self):
+        return [word for k, v in self.settings.items() if k.startswith("backup.") for word in ("--set", f"{k}={v}")]
+
     def restore(self, site, *options, source=None, status=0):
-        keys = [word for k, v in self.settings.items() if k.startswith("backup.") for word in ("--set", f"{k}={v}")]
-        return site.says(*keys, "restore", "--from", source or self.url, *options, status=status)
+        return site.says(*self.backup_keys(), "restore", "--from", source or self.url, *options, status=status)
 
 
 class Archive(CopiesCase):
@@ -190,8 +192,10 @@ class Level10(CopiesCase):
         self.assertEqual(self.live.ctl("archive", "run").stderr, "")
         copy.program = self.live.program = self.old
         copy.start().says("archive", "run", status=1)
-        # The older ctl finds the key in the new server's running.yaml. It cannot read the newer manifests, so it starts a chain.
-        self.assertIn("full backup, verified", self.rotate(self.live))
+        # That ctl cannot read the newer manifests, so it starts a chain. Only the last release's ctl can read the new running.yaml.
+        self.assertIn("full backup, verified", self.live.says(*self.backup_keys(), "backup", "rotate", self.url))
+        self.live.program = older.build()[0]
+        self.assertIn("verified", self.rotate(self.live))
         self.live.program = pillarbox.binary()
         self.assertNotIn("another", self.rotate(self.live))
 
