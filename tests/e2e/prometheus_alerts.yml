@@ -122,6 +122,7 @@ tests:
       - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox", instance="a"}', values: 600x40}
       - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox", instance="b"}', values: 1x40}
       - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox", instance="a"}', values: 1200x40}
+      - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox", instance="b"}', values: 93600x40}
       - {series: 'pillarbox_backup_last_success_timestamp_seconds{job="pillarbox-2", instance="c"}', values: 1x40}
       - {series: 'pillarbox_backup_age_max_seconds{job="pillarbox-2", instance="c"}', values: 0x40}
     promql_expr_test:

@@ -298,10 +298,23 @@ static bool first_backup_is_due(const struct health_survey *s, uint64_t age_max_
     return due;
 }
 
+/* The strictest limit counts, so that one node's default does not relax what an operator has set on another. */
+static uint64_t backup_age_limit(const struct health_survey *s)
+{
+    uint64_t limit_s = 0;
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        const uint64_t own_s = health_value(n->said->self, FIGURE_BACKUP_AGE_MAX_S);
+        if (own_s > 0 && (limit_s == 0 || own_s < limit_s)) {
+            limit_s = own_s;
+        }
+    }
+    return limit_s;
+}
+
 static void backup_evaluate(const struct health_survey *s, struct findings *f)
 {
     const uint64_t taken_s = health_max(s, FIGURE_BACKUP_S);
-    const uint64_t age_max_s = health_max(s, FIGURE_BACKUP_AGE_MAX_S);
+    const uint64_t age_max_s = backup_age_limit(s);
     const uint64_t age_s = u64_minus(s->map->wall_ms / 1000, taken_s);
     if (!backup_is_known(s) || (verb_failover(s->map) != FAILOVER_NONE && verb_failover(s->map) != FAILOVER_PROMOTED)) {
         return;

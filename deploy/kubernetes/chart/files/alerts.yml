@@ -244,7 +244,7 @@ groups:
       - alert: PillarboxBackupOld
         expr: |
           time() - (max without (instance) (pillarbox_backup_last_success_timestamp_seconds) > 0)
-            > (max without (instance) (pillarbox_backup_age_max_seconds) > 0)
+            > min without (instance) (pillarbox_backup_age_max_seconds > 0)
             unless on (job) (pillarbox_standby_site_lag_max_seconds > 0 or pillarbox_cluster_drill == 1 or pillarbox_cluster_replaced == 1 or pillarbox_cluster_copy == 1)
         for: 5m
         labels: {severity: warning}

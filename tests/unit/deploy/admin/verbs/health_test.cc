@@ -111,6 +111,12 @@ TEST_F(Health, ALimitAboveADayLeavesADayForTheFirstBackupAndZeroOrATestCopyExpec
     EXPECT_EQ(Ids{"backup_missing"}, evaluated());
     taken.value = now_s - 25 * hour_s;
     EXPECT_EQ(Ids{}, evaluated());
+    Pb__Figure stricter = limit, *of_second = &stricter;
+    stricter.value = 2 * hour_s;
+    selves[1].figures = &of_second;
+    selves[1].n_figures = 1;
+    EXPECT_EQ(Ids{"backup_old"}, evaluated());
+    stricter.value = 0;
     taken.value = now_s - 27 * hour_s;
     EXPECT_EQ(Ids{"backup_old"}, evaluated());
     copy.value = 1;
