@@ -42,14 +42,33 @@
 #include "proto/schema/usage.pb-c.h"
 #include "proto/schema/webhook.pb-c.h"
 
-/* The last column of METHOD_WRITE_LIST. */
+/* The words of the table's columns. */
 #define NONE NULL
 #define RESULT(name, message) &pb__op_##name##_result__descriptor
-#define METHOD_ROW_WRITE(NAME, name, number, req, rep)                                                                 \
-    [number] = {METHOD_##NAME, #name, 1, &pb__op_##name##__descriptor, rep},
+#define OPERATOR METHOD_CALLER_OPERATOR
+#define FRONTEND METHOD_CALLER_FRONTEND
+#define FRONTEND_SOME METHOD_CALLER_FRONTEND_SOME
+#define API METHOD_CALLER_API
+#define API_SOME METHOD_CALLER_API_SOME
+#define MX METHOD_CALLER_MX
+#define RELAY METHOD_CALLER_RELAY
+#define DURING_RESTORE METHOD_TRAIT_DURING_RESTORE
+#define MINOR METHOD_TRAIT_MINOR
+#define KEEPS_TABLES METHOD_TRAIT_KEEPS_TABLES
+#define KEEPS_ANSWERS METHOD_TRAIT_KEEPS_ANSWERS
+#define BULK METHOD_TRAIT_BULK
+
+#define METHOD_ROW_WRITE(NAME, name, number, req, rep, callers, feature, traits)                                       \
+    [number] = {METHOD_##NAME, #name, true, callers, traits, &pb__op_##name##__descriptor, rep},
 /* A read's messages are always named after the method. */
-#define METHOD_ROW_READ(NAME, name, number, req, rep)                                                                  \
-    [number] = {METHOD_##NAME, #name, 0, &pb__read_##name##__descriptor, &pb__read_##name##_result__descriptor},
+#define METHOD_ROW_READ(NAME, name, number, req, rep, callers, feature, traits)                                        \
+    [number] = {METHOD_##NAME,                                                                                         \
+                #name,                                                                                                 \
+                false,                                                                                                 \
+                callers,                                                                                               \
+                traits,                                                                                                \
+                &pb__read_##name##__descriptor,                                                                        \
+                &pb__read_##name##_result__descriptor},
 
 static const struct method_info methods[METHOD_MAX + 1] = {METHOD_WRITE_LIST(METHOD_ROW_WRITE)
                                                                METHOD_READ_LIST(METHOD_ROW_READ)};
@@ -62,10 +81,17 @@ const struct method_info *method_info(unsigned number)
     return &methods[number];
 }
 
-int method_for_frontends(unsigned number)
+bool method_is_write(unsigned number)
 {
-#define METHOD_FLAG(NAME) [METHOD_##NAME] = 1,
-    static const unsigned char allowed[METHOD_MAX + 1] = {METHOD_FRONTEND_LIST(METHOD_FLAG)};
-#undef METHOD_FLAG
-    return number <= METHOD_MAX && allowed[number];
+    return number <= METHOD_MAX && methods[number].write;
+}
+
+bool method_allows(unsigned number, enum method_caller caller)
+{
+    return number <= METHOD_MAX && (methods[number].callers & caller) != 0;
+}
+
+bool method_has(unsigned number, enum method_trait trait)
+{
+    return number <= METHOD_MAX && (methods[number].traits & trait) != 0;
 }

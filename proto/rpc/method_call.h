@@ -1,4 +1,4 @@
-/* Typed RPC calls, generated from the table in method.h.
+/* Typed RPC calls, generated from the table in method_table.h.
  *
  * Each method has a function rpc_NAME that pairs a request with the variable for its reply. The compiler checks both
  * types. The function sends nothing; pass its result to a client such as backend_call or verb_call:
@@ -57,13 +57,14 @@ static inline const void *method_reply_of(struct method_call call)
     static inline struct method_call rpc_##name(const struct Pb__##req *request, const struct Pb__##rep **out_reply)   \
         METHOD_CALL_BODY(NAME, (void *)out_reply)
 
-/* The last column of METHOD_WRITE_LIST expands to one of these two macros and the reply's message. */
+/* The reply column of METHOD_WRITE_LIST expands to one of these two macros and the reply's message. */
 #define METHOD_CALL_FOR_NONE METHOD_CALL_WITHOUT_REPLY, None
 #define METHOD_CALL_FOR_RESULT(name, message) METHOD_CALL_WITH_REPLY, message
 #define METHOD_CALL_DEFINE(NAME, name, req, form, rep) form(NAME, name, req, rep)
 #define METHOD_CALL_EXPAND(...) METHOD_CALL_DEFINE(__VA_ARGS__)
-#define METHOD_CALL_OF_WRITE(NAME, name, number, req, rep) METHOD_CALL_EXPAND(NAME, name, req, METHOD_CALL_FOR_##rep)
-#define METHOD_CALL_OF_READ(NAME, name, number, req, rep) METHOD_CALL_WITH_REPLY(NAME, name, req, rep)
+#define METHOD_CALL_OF_WRITE(NAME, name, number, req, rep, ...)                                                        \
+    METHOD_CALL_EXPAND(NAME, name, req, METHOD_CALL_FOR_##rep)
+#define METHOD_CALL_OF_READ(NAME, name, number, req, rep, ...) METHOD_CALL_WITH_REPLY(NAME, name, req, rep)
 
 METHOD_WRITE_LIST(METHOD_CALL_OF_WRITE)
 METHOD_READ_LIST(METHOD_CALL_OF_READ)

@@ -277,7 +277,7 @@ static enum err fsm_replay_gate(struct storage_fsm *f, const struct op_context *
         TRY(restoring_replayed_get(&ox->store, &row));
         f->is_open = !restoring_is_closed(&row);
     }
-    if (ox->head.method != METHOD_RESTORE && (f->is_open || restoring_allows(ox->head.method))) {
+    if (ox->head.method != METHOD_RESTORE && (f->is_open || method_has(ox->head.method, METHOD_TRAIT_DURING_RESTORE))) {
         return OK;
     }
     if (ox->head.method != METHOD_RESTORE || (f->is_open && !backup_head_is_join(&ox->head, ox->pos.index))) {

@@ -65,21 +65,6 @@ void restoring_carry_key(struct key *k, const struct store *s)
     key_u8(k, 'e');
 }
 
-bool restoring_allows(unsigned method)
-{
-    static const enum method methods[] = {
-        METHOD_RESTORE,     METHOD_NODE_SET,      METHOD_NODE_CLAIM,     METHOD_CLUSTER_SET,
-        METHOD_SHARD_SET,   METHOD_PLACEMENT_SET, METHOD_SHARD,          METHOD_BALANCE,
-        METHOD_LOAD_REPORT, METHOD_SHARD_ADD,     METHOD_SHARD_FOUND,    METHOD_GROWTH,
-        METHOD_FAILOVER,    METHOD_ARCHIVE_ORDER, METHOD_ARCHIVE_STATUS, METHOD_ORIGIN};
-    for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
-        if (methods[i] == method) {
-            return true;
-        }
-    }
-    return false;
-}
-
 enum err restoring_gate(const struct store *s, unsigned method)
 {
     struct restoring_row row;
@@ -87,7 +72,7 @@ enum err restoring_gate(const struct store *s, unsigned method)
     if (planted(PLANT_RESTORE_SERVES) && row.phase >= RESTORING_LOADED) {
         return OK;
     }
-    if (restoring_is_closed(&row) && !restoring_allows(method)) {
+    if (restoring_is_closed(&row) && !method_has(method, METHOD_TRAIT_DURING_RESTORE)) {
         return ERR_UNAVAILABLE;
     }
     return OK;

@@ -50,9 +50,7 @@ static inline bool restoring_is_closed(const struct restoring_row *row)
 {
     return row->phase != RESTORING_NONE && row->phase != RESTORING_OPEN;
 }
-/* Whether the method is about nodes and shards, and not about mail. */
-bool restoring_allows(unsigned method);
-/* ERR_UNAVAILABLE if the shard is closed, unless restoring_allows. */
+/* Returns ERR_UNAVAILABLE if the shard is closed, unless the method has the trait DURING_RESTORE. */
 MUST_CHECK enum err restoring_gate(const struct store *s, unsigned method);
 
 /* Whether a row belongs to the running cluster, so that a restore neither deletes nor replaces it. key: behind the

@@ -4,7 +4,10 @@
 #include "proto/message/idn.h"
 #include "proto/schema/setting.pb-c.h"
 
-static const struct grant readable[] = {
+static const struct {
+    bool mx;
+    bool relay;
+} readable[] = {
     [PB__SETTING_KIND__SETTING_IDENTITIES] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_SRS] = {.mx = true, .relay = true},
     [PB__SETTING_KIND__SETTING_SRS_SENDER] = {.mx = true, .relay = true},

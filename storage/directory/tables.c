@@ -2,7 +2,6 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/method.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/tenants.h"
@@ -80,23 +79,6 @@ enum err dir_tables_read(const struct store *s, Pb__TableKind last, struct table
         TRY(rows_read(s, many[i].table, many[i].kind, out));
     }
     return OK;
-}
-
-bool dir_tables_may_change(unsigned method)
-{
-    static const bool cannot[METHOD_WRITE_MAX + 1] = {
-        [METHOD_DOMAIN_SET] = true,          [METHOD_DIR_ACCOUNT_ADD] = true,      [METHOD_DIR_ACCOUNT_REMOVE] = true,
-        [METHOD_ALIAS_SET] = true,           [METHOD_DIR_ACCOUNT_ADD_MANY] = true, [METHOD_DIR_ACCOUNT_MOVE] = true,
-        [METHOD_SETTING_SET] = true,         [METHOD_TENANT_SET] = true,           [METHOD_QUOTA_RESERVE] = true,
-        [METHOD_SCOPE_REVOKE] = true,        [METHOD_DOMAIN_RENAME_SET] = true,    [METHOD_DOMAIN_PROVE] = true,
-        [METHOD_TOKEN_SET] = true,           [METHOD_SEND_COUNT] = true,           [METHOD_TLS_COUNT] = true,
-        [METHOD_MAIL_COUNTS_ADD] = true,     [METHOD_USAGE_MEASURE] = true,        [METHOD_DIR_ACCOUNT_RENAME] = true,
-        [METHOD_DIR_ACCOUNT_RESTORE] = true, [METHOD_DMARC_COUNT] = true,          [METHOD_REPORT_DONE] = true,
-        [METHOD_TRACE_ADD] = true,           [METHOD_TRACE_DROP] = true,           [METHOD_AUDIT_ADD] = true,
-        [METHOD_AUDIT_DROP] = true,          [METHOD_WEBHOOK_SET] = true,          [METHOD_WEBHOOK_ADD] = true,
-        [METHOD_WEBHOOK_REPORT] = true,      [METHOD_WEBHOOK_SEND] = true,         [METHOD_PURGE] = true,
-        [METHOD_INVITATION_FAIL] = true,     [METHOD_ALIAS_STAGE] = true};
-    return method > METHOD_WRITE_MAX || !cannot[method];
 }
 
 /* --- as messages --- */

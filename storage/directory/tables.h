@@ -8,8 +8,6 @@
 
 /* Appends to empty tables. ERR_CORRUPT, ERR_NOMEM. */
 MUST_CHECK enum err dir_tables_read(const struct store *s, Pb__TableKind last, struct tables *out);
-/* Whether a write may change rows of nodes or shards. False only for the frequent ones that do not. */
-bool dir_tables_may_change(unsigned method);
 
 /* The row's message, in the arena; the defaults if there is no such row. ERR_CORRUPT, ERR_NOMEM. */
 MUST_CHECK enum err dir_tables_facts(const struct tables *t, struct arena *a, Pb__DirectoryFacts **out);

@@ -1,5 +1,5 @@
-/* What a method's or an operation's descriptor grants to restricted callers: MX frontends, and relays with a CA of
- * their own (deploy/docs/operating/security.md). A descriptor that is silent grants nothing. */
+/* Checks the arguments of restricted callers' requests. Those are MX frontends, and relays with a CA of their own
+ * (deploy/docs/operating/security.md). A method's row in proto/rpc/method_table.h says which of them may call it. */
 #pragma once
 
 #include "proto/base/arena.h"
@@ -19,15 +19,11 @@ struct grant_context {
     enum restricted caller;
     const char *mx_hosts; /* as the key cluster.mx_hosts */
     struct arena *arena;
-    struct grant_mail *mails; /* `check` adds to them */
+    struct grant_mail *mails; /* A grant_checker adds to them. */
 };
 
-struct grant {
-    bool mx;
-    bool relay;
-    /* NULL: every request is granted. It sees no state. ERR_PERM, and the errors of decoding. */
-    enum err (*check)(struct grant_context *g, const void *request);
-};
+/* Decides without any stored state. Returns ERR_PERM, or an error of decoding. */
+typedef enum err (*grant_checker)(struct grant_context *g, const void *request);
 
 static inline MUST_CHECK enum err grant_if(bool granted)
 {

@@ -13,21 +13,9 @@ bool directory_replica_asked(const struct rpc_head *h)
  * move the account's old shard names the new one. */
 static bool changes_answers(struct slice command)
 {
-    static const enum method harmless[] = {
-        METHOD_SEND_COUNT,  METHOD_TLS_COUNT,      METHOD_DMARC_COUNT,     METHOD_TOKEN_SET,    METHOD_AUDIT_ADD,
-        METHOD_AUDIT_DROP,  METHOD_TRACE_ADD,      METHOD_TRACE_DROP,      METHOD_PURGE,        METHOD_DIR_ACCOUNT_MOVE,
-        METHOD_WEBHOOK_ADD, METHOD_WEBHOOK_REPORT, METHOD_MAIL_COUNTS_ADD, METHOD_USAGE_MEASURE};
     struct entry_head head;
     struct slice op;
-    if (entry_decode(command, &head, &op) != OK) {
-        return true;
-    }
-    for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++) {
-        if (head.method == harmless[i]) {
-            return false;
-        }
-    }
-    return true;
+    return entry_decode(command, &head, &op) != OK || !method_has(head.method, METHOD_TRAIT_KEEPS_ANSWERS);
 }
 
 enum err directory_replica_begin(struct volume *v, uint64_t index, struct read_context *rc)

@@ -35,19 +35,10 @@ bool storage_method_volume(unsigned method)
     return m != NULL && m->volume;
 }
 
-/* NULL: nothing is granted to this caller. */
-static const struct grant *grant_find(unsigned method, enum restricted caller)
+static bool restricted_may_call(unsigned method, enum restricted caller)
 {
-    const struct storage_op *op = storage_op_find(method);
-    const struct storage_method *m = method_find(method);
-    if (op == NULL && m == NULL) {
-        return NULL;
-    }
-    const struct grant *g = op != NULL ? &op->grant : &m->grant;
-    if ((caller == RESTRICTED_MX && g->mx) || (caller == RESTRICTED_RELAY && g->relay)) {
-        return g;
-    }
-    return NULL;
+    return (caller == RESTRICTED_MX && method_allows(method, METHOD_CALLER_MX)) ||
+           (caller == RESTRICTED_RELAY && method_allows(method, METHOD_CALLER_RELAY));
 }
 
 /* The fields that stand in front of requests have high numbers, and some write to the audit log. A lower unknown one
@@ -66,8 +57,8 @@ enum err storage_method_grant(unsigned method, struct slice request, struct gran
 {
     ProtobufCMessage *req;
     const struct storage_method *m = method_find(method);
-    const struct grant *g = grant_find(method, io->caller);
-    if (g == NULL) {
+    const struct storage_op *op = storage_op_find(method);
+    if ((m == NULL && op == NULL) || !restricted_may_call(method, io->caller)) {
         return ERR_PERM;
     }
     if (m != NULL && m->check != NULL) {
@@ -75,10 +66,11 @@ enum err storage_method_grant(unsigned method, struct slice request, struct gran
     }
     TRY(pb_unpack(method_info(method)->request, request, io->arena, &req));
     TRY(grant_if(has_only_actor_in_front(req)));
-    if (g->check == NULL) {
+    const grant_checker check = op != NULL ? op->grant_check : m->grant_check;
+    if (check == NULL) {
         return OK;
     }
-    return g->check(io, req);
+    return check(io, req);
 }
 
 enum err storage_method_run(struct read_context *rc, unsigned method, struct slice req_meta, struct buf *meta,

@@ -63,7 +63,7 @@ bool storage_method_local(unsigned method);
 bool storage_method_by_replica(unsigned method);
 /* Whether the volume's thread answers the method, from its own state. */
 bool storage_method_volume(unsigned method);
-/* Whether the descriptor of the method or operation grants a packed request. ERR_PERM, ERR_INVAL, ERR_LIMIT. */
+/* Checks whether a restricted caller may send this packed request. ERR_PERM, ERR_INVAL, ERR_LIMIT. */
 MUST_CHECK enum err storage_method_grant(unsigned method, struct slice request, struct grant_context *io);
 /* Decodes the request, runs its method and encodes the reply. ERR_UNSUPPORTED: a number that no method has, or one that
  * the volume's thread answers. */

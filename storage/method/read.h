@@ -17,14 +17,14 @@
 #define REPLY_BYTES_MAX (240 * 1024)
 #define BODY_REPLY_MAX (192 * 1024)
 
-/* All that storage says of a method. Its number, name and messages are in its row of proto/rpc/method.h. */
+/* All that storage says of a method. Its number, name and messages are in its row of method_table.h. */
 struct storage_method {
     enum method method;
     bool local;                /* storage_method_local */
     bool volume;               /* storage_method_volume: run is NULL */
     bool by_replica;           /* storage_method_by_replica */
     struct access_rule access; /* what a guest needs; it is checked before run */
-    struct grant grant;
+    grant_checker grant_check; /* May be NULL. */
     /* May be NULL. Looks at the packed request before it is unpacked (nesting). */
     enum err (*check)(struct slice packed);
     /* req: the unpacked request message. Appends the packed reply message to meta and raw bytes to attach. */

@@ -1,7 +1,7 @@
 /* This module starts and stops a storage node. A node supplies the threads, RPC and queues around the deterministic
  * code, which consists of replication, the state machine that applies log entries, and the read methods. It receives
- * RPC requests, sends replies, and notifies frontends of changed accounts. Write requests (method <=
- * METHOD_WRITE_MAX) become Raft proposals, and read requests are answered from LMDB snapshots.
+ * RPC requests, sends replies, and notifies frontends of changed accounts. Write requests become Raft proposals, and
+ * read requests are answered from LMDB snapshots.
  *
  * Guarantees: Components start in dependency order and stop in reverse order. The RPC server accepts requests only
  * after every component that a request can reach has been created.

@@ -27,7 +27,7 @@ RECIPIENTS = 12
 LARGE = 300000
 COPY_MANY = 1280  # more than an entry takes: in steps
 
-# proto/rpc/method.h
+# proto/rpc/method_table.h
 CREATE, DELETE, RENAME, SUBSCRIBE, RECENT = 32, 33, 34, 35, 36
 DELIVER, APPEND, STORE, EXPUNGE, COPY, MOVE = 48, 49, 50, 51, 52, 53
 STAGE_BEGIN, STAGE_CHUNK, POP3_LOCK = 64, 65, 176

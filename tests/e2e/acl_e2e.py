@@ -20,7 +20,7 @@ ALL = "lrwstipekxacd"
 MAIL = b"Subject: a mail\r\n\r\ntext\r\n"
 LITERAL = "{%d+}\r\n%s" % (len(MAIL), MAIL.decode())
 BYE = b"* BYE The selected mailbox is no longer shared, or was deleted"
-MAILBOXES, POINTERS, LOCATE = 145, 139, 140  # proto/rpc/method.h
+MAILBOXES, POINTERS, LOCATE = 145, 139, 140  # proto/rpc/method_table.h
 NUMBERS = itertools.count()
 
 # What a guest who has one of the rights, and no other, may do with a folder.

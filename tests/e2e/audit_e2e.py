@@ -256,7 +256,7 @@ NEEDS_AN_AUTHORITY = {"certificate renew", "key replace"}  # acme_e2e.py looks f
 NEEDS_A_STANDBY_SITE = {"cluster promote", "cluster late-mail"}  # standby_site_e2e.py looks for their lines
 NEEDS_A_BUCKET = {"archive claim", "archive run", "archive verify", "archive recall"}  # archive_e2e.py looks for their lines
 
-DISABLE = 21  # proto/rpc/method.h
+DISABLE = 21  # proto/rpc/method_table.h
 
 
 class Audited:

@@ -16,7 +16,7 @@ import rpc_proxy
 import wire
 from polling import eventually
 
-CROSS_COPY_START = 75  # proto/rpc/method.h
+CROSS_COPY_START = 75  # proto/rpc/method_table.h
 NUMBERS = itertools.count()
 
 
@@ -161,7 +161,7 @@ class InSteps(Pair):
 
     settings = {**case.NO_WARNINGS, "storage.undelete_retention": "1 h"}
     COUNT = 2560
-    COPY, MOVE, COPY_END = 52, 53, 77  # proto/rpc/method.h
+    COPY, MOVE, COPY_END = 52, 53, 77  # proto/rpc/method_table.h
     THIRD_STEP = b"\x1a\x05\x01\xd1\x0f\xaf\x04"  # the field with the UIDs 2001:2560
 
     @classmethod

@@ -21,7 +21,7 @@ from polling import eventually
 from queue_case import QueueCase, send
 
 A, WIDE = "alice@example.test", "名前q\u0301e\u0301@example.test"  # stored with é as one character
-DIRECTORY_LIST = 129  # proto/rpc/method.h
+DIRECTORY_LIST = 129  # proto/rpc/method_table.h
 
 
 def columns(text):

@@ -14,7 +14,7 @@ import rpc_proxy
 from polling import eventually
 
 NUMBERS = itertools.count()
-MATCHES = 223  # proto/rpc/method.h
+MATCHES = 223  # proto/rpc/method_table.h
 
 
 def message(message_id, author="billing@evil.example", more="", text="Pay now."):

@@ -12,7 +12,7 @@ import rpc_wire
 from archive_rig import letter
 
 MIB = 1 << 20
-BODY = 164  # proto/rpc/method.h
+BODY = 164  # proto/rpc/method_table.h
 
 
 def of_size(size):

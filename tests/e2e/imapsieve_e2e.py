@@ -153,7 +153,7 @@ class Events(Scripted):
 
 
 class Counting(rpc_proxy.Proxy):
-    """Notes the methods of accounts' mail, scripts and entries (proto/rpc/method.h)."""
+    """Notes the methods of accounts' mail, scripts and entries (proto/rpc/method_table.h)."""
 
     NAMES = {49: "append", 50: "store", 52: "copy", 151: "script", 152: "script", 155: "metadata", 163: "fetch", 164: "body"}
 

@@ -15,9 +15,11 @@ import ports
 import rpc_proxy
 import rpc_wire
 from old_data_e2e import wait_level
+from rpc_messages import METHODS
 
 ALICE = "alice@example.test"
-ACCOUNT_DISABLE, APPEND, WRITE_MAX, BACKUP_LOG = 21, 49, 127, 201  # proto/rpc/method.h
+ACCOUNT_DISABLE, APPEND, BACKUP_LOG = 21, 49, 201  # proto/rpc/method_table.h
+WRITES = {number for number, request in METHODS.values() if request.startswith("Op")}
 NOT_YET = "not yet supported, because some node runs an older version (see `pillarbox ctl cluster status`)"
 
 
@@ -29,7 +31,7 @@ class Writes(rpc_proxy.Proxy):
         super().__init__(port)
 
     def fault_for(self, frame: bytes) -> str | None:
-        if rpc_wire.method_of(frame) <= WRITE_MAX:
+        if rpc_wire.method_of(frame) in WRITES:
             self.writes.append(rpc_wire.method_of(frame))
         return None
 

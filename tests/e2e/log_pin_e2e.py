@@ -13,7 +13,7 @@ import ports
 import rpc_proxy
 import rpc_wire
 
-HANDOFFS_ENDED, BACKUP_LOG, BACKUP_HOLD = 172, 201, 202  # proto/rpc/method.h
+HANDOFFS_ENDED, BACKUP_LOG, BACKUP_HOLD = 172, 201, 202  # proto/rpc/method_table.h
 UNSURE = "a restore of the latest backup run may lose or duplicate mail that was in transit between shards"
 
 

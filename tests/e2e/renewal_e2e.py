@@ -28,7 +28,7 @@ P256 = "ecparam -genkey -noout -name prime256v1"
 CA = "basicConstraints=critical,CA:TRUE\nkeyUsage=critical,keyCertSign"
 BOTH_SIDES = "keyUsage=critical,digitalSignature\nextendedKeyUsage=serverAuth,clientAuth"
 KINDS = ("node", "frontend", "operator")
-MAP = 130  # proto/rpc/method.h
+MAP = 130  # proto/rpc/method_table.h
 numbers = itertools.count(1)
 
 

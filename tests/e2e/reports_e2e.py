@@ -26,7 +26,7 @@ from wall_clock import SEEN_S, WallClock
 from routing_case import main
 
 DAY_S = 86400
-REPORT_DONE = 119  # proto/rpc/method.h
+REPORT_DONE = 119  # proto/rpc/method_table.h
 SENDER, ALICE, BOB = "reports@example.test", "alice@example.test", "bob@example.test"
 RECORDS = """
 a.test TXT "v=spf1 ip4:127.0.0.2 -all"

@@ -18,7 +18,7 @@ import rpc_proxy
 import wire
 from polling import eventually
 
-SYNC, FETCH = 161, 163  # proto/rpc/method.h
+SYNC, FETCH = 161, 163  # proto/rpc/method_table.h
 OUTAGE_S = 12
 
 

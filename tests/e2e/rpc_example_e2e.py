@@ -18,7 +18,7 @@ import rpc_wire
 with open(os.path.join(pillarbox.ROOT, "proto", "rpc", "README.md")) as page:
     BLOCKS = dict(re.findall(r"^```(c|sh)\n(.*?)^```", page.read(), re.M | re.S))
 MAKE_CERTS = os.path.join(pillarbox.ROOT, "deploy", "scripts", "make_certs.sh")
-DOMAIN_SET = 1  # proto/rpc/method.h
+DOMAIN_SET = 1  # proto/rpc/method_table.h
 ERR_NOTFOUND, ERR_PERM = 5, 18
 
 

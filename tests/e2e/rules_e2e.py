@@ -13,7 +13,7 @@ import rpc_proxy
 from pillarbox import DOMAIN
 from sieve_e2e import STRANGER, SieveCase, fresh, note
 
-SCRIPT_PUT = 25  # proto/rpc/method.h
+SCRIPT_PUT = 25  # proto/rpc/method_table.h
 OWN = "simple-rules"
 THEIRS = 'require "fileinto";\r\n# rule:[all]\r\nfileinto "Drafts";\r\n'
 ARCHIVE = {"subject": "note", "folder": "Archive"}

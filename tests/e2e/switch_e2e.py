@@ -24,7 +24,7 @@ from rpc_wire import method_of
 from source_mail_e2e import SourceCase
 from wall_clock import WallClock
 
-REMOTE_SET, IMPORT_MESSAGE, PROXY_BUSY = 40, 42, 189  # proto/rpc/method.h
+REMOTE_SET, IMPORT_MESSAGE, PROXY_BUSY = 40, 42, 189  # proto/rpc/method_table.h
 FREEZE_S = 300
 UNKNOWN_HERE = 'require "vnd.dovecot.debug";\ndebug_log "hello";\n'
 

@@ -327,7 +327,7 @@ class Orders(Tenants):
 class UnderWay(Tenants):
     """The old owner's request is held up between the API and storage, after its rights were checked."""
 
-    ALIAS_SET, SCRIPT_PUT, APP_PASSWORD_SET, RESOLVE, DIRECTORY_LIST, ACCOUNT = 4, 25, 45, 128, 129, 144  # proto/rpc/method.h
+    ALIAS_SET, SCRIPT_PUT, APP_PASSWORD_SET, RESOLVE, DIRECTORY_LIST, ACCOUNT = 4, 25, 45, 128, 129, 144  # proto/rpc/method_table.h
     SCRIPT = {"text": 'redirect "old@elsewhere.test";'}
 
     @classmethod

@@ -45,7 +45,7 @@ constexpr uint8_t kUnknown = 230;     /* nor this: the following requests have u
 constexpr uint64_t kImported = 13;
 
 const method kMethods[] = {
-#define METHOD_NUMBER(NAME, name, number, req, rep) METHOD_##NAME,
+#define METHOD_NUMBER(NAME, name, ...) METHOD_##NAME,
     METHOD_WRITE_LIST(METHOD_NUMBER) METHOD_READ_LIST(METHOD_NUMBER)
 #undef METHOD_NUMBER
 };
@@ -343,7 +343,7 @@ void request(Shard *s, Input *in)
     w.size = body.empty() ? kStagedBytes : body.size();
     std::string op = front + ((how & RAW) != 0 ? in->bytes(in->u16()) : build(method_info(m)->request, in, w, 8));
     s->now_ms += (how & LATER) != 0 ? 3600001 : 1;
-    if (m <= METHOD_WRITE_MAX) {
+    if (method_is_write(m)) {
         bool compressed = bits != 0 && compress(m, bits, &op, &body);
         if (compressed && (how & LATER) != 0) { /* then a byte is wrong, too */
             std::string &part = in->u8() % 2 == 0 ? op : body;

@@ -47,7 +47,7 @@ std::string some_entries(Shard *s, Input *in, uint64_t index)
 {
     packed_mail::Buffer entries;
     for (unsigned n = 1 + in->u8() % 3; n > 0; n--) {
-        const method m = static_cast<method>(in->u8() % (METHOD_WRITE_MAX + 1));
+        const method m = static_cast<method>(in->u8());
         const uint8_t how = in->u8();
         const std::string body = how % 2 == 0 ? "" : mails()[how / 2 % mails().size()].raw;
         entry_head h = s->head(m, kAlice);

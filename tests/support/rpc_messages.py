@@ -14,7 +14,7 @@ SCHEMA = re.sub(r"//.*", "", "".join(path.read_text() for path in sorted(PROTO.g
 FIELDS = {message: {name: (kind, int(number)) for kind, name, number in re.findall(r"(\w+) (\w+) = (\d+)", body)}
           for message, body in re.findall(r"(?ms)^message (\w+) \{(\}|.*?^\})", SCHEMA)}
 SETTING_KINDS = {name: int(number) for name, number in re.findall(r"SETTING_(\w+) = (\d+);", SCHEMA)}
-METHODS = {name: (int(number), request) for name, number, request in re.findall(r"X\(\w+, (\w+), (\d+), (\w+),", (PROTO / "rpc/method.h").read_text())}
+METHODS = {name: (int(number), request) for name, number, request in re.findall(r"X\(\w+, (\w+), (\d+), (\w+),", (PROTO / "rpc/method_table.h").read_text())}
 ERRORS = {int(number): name for name, number in re.findall(r"X\((\w+), (\d+),", (PROTO / "base/err.h").read_text())}
 QUEUE_FLAGS = {name: 1 << int(bit) for name, bit in re.findall(r"QUEUE_FLAG_(\w+) \(1u << (\d+)\)", (PROTO / "mail/queue.h").read_text())}
 

@@ -87,8 +87,8 @@ enum op_gate {
     OP_GATE_OPEN, /* any state, fenced too */
 };
 
-/* All that storage says of an operation. Its number, name and messages are in its row of proto/rpc/method.h, which
- * clients read too. */
+/* All that storage says of an operation. Its number, name and messages are in its row of proto/rpc/method_table.h,
+ * which clients read too. */
 struct storage_op {
     enum method method;
     enum op_gate gate;
@@ -102,7 +102,7 @@ struct storage_op {
     /* May be NULL. Replaces both where the level depends on what a field holds. */
     uint8_t (*level_of)(struct slice request);
     struct access_rule access; /* what a guest needs; it is checked before prepare */
-    struct grant grant;        /* it is checked before the request is proposed */
+    grant_checker grant_check; /* May be NULL. It runs before the request is proposed. */
     /* What prepare leaves for commit, a structure of the operation's own: it is zero at first, and NULL when there are
      * no bytes of it. */
     size_t plan_bytes;

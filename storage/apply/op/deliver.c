@@ -139,7 +139,7 @@ static uint8_t deliver_level(struct slice request)
 
 STORAGE_OP(deliver) = {
     .method = METHOD_DELIVER,
-    .grant = {.mx = true, .relay = true, .check = delivery_grant_deliver},
+    .grant_check = delivery_grant_deliver,
     .grows = true,
     .takes_body = true,
     .gate = OP_GATE_AWAY,

@@ -39,7 +39,6 @@ static enum err dmarc_count_commit(struct op_context *ox, const void *request, v
 
 STORAGE_OP(dmarc_count) = {
     .method = METHOD_DMARC_COUNT,
-    .grant = {.mx = true},
     .level = LEVEL_REPORTS,
     .grows = true,
     .prepare = dmarc_count_prepare,

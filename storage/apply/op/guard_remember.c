@@ -31,7 +31,6 @@ static enum err guard_remember_commit(struct op_context *ox, const void *request
 
 STORAGE_OP(guard_remember) = {
     .method = METHOD_GUARD_REMEMBER,
-    .grant = {.mx = true},
     .level = LEVEL_ABUSE,
     .grows = true,
     .plan_bytes = ABUSE_BATCH_MAX * sizeof(struct stored_client_record),

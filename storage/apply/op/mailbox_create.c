@@ -62,7 +62,6 @@ static enum err mailbox_create_commit(struct op_context *ox, const void *request
 
 STORAGE_OP(mailbox_create) = {
     .method = METHOD_MAILBOX_CREATE,
-    .grant = {.mx = true, .relay = true},
     .access = {.filters = true},
     .grows = true,
     .level = LEVEL_SHARES,

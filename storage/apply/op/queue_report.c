@@ -329,7 +329,6 @@ static enum err queue_report_commit(struct op_context *ox, const void *request, 
 
 STORAGE_OP(queue_report) = {
     .method = METHOD_QUEUE_REPORT,
-    .grant = {.relay = true},
     .gate = OP_GATE_OPEN,
     .level = LEVEL_QUEUE,
     .prepare = queue_report_prepare,

@@ -24,7 +24,6 @@ static enum err quota_warn_commit(struct op_context *ox, const void *request, vo
 
 STORAGE_OP(quota_warn) = {
     .method = METHOD_QUOTA_WARN,
-    .grant = {.mx = true},
     .level = LEVEL_QUOTA,
     .plan_bytes = sizeof(struct quota_warn_plan),
     .prepare = quota_warn_prepare,

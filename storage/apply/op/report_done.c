@@ -26,7 +26,6 @@ static enum err report_done_commit(struct op_context *ox, const void *request, v
 
 STORAGE_OP(report_done) = {
     .method = METHOD_REPORT_DONE,
-    .grant = {.relay = true},
     .level = LEVEL_REPORTS,
     .prepare = report_done_prepare,
     .commit = report_done_commit,

@@ -387,7 +387,7 @@ static uint8_t send_level(struct slice request)
 
 STORAGE_OP(send) = {
     .method = METHOD_SEND,
-    .grant = {.mx = true, .relay = true, .check = delivery_grant_send},
+    .grant_check = delivery_grant_send,
     .grows = true,
     .takes_body = true,
     .gate = OP_GATE_AWAY,

@@ -97,7 +97,6 @@ static uint8_t send_count_level(struct slice request)
 
 STORAGE_OP(send_count) = {
     .method = METHOD_SEND_COUNT,
-    .grant = {.relay = true},
     .level_of = send_count_level,
     .plan_bytes = sizeof(struct send_count_plan),
     .prepare = send_count_prepare,

@@ -169,7 +169,7 @@ static uint8_t setting_set_level(struct slice request)
 
 STORAGE_OP(setting_set) = {
     .method = METHOD_SETTING_SET, /* not `grows`: a full queue may need a new route to drain */
-    .grant = {.mx = true, .relay = true, .check = setting_grant_write},
+    .grant_check = setting_grant_write,
     .level_of = setting_set_level,
     .plan_bytes = sizeof(struct setting_set_plan),
     .prepare = setting_set_prepare,

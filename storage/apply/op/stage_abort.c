@@ -36,7 +36,6 @@ static enum err stage_abort_commit(struct op_context *ox, const void *request, v
 
 STORAGE_OP(stage_abort) = {
     .method = METHOD_STAGE_ABORT,
-    .grant = {.mx = true, .relay = true},
     .gate = OP_GATE_AWAY,
     .plan_bytes = sizeof(struct stage_abort_plan),
     .prepare = stage_abort_prepare,

@@ -106,7 +106,6 @@ static enum err stage_begin_commit(struct op_context *ox, const void *request, v
 
 STORAGE_OP(stage_begin) = {
     .method = METHOD_STAGE_BEGIN,
-    .grant = {.mx = true, .relay = true},
     .access = {.needs = {{.name = "mailbox", .all = RIGHT_INSERT}}},
     .grows = true,
     .gate = OP_GATE_AWAY,

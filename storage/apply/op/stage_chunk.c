@@ -27,7 +27,6 @@ static enum err stage_chunk_commit(struct op_context *ox, const void *request, v
 
 STORAGE_OP(stage_chunk) = {
     .method = METHOD_STAGE_CHUNK,
-    .grant = {.mx = true, .relay = true},
     .access = {.filters = true},
     .grows = true,
     .takes_body = true,

@@ -51,7 +51,6 @@ static enum err tls_count_commit(struct op_context *ox, const void *request, voi
 
 STORAGE_OP(tls_count) = {
     .method = METHOD_TLS_COUNT,
-    .grant = {.relay = true},
     .level = LEVEL_QUEUE,
     .grows = true,
     .prepare = tls_count_prepare,

@@ -62,7 +62,6 @@ static enum err trace_add_commit(struct op_context *ox, const void *request, voi
 
 STORAGE_OP(trace_add) = {
     .method = METHOD_TRACE_ADD,
-    .grant = {.mx = true},
     .level = LEVEL_TRACE,
     .grows = true,
     .prepare = trace_add_prepare,

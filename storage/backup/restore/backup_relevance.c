@@ -107,8 +107,7 @@ enum err backup_relevance_of(const struct repl_entry *entry, struct account_id a
     struct slice packed;
     ProtobufCMessage *op;
     *out = BACKUP_RELEVANCE_NONE;
-    if (!backup_entry_command(entry, &head, &packed) || head.method > METHOD_WRITE_MAX ||
-        method_info(head.method) == NULL) {
+    if (!backup_entry_command(entry, &head, &packed) || !method_is_write(head.method)) {
         return OK;
     }
     SCOPED_ARENA(arena, ARENA_BYTES);

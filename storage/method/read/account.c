@@ -13,6 +13,5 @@ static enum err account_run(struct read_context *rc, const ProtobufCMessage *req
 
 STORAGE_METHOD(account) = {
     .method = METHOD_ACCOUNT,
-    .grant = {.mx = true, .relay = true},
     .run = account_run,
 };

@@ -89,6 +89,5 @@ static enum err dmarc_counts_run(struct read_context *rc, const ProtobufCMessage
 
 STORAGE_METHOD(dmarc_counts) = {
     .method = METHOD_DMARC_COUNTS,
-    .grant = {.relay = true},
     .run = dmarc_counts_run,
 };

@@ -32,6 +32,5 @@ static enum err guard_count_run(struct read_context *rc, const ProtobufCMessage 
 
 STORAGE_METHOD(guard_count) = {
     .method = METHOD_GUARD_COUNT,
-    .grant = {.mx = true},
     .run = guard_count_run,
 };

@@ -76,6 +76,5 @@ static enum err guard_recall_run(struct read_context *rc, const ProtobufCMessage
 
 STORAGE_METHOD(guard_recall) = {
     .method = METHOD_GUARD_RECALL,
-    .grant = {.mx = true},
     .run = guard_recall_run,
 };

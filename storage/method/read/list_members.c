@@ -47,6 +47,5 @@ static enum err list_members_run(struct read_context *rc, const ProtobufCMessage
 
 STORAGE_METHOD(list_members) = {
     .method = METHOD_LIST_MEMBERS,
-    .grant = {.relay = true},
     .run = list_members_run,
 };

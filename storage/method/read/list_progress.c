@@ -29,6 +29,5 @@ static enum err list_progress_run(struct read_context *rc, const ProtobufCMessag
 
 STORAGE_METHOD(list_progress) = {
     .method = METHOD_LIST_PROGRESS,
-    .grant = {.relay = true},
     .run = list_progress_run,
 };

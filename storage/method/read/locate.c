@@ -133,6 +133,5 @@ static enum err locate_run(struct read_context *rc, const ProtobufCMessage *requ
 
 STORAGE_METHOD(locate) = {
     .method = METHOD_LOCATE,
-    .grant = {.mx = true, .relay = true},
     .run = locate_run,
 };

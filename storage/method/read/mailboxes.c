@@ -103,7 +103,6 @@ static enum err mailboxes_run(struct read_context *rc, const ProtobufCMessage *r
 
 STORAGE_METHOD(mailboxes) = {
     .method = METHOD_MAILBOXES,
-    .grant = {.mx = true, .relay = true},
     .access = {.filters = true},
     .run = mailboxes_run,
 };

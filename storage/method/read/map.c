@@ -149,7 +149,7 @@ static enum err map_grant(struct grant_context *g, const void *request)
 
 STORAGE_METHOD(map) = {
     .method = METHOD_MAP,
-    .grant = {.mx = true, .relay = true, .check = map_grant},
+    .grant_check = map_grant,
     .local = true,
     .run = map_run,
 };

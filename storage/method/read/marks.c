@@ -32,6 +32,5 @@ static enum err marks_run(struct read_context *rc, const ProtobufCMessage *reque
 
 STORAGE_METHOD(marks) = {
     .method = METHOD_MARKS,
-    .grant = {.mx = true, .relay = true},
     .run = marks_run,
 };

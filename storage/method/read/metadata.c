@@ -103,7 +103,6 @@ static enum err metadata_run(struct read_context *rc, const ProtobufCMessage *re
 
 STORAGE_METHOD(metadata) = {
     .method = METHOD_METADATA,
-    .grant = {.mx = true, .relay = true},
     .access = {.needs = {{.name = "mailbox", .all = RIGHT_LOOKUP, .any = METADATA_RIGHTS}}},
     .run = metadata_run,
 };

@@ -28,7 +28,7 @@ static enum err process_report_grant(struct grant_context *g, const void *reques
 
 STORAGE_METHOD(process_report) = {
     .method = METHOD_PROCESS_REPORT,
-    .grant = {.mx = true, .relay = true, .check = process_report_grant},
+    .grant_check = process_report_grant,
     .local = true,
     .run = process_report_run,
 };

@@ -24,6 +24,5 @@ static enum err queue_body_run(struct read_context *rc, const ProtobufCMessage *
 
 STORAGE_METHOD(queue_body) = {
     .method = METHOD_QUEUE_BODY,
-    .grant = {.relay = true},
     .run = queue_body_run,
 };

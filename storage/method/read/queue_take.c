@@ -3,5 +3,4 @@
 
 STORAGE_METHOD(queue_take) = {
     .method = METHOD_QUEUE_TAKE,
-    .grant = {.relay = true},
 };

@@ -95,7 +95,6 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
 
 STORAGE_METHOD(resolve) = {
     .method = METHOD_RESOLVE,
-    .grant = {.mx = true, .relay = true},
     .by_replica = true,
     .run = resolve_run,
 };

@@ -87,6 +87,5 @@ static enum err script_read_run(struct read_context *rc, const ProtobufCMessage 
 
 STORAGE_METHOD(script) = {
     .method = METHOD_SCRIPT,
-    .grant = {.mx = true, .relay = true},
     .run = script_read_run,
 };

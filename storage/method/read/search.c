@@ -100,7 +100,7 @@ static enum err search_grant(struct grant_context *g, const void *request)
 
 STORAGE_METHOD(search) = {
     .method = METHOD_SEARCH,
-    .grant = {.relay = true, .check = search_grant},
+    .grant_check = search_grant,
     .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ}}},
     .check = search_check_depth,
     .run = method_search_run,

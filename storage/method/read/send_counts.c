@@ -38,6 +38,5 @@ static enum err send_counts_run(struct read_context *rc, const ProtobufCMessage 
 
 STORAGE_METHOD(send_counts) = {
     .method = METHOD_SEND_COUNTS,
-    .grant = {.relay = true},
     .run = send_counts_run,
 };

@@ -218,7 +218,7 @@ static enum err settings_run(struct read_context *rc, const ProtobufCMessage *re
 
 STORAGE_METHOD(settings) = {
     .method = METHOD_SETTINGS,
-    .grant = {.mx = true, .relay = true, .check = setting_grant_read},
+    .grant_check = setting_grant_read,
     .by_replica = true,
     .run = settings_run,
 };

@@ -21,6 +21,5 @@ static enum err share_pointers_run(struct read_context *rc, const ProtobufCMessa
 
 STORAGE_METHOD(share_pointers) = {
     .method = METHOD_SHARE_POINTERS,
-    .grant = {.mx = true, .relay = true},
     .run = share_pointers_run,
 };

@@ -63,6 +63,5 @@ static enum err tls_counts_run(struct read_context *rc, const ProtobufCMessage *
 
 STORAGE_METHOD(tls_counts) = {
     .method = METHOD_TLS_COUNTS,
-    .grant = {.relay = true},
     .run = tls_counts_run,
 };

@@ -45,7 +45,7 @@ bool forward_request(const struct cluster *c, struct rpc_request *r, struct node
     }
     f->request = r;
     f->to = to;
-    if (r->head.shard.v == 0 && r->head.method <= METHOD_WRITE_MAX &&
+    if (r->head.shard.v == 0 && method_is_write(r->head.method) &&
         volume_leader(c->node->volume, r->head.shard).v == 0) {
         f->maps = c->maps;
     }

@@ -27,9 +27,9 @@ void node_table_free(struct node_table *t);
 /* --- Only the writer thread may call the following functions, between calls to volume_turn. --- */
 
 /* Updates the in-memory node and shard tables after the local replica of the directory shard has changed. Pass true
- * for rows_too if node or shard rows may have changed (dir_tables_may_change). If it is false, the function reads
- * only a few rows, and reloads the rest only if those few have changed. A failure is logged, and leaves the tables
- * unchanged. */
+ * for rows_too if node or shard rows may have changed, that is, after a write without METHOD_TRAIT_KEEPS_TABLES. If it
+ * is false, the function reads only a few rows, and reloads the rest only if those few have changed. A failure is
+ * logged, and leaves the tables unchanged. */
 void node_table_refresh(struct node_table *t, bool rows_too);
 /* Returns whether the last node_table_refresh failed at least a second ago, and should be repeated. */
 bool node_table_retry_is_due(const struct node_table *t, uint64_t now_ms);

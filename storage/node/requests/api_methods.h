@@ -1,8 +1,9 @@
 /* This module decides which RPC methods the HTTP API may call, that is, a caller with a certificate from
  * cluster.api_ca (deploy/docs/operating/audit.md).
  *
- * Guarantees: Only listed methods are allowed. None of them changes nodes or shards, copies raw rows, or returns the
- * content of a stored message. A few methods are allowed only with certain arguments.
+ * Guarantees: Only the methods that proto/rpc/method_table.h gives to the API are allowed. None of them changes nodes
+ * or shards, copies raw rows, or returns the content of a stored message. A few methods are allowed only with certain
+ * arguments.
  *
  * Threads: The function keeps no state and does no I/O, so any thread may call this module.
  *

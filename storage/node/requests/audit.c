@@ -151,20 +151,10 @@ static void changes_write(struct line common, const Pb__Audit *words, enum err s
     }
 }
 
-/* Steps that only prepare a change, or that come by the thousand. Any other write has a line, whatever it says. */
+/* A minor step gets an audit line only if it names a change. */
 static bool is_minor_step(unsigned method)
 {
-    static const enum method minor[] = {METHOD_DIR_ACCOUNT_ADD, METHOD_DIR_ACCOUNT_ADD_MANY, METHOD_MAILBOX_SUBSCRIBE,
-                                        METHOD_STAGE_BEGIN,     METHOD_STAGE_CHUNK,          METHOD_APPEND,
-                                        METHOD_RESTORE,         METHOD_IMPORT_FOLDER,        METHOD_IMPORT_MESSAGE,
-                                        METHOD_IMPORT_CHANGE,   METHOD_IMPORT_FILES,         METHOD_LATE_MAIL,
-                                        METHOD_WEBHOOK_REPORT};
-    for (size_t i = 0; i < sizeof(minor) / sizeof(minor[0]); i++) {
-        if (minor[i] == method) {
-            return true;
-        }
-    }
-    return !method_info(method)->write;
+    return !method_is_write(method) || method_has(method, METHOD_TRAIT_MINOR);
 }
 
 static void lines_write(const struct pending *p, const struct rpc_request *r, enum err status)

@@ -138,7 +138,8 @@ static bool may_read_settings(const Pb__ReadSettings *req)
     return req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE || is_certificate(req->kind);
 }
 
-static bool frontend_may(const struct rpc_request *r)
+/* Examines a request of a method that frontends may call only with certain arguments. */
+static bool frontend_may_ask(const struct rpc_request *r)
 {
     ProtobufCMessage *m;
     SCOPED_ARENA(arena, SETTING_ARENA_BYTES);
@@ -150,26 +151,28 @@ static bool frontend_may(const struct rpc_request *r)
         return pb_unpack(&pb__read_settings__descriptor, r->meta, &arena, &m) == OK &&
                may_read_settings((const Pb__ReadSettings *)(const void *)m);
     }
-    if (r->head.method == METHOD_MAP) {
-        return !is_nodes_map(r);
-    }
     if (r->head.method == METHOD_DIRECTORY_LIST) { /* ACME needs the domains; users and aliases stay hidden */
         return pb_unpack(&pb__read_directory_list__descriptor, r->meta, &arena, &m) == OK &&
                ((const Pb__ReadDirectoryList *)(const void *)m)->what == PB__READ_DIRECTORY_LIST__WHAT__DOMAINS;
     }
-    return method_for_frontends(r->head.method);
+    return false;
 }
 
 static bool caller_may(const struct callers *c, struct rpc_request *r)
 {
-    if (r->caller == RPC_CALLER_API) { /* it is checked here for the node that the request is passed on to */
-        return api_may_call(r->head.method, r->meta) && !(r->head.method == METHOD_MAP && is_nodes_map(r));
-    }
-    if (!is_frontend(c, r)) {
+    const unsigned method = r->head.method;
+    if (r->caller != RPC_CALLER_API && !is_frontend(c, r)) {
         return true;
     }
-    r->head.forward = false; /* the next node would take it for a request of this one */
-    return frontend_may(r);
+    if (method == METHOD_MAP && is_nodes_map(r)) {
+        return false;
+    }
+    if (r->caller == RPC_CALLER_API) { /* This node checks it also for the node that it is passed on to. */
+        return api_may_call(method, r->meta);
+    }
+    r->head.forward = false; /* The next node would take it for a request of this one. */
+    return method_allows(method, METHOD_CALLER_FRONTEND) ||
+           (method_allows(method, METHOD_CALLER_FRONTEND_SOME) && frontend_may_ask(r));
 }
 
 enum restricted callers_restricted(const struct rpc_request *r)

@@ -1,7 +1,6 @@
-/* This module decides which requests each kind of caller may send to a storage node. Frontends may call only the
- * methods that they need (METHOD_FRONTEND_LIST, certain settings and the list of domains). The API may call what
- * api_methods.h allows. Restricted callers, which are MX frontends and relays with their own CA, may call what each
- * method's descriptor grants them.
+/* This module decides which requests each kind of caller may send to a storage node. Each method's row in
+ * proto/rpc/method_table.h names its callers, and some callers are limited to certain arguments. Restricted callers
+ * are MX frontends and relays with their own CA.
  *
  * Guarantees: The `forward` flag is cleared in the requests of frontends and restricted callers, because the next
  * node would grant a forwarded request the rights of this node.

@@ -83,7 +83,7 @@ static bool write_must_wait(const struct proposer *p, struct shard_id shard, uns
     const struct node_origin *origin = p->node->origin;
     return conditions_doubts_clock(p->cluster->conditions) ||
            (origin->uids_to_skip != 0 && node_origin_was_copied(origin) && shard.v != 0 && method != METHOD_UIDS_SKIP &&
-            !restoring_allows(method));
+            !method_has(method, METHOD_TRAIT_DURING_RESTORE));
 }
 
 /* What can be refused by the bytes of a request and the cluster's level alone. */

@@ -247,7 +247,7 @@ static enum err snapshot_begin(const struct readers *p, const struct rpc_request
     if (clock_mono_ms(n->clock) > r->deadline_ms) {
         return ERR_TIMEOUT;
     }
-    if (r->head.method <= METHOD_WRITE_MAX || storage_method_local(r->head.method)) {
+    if (method_is_write(r->head.method) || storage_method_local(r->head.method)) {
         return kv_begin(n->kv, false, out); /* these may look at other shards */
     }
     return volume_snapshot(n->volume, r->head.shard, out);
@@ -278,7 +278,7 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
         rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
         return;
     }
-    if (r->head.method <= METHOD_WRITE_MAX) {
+    if (method_is_write(r->head.method)) {
         propose_checked(rd->all->proposer, r, t);
     } else {
         reader_answer(rd, r, t, term);

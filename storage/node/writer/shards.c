@@ -36,7 +36,7 @@ static enum err shard_apply(void *ctx, struct kv_txn *txn, struct repl_position 
     struct shard *s = ctx;
     struct entry_head head;
     struct slice op;
-    if (s->id.v == 0 && entry_decode(data, &head, &op) == OK && dir_tables_may_change(head.method)) {
+    if (s->id.v == 0 && entry_decode(data, &head, &op) == OK && !method_has(head.method, METHOD_TRAIT_KEEPS_TABLES)) {
         s->all->tables_changed = true;
     }
     return s->inner.apply(s->inner.ctx, txn, pos, data, body_bytes, result);

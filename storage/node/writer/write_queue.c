@@ -10,14 +10,6 @@ void write_queue_init(struct write_queue *q)
     }
 }
 
-/* It may need the pages of a thousand stored messages. */
-static bool is_bulk(const struct account_write *w)
-{
-    return w->method == METHOD_STORE || w->method == METHOD_EXPUNGE || w->method == METHOD_COPY ||
-           w->method == METHOD_COPY_END || w->method == METHOD_MOVE || w->method == METHOD_MAILBOX_DELETE ||
-           w->method == METHOD_PURGE;
-}
-
 static struct list *bucket_of(struct write_queue *q, const struct account_write *w)
 {
     return &q->buckets[(w->account.v + w->proposal.shard) % WRITE_QUEUE_BUCKETS];
@@ -29,7 +21,7 @@ static struct account_write *first_like(struct write_queue *q, const struct acco
     LIST_FOREACH (it, bucket_of(q, w)) {
         struct account_write *other = LIST_ENTRY(it, struct account_write, in_bucket);
         if (other->account.v == w->account.v && other->proposal.shard == w->proposal.shard &&
-            is_bulk(other) == is_bulk(w)) {
+            method_has(other->method, METHOD_TRAIT_BULK) == method_has(w->method, METHOD_TRAIT_BULK)) {
             return other;
         }
     }

@@ -145,7 +145,7 @@ static bool try_again(enum err e)
  * of a cross copy do not: they are carried out again. */
 static bool is_recorded(const Call &c)
 {
-    return c.method <= METHOD_WRITE_MAX && c.method != METHOD_STAGE_BEGIN && c.method != METHOD_STAGE_CHUNK &&
+    return method_is_write(c.method) && c.method != METHOD_STAGE_BEGIN && c.method != METHOD_STAGE_CHUNK &&
            c.method != METHOD_QUEUE_BEGIN && c.method != METHOD_QUEUE_REPORT && c.method != METHOD_CROSS_COPY_END;
 }
 

@@ -41,7 +41,7 @@ const std::string LASTING_IN_ACCOUNTS = {
 
 bool Post::is_expired(const cluster::Node *n, const Call &c) const
 {
-    return has_long_time() && c.method <= METHOD_WRITE_MAX && !storage_issue_ok(c.issue_ms, n->clock.wall_ms);
+    return has_long_time() && method_is_write(c.method) && !storage_issue_ok(c.issue_ms, n->clock.wall_ms);
 }
 
 uint32_t Post::await_outage()

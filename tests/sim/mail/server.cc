@@ -31,7 +31,7 @@ static enum err while_damaged(const cluster::Node *n, enum err e)
 
 void Post::serve(cluster::Node *n, const CallRef &c, const Reply &reply)
 {
-    if (c->method <= METHOD_WRITE_MAX) {
+    if (method_is_write(c->method)) {
         serve_write(n, c, reply);
     } else {
         serve_read(n, c, reply);

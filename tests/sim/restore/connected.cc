@@ -167,7 +167,7 @@ post::Answer Connected::ask(uint32_t shard, enum method m, const ProtobufCMessag
         if (n == nullptr || kv_mem_crashed(n->disk)) {
             continue;
         }
-        if (m <= METHOD_WRITE_MAX) {
+        if (method_is_write(m)) {
             send_own(c, reply);
         } else {
             serve_ctl(n, c, reply);

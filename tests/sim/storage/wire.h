@@ -138,7 +138,7 @@ template <class T> Msg<T> unpack(const std::string &bytes)
 inline const char *method_name(enum method m)
 {
     switch (static_cast<int>(m)) {
-#define METHOD_NAME(NAME, name, number, req, rep)                                                                      \
+#define METHOD_NAME(NAME, name, number, ...)                                                                           \
     case number:                                                                                                       \
         return #name;
         METHOD_WRITE_LIST(METHOD_NAME)

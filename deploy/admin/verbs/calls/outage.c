@@ -5,7 +5,6 @@
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/context/note.h"
 #include "deploy/admin/verbs/context/text.h"
-#include "storage/apply/restoring.h"
 
 #define RESTORED_MS 1000 /* for the map to say that a restore has ended */
 
@@ -37,7 +36,7 @@ bool verb_outage_of_majority(struct verb *v, const Pb__ReadMapResult *map, struc
 
 bool verb_outage_of_restore(struct verb *v, const Pb__ReadMapResult *map, enum method method, uint64_t waited_ms)
 {
-    if (waited_ms < RESTORED_MS || restoring_allows(method) || !verb_is_restoring(map)) {
+    if (waited_ms < RESTORED_MS || method_has(method, METHOD_TRAIT_DURING_RESTORE) || !verb_is_restoring(map)) {
         return false;
     }
     verb_warn_plain(v, "the cluster %s, and serves no users%s", verb_closed_text(map),

@@ -52,8 +52,8 @@ TEST(FeatureTable, EachWriteNeedsWhatStorageDemandsOfIt)
         METHOD_AUDIT_DROP,      METHOD_HANDOFF_RELEASE,   METHOD_ACCOUNT_FORWARD, METHOD_REFERRERS_INDEX,
         METHOD_WEBHOOK_ADD,     METHOD_MAIL_COUNTS_CLOSE, METHOD_MAIL_COUNTS_ADD, METHOD_USAGE_MEASURE,
         METHOD_INVITATION_FAIL, METHOD_GRACE_SET};
-    for (unsigned m = 1; m <= METHOD_WRITE_MAX; m++) {
-        if (method_info(m) != nullptr && of_nodes.count(m) == 0) {
+    for (unsigned m = 1; m <= METHOD_MAX; m++) {
+        if (method_is_write(m) && of_nodes.count(m) == 0) {
             const int listed = std::max<int>(feature_of_method((enum method)m), LEVEL_FIRST);
             EXPECT_EQ(std::max<int>(storage_op_level(m, slice_str("")), LEVEL_FIRST), listed) << method_info(m)->name;
         }

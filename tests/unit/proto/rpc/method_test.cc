@@ -9,13 +9,16 @@ extern "C" {
 #include <protobuf-c/protobuf-c.h>
 
 #include <cstring>
+#include <iterator>
+#include <set>
+#include <sstream>
 #include <string>
 #include <type_traits>
 
 namespace
 {
 
-void check_row(enum method m, const char *name, unsigned number, int write, const char *req, const char *rep)
+void check_row(enum method m, const char *name, unsigned number, bool write, const char *req, const char *rep)
 {
     const struct method_info *i = method_info(number);
     ASSERT_NE(nullptr, i) << name;
@@ -32,7 +35,7 @@ void check_row(enum method m, const char *name, unsigned number, int write, cons
     }
 }
 
-/* The typed calls rely on the message that the last column names, so it must be the one that the descriptor has. */
+/* The typed calls rely on the message that the reply column names, so it must be the one that the descriptor has. */
 std::string reply_name(const std::string &column)
 {
     if (column == "NONE") {
@@ -46,19 +49,20 @@ std::string reply_name(const std::string &column)
 
 TEST(Method, EveryRowNamesTheMessagesOfTheList)
 {
-#define CHECK_WRITE(NAME, name, number, req, rep)                                                                      \
-    check_row(METHOD_##NAME, #name, number, 1, #req, reply_name(#rep).c_str());
-#define CHECK_READ(NAME, name, number, req, rep) check_row(METHOD_##NAME, #name, number, 0, #req, #rep);
+#define CHECK_WRITE(NAME, name, number, req, rep, ...)                                                                 \
+    check_row(METHOD_##NAME, #name, number, true, #req, reply_name(#rep).c_str());
+#define CHECK_READ(NAME, name, number, req, rep, ...) check_row(METHOD_##NAME, #name, number, false, #req, #rep);
     METHOD_WRITE_LIST(CHECK_WRITE)
     METHOD_READ_LIST(CHECK_READ)
 }
 
-TEST(Method, WritesAreBelowTheBorderAndReadsAbove)
+/* A log entry has one byte for the number of its write, so reads must leave those numbers free. */
+TEST(Method, WritesAndReadsKeepToTheirRanges)
 {
     for (unsigned n = 0; n <= METHOD_MAX; n++) {
         const struct method_info *i = method_info(n);
         if (i != nullptr) {
-            EXPECT_EQ(n <= METHOD_WRITE_MAX, i->write != 0) << n;
+            EXPECT_EQ(n <= 127 || (n >= 226 && n <= UINT8_MAX), method_is_write(n)) << n;
         }
     }
 }
@@ -72,18 +76,75 @@ TEST(Method, NumbersThatNobodyHasGiveNull)
     EXPECT_EQ(nullptr, method_info(UINT32_MAX));
 }
 
-TEST(Method, FrontendsNeedNoneThatAdministers)
+TEST(Method, NumbersThatNobodyHasAllowNothing)
 {
-    for (unsigned n : {METHOD_DELIVER, METHOD_SEARCH, METHOD_MAP}) {
-        EXPECT_TRUE(method_for_frontends(n)) << n;
+    for (unsigned n : {0u, 127u, METHOD_MAX + 1u, UINT32_MAX}) {
+        EXPECT_FALSE(method_is_write(n)) << n;
+        EXPECT_FALSE(method_allows(n, METHOD_CALLER_FRONTEND)) << n;
+        EXPECT_FALSE(method_has(n, METHOD_TRAIT_DURING_RESTORE)) << n;
     }
-    for (unsigned n : {METHOD_DOMAIN_SET, METHOD_ACCOUNT_REMOVE, METHOD_ACCOUNT_DISABLE, METHOD_NODE_SET,
-                       METHOD_UNDELETE, METHOD_DIRECTORY_LIST, METHOD_BACKUP_ROWS, METHOD_SESSION_KICK, METHOD_REPLICA,
-                       METHOD_HEALTH, METHOD_BACKUP_FOLLOWER_LOG, METHOD_BACKUP_EFFECTS, METHOD_BACKUP_TRANSFER}) {
-        EXPECT_FALSE(method_for_frontends(n)) << n;
+}
+
+/* These were the rights in release 0.5.0. A further right needs a reason, and an entry in `gained`. */
+TEST(Method, NoCallerHasGainedARightUnnoticed)
+{
+    const struct {
+        enum method_caller caller;
+        std::string released;
+        std::string gained;
+    } rights[] = {
+        {METHOD_CALLER_FRONTEND,
+         "access account append body copy credentials_set cross_copy cross_copy_end cross_copy_open "
+         "cross_copy_start deliver dmarc_count dmarc_counts expunge fetch folder_changes guard_count "
+         "guard_recall guard_remember last_login_set list_members list_progress locate login mailbox_create "
+         "mailbox_delete mailbox_rename mailbox_subscribe mailboxes map marks metadata metadata_set move "
+         "pop3_lock process_report proxy_leases queue_body queue_report queue_take quota_warn recent_claim "
+         "report_done resolve rights rights_set script script_activate script_delete script_list script_put "
+         "script_rename search select send send_count send_counts session_changes sessions share_pointer_set "
+         "share_pointers sort_keys spam_count stage_abort stage_begin stage_chunk store subscribed suspended "
+         "sync tls_count tls_counts trace_add vanished watch ",
+         "copy_end "},
+        {METHOD_CALLER_FRONTEND_SOME, "directory_list setting_set settings ", ""},
+        {METHOD_CALLER_API,
+         "access account account_create account_create_many account_disable account_remove account_rename "
+         "account_restore accounts alias_set alias_stage app_password_set app_passwords_only archive_status "
+         "audit autoexpunge autoexpunge_plan balance credentials_set cross_copy cross_copy_open damage_names "
+         "digests dir_account_add dir_account_add_many dir_account_remove dir_account_rename "
+         "dir_account_restore directory_list dmarc_counts domain_prove domain_rename_set domain_set domains "
+         "expunge growth guard_count guard_recall guard_remember health history index_set index_status kept "
+         "last_login_set list_members locate login mailbox_create mailbox_rename mailbox_subscribe mailboxes "
+         "map matches members moves namespace_set process_report queue_change queue_list queue_relays "
+         "queue_status queue_switch quota_reserve quota_set remote_set removed replica resolve rights "
+         "rights_set scope_revoke script script_activate script_delete script_list script_put script_rename "
+         "send_count send_counts session_kick session_list setting_set settings shard shard_size "
+         "share_pointer_set share_pointers status tenant_set tenants tls_counts token_set tokens trace "
+         "undelete usage_records webhook_deliveries webhook_report webhook_send webhook_set webhooks ",
+         ""},
+        {METHOD_CALLER_API_SOME, "archive_order audit_add cross_copy_end cross_copy_start scrub send ",
+         "fetch metadata metadata_set "},
+        {METHOD_CALLER_MX,
+         "account deliver dmarc_count guard_count guard_recall guard_remember locate mailbox_create mailboxes "
+         "map marks metadata process_report quota_warn resolve script send setting_set settings share_pointers "
+         "stage_abort stage_begin stage_chunk trace_add ",
+         ""},
+        {METHOD_CALLER_RELAY,
+         "account deliver dmarc_counts list_members list_progress locate mailbox_create mailboxes map marks "
+         "metadata process_report queue_body queue_report queue_take report_done resolve script search send "
+         "send_count send_counts setting_set settings share_pointers stage_abort stage_begin stage_chunk "
+         "tls_count tls_counts ",
+         ""},
+    };
+    for (const auto &r : rights) {
+        std::istringstream words(r.released + r.gained);
+        const std::set<std::string> expected{std::istream_iterator<std::string>(words), {}};
+        std::set<std::string> found;
+        for (unsigned n = 0; n <= METHOD_MAX; n++) {
+            if (method_allows(n, r.caller)) {
+                found.insert(method_info(n)->name);
+            }
+        }
+        EXPECT_EQ(expected, found) << r.caller;
     }
-    EXPECT_FALSE(method_for_frontends(0));
-    EXPECT_FALSE(method_for_frontends(65535));
 }
 
 TEST(Method, ATypedCallAcceptsOnlyTheMessagesOfItsMethod)

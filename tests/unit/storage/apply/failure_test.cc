@@ -570,7 +570,7 @@ TEST(Failure, every_write_method_has_an_operation)
 {
     Shard s;
     std::vector<enum method> all = {
-#define METHOD_NUMBER(NAME, name, number, req, rep) METHOD_##NAME,
+#define METHOD_NUMBER(NAME, name, ...) METHOD_##NAME,
         METHOD_WRITE_LIST(METHOD_NUMBER)
 #undef METHOD_NUMBER
     };

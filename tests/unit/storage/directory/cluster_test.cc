@@ -202,9 +202,9 @@ TEST_F(Cluster, damaged_rows_are_found_by_the_check)
 TEST(Tables, what_spam_and_the_api_write_all_the_time_does_not_have_them_read_again)
 {
     for (enum method m : {METHOD_TRACE_ADD, METHOD_TRACE_DROP, METHOD_AUDIT_ADD, METHOD_AUDIT_DROP, METHOD_TOKEN_SET}) {
-        EXPECT_FALSE(dir_tables_may_change(m)) << method_info(m)->name;
+        EXPECT_TRUE(method_has(m, METHOD_TRAIT_KEEPS_TABLES)) << method_info(m)->name;
     }
-    EXPECT_TRUE(dir_tables_may_change(METHOD_NODE_SET));
+    EXPECT_FALSE(method_has(METHOD_NODE_SET, METHOD_TRAIT_KEEPS_TABLES));
 }
 
 /* An entry of a newer program may mean anything: no replica may guess. */

@@ -54,7 +54,7 @@ class Methods : public ::testing::Test
 TEST_F(Methods, every_read_method_is_there)
 {
     std::vector<enum method> all = {
-#define METHOD_NUMBER(NAME, name, number, req, rep) METHOD_##NAME,
+#define METHOD_NUMBER(NAME, name, ...) METHOD_##NAME,
         METHOD_READ_LIST(METHOD_NUMBER)
 #undef METHOD_NUMBER
     };

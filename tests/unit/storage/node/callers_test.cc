@@ -176,7 +176,8 @@ TEST_F(Callers, AFrontendCallsWhatMailNeedsAndNothingElse)
     back_as_frontend();
     unsigned refused = 0;
     for (unsigned m = 0; m <= METHOD_MAX; m++) {
-        if (method_info(m) != nullptr && !method_for_frontends(m) && m != METHOD_DIRECTORY_LIST) {
+        if (method_info(m) != nullptr && !method_allows(m, METHOD_CALLER_FRONTEND) &&
+            !method_allows(m, METHOD_CALLER_FRONTEND_SOME)) {
             EXPECT_EQ(ERR_PERM, call(a.shard, a.id, m, nullptr).e()) << method_info(m)->name;
             refused++;
         }

@@ -101,8 +101,8 @@ TEST_F(NodeTest, OnANearlyFullDiskOnlyWhatGrowsIsRefused)
     begin.size = 4;
     EXPECT_EQ(ERR_FULL, call(1, alice.id, METHOD_STAGE_BEGIN, &begin.base).e());
     EXPECT_EQ(ERR_FULL, stage_chunk(alice, staged, "body", 0).e());
-    for (unsigned m = 1; m <= METHOD_WRITE_MAX; m++) {
-        if (method_info(m) == nullptr || m == METHOD_STAGE_BEGIN || m == METHOD_STAGE_CHUNK) {
+    for (unsigned m = 1; m <= METHOD_MAX; m++) {
+        if (!method_is_write(m) || m == METHOD_STAGE_BEGIN || m == METHOD_STAGE_CHUNK) {
             continue;
         }
         bool mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND; /* nonsense is refused sooner */
