@@ -100,6 +100,7 @@ enum feature {
     FEATURE_FORGERIES = LEVEL_FORGERIES,
     FEATURE_REMOVED_SENDERS = LEVEL_REMOVED_SENDERS,
     FEATURE_EXPLICIT_MOVES = LEVEL_EXPLICIT_MOVES,
+    FEATURE_HELD_FORWARDS = LEVEL_HELD_FORWARDS,
 };
 
 /* What every request of the method needs. A request that needs more says so itself (struct backend_request). */

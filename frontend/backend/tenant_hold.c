@@ -20,6 +20,21 @@ enum err tenant_hold_find(struct backend *b, const char *address, bool *out)
     return OK;
 }
 
+bool tenant_hold_spares_relayed(const char *alias, const char *recipient)
+{
+    return mail_address_is_whole_domain(alias) &&
+           slice_ieq_str(slice_str(mail_address_domain(recipient)), mail_address_domain(alias));
+}
+
+enum err tenant_hold_find_forward(struct backend *b, const char *alias, const char *recipient, bool *out)
+{
+    if (!backend_has(b, FEATURE_HELD_FORWARDS) || tenant_hold_spares_relayed(alias, recipient)) {
+        *out = false;
+        return OK;
+    }
+    return tenant_hold_find(b, alias, out);
+}
+
 enum err tenant_hold_apply(struct backend *b, const struct account_ref *charged, Pb__QueueMail *io)
 {
     bool held;
@@ -31,7 +46,7 @@ enum err tenant_hold_apply(struct backend *b, const struct account_ref *charged,
     /* After a redirect to a large list, the originator is that list, which may be another customer's. */
     TRY(tenant_hold_find(b, charged->id.v != 0 ? charged->name : io->message->originator, &held));
     if (held) {
-        io->hold = (char *)(uintptr_t)TENANT_HOLD_REASON;
+        io->hold = (char *)(uintptr_t)QUEUE_TENANT_HOLD_REASON;
     }
     return OK;
 }

@@ -3,14 +3,15 @@
 #pragma once
 
 #include "frontend/backend/backend.h"
-#include "proto/schema/queue.pb-c.h"
-
-/* The reason stored in each parcel. The release of a tenant recognises its parcels by this text, so it never changes.
- */
-#define TENANT_HOLD_REASON "the tenant is on hold"
+#include "proto/mail/queue_forward.h"
 
 /* Whether the owner of this address's domain is on hold. */
 MUST_CHECK enum err tenant_hold_find(struct backend *b, const char *address, bool *out);
+/* Whether `alias` is a relayed domain that merely hands the recipient's incoming mail to its own server. */
+bool tenant_hold_spares_relayed(const char *alias, const char *recipient);
+/* Whether the owner of an alias, a forward or a script is on hold, so that it must not pass mail on to the recipient.
+ */
+MUST_CHECK enum err tenant_hold_find_forward(struct backend *b, const char *alias, const char *recipient, bool *out);
 /* Makes a mail for other servers start on hold if a user of a held tenant sends it. Another hold takes precedence.
  * charged: the user whose limits apply. If its id is 0, the mail's originator counts as the sender. */
 MUST_CHECK enum err tenant_hold_apply(struct backend *b, const struct account_ref *charged, Pb__QueueMail *io);

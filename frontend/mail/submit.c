@@ -547,6 +547,69 @@ static void row_set_quarantined(const struct submit *s, struct row *row)
     }
 }
 
+/* --- the holds of tenants --- */
+
+/* Bounces and reports must arrive also while a tenant is on hold. */
+static bool ignores_forward_holds(const struct submit *s, const struct submit_mail *mail)
+{
+    return s->kind == SUBMIT_NOTICE || s->kind == SUBMIT_REPORT || is_returned(s, mail);
+}
+
+/* Sets alias_held, so that those recipients get rows of their own. The recipients are copied only if one is held. */
+static enum err rcpts_mark_held(const struct submit *s, struct submit_mail *io)
+{
+    struct submit_rcpt *copy = NULL;
+    const struct submit_rcpt *asked = NULL;
+    bool held = false;
+    for (size_t i = 0; i < io->n_rcpts && !ignores_forward_holds(s, io); i++) {
+        const struct submit_rcpt *r = &io->rcpts[i];
+        if (r->local || r->alias == NULL || tenant_hold_spares_relayed(r->alias, r->address)) {
+            continue;
+        }
+        if (asked == NULL || strcmp(asked->alias, r->alias) != 0) {
+            TRY(tenant_hold_find_forward(s->cfg->backend, r->alias, r->address, &held));
+            asked = r;
+        }
+        if (held && copy == NULL) {
+            copy = arena_dup(s->arena, io->rcpts, io->n_rcpts * sizeof(*copy));
+            TRY_ALLOC(copy);
+        }
+        if (held) {
+            copy[i].alias_held = true;
+        }
+    }
+    if (copy != NULL) {
+        io->rcpts = copy;
+    }
+    return OK;
+}
+
+/* Holds the row if the tenant of its sender is on hold, or that of an alias, forward or script that passes it on. An
+ * earlier reason for a hold stays. Call this when the row is complete. */
+static enum err row_set_tenant_hold(const struct submit *s, const struct submit_mail *mail,
+                                    const struct submit_rcpt *first, struct row *row)
+{
+    const char *forwarder = first->alias_held ? first->alias : mail->originator;
+    const bool forwards = (row->message.flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_LOCAL)) == QUEUE_FLAG_FORWARDED;
+    bool held = first->alias_held;
+    TRY(tenant_hold_apply(s->cfg->backend, &s->charged, &row->mail));
+    if (!held && forwards && row->mail.n_parcels > 0 && !ignores_forward_holds(s, mail)) {
+        TRY(tenant_hold_find_forward(s->cfg->backend, forwarder, first->address, &held));
+    }
+    if (!held) {
+        return OK;
+    }
+    if (first->alias_held || !mail_address_has_at(slice_str(row->message.forwarder))) {
+        row->message.forwarder = row_text(forwarder); /* The tenant's release finds the row by this. */
+    }
+    if (row->mail.hold[0] == '\0') {
+        row->mail.hold = row_text(QUEUE_FORWARD_HOLD_REASON);
+    }
+    return OK;
+}
+
+/* --- adding --- */
+
 /* Adds a row for those of the n recipients from `first` on that can share one with it. */
 static enum err add_row(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first, size_t n)
 {
@@ -584,7 +647,7 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         row->message.kind = row_kind(s, row);
     }
     TRY(submit_parcels_fill(first, n, s->arena, &row->mail));
-    return tenant_hold_apply(s->cfg->backend, &s->charged, &row->mail);
+    return row_set_tenant_hold(s, mail, first, row);
 }
 
 enum err submit_add(struct submit *s, const struct submit_mail *mail)
@@ -593,13 +656,15 @@ enum err submit_add(struct submit *s, const struct submit_mail *mail)
     if (mail->n_rcpts == 0) {
         return add_row(s, mail, &nobody, 0);
     }
-    for (size_t i = 0; i < mail->n_rcpts; i++) {
+    struct submit_mail marked = *mail;
+    TRY(rcpts_mark_held(s, &marked));
+    for (size_t i = 0; i < marked.n_rcpts; i++) {
         size_t first = 0;
-        while (!submit_rcpts_share_row(&mail->rcpts[first], &mail->rcpts[i])) {
+        while (!submit_rcpts_share_row(&marked.rcpts[first], &marked.rcpts[i])) {
             first++;
         }
         if (first == i) {
-            TRY(add_row(s, mail, &mail->rcpts[i], mail->n_rcpts - i));
+            TRY(add_row(s, &marked, &marked.rcpts[i], marked.n_rcpts - i));
         }
     }
     return OK;

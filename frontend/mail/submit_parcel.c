@@ -2,6 +2,7 @@
 
 #include "frontend/mail/site_hint.h"
 #include "proto/mail/queue.h"
+#include "proto/message/mail_address.h"
 
 #define RCPT_EXTRA_BYTES 12 /* as QUEUE_PARCEL_BYTES_MAX counts */
 
@@ -19,8 +20,11 @@ struct packing {
 
 bool submit_rcpts_share_row(const struct submit_rcpt *a, const struct submit_rcpt *b)
 {
-    if (a->quarantined != b->quarantined) {
+    if (a->quarantined != b->quarantined || a->alias_held != b->alias_held) {
         return false;
+    }
+    if (a->alias_held && strcmp(mail_address_domain(a->alias), mail_address_domain(b->alias)) != 0) {
+        return false; /* Each tenant is released by itself. */
     }
     if (a->list || b->list) { /* The lists of one row share their progress, so a member of several gets one copy. */
         return a->list == b->list;

@@ -277,6 +277,7 @@ static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, 
         if (t->account != 0) {
             continue;
         }
+        list->all[next].alias = t->alias;
         TRY(rcpt_set_foreign(&list->all[next], b, t, to->originator, named->domain, &count.paid));
         if (t->forwarder != 0) {
             TRY(rcpt_set_forwarder(&list->all[next], t, named, to->address, to->originator, arena));

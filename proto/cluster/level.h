@@ -148,4 +148,5 @@
 #define LEVEL_OWN_BLOCKS 12      /* A block of the server's own address does not count as a user's failure. */
 #define LEVEL_REMOVED_SENDERS 12 /* The outgoing mail of a removed user stays in the queue. */
 #define LEVEL_EXPLICIT_MOVES 12  /* A domain changes its tenant only if the request asks for that. */
+#define LEVEL_HELD_FORWARDS 12   /* A tenant's hold also stops the mail that its aliases and users pass on. */
 #define LEVEL_INHERITED_ONCE 12  /* Queued mail that two sites deliver after a failover reaches a mailbox once. */

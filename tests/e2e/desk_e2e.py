@@ -160,9 +160,6 @@ class Holds(Desk):
         self.assertEqual(self.states("calm"), {"bystander": "waiting"})
         self.assertEqual(spam.post("/users/u@spam.test/invitation", {"to": "invited@outside.test"}, 429)["code"], "sending_limit")
 
-        self.send("u@calm.test", "list@spam.test")
-        self.assertRegex(self.arrive("list@spam.test"), "^250 ")
-        self.real.wait_messages(2, to="listed@outside.test")
         self.provider.post("/queue/release", {"id": self.id_of("harmless@outside.test")})
         self.real.wait_messages(1, to="harmless@outside.test")
 
@@ -174,6 +171,33 @@ class Holds(Desk):
         self.provider.post("/queue/release", {"from": locked})
         self.real.wait_messages(1, to="locked@outside.test")
         self.assertIn("held=yes reason=complaints", json.dumps(spam.items("/audit")))
+
+    def held_recipients(self, tenant):
+        return sorted(to.split("@")[0] for item in self.provider.items(f"/queue?tenant={tenant}&state=held") for to in item["to"])
+
+    def test_a_held_tenant_forwards_nothing_until_its_release(self):
+        own, other = self.tenant("forwards"), self.tenant("mixed")
+        own.put("/aliases/news@forwards.test", {"targets": ["aliased@outside.test"]})
+        own.put("/aliases/all@forwards.test", {"targets": [f"many{n}@many.test" for n in range(1200)]})
+        other.put("/aliases/both@mixed.test", {"targets": ["free@outside.test", "news@forwards.test"]})
+        self.server.ctl("sieve", "put", "u@forwards.test", "--activate", stdin='redirect "scripted@outside.test";')
+        self.provider.post("/queue/hold", {"tenant": "forwards"})
+        for to in "news@forwards.test", "all@forwards.test", "u@forwards.test", "both@mixed.test":
+            self.assertRegex(self.arrive(to), "^250 ")
+        self.assertIn("forwarding is on hold", self.submit("u@mixed.test", "news@forwards.test", make_message("u@mixed.test")))
+        self.real.wait_messages(1, to="free@outside.test")
+        held = sorted(["aliased"] * 3 + ["scripted"] + [f"many{n}" for n in range(1200)])
+        eventually(lambda: self.held_recipients("forwards") == held, "all forwarded mail to be held")
+        self.assertEqual(self.provider.post("/queue/drop", {"tenant": "forwards"})["recipients"], 0)
+        self.assertEqual(self.provider.post("/queue/release", {"to": "aliased@outside.test"})["recipients"], 0)
+        self.assertEqual(self.provider.post("/queue/drop", {"tenant": "forwards", "kind": "forwarded", "domain": "many.test"})["recipients"], 1200)
+
+        self.provider.post("/queue/hold", {"tenant": "mixed"})
+        self.provider.post("/queue/release", {"tenant": "forwards"})
+        self.real.wait_messages(1, to="scripted@outside.test")
+        self.assertIn("aliased", self.held_recipients("mixed"))
+        self.provider.post("/queue/release", {"tenant": "mixed"})
+        self.real.wait_messages(3, to="aliased@outside.test")
 
     def test_a_held_tenant_sends_nothing_through_lists_or_vacation_replies(self):
         bulk, friend = self.tenant("bulk"), self.tenant("friend")
@@ -195,7 +219,7 @@ class Holds(Desk):
         self.real.wait_messages(1, to="borrowed@outside.test")
         self.provider.post("/queue/drop", {"from": "bulk.test"})
 
-    def test_a_redirect_to_another_customers_large_list_goes_by_the_senders_hold(self):
+    def test_a_redirect_to_another_customers_large_list_obeys_both_holds(self):
         clients = {name: self.tenant(name) for name in ("sly", "honest")}
         for name, other in ("sly", "honest"), ("honest", "sly"):
             clients[name].put(f"/aliases/all@{name}.test", {"targets": [f"{name}{n}@outside.test" for n in range(410)]})
@@ -203,10 +227,10 @@ class Holds(Desk):
         self.provider.post("/queue/hold", {"tenant": "sly"})
         for name in clients:
             self.send(f"u@{name}.test", f"script@{name}.test")
-        eventually(lambda: sum(len(item["to"]) for item in self.provider.items("/queue?tenant=sly&state=held")) == 410, "the held tenant's mail to be held")
-        self.real.wait_messages(1, to="sly409@outside.test")
+        eventually(lambda: len(self.held_recipients("sly")) == 2 * 410, "the held tenant's mail and its list's mail to be held")
         self.provider.post("/queue/release", {"tenant": "sly"})
-        self.real.wait_messages(1, to="honest409@outside.test")
+        for name in clients:
+            self.real.wait_messages(1, to=f"{name}409@outside.test")
 
     def test_mail_stays_the_tenants_when_its_domain_is_renamed(self):
         self.tenant("shifty")

@@ -30,6 +30,7 @@ static enum err remote_classify(const struct list_expansion *x, struct list_memb
     bool own = false;
     m->rcpt.orcpt = list->rcpts[0]->orcpt;
     m->rcpt.notify = queue_notify_without_success(list->rcpts[0]->notify);
+    m->rcpt.alias = t->alias;
     m->rcpt.owner = submit_owner_of(t, true);
     if (m->rcpt.owner.account == 0 && list->privacy != PB__FORWARD_PRIVACY__FORWARD_OPEN) {
         m->rcpt.owner = (struct submit_owner){list->privacy, list->owner, list->owner_shard};
@@ -189,11 +190,14 @@ static enum err remote_mail_add(const struct list_expansion *x, struct list_step
                                .relayed = first->target->relayed && x->submit.kind != SUBMIT_USER};
     mail.n_rcpts = remote_mail_take(step, batch, rcpts);
     step->submit.kept = x->submit.kind != SUBMIT_USER && first->target->privacy == PB__FORWARD_PRIVACY__FORWARD_KEPT;
+    const size_t first_row = step->submit.n_mails;
     TRY(submit_add(&step->submit, &mail));
-    Pb__QueueMail *row = step->submit.mails[step->submit.n_mails - 1];
-    row->message->forwarder = first->target->alias; /* The trace shows the recipients only to this alias's owner. */
-    row->message->named = x->address;
-    step->bytes += pb__queue_mail__get_packed_size(row);
+    for (size_t i = first_row; i < step->submit.n_mails; i++) {
+        Pb__QueueMail *row = step->submit.mails[i];
+        row->message->forwarder = first->target->alias; /* The trace shows the recipients only to this alias's owner. */
+        row->message->named = x->address;
+        step->bytes += pb__queue_mail__get_packed_size(row);
+    }
     return OK;
 }
 

@@ -98,8 +98,10 @@ static void rows_set_forwarder(const struct submit *m, size_t first, const struc
     char *forwarder = forwarder_of(e, index);
     for (size_t i = first; i < m->n_mails && e->message_id != NULL; i++) {
         Pb__QueueMessage *row = m->mails[i]->message;
-        /* A user's own forward may lead on to others' forwards, which that user must not see. */
-        if (strcmp(forwarder, from->originator) != 0 || (e->user != NULL && e->author != NULL)) {
+        /* A user's own forward may lead on to others' forwards, which that user must not see. A row that names its
+         * alias already may have only some of the mail's recipients. */
+        if (!mail_address_has_at(slice_str(row->forwarder)) &&
+            (strcmp(forwarder, from->originator) != 0 || (e->user != NULL && e->author != NULL))) {
             row->forwarder = forwarder;
         }
         if (from->delivered_to != NULL && strcmp(from->delivered_to, from->originator) != 0) {
@@ -191,6 +193,7 @@ static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t inde
                                                          .notify = r->dsn.notify,
                                                          .local = from->list,
                                                          .list = from->list,
+                                                         .alias = r->alias,
                                                          .quarantined = r->quarantined,
                                                          .owner = r->owner};
         }
@@ -279,7 +282,7 @@ static enum err commit_counted(struct smtp_session *s, struct submit *m, Pb__OpS
     bool tenant_held;
     TRY(tenant_hold_find(s->cfg->backend, s->account.name, &tenant_held));
     if (tenant_held) {
-        return refuse_for_hold(&s->envelope, TENANT_HOLD_REASON);
+        return refuse_for_hold(&s->envelope, QUEUE_TENANT_HOLD_REASON);
     }
     m->mails[0]->local_recipients = s->envelope.n_counted;
     const enum err e = submit_commit(m, op, upload, 0, out);

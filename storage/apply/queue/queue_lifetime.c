@@ -1,6 +1,7 @@
 #include "storage/apply/queue/queue_lifetime.h"
 
 #include "proto/base/minmax.h"
+#include "proto/mail/queue_forward.h"
 #include "storage/apply/queue/queue_failure.h"
 #include "storage/apply/queue/source_turn.h"
 #include "storage/queue/hold.h"
@@ -114,6 +115,14 @@ static enum err notice_expire(struct queue_parcel *p)
     return queue_failure_of_notice(p, "the sender could not be told for a day");
 }
 
+/* The tenant's hold is not the fault of the people whose mail it forwards, so only their spam may expire. */
+static bool waits_for_tenant(const struct queue_parcel *p)
+{
+    return p->mail.q->ox->head.level >= LEVEL_HELD_FORWARDS && p->row.state == PARCEL_HELD &&
+           (p->mail.row.flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_EXPENDABLE)) == QUEUE_FLAG_FORWARDED &&
+           p->content->reply != NULL && queue_hold_is_tenants(p->content->reply->text);
+}
+
 /* A forward that was queued before its account was held outlasts the hold, if its sender cannot be told.
  * Nobody can be told about the held mail of a removed account either, so that mail waits for an administrator. */
 static enum err mail_expire(struct queue_parcel *p)
@@ -123,7 +132,8 @@ static enum err mail_expire(struct queue_parcel *p)
     bool removed;
     TRY(hold_get(p->mail.q->store, p->id.account, &hold));
     TRY(queue_sender_removed(p->mail.q->ox, p->id.account, &removed));
-    if ((hold.on && (p->mail.row.flags & untold) == untold) || (removed && p->row.state == PARCEL_HELD)) {
+    if ((hold.on && (p->mail.row.flags & untold) == untold) || (removed && p->row.state == PARCEL_HELD) ||
+        waits_for_tenant(p)) {
         p->row.expires_ms = p->mail.q->now_ms + HELD_FORWARD_EXTRA_MS;
         return OK;
     }

@@ -158,6 +158,7 @@ static enum err check_parcel(struct queue_list_page *p, const struct parcel *par
     bool by_senders;
     const bool by_envelope = queue_filter_message(&scratch, f, item.message);
     TRY(queue_senders_match(&p->store, f->senders, parcel->id.account, item.message, &scratch, &by_senders));
+    by_senders = by_senders || queue_senders_match_forward(f->senders, item.message);
     if (!by_envelope || !by_senders || (f->accepted_before_ms != 0 && queued.accepted_ms >= f->accepted_before_ms)) {
         return OK;
     }

@@ -246,7 +246,7 @@ static enum err tenant_change_begin(struct verb *v, struct queue_change *ch)
     TRY(verb_missing(v, verb_queue_tenant_store(v, tenant, ch), tenant, VERB_NO_TENANT));
     verb_say(v, "tenant %s: %s", actions[ch->how].done, tenant);
     if (ch->how == PB__OP_QUEUE_CHANGE__HOW__HOLD) {
-        ch->reason = TENANT_HOLD_REASON;
+        ch->reason = QUEUE_TENANT_HOLD_REASON;
         TRY(verb_queue_shards(v, change_shard, ch));
         ch->busy = 0;
     }
@@ -405,6 +405,10 @@ enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
                            "with an id or a filter");
     }
     TRY(state_check(v, &ch));
+    if (ch.filter.senders != NULL && ch.filter.kinds == 0 &&
+        (how == PB__OP_QUEUE_CHANGE__HOW__DROP || how == PB__OP_QUEUE_CHANGE__HOW__BOUNCE)) {
+        ch.filter.senders->with_forwards = false; /* What the tenant forwards is other people's mail. */
+    }
     if (releases_accounts(&ch)) {
         released = verb_queue_release_accounts(v, ch.filter.from, &ch.accounts);
     }

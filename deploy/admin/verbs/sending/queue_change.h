@@ -39,6 +39,7 @@ bool verb_queue_changes_tenant(const struct queue_change *ch);
 /* Stores or removes the hold in the directory. ERR_NOTFOUND: there is no such tenant. */
 MUST_CHECK enum err verb_queue_tenant_store(struct verb *v, const char *tenant, const struct queue_change *ch);
 /* Whether the command must skip the item. A command for a whole tenant skips mail that has another hold. A release that
- * names neither an id nor a tenant skips the mail of held tenants, unless it names a sender whose domain is removed. */
+ * names neither an id nor a tenant skips the mail of held tenants, unless it names a sender whose domain is removed.
+ * Mail that two held tenants are responsible for stays until both are released. */
 MUST_CHECK enum err verb_queue_tenant_blocks(struct verb *v, struct shard_id shard, struct queue_change *ch,
                                              const Pb__QueueItem *item, bool *out);

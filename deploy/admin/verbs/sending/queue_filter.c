@@ -159,6 +159,7 @@ enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out)
     }
     if (verb_given(v, "tenant")) {
         TRY(verb_queue_tenant_scope(v, &out->senders));
+        out->senders->with_forwards = verb_require(v, FEATURE_HELD_FORWARDS) != ERR_UNSUPPORTED;
     }
     return domains_spell(v, out);
 }

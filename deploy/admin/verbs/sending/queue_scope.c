@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/sending/queue.h"
+#include "proto/mail/queue_forward.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
@@ -137,23 +138,39 @@ enum err verb_queue_tenant_scope(struct verb *v, Pb__QueueScope **out)
     return scope_new(v, &(struct verb_principal){.role = ROLE_TENANT, .tenant_id = t->id}, out);
 }
 
-/* The parcels of one user follow each other, so the directory is asked about once for each sender. */
-enum err verb_queue_tenant_narrow(struct verb *v, const Pb__QueueFilter *filter, Pb__ReadQueueListResult *io)
+struct tenant_domain {
+    const char *name;
+    bool is_owned;
+};
+
+/* *io remembers the last answer. The parcels of one user follow each other, so the directory is rarely asked. */
+static enum err tenant_domain_ask(struct verb *v, const char *address, struct tenant_domain *io)
 {
     const Pb__HostedDomain *owner = NULL;
-    const char *asked = "";
+    const char *domain = mail_address_domain(address);
+    if (strcmp(domain, io->name) != 0) {
+        TRY(store_optional(verb_domain_owner(v, domain, &owner)));
+        *io = (struct tenant_domain){domain, owner != NULL && strcmp(owner->tenant_name, verb_text(v, "tenant")) == 0};
+    }
+    return OK;
+}
+
+enum err verb_queue_tenant_narrow(struct verb *v, const Pb__QueueFilter *filter, Pb__ReadQueueListResult *io)
+{
+    struct tenant_domain sender = {.name = ""};
+    struct tenant_domain forwarder = {.name = ""};
     size_t kept = 0;
     if (filter->senders == NULL || filter->senders->n_domains > 0) {
         return OK;
     }
     for (size_t i = 0; i < io->n_items; i++) {
-        const char *domain = mail_address_domain(io->items[i]->message->originator);
-        if (strcmp(domain, asked) != 0) {
-            owner = NULL;
-            asked = domain;
-            TRY(store_optional(verb_domain_owner(v, domain, &owner)));
+        const char *alias = queue_message_other_alias(io->items[i]->message);
+        const bool asks_alias = filter->senders->with_forwards && alias[0] != '\0';
+        TRY(tenant_domain_ask(v, io->items[i]->message->originator, &sender));
+        if (asks_alias) {
+            TRY(tenant_domain_ask(v, alias, &forwarder));
         }
-        if (owner != NULL && strcmp(owner->tenant_name, verb_text(v, "tenant")) == 0) {
+        if (sender.is_owned || (asks_alias && forwarder.is_owned)) {
             io->items[kept++] = io->items[i];
         }
     }

@@ -26,18 +26,23 @@ bool verb_queue_changes_tenant(const struct queue_change *ch)
            (is_release(ch) || ch->how == PB__OP_QUEUE_CHANGE__HOW__HOLD);
 }
 
+/* Whether the item is incoming mail of a relayed domain, which no forward has passed on. */
+static bool is_relayed(const Pb__QueueItem *item)
+{
+    return tenant_hold_spares_relayed(item->message->originator, item->parcel->rcpts[0]->address);
+}
+
 /* A release ends only the tenant's hold, and leaves mail alone that is held for another reason. A hold also covers the
  * parcels of held accounts, which would otherwise leave when their account is released. */
 static bool tenant_sweep_selects(const struct queue_change *ch, const Pb__QueueItem *item)
 {
     const bool leased = item->state == PB__QUEUE_ITEM__STATE__SENDING;
     const char *last_reply = verb_queue_reply_or_empty(item->parcel->reply)->text;
-    const bool marked =
-        strcmp(item->held, TENANT_HOLD_REASON) == 0 || (leased && strcmp(last_reply, TENANT_HOLD_REASON) == 0);
+    const bool marked = queue_hold_is_tenants(item->held) || (leased && queue_hold_is_tenants(last_reply));
     if (is_release(ch)) {
         return marked;
     }
-    return !marked && item->state != PB__QUEUE_ITEM__STATE__NOTICE &&
+    return !marked && !is_relayed(item) && item->state != PB__QUEUE_ITEM__STATE__NOTICE &&
            (item->state != PB__QUEUE_ITEM__STATE__HELD || item->account_held);
 }
 
@@ -65,19 +70,36 @@ static enum err lost_domain_blocks(struct verb *v, struct shard_id shard, const 
     return OK;
 }
 
+/* Whether the tenant of the item's sender is on hold, or that of an address that passes the item on. */
+static enum err tenants_are_held(struct verb *v, const Pb__QueueItem *item, bool *out)
+{
+    struct backend *backend;
+    const Pb__QueueMessage *m = item->message;
+    const char *recipient = item->parcel->rcpts[0]->address;
+    *out = false;
+    TRY(verb_backend(v, &backend));
+    if ((m->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REMOTE)) == 0) {
+        TRY(tenant_hold_find(backend, m->originator, out));
+    } else if (queue_message_is_forward(m)) {
+        TRY(tenant_hold_find_forward(backend, m->originator, recipient, out));
+    }
+    if (*out) {
+        return OK;
+    }
+    return tenant_hold_find_forward(backend, queue_message_other_alias(m), recipient, out);
+}
+
 enum err verb_queue_tenant_blocks(struct verb *v, struct shard_id shard, struct queue_change *ch,
                                   const Pb__QueueItem *item, bool *out)
 {
-    struct backend *backend;
+    const bool is_named = ch->filter.id[0] != '\0' || (ch->filter.senders != NULL && !ch->whole_tenant);
     *out = ch->whole_tenant && !tenant_sweep_selects(ch, item);
-    if (!is_release(ch) || ch->filter.id[0] != '\0' || ch->filter.senders != NULL ||
-        item->state == PB__QUEUE_ITEM__STATE__NOTICE ||
-        (item->message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REMOTE)) != 0) {
+    if (*out || !is_release(ch) || is_named || item->state == PB__QUEUE_ITEM__STATE__NOTICE) {
         return OK;
     }
-    TRY(verb_backend(v, &backend));
-    TRY(tenant_hold_find(backend, item->message->originator, out));
-    if (!*out && strcmp(item->held, TENANT_HOLD_REASON) == 0) {
+    TRY(tenants_are_held(v, item, out));
+    if (!*out && !ch->whole_tenant && (item->message->flags & QUEUE_FLAG_FORWARDED) == 0 &&
+        strcmp(item->held, QUEUE_TENANT_HOLD_REASON) == 0) {
         TRY(lost_domain_blocks(v, shard, ch, item, out));
     }
     ch->met_held_tenant = ch->met_held_tenant || *out;
@@ -184,7 +206,7 @@ static enum err held_tenant_emit(struct verb *v, const Pb__Setting *setting, voi
     }
     const char *reason = hold->reason;
     if (!verb_has_role(v, ROLE_TENANT)) { /* A reseller's domains belong to different customers. */
-        reason = TENANT_HOLD_REASON;
+        reason = QUEUE_TENANT_HOLD_REASON;
     }
     VERB_ROW(v, {"tenant", .text = t->name}, {"since", .number = hold->since_ms}, {"reason", .text = reason});
     if (verb_form(v) == FORM_LINES) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 extern "C" {
+#include "proto/mail/queue_forward.h"
 #include "storage/apply/delivery/short_notice.h"
 #include "storage/driver/handoff_driver.h"
 }
@@ -455,6 +456,23 @@ TEST_F(GivingUp, a_lease_outlasts_the_removal_and_the_account_goes_with_its_last
     one.purge_all();
     EXPECT_EQ("", queue() + one.check());
     EXPECT_TRUE(rows_of(1).empty() && one.body_dead(body));
+}
+
+TEST_F(GivingUp, of_a_held_tenants_mail_only_the_forwards_of_wanted_mail_do_not_expire)
+{
+    const auto after_a_month = [&](uint32_t flags) {
+        TestMail held = forward(kAlice, flags, QUEUE_NOTIFY_NEVER);
+        held.hold = QUEUE_FORWARD_HOLD_REASON;
+        post(held);
+        age(30 * uint64_t{kDayMs});
+        return clear();
+    };
+    one.level = LEVEL_HELD_FORWARDS - 1;
+    EXPECT_EQ("", after_a_month(kProven | QUEUE_FLAG_FORWARDED));
+    one.level = LEVEL_HELD_FORWARDS;
+    EXPECT_EQ("held a@x", after_a_month(kProven | QUEUE_FLAG_FORWARDED));
+    EXPECT_EQ("", after_a_month(kUnproven | QUEUE_FLAG_EXPENDABLE));
+    EXPECT_EQ("", after_a_month(0));
 }
 
 TEST_F(GivingUp, the_hold_of_a_removed_account_passes_to_all_its_parcels_which_do_not_expire)

@@ -1,0 +1,29 @@
+#include "proto/mail/queue_forward.h"
+
+#include <string.h>
+
+#include "proto/mail/queue.h"
+
+bool queue_hold_is_tenants(const char *reason)
+{
+    return strcmp(reason, QUEUE_TENANT_HOLD_REASON) == 0 || strcmp(reason, QUEUE_FORWARD_HOLD_REASON) == 0;
+}
+
+static bool names_one_alias(const Pb__QueueMessage *m)
+{
+    return m->forwarder[0] != '\0' && strcmp(m->forwarder, "*") != 0;
+}
+
+/* Notices and reports have QUEUE_FLAG_FORWARDED too. A held forward with the null sender differs by naming its alias.
+ */
+bool queue_message_is_forward(const Pb__QueueMessage *m)
+{
+    const uint32_t examined = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_JOURNAL | QUEUE_FLAG_REMOTE | QUEUE_FLAG_LOCAL;
+    const bool is_notice = m->kind == PB__QUEUE_KIND__KIND_NOTICE || m->reverse_path[0] == '\0';
+    return (m->flags & examined) == QUEUE_FLAG_FORWARDED && (!is_notice || names_one_alias(m));
+}
+
+const char *queue_message_other_alias(const Pb__QueueMessage *m)
+{
+    return names_one_alias(m) && (m->passed_on || queue_message_is_forward(m)) ? m->forwarder : "";
+}
