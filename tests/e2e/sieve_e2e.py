@@ -425,6 +425,15 @@ class Sending(SieveCase):
         eventually(lambda: self.events(message).count("failed") == 2, "the smarthost without TLS to be refused for the mail and its bounce")
         self.assertEqual(self.left(target) + self.left(sender), [])
 
+    def test_replies_and_notifications_inherit_requiretls(self):
+        for options, expected in ([], 1), (["REQUIRETLS"], 0):
+            phone, sender = fresh(), fresh("proven.test")
+            user = self.ruled(f'require ["vacation", "enotify"]; vacation "Away."; notify "mailto:{phone}";')
+            client = self.smtp()
+            client.starttls(context=self.tls())
+            self.assertRegex(chunked(client, sender, user, note(user, author=sender), options), "^250 ")
+            self.assertEqual([len(self.left(address)) for address in (phone, sender)], [expected] * 2)
+
 
 class WithoutRelaying(SieveCase):
     settings = {"relay.accept": "false", "relay.enabled": "false"}
