@@ -27,6 +27,7 @@ static enum err app_password_try(struct auth_attempt *t, struct slice password, 
     }
     t->account.grant.app_password = app_password_id(p);
     t->account.grant.expires_s = p->expires_s;
+    t->account.grant.cannot_submit = (p->protocols & LOGIN_SUBMISSION) == 0;
     TRY(attempt_recall(t));
     return attempt_admit(t);
 }

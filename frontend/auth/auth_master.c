@@ -180,8 +180,10 @@ static enum err user_enter(struct auth_attempt *t, const Pb__Setting *master)
     TRY(e);
     t->account.grant.master = master->master->id;
     snprintf(t->account.grant.master_name, sizeof(t->account.grant.master_name), "%s", master->name);
-    if (t->protocol ==
-        LOGIN_SUBMISSION) { /* a disabled, suspended or restricted user can be entered, but cannot send */
+    /* A master can enter a disabled, suspended or restricted user, but cannot send as that user. */
+    t->account.grant.cannot_submit =
+        (master->master->protocols & LOGIN_SUBMISSION) == 0 || t->state->disabled || t->target->suspended;
+    if (t->protocol == LOGIN_SUBMISSION) {
         TRY(attempt_tenant_check(t));
         TRY(attempt_access_check(t));
         return attempt_admit(t);

@@ -2,6 +2,7 @@
 """Sieve for messages that are in a mailbox: at events (IMAPSIEVE, RFC 6785) and on demand (FILTER=SIEVE)."""
 # Covers: frontend/sieve_host frontend/sieve/mail frontend/imap/sieve frontend/sieve/calls
 
+import imaplib
 import os
 import re
 import signal
@@ -243,6 +244,28 @@ class Filter(Scripted):
         self.assertEqual(self.flags("INBOX"), [{"\\Deleted"}, set(), set()])
         self.assertEqual(self.flags("Lists/News"), [set()])
         self.assertEqual(self.filtered('fileinto "inbox";'), [])
+
+    def test_only_a_login_that_may_use_submission_sends_mail(self):
+        def sent_by(name: str, password: str, to: str) -> bool:
+            with imaplib.IMAP4("127.0.0.1", self.server.ports["imap"]) as c:
+                c.login(name, password)
+                c.select("INBOX")
+                c.xatom("FILTER", "SIEVE SCRIPT", f'"redirect \\"{to}\\";"', "ALL")
+                refused = b"may not use submission" in c.response("FILTERED")[1][0]
+            self.assertEqual(self.flags("INBOX"), [set()] if refused else [{"\\Deleted"}])
+            return not refused
+
+        self.c.append("INBOX", message("one"))
+        self.server.ctl("master", "add", "reader", stdin="masters-secret\n")
+        self.assertFalse(sent_by(self.user + "*reader", "masters-secret", "never@remote.test"))
+        device = self.server.ctl("password", "add", self.user, "phone", "--protocols", "imap").stdout.strip()
+        self.assertFalse(sent_by(self.user, device, "never@remote.test"))
+        self.server.ctl("access", "set", self.user, "--protocols", "imap")
+        self.assertFalse(sent_by(self.user, self.server.passwords[self.user], "never@remote.test"))
+        self.server.ctl("access", "set", self.user, "--protocols", "imap,submission")
+        eventually(lambda: sent_by(self.user, self.server.passwords[self.user], "allowed@remote.test"), "the restriction to end")
+        self.left_for("allowed@remote.test")
+        self.assertEqual(self.remote.messages_to("never@remote.test"), [])
 
     def test_imaplib_runs_the_stored_scripts(self):
         self.deliver(self.user, message("one"), "boss@remote.test")

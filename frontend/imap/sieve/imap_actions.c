@@ -1,5 +1,6 @@
 #include "frontend/imap/sieve/imap_actions.h"
 
+#include "frontend/backend/access_check.h"
 #include "frontend/backend/copy.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
@@ -195,11 +196,20 @@ static enum err send_actions(const struct imap_actions *a, struct disposal *disp
     const struct spooled_message *whole = NULL;
     bool sends = result_has(a->result, SIEVE_ACTION_GENERATED);
     bool refused = false;
+    bool allowed = true;
     if (result_has(a->result, SIEVE_ACTION_REDIRECT)) {
         whole = &a->mail->spooled;
         sends = true;
     }
     if (!sends && a->result->failed == NULL) {
+        return OK;
+    }
+    if (sends) {
+        TRY(backend_access_may_submit(s->cfg->scripts->backend, &s->account, &allowed));
+    }
+    if (!allowed) {
+        disposal->kept = disposal->kept || whole != NULL;
+        a->outcome->problem = "this login may not use submission, so the script has sent no mail";
         return OK;
     }
     TRY(script_send(s->cfg->scripts, &s->account, a->job, a->result, whole, &refused));
