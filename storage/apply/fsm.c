@@ -2,6 +2,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/cluster/level.h"
+#include "proto/rpc/method.h"
 #include "replication/volume.h"
 #include "storage/apply/audit_prefix.h"
 #include "storage/apply/backup_entries.h"

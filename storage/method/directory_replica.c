@@ -1,5 +1,6 @@
 #include "storage/method/directory_replica.h"
 
+#include "proto/rpc/method.h"
 #include "replication/replica_read.h"
 #include "storage/apply/context/entry.h"
 

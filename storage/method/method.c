@@ -1,6 +1,7 @@
 #include "storage/method/method.h"
 
 #include "proto/mail/actor.h"
+#include "proto/rpc/method.h"
 #include "storage/apply/context/op.h"
 #include "storage/apply/restoring.h"
 #include "storage/method/read.h"

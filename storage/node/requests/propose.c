@@ -4,6 +4,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/method.h"
 #include "proto/schema/migration.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/audit_prefix.h"

@@ -9,6 +9,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/pool.h"
 #include "proto/base/verified.h"
+#include "proto/rpc/method.h"
 #include "storage/method/abuse_sums.h"
 #include "storage/method/activity.h"
 #include "storage/method/directory_replica.h"

@@ -4,6 +4,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/rpc/method.h"
 #include "storage/directory/tables.h"
 #include "storage/node/cluster/node_table.h"
 

@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "deploy/admin/verbs/context/note.h"
 #include "deploy/admin/verbs/context/text.h"
+#include "proto/rpc/method.h"
 
 #define RESTORED_MS 1000 /* for the map to say that a restore has ended */
 
