@@ -20,14 +20,15 @@ static bool begins_field(struct slice text, const char *name)
     return at < text.n && text.p[at] == ':';
 }
 
-/* Mail programs differ on where a field begins, and some show Sender in place of a missing From. A long header may be
- * incomplete. */
+/* Mail programs differ on where a field begins, and some show Sender in place of a missing From. None finds a field
+ * behind a visible character, as in a signature's "h=subject:from:to". A long header may be incomplete. */
 bool dmarc_may_name_author(struct slice header)
 {
     bool found = header.n > AUTHORLESS_BYTES_MAX;
     for (size_t i = 0; i < header.n && !found; i++) {
         const struct slice rest = slice_sub(header, i, header.n);
-        found = (i == 0 || header.p[i - 1] != '-') && (begins_field(rest, "From") || begins_field(rest, "Sender"));
+        const bool may_begin = i == 0 || header.p[i - 1] <= ' ' || header.p[i - 1] > '~';
+        found = may_begin && (begins_field(rest, "From") || begins_field(rest, "Sender"));
     }
     return found;
 }
