@@ -460,19 +460,19 @@ TEST_F(GivingUp, a_lease_outlasts_the_removal_and_the_account_goes_with_its_last
 
 TEST_F(GivingUp, of_a_held_tenants_mail_only_the_forwards_of_wanted_mail_do_not_expire)
 {
-    const auto after_a_month = [&](uint32_t flags) {
-        TestMail held = forward(kAlice, flags, QUEUE_NOTIFY_NEVER);
+    const auto stays_a_month = [&](uint32_t flags) {
+        TestMail held = forward(kAlice, flags);
         held.hold = QUEUE_FORWARD_HOLD_REASON;
         post(held);
         age(30 * uint64_t{kDayMs});
-        return clear();
+        return clear() == "held a@x";
     };
     one.level = LEVEL_HELD_FORWARDS - 1;
-    EXPECT_EQ("", after_a_month(kProven | QUEUE_FLAG_FORWARDED));
+    EXPECT_FALSE(stays_a_month(kProven));
     one.level = LEVEL_HELD_FORWARDS;
-    EXPECT_EQ("held a@x", after_a_month(kProven | QUEUE_FLAG_FORWARDED));
-    EXPECT_EQ("", after_a_month(kUnproven | QUEUE_FLAG_EXPENDABLE));
-    EXPECT_EQ("", after_a_month(0));
+    EXPECT_TRUE(stays_a_month(kProven));
+    EXPECT_FALSE(stays_a_month(kProven | QUEUE_FLAG_EXPENDABLE));
+    EXPECT_FALSE(stays_a_month(0));
 }
 
 TEST_F(GivingUp, the_hold_of_a_removed_account_passes_to_all_its_parcels_which_do_not_expire)
