@@ -145,7 +145,8 @@ class Directory(case.ServerCase):
     users = ()
 
     def apply(self, tenant, domain, users, **more):
-        document = {"tenant": tenant, "domains": [{"domain": domain, "no_dkim": True, "pending": False}],
+        proven = {"pending": False} if self.server.program == pillarbox.binary() else {}  # The older program has no pending domains.
+        document = {"tenant": tenant, "domains": [{"domain": domain, "no_dkim": True, **proven}],
                     "users": [{"user": f"{u}@{domain}", "password_hash": HASH} for u in users], **more}
         self.server.ctl("apply", "-", "--write", "--prune", stdin=json.dumps(document))
 

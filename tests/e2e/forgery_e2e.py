@@ -87,6 +87,12 @@ honest.test TXT "v=spf1 ip4:127.0.0.1 -all"
         self.assertRegex(transact(self.smtp(), PROVEN, [alias], b"Subject: cron\r\n\r\nHello.\r\n"), "^250 ")
         self.assertRegex(self.copy_for("cron@far.test", "cron").sender, "^SRS0=.*@bank.test$")
 
+    def test_a_signature_that_lists_from_is_no_author(self):
+        user, = self.people("signed", 1)
+        signature = b"DKIM-Signature: v=1; a=rsa-sha256; d=proven.test; s=none; h=subject:from:to; bh=AAAA; b=AAAA\r\n"
+        self.assertRegex(transact(self.smtp(), PROVEN, [user], signature + b"Date: Sat, 9 Jan 2027 12:00:00 +0000\r\n\r\nHello.\r\n"), "^250 ")
+        self.stored(user, 1)
+
     def test_a_forgery_in_the_hosts_own_domain_keeps_its_sender_or_gets_no_identity(self):
         alias = self.alias("contact", "contact@far.test")
         user, = self.people("journaled", 1)

@@ -219,6 +219,7 @@ class Unresolved(RefusalCase):
         self.assertEqual(health.verdict(self.server)["status"], "ok")
 
     def test_records_end_the_findings_though_the_root_zone_fails(self):
+        self.server.ctl("domain", "dmarc", "example.test", "mark")  # Otherwise the missing DMARC record would defer the message.
         self.submit(self.server, "far@far.test")
         health.finds(self.server, "resolver_down", severity="warning")
         with smtplib.SMTP("127.0.0.1", self.server.ports["smtp"], "client.example.test") as client:
