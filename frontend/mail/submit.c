@@ -584,25 +584,21 @@ static enum err rcpts_mark_held(const struct submit *s, struct submit_mail *io)
     return OK;
 }
 
-/* Holds the row if the tenant of its sender is on hold, or that of an alias, forward or script that passes it on. An
- * earlier reason for a hold stays. Call this when the row is complete. */
+/* Holds a complete row if its sender, the alias of its recipients or the script that redirects it belongs to a tenant
+ * on hold. A row that is already held keeps its reason. */
 static enum err row_set_tenant_hold(const struct submit *s, const struct submit_mail *mail,
                                     const struct submit_rcpt *first, struct row *row)
 {
-    const char *forwarder = first->alias_held ? first->alias : mail->originator;
-    const bool forwards = (row->message.flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_LOCAL)) == QUEUE_FLAG_FORWARDED;
+    const bool redirects_out =
+        (row->message.flags & QUEUE_FLAG_REDIRECTED) != 0 && row->mail.n_parcels > 0 && !first->local;
     bool held = first->alias_held;
     TRY(tenant_hold_apply(s->cfg->backend, &s->charged, &row->mail));
-    if (!held && forwards && row->mail.n_parcels > 0 && !ignores_forward_holds(s, mail)) {
-        TRY(tenant_hold_find_forward(s->cfg->backend, forwarder, first->address, &held));
+    if (held) {
+        row->message.forwarder = first->alias; /* `queue release --tenant` selects the row by this address. */
+    } else if (redirects_out) {
+        TRY(tenant_hold_find_forward(s->cfg->backend, mail->originator, first->address, &held));
     }
-    if (!held) {
-        return OK;
-    }
-    if (first->alias_held || !mail_address_has_at(slice_str(row->message.forwarder))) {
-        row->message.forwarder = row_text(forwarder); /* The tenant's release finds the row by this. */
-    }
-    if (row->mail.hold[0] == '\0') {
+    if (held && row->mail.hold[0] == '\0') {
         row->mail.hold = row_text(QUEUE_FORWARD_HOLD_REASON);
     }
     return OK;

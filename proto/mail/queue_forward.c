@@ -14,13 +14,14 @@ static bool names_one_alias(const Pb__QueueMessage *m)
     return m->forwarder[0] != '\0' && strcmp(m->forwarder, "*") != 0;
 }
 
-/* Notices and reports have QUEUE_FLAG_FORWARDED too. A held forward with the null sender differs by naming its alias.
- */
+/* Notices and reports also have QUEUE_FLAG_FORWARDED. A message that looks like a notice counts as forwarded only if a
+ * script has redirected it, or if it names its alias, as every row that was queued for a held alias does. */
 bool queue_message_is_forward(const Pb__QueueMessage *m)
 {
     const uint32_t examined = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_JOURNAL | QUEUE_FLAG_REMOTE | QUEUE_FLAG_LOCAL;
     const bool is_notice = m->kind == PB__QUEUE_KIND__KIND_NOTICE || m->reverse_path[0] == '\0';
-    return (m->flags & examined) == QUEUE_FLAG_FORWARDED && (!is_notice || names_one_alias(m));
+    return (m->flags & examined) == QUEUE_FLAG_FORWARDED &&
+           (!is_notice || (m->flags & QUEUE_FLAG_REDIRECTED) != 0 || names_one_alias(m));
 }
 
 const char *queue_message_other_alias(const Pb__QueueMessage *m)

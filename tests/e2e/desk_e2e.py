@@ -199,6 +199,21 @@ class Holds(Desk):
         self.provider.post("/queue/release", {"tenant": "mixed"})
         self.real.wait_messages(3, to="aliased@outside.test")
 
+    def test_a_hold_does_not_show_where_another_customers_alias_leads(self):
+        own, other = self.tenant("nosy"), self.tenant("private")
+        other.put("/aliases/home@private.test", {"targets": ["secret@outside.test"]})
+        own.put("/aliases/both@nosy.test", {"targets": ["direct@outside.test", "home@private.test"]})
+        self.server.ctl("sieve", "put", "u@nosy.test", "--activate", stdin='redirect "bounced@outside.test";')
+        self.provider.post("/queue/hold", {"tenant": "nosy"})
+        self.assertRegex(self.arrive("both@nosy.test"), "^250 ")
+        self.assertNotIn("secret@", json.dumps([own.items("/queue"), own.items("/trace")]))
+        self.real.wait_messages(1, to="secret@outside.test")
+        self.assertRegex(transact(self.smtp(), "", ["u@nosy.test"], make_message("daemon@outside.test")), "^250 ")
+        eventually(lambda: self.held_recipients("nosy") == ["bounced", "direct"], "the tenant's own forwards to be held")
+        self.provider.post("/queue/release", {"tenant": "nosy"})
+        for name in "bounced", "direct":
+            self.real.wait_messages(1, to=f"{name}@outside.test")
+
     def test_a_held_tenant_sends_nothing_through_lists_or_vacation_replies(self):
         bulk, friend = self.tenant("bulk"), self.tenant("friend")
         bulk.put("/aliases/all@bulk.test", {"targets": [f"m{n}@members.test" for n in range(1200)]})
