@@ -66,7 +66,7 @@ struct login_grant {
     int64_t expires_s;     /* when the session must end; 0: never */
     char master_name[33];  /* LOGIN_LABEL_BYTES_MAX */
     uint32_t protocol;     /* The LOGIN_* bit of the login. */
-    bool cannot_submit;    /* Submission would refuse this application password, or this master. */
+    bool cannot_submit;    /* The application password or master user is not allowed to send mail. */
     uint8_t client[16];    /* The client's address, as in struct network_address. */
 };
 

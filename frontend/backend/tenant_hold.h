@@ -7,10 +7,11 @@
 
 /* Whether the owner of this address's domain is on hold. */
 MUST_CHECK enum err tenant_hold_find(struct backend *b, const char *address, bool *out);
-/* Whether `alias` is a relayed domain that merely hands the recipient's incoming mail to its own server. */
+/* Returns whether `alias` is "@DOMAIN" and the recipient is in that domain. This identifies incoming mail for a relayed
+ * domain, which a tenant's hold does not stop. */
 bool tenant_hold_spares_relayed(const char *alias, const char *recipient);
-/* Whether the owner of an alias, a forward or a script is on hold, so that it must not pass mail on to the recipient.
- */
+/* Sets *out to whether mail that `alias` forwards to the recipient must be held because the alias's tenant is on hold.
+ * `alias` may also be the address of a user who has a forward or a script. */
 MUST_CHECK enum err tenant_hold_find_forward(struct backend *b, const char *alias, const char *recipient, bool *out);
 /* Makes a mail for other servers start on hold if a user of a held tenant sends it. Another hold takes precedence.
  * charged: the user whose limits apply. If its id is 0, the mail's originator counts as the sender. */

@@ -549,13 +549,14 @@ static void row_set_quarantined(const struct submit *s, struct row *row)
 
 /* --- the holds of tenants --- */
 
-/* Bounces and reports must arrive also while a tenant is on hold. */
+/* Bounces and reports are delivered even through the alias of a tenant on hold. */
 static bool ignores_forward_holds(const struct submit *s, const struct submit_mail *mail)
 {
     return s->kind == SUBMIT_NOTICE || s->kind == SUBMIT_REPORT || is_returned(s, mail);
 }
 
-/* Sets alias_held, so that those recipients get rows of their own. The recipients are copied only if one is held. */
+/* Marks the recipients whose alias belongs to a tenant on hold, so that they are queued in separate rows. If there are
+ * any, io->rcpts is replaced with a marked copy. */
 static enum err rcpts_mark_held(const struct submit *s, struct submit_mail *io)
 {
     struct submit_rcpt *copy = NULL;
@@ -604,7 +605,7 @@ static enum err row_set_tenant_hold(const struct submit *s, const struct submit_
     return OK;
 }
 
-/* --- adding --- */
+/* --- adding recipients --- */
 
 /* Adds a row for those of the n recipients from `first` on that can share one with it. */
 static enum err add_row(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first, size_t n)

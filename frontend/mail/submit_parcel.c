@@ -24,7 +24,7 @@ bool submit_rcpts_share_row(const struct submit_rcpt *a, const struct submit_rcp
         return false;
     }
     if (a->alias_held && strcmp(mail_address_domain(a->alias), mail_address_domain(b->alias)) != 0) {
-        return false; /* Each tenant is released by itself. */
+        return false; /* The domains may belong to different tenants, which are released separately. */
     }
     if (a->list || b->list) { /* The lists of one row share their progress, so a member of several gets one copy. */
         return a->list == b->list;

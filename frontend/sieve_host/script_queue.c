@@ -186,6 +186,7 @@ enum err script_queue_generated(struct script_plan *p, const struct sieve_genera
     TRY(submit_content_of_reply(&signed_content, content, p->host->account, generated->author));
     struct submit s = submit_of_plan(p, SUBMIT_REPLY, &signed_content);
     s.reverse_path = generated->reverse_path;
-    s.flags = p->mail->flags & QUEUE_FLAG_REQUIRETLS; /* The reply quotes the message (RFC 8689, 6). */
+    /* A reply quotes parts of the original message, so it inherits REQUIRETLS (RFC 8689, 6). */
+    s.flags = p->mail->flags & QUEUE_FLAG_REQUIRETLS;
     return outcome_take_mails(p, &s, to, io);
 }

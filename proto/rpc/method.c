@@ -42,7 +42,7 @@
 #include "proto/schema/usage.pb-c.h"
 #include "proto/schema/webhook.pb-c.h"
 
-/* The words of the table's columns. */
+/* The short names that the columns of method_table.h use. */
 #define NONE NULL
 #define RESULT(name, message) &pb__op_##name##_result__descriptor
 #define OPERATOR METHOD_CALLER_OPERATOR

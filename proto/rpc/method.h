@@ -1,4 +1,4 @@
-/* What is known of each RPC method from its row in method_table.h. */
+/* Looks up an RPC method's messages, permitted callers and traits in method_table.h. */
 #pragma once
 
 #include "proto/base/err.h"
@@ -20,21 +20,21 @@ enum method_caller {
     METHOD_CALLER_FRONTEND_SOME = 1 << 1, /* Only the requests that storage/node/requests/callers.c accepts. */
     METHOD_CALLER_API = 1 << 2,
     METHOD_CALLER_API_SOME = 1 << 3, /* Only the requests that storage/node/requests/api_methods.c accepts. */
-    METHOD_CALLER_MX = 1 << 4,       /* For these two, the descriptor's `grant_check` may refuse a request. */
+    METHOD_CALLER_MX = 1 << 4,       /* `grant_check` may still refuse a request of MX or RELAY. */
     METHOD_CALLER_RELAY = 1 << 5,
 };
 
-/* The absence of a trait is always safe, and costs at most time or space. */
+/* Properties that let storage handle a method specially. Omitting a trait is safe, but may cost time or space. */
 enum method_trait {
     /* It concerns nodes and shards instead of mail, so a shard accepts it while a backup is restored into it. */
     METHOD_TRAIT_DURING_RESTORE = 1 << 0,
-    /* The write only prepares a change, or comes by the thousand. It needs an audit line only if it names a change. */
+    /* The write is preparatory or very frequent, so it is audited only if the request describes a change. */
     METHOD_TRAIT_MINOR = 1 << 1,
     /* The write changes no row of a node or a shard, so nodes need not read those tables again. */
     METHOD_TRAIT_KEEPS_TABLES = 1 << 2,
     /* A replica of the directory may answer reads before it knows that this write is committed. */
     METHOD_TRAIT_KEEPS_ANSWERS = 1 << 3,
-    /* The write may need the pages of a thousand stored messages. */
+    /* The write can access up to a thousand messages, so it may have to read many pages from disk. */
     METHOD_TRAIT_BULK = 1 << 4,
 };
 

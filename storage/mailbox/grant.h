@@ -22,7 +22,7 @@ struct grant_context {
     struct grant_mail *mails; /* A grant_checker adds to them. */
 };
 
-/* Decides without any stored state. Returns ERR_PERM, or an error of decoding. */
+/* Checks a request's arguments without reading the store. Returns ERR_PERM to refuse them, or a decoding error. */
 typedef enum err (*grant_checker)(struct grant_context *g, const void *request);
 
 static inline MUST_CHECK enum err grant_if(bool granted)

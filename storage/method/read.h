@@ -24,7 +24,8 @@ struct storage_method {
     bool volume;               /* storage_method_volume: run is NULL */
     bool by_replica;           /* storage_method_by_replica */
     struct access_rule access; /* what a guest needs; it is checked before run */
-    grant_checker grant_check; /* May be NULL. */
+    /* Checks the arguments of an MX frontend's or a relay's request. NULL accepts all. */
+    grant_checker grant_check;
     /* May be NULL. Looks at the packed request before it is unpacked (nesting). */
     enum err (*check)(struct slice packed);
     /* req: the unpacked request message. Appends the packed reply message to meta and raw bytes to attach. */

@@ -98,8 +98,8 @@ static void rows_set_forwarder(const struct submit *m, size_t first, const struc
     char *forwarder = forwarder_of(e, index);
     for (size_t i = first; i < m->n_mails && e->message_id != NULL; i++) {
         Pb__QueueMessage *row = m->mails[i]->message;
-        /* A user's own forward may lead on to others' forwards, which that user must not see. A row that names its
-         * alias already may have only some of the mail's recipients. */
+        /* A user's own forward may lead on to others' forwards, which that user must not see. If submit_add has set the
+         * row's alias, that more precise value is kept. */
         if (!mail_address_has_at(slice_str(row->forwarder)) &&
             (strcmp(forwarder, from->originator) != 0 || (e->user != NULL && e->author != NULL))) {
             row->forwarder = forwarder;

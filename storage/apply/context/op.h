@@ -102,7 +102,8 @@ struct storage_op {
     /* May be NULL. Replaces both where the level depends on what a field holds. */
     uint8_t (*level_of)(struct slice request);
     struct access_rule access; /* what a guest needs; it is checked before prepare */
-    grant_checker grant_check; /* May be NULL. It runs before the request is proposed. */
+    /* Checks the arguments of an MX frontend's or a relay's request before it is proposed. NULL accepts all. */
+    grant_checker grant_check;
     /* What prepare leaves for commit, a structure of the operation's own: it is zero at first, and NULL when there are
      * no bytes of it. */
     size_t plan_bytes;

@@ -115,7 +115,8 @@ static enum err notice_expire(struct queue_parcel *p)
     return queue_failure_of_notice(p, "the sender could not be told for a day");
 }
 
-/* The tenant's hold is not the fault of the people whose mail it forwards, so only their spam may expire. */
+/* Returns whether the parcel is forwarded mail that a tenant's hold has stopped. Other people wrote that mail, so it
+ * does not expire during the hold, unless it is spam. */
 static bool waits_for_tenant(const struct queue_parcel *p)
 {
     return p->mail.q->ox->head.level >= LEVEL_HELD_FORWARDS && p->row.state == PARCEL_HELD &&

@@ -167,10 +167,10 @@ static bool caller_may(const struct callers *c, struct rpc_request *r)
     if (method == METHOD_MAP && is_nodes_map(r)) {
         return false;
     }
-    if (r->caller == RPC_CALLER_API) { /* This node checks it also for the node that it is passed on to. */
+    if (r->caller == RPC_CALLER_API) { /* A request is checked here before it is forwarded. */
         return api_may_call(method, r->meta);
     }
-    r->head.forward = false; /* The next node would take it for a request of this one. */
+    r->head.forward = false; /* A forwarded request would get this node's rights. */
     return method_allows(method, METHOD_CALLER_FRONTEND) ||
            (method_allows(method, METHOD_CALLER_FRONTEND_SOME) && frontend_may_ask(r));
 }

@@ -236,8 +236,8 @@ static enum err deleted_page_sweep(struct verb *v, struct verb_expunge *x, const
     return OK;
 }
 
-/* Storage keeps the messages of a deleted folder only when it purges that folder, and shows those of a large COPY only
- * when that ends. Either usually takes a second. */
+/* Reads a page, and first waits for hidden messages. Those of a deleted folder become searchable when storage purges
+ * the folder, and those of a large COPY when the COPY ends. Either usually takes a second. */
 static enum err deleted_page_read(struct verb *v, struct verb_expunge *x, const Pb__ReadMatches *req,
                                   const Pb__ReadMatchesResult **out)
 {

@@ -298,7 +298,8 @@ static bool first_backup_is_due(const struct health_survey *s, uint64_t age_max_
     return due;
 }
 
-/* The strictest limit counts, so that one node's default does not relax what an operator has set on another. */
+/* Returns the smallest non-zero storage.backup_age_max of all nodes, or 0. The default on one node must not override a
+ * stricter value on another. */
 static uint64_t backup_age_limit(const struct health_survey *s)
 {
     uint64_t limit_s = 0;

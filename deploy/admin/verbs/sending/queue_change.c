@@ -407,7 +407,7 @@ enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
     TRY(state_check(v, &ch));
     if (ch.filter.senders != NULL && ch.filter.kinds == 0 &&
         (how == PB__OP_QUEUE_CHANGE__HOW__DROP || how == PB__OP_QUEUE_CHANGE__HOW__BOUNCE)) {
-        ch.filter.senders->with_forwards = false; /* What the tenant forwards is other people's mail. */
+        ch.filter.senders->with_forwards = false; /* Other people wrote that mail, so it is spared. */
     }
     if (releases_accounts(&ch)) {
         released = verb_queue_release_accounts(v, ch.filter.from, &ch.accounts);

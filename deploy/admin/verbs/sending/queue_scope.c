@@ -143,7 +143,8 @@ struct tenant_domain {
     bool is_owned;
 };
 
-/* *io remembers the last answer. The parcels of one user follow each other, so the directory is rarely asked. */
+/* Sets io->is_owned to whether the selected tenant owns the address's domain. The directory is queried only if the
+ * domain differs from that of the previous call, which is rare because parcels are ordered by account. */
 static enum err tenant_domain_ask(struct verb *v, const char *address, struct tenant_domain *io)
 {
     const Pb__HostedDomain *owner = NULL;

@@ -26,7 +26,7 @@ bool verb_queue_changes_tenant(const struct queue_change *ch)
            (is_release(ch) || ch->how == PB__OP_QUEUE_CHANGE__HOW__HOLD);
 }
 
-/* Whether the item is incoming mail of a relayed domain, which no forward has passed on. */
+/* Returns whether the item is incoming mail for a relayed domain. A tenant's hold does not stop such mail. */
 static bool is_relayed(const Pb__QueueItem *item)
 {
     return tenant_hold_spares_relayed(item->message->originator, item->parcel->rcpts[0]->address);
@@ -70,7 +70,7 @@ static enum err lost_domain_blocks(struct verb *v, struct shard_id shard, const 
     return OK;
 }
 
-/* Whether the tenant of the item's sender is on hold, or that of an address that passes the item on. */
+/* Sets *out to whether the item's sender, or an address that forwards the item, belongs to a tenant on hold. */
 static enum err tenants_are_held(struct verb *v, const Pb__QueueItem *item, bool *out)
 {
     struct backend *backend;
