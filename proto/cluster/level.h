@@ -150,3 +150,8 @@
 #define LEVEL_EXPLICIT_MOVES 12  /* A domain changes its tenant only if the request asks for that. */
 #define LEVEL_HELD_FORWARDS 12   /* A tenant's hold also stops the mail that its aliases and users pass on. */
 #define LEVEL_INHERITED_ONCE 12  /* Queued mail that two sites deliver after a failover reaches a mailbox once. */
+#define LEVEL_TOKEN_CREATORS 12  /* A token has no more access than the person who created it. */
+#define LEVEL_SUSPENSIONS 12  /* A mailbox's forward, scripts and shares can be suspended until they are confirmed. */
+#define LEVEL_ENDED_GRANTS 12 /* Memberships and rights to send end with their address, and a restore returns them. */
+#define LEVEL_OUTGOING_POLICY 12 /* Holds and access restrictions apply to every path by which a user's mail leaves.   \
+                                  */
