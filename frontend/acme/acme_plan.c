@@ -12,6 +12,11 @@
 
 /* --- names --- */
 
+static bool is_of_host(const Pb__Setting *setting)
+{
+    return setting->kind == PB__SETTING_KIND__SETTING_ACME_HOST;
+}
+
 static enum err label_add(struct acme_plan *p, struct slice label)
 {
     if (p->n_labels == ACME_LABELS_MAX || !(domain_name_valid(label, DOMAIN_HOST_LABEL) || slice_eq_str(label, "@"))) {
@@ -81,7 +86,7 @@ static enum err wanted_for(const struct acme_plan *p, const Pb__Setting *setting
         return OK;
     }
     TRY(e);
-    if (setting->kind == PB__SETTING_KIND__SETTING_ACME_HOST) {
+    if (is_of_host(setting)) {
         wanted_add(w, "@", ascii);
         return OK;
     }
@@ -103,7 +108,7 @@ static bool wanted_has(const struct wanted *w, const char *name)
 
 Pb__AcmeNames *acme_names_of(const Pb__Setting *setting)
 {
-    if (setting->kind == PB__SETTING_KIND__SETTING_ACME_HOST) {
+    if (is_of_host(setting)) {
         return setting->acme_host;
     }
     return setting->acme_domain;
@@ -181,7 +186,7 @@ int64_t acme_name_due_s(const struct acme_plan *p, const Pb__AcmeName *name)
 
 static enum acme_urgency urgency_of(const Pb__Setting *setting, const Pb__AcmeName *name)
 {
-    if (setting->kind == PB__SETTING_KIND__SETTING_ACME_HOST || name->expires_s > name->next_try_s) {
+    if (is_of_host(setting) || name->expires_s > name->next_try_s) {
         return ACME_URGENT;
     }
     if (name->failures == 0) {

@@ -5,6 +5,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/mail/setting_kind.h"
 #include "proto/message/mail_address.h"
 
 #define KEY_BYTES_MAX 512
@@ -33,13 +34,6 @@ static const Pb__Setting *only_setting(const Pb__ReadSettingsResult *r)
     return r->settings[0];
 }
 
-/* Mail is refused if one of these is missing, so only the leader may say that. */
-static bool absence_refuses(Pb__SettingKind kind)
-{
-    return kind == PB__SETTING_KIND__SETTING_IDENTITIES || kind == PB__SETTING_KIND__SETTING_SRS ||
-           kind == PB__SETTING_KIND__SETTING_SRS_SENDER;
-}
-
 static enum err settings_query(struct backend *b, const Pb__ReadSettings *req, bool briefly, struct arena *arena,
                                const Pb__Setting **out)
 {
@@ -50,7 +44,7 @@ static enum err settings_query(struct backend *b, const Pb__ReadSettings *req, b
     uint64_t as_of_ms = clock_mono_ms(clock_system());
     if (briefly) {
         TRY(directory_try(b, &call, arena, &reply, &as_of_ms));
-    } else if (absence_refuses(req->kind)) {
+    } else if (setting_kind_has(req->kind, SETTING_NEEDS_LEADER)) {
         TRY(backend_call_as(b, &call, NULL, arena, &reply));
     } else {
         TRY(directory_read(b, &call, arena, &reply, &as_of_ms));

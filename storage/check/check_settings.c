@@ -23,7 +23,7 @@ static enum err setting_verify(const struct settings_walk *w, const char *text)
     }
     TRY(e);
     TRY(store_required(dir_setting_get(&w->run->store, w->kind, text, &arena, &setting)));
-    if (w->kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
+    if (setting_kind_has(w->kind, SETTING_INDEXES_LOGINS)) {
         TRY(check_login_names_of(&w->run->store, setting));
     }
     return dir_setting_check_owner(&w->run->store, &name);
@@ -84,7 +84,7 @@ static enum err check_written(const struct settings_walk *w, const struct key *p
 
 enum err check_settings(struct check_run *r)
 {
-    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+    SETTING_KINDS_FOREACH (k) {
         struct settings_walk w = {.run = r, .kind = k->id};
         struct key prefix;
         uint32_t count = 0;
@@ -96,7 +96,7 @@ enum err check_settings(struct check_run *r)
         if (!readable || count != w.count) {
             check_problem(r, &prefix, "a stored count of settings differs from the actual number");
         }
-        if (dir_setting_followed(k->id)) {
+        if ((k->traits & SETTING_WATCHED) != 0) {
             TRY(check_written(&w, &prefix));
         }
     }

@@ -1,9 +1,9 @@
 #include "storage/directory/settings.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "proto/base/scope.h"
-#include "proto/cluster/level.h"
-#include "proto/mail/login.h"
-#include "proto/mail/script.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/tenants.h"
 #include "storage/directory/login_names.h"
@@ -11,113 +11,24 @@
 #include "storage/mailbox/pb.h"
 
 #define SETTINGS_NAME_BYTES_MAX (DIR_LOCAL_BYTES_MAX + 1 + DIR_DOMAIN_BYTES_MAX)
-#define ONE_FOR_EACH_OWNER UINT32_MAX
 
-/* Apply refuses by these bounds, so changing one takes a new level. */
-const struct dir_setting_kind dir_setting_kinds[] = {
-    {PB__SETTING_KIND__SETTING_DKIM, LEVEL_QUEUE, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_IDENTITIES, LEVEL_QUEUE, DIR_SETTING_USER, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_LIMITS, LEVEL_QUEUE, DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN | DIR_SETTING_USER, 1024,
-     ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_ROUTE, LEVEL_QUEUE, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, 1000},
-    {PB__SETTING_KIND__SETTING_SRS, LEVEL_QUEUE, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_STS, LEVEL_QUEUE, DIR_SETTING_WORD, 8 * 1024, 50000},
-    {PB__SETTING_KIND__SETTING_QUOTA, LEVEL_ACCOUNTS, DIR_SETTING_DOMAIN, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_NAMESPACE, LEVEL_NAMESPACES, DIR_SETTING_DOMAIN, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_ACME_DOMAIN, LEVEL_ACME, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_ACME_HOST, LEVEL_ACME, DIR_SETTING_WORD, 16 * 1024, 1000},
-    {PB__SETTING_KIND__SETTING_ACME_ACCOUNT, LEVEL_ACME, DIR_SETTING_CLUSTER, 4 * 1024, 1},
-    {PB__SETTING_KIND__SETTING_ACME_CHALLENGES, LEVEL_ACME, DIR_SETTING_CLUSTER, 32 * 1024, 1},
-    {PB__SETTING_KIND__SETTING_ACME_LEASE, LEVEL_ACME, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_INCOMING, LEVEL_INCOMING, DIR_SETTING_DOMAIN, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_RECIPIENTS, LEVEL_RECIPIENTS, DIR_SETTING_DOMAIN | DIR_SETTING_BUCKET,
-     DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_SENDERS, LEVEL_RECIPIENTS, DIR_SETTING_USER, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_VACATION, LEVEL_VACATION, DIR_SETTING_USER, 10 * 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_REPORT_LEASE, LEVEL_REPORTS, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_HAS_SCRIPTS, LEVEL_SIEVE, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_SIEVE_GLOBAL, LEVEL_SIEVE, DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN,
-     SCRIPT_GLOBALS_BYTES_MAX, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_LOGIN_URL, LEVEL_EXTERNAL_LOGINS, DIR_SETTING_DOMAIN, 32 * 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_ISSUER, LEVEL_EXTERNAL_LOGINS, DIR_SETTING_WORD, 32 * 1024, 10000},
-    {PB__SETTING_KIND__SETTING_DOMAIN_ISSUER, LEVEL_EXTERNAL_LOGINS, DIR_SETTING_DOMAIN, 2048, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_BACKUP_LOCATION, LEVEL_ARCHIVE_DAMAGE, DIR_SETTING_WORD, 8 * 1024, 400},
-    {PB__SETTING_KIND__SETTING_BACKUP, LEVEL_BACKUP_TIME, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_ARCHIVE, LEVEL_ARCHIVE, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_DELIMITERS, LEVEL_DELIMITERS, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_OWNERSHIP, LEVEL_OWNERSHIP, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_BRANCHES, LEVEL_OWNERSHIP, DIR_SETTING_CLUSTER, 16 * 1024, 1},
-    {PB__SETTING_KIND__SETTING_COPY_MARK, LEVEL_OWNERSHIP, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_PUBLIC, LEVEL_PUBLIC, DIR_SETTING_WORD, 8 * 1024, 2},
-    {PB__SETTING_KIND__SETTING_SERVICES, LEVEL_SERVICES, DIR_SETTING_CLUSTER, 1024, 1},
-    {PB__SETTING_KIND__SETTING_BRAND, LEVEL_BRANDS, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_TENANT_HOLD, LEVEL_TENANT_HOLD, DIR_SETTING_WORD, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_SRS_SENDER, LEVEL_SRS_SENDERS, DIR_SETTING_WORD, 1024, 500000},
-    {PB__SETTING_KIND__SETTING_LOGIN_NAMES, LEVEL_LOGIN_NAMES, DIR_SETTING_USER, 2048, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_IMPORT_ID, LEVEL_PRUNE, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_LEAVER, LEVEL_LEAVER_FORWARD, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_FORMER_HOLDER, LEVEL_PRUNE, DIR_SETTING_WORD, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_TOTP, LEVEL_TOKENS, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_DISPLAY_NAME, LEVEL_DISPLAY_NAME, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_API_JOB, LEVEL_TOKENS, DIR_SETTING_WORD, 32 * 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_MASTER, LEVEL_MASTERS, DIR_SETTING_WORD, 16 * 1024, MASTERS_MAX},
-    {PB__SETTING_KIND__SETTING_RECOVERY, LEVEL_RECOVERY, DIR_SETTING_USER, 4096, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_LINK_RATE, LEVEL_RECOVERY, DIR_SETTING_WORD, 1024, 500000},
-    {PB__SETTING_KIND__SETTING_DOMAIN_MASTERS, LEVEL_MASTERS, DIR_SETTING_DOMAIN, 4096, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_TEAM, LEVEL_TEAMS, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_SHARING, LEVEL_SHARES, DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN, 1024,
-     ONE_FOR_EACH_OWNER},
-    /* A tenant's are named by its id. A domain's bucket has the order that no tenant's claims could take. */
-    {PB__SETTING_KIND__SETTING_CLAIMS, LEVEL_TENANTS, DIR_SETTING_WORD | DIR_SETTING_BUCKET, 8 * 1024,
-     ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_ANYONE_OWNERS, LEVEL_SHARES, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX,
-     ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_SOURCE, LEVEL_SOURCES, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, 1000},
-    {PB__SETTING_KIND__SETTING_DOMAIN_RENAME, LEVEL_DOMAIN_RENAME, DIR_SETTING_DOMAIN, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_ACCESS, LEVEL_ACCESS, DIR_SETTING_DOMAIN | DIR_SETTING_USER, 10 * 1024,
-     ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_AUTOEXPUNGE, LEVEL_AUTOEXPUNGE,
-     DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN | DIR_SETTING_USER, 8 * 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_JOURNAL, LEVEL_JOURNAL, DIR_SETTING_DOMAIN | DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_JOURNAL_TARGET, LEVEL_JOURNAL, DIR_SETTING_USER, 1024, ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_NONE, 0, 0, 0, 0},
-};
+/* --- names --- */
 
-enum err dir_setting_kind_find(Pb__SettingKind id, const struct dir_setting_kind **out)
+static enum setting_form form_of(const struct setting_kind *kind, struct slice name)
 {
-    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
-        if (k->id == id) {
-            *out = k;
-            return OK;
-        }
+    if ((kind->forms & SETTING_FORM_BUCKET) != 0 && mail_address_has_at(name)) {
+        return SETTING_FORM_BUCKET;
     }
-    return ERR_INVAL;
-}
-
-bool dir_setting_followed(Pb__SettingKind kind)
-{
-    return kind == PB__SETTING_KIND__SETTING_ACME_DOMAIN || kind == PB__SETTING_KIND__SETTING_ACME_HOST ||
-           kind == PB__SETTING_KIND__SETTING_ISSUER || kind == PB__SETTING_KIND__SETTING_API_JOB ||
-           kind == PB__SETTING_KIND__SETTING_ACCESS;
-}
-
-/* --- names and values --- */
-
-static enum dir_setting_form form_of(const struct dir_setting_kind *kind, struct slice name)
-{
-    if ((kind->forms & DIR_SETTING_BUCKET) != 0 && mail_address_has_at(name)) {
-        return DIR_SETTING_BUCKET;
-    }
-    if ((kind->forms & ~(unsigned)DIR_SETTING_BUCKET) == DIR_SETTING_WORD) {
-        return DIR_SETTING_WORD;
+    if ((kind->forms & ~(unsigned)SETTING_FORM_BUCKET) == SETTING_FORM_WORD) {
+        return SETTING_FORM_WORD;
     }
     if (slice_eq_str(name, "*")) {
-        return DIR_SETTING_CLUSTER;
+        return SETTING_FORM_CLUSTER;
     }
     if (mail_address_has_at(name)) {
-        return DIR_SETTING_USER;
+        return SETTING_FORM_USER;
     }
-    return DIR_SETTING_DOMAIN;
+    return SETTING_FORM_DOMAIN;
 }
 
 char *dir_setting_bucket_name(struct arena *a, struct slice domain, uint32_t bucket)
@@ -138,16 +49,18 @@ static enum err bucket_parse(struct arena *a, const char *name, struct dir_setti
 
 enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const char *name, struct dir_setting_name *out)
 {
-    struct dir_setting_name n = {.text = NULL};
-    TRY(dir_setting_kind_find(kind, &n.kind));
+    struct dir_setting_name n = {.kind = setting_kind_of(kind)};
+    if (n.kind == NULL) {
+        return ERR_INVAL;
+    }
     n.form = form_of(n.kind, slice_str(name));
     if ((n.kind->forms & n.form) == 0) {
         return ERR_INVAL;
     }
-    if (n.form == DIR_SETTING_USER) {
+    if (n.form == SETTING_FORM_USER) {
         TRY(dir_name_parse(a, slice_str(name), &n.owner));
         n.text = dir_name_text(a, &n.owner);
-    } else if (n.form == DIR_SETTING_BUCKET) {
+    } else if (n.form == SETTING_FORM_BUCKET) {
         TRY(bucket_parse(a, name, &n));
     } else {
         TRY(dir_domain_parse(a, slice_str(name), &n.owner.domain));
@@ -173,85 +86,23 @@ enum err dir_setting_check_owner(const struct store *s, const struct dir_setting
 {
     struct dir_account account;
     bool exists = true;
-    if (n->kind->id == PB__SETTING_KIND__SETTING_TENANT_HOLD ||
-        (n->kind->id == PB__SETTING_KIND__SETTING_BRAND && strcmp(n->text, "0") != 0)) {
+    const unsigned traits = n->kind->traits;
+    const bool of_cluster = (traits & SETTING_ZERO_IS_CLUSTER) != 0 && strcmp(n->text, "0") == 0;
+    if ((traits & SETTING_OF_TENANT) != 0 && (traits & SETTING_TENANT_UNCHECKED) == 0 && !of_cluster) {
         return tenant_check_owner(s, n->text);
     }
-    if (n->kind->id == PB__SETTING_KIND__SETTING_LEAVER) {
+    if (n->kind->user.removal == SETTING_REMOVAL_TO_ALIAS) {
         TRY(dir_name_taken(s, &n->owner, &exists));
-    } else if (n->form == DIR_SETTING_USER) {
+    } else if (n->form == SETTING_FORM_USER) {
         return dir_account_get(s, &n->owner, &account);
     }
-    if (n->form == DIR_SETTING_DOMAIN || n->form == DIR_SETTING_BUCKET) {
+    if (n->form == SETTING_FORM_DOMAIN || n->form == SETTING_FORM_BUCKET) {
         TRY(dir_domain_exists(s, n->owner.domain, &exists));
     }
     if (!exists) {
         return ERR_NOTFOUND;
     }
     return OK;
-}
-
-/* Each kind has the number of its field. */
-static bool has_field(const Pb__Setting *setting, Pb__SettingKind kind)
-{
-    const void *value;
-    const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(&pb__setting__descriptor, kind);
-    memcpy(&value, (const char *)setting + field->offset, sizeof(value));
-    return value != NULL;
-}
-
-/* Values of newer kinds do not count: older replicas store them as fields that they do not know. */
-bool dir_setting_has_value(const Pb__Setting *setting)
-{
-    const struct dir_setting_kind *own;
-    if (dir_setting_kind_find(setting->kind, &own) != OK) {
-        return false;
-    }
-    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
-        if (k->level <= own->level && has_field(setting, k->id) != (k == own)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool is_about_outgoing_spam(const Pb__Setting *setting)
-{
-    if (setting->route != NULL && (setting->route->kinds != 0 || setting->route->n_source_helos > 0)) {
-        return true;
-    }
-    return setting->limits != NULL && setting->limits->each != NULL && setting->limits->each->spam_hour != NULL;
-}
-
-uint8_t dir_setting_level(const Pb__Setting *setting)
-{
-    uint8_t level = LEVEL_QUEUE;
-    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
-        if (setting != NULL && k->level > level && (setting->kind == k->id || has_field(setting, k->id))) {
-            level = k->level;
-        }
-    }
-    if (setting != NULL && setting->kind == PB__SETTING_KIND__SETTING_CLAIMS &&
-        mail_address_has_at(slice_str(setting->name))) {
-        return LEVEL_PENDING_DOMAINS;
-    }
-    if (setting != NULL && setting->source != NULL &&
-        (setting->source->login_format[0] != '\0' || setting->source->token_url[0] != '\0')) {
-        return LEVEL_SOURCE_LOGINS; /* an older frontend would send the secret as a master's password */
-    }
-    if (setting != NULL && setting->recovery != NULL && setting->recovery->invitation != NULL) {
-        return LEVEL_INVITATIONS;
-    }
-    if (setting != NULL && is_about_outgoing_spam(setting)) {
-        return LEVEL_OUTGOING_SPAM;
-    }
-    if (setting != NULL && setting->totp != NULL && setting->totp->n_recovery_codes > 0) {
-        return LEVEL_SECOND_FACTOR;
-    }
-    if (setting != NULL && setting->route != NULL && setting->route->dkim[0] != '\0' && level < LEVEL_ROUTE_DKIM) {
-        return LEVEL_ROUTE_DKIM;
-    }
-    return level;
 }
 
 /* --- rows --- */
@@ -275,7 +126,7 @@ static void settings_count_key(struct key *k, const struct store *s, Pb__Setting
     key_u8(k, (uint8_t)kind);
 }
 
-/* An empty row for each setting of a kind that is followed. These rows lie behind the kind's count. */
+/* Each setting of a watched kind has an empty row with this key. These rows follow the kind's count. */
 static void written_key(struct key *k, const struct store *s, const Pb__Setting *setting)
 {
     settings_count_key(k, s, setting->kind);
@@ -293,7 +144,7 @@ static enum err setting_load(const struct store *s, Pb__SettingKind kind, struct
     TRY(store_get_long(s, &k, &packed));
     TRY(pb_unpack_stored(&pb__setting__descriptor, buf_slice(&packed), a, &message));
     Pb__Setting *setting = (Pb__Setting *)(void *)message;
-    if (setting->kind != kind || !slice_eq_str(name, setting->name) || !dir_setting_has_value(setting)) {
+    if (setting->kind != kind || !slice_eq_str(name, setting->name) || !setting_has_value(setting)) {
         return ERR_HERE(ERR_CORRUPT);
     }
     *out = setting;
@@ -387,30 +238,28 @@ static enum err count_put(const struct store *s, Pb__SettingKind kind, uint32_t 
     return store_put_row(s, &k, v, sizeof(v));
 }
 
-static enum err written_del(const struct store *s, Pb__SettingKind kind, struct slice name)
+/* Removes a stored setting from the indexes that its kind has. */
+static enum err indexes_del(const struct store *s, Pb__SettingKind kind, struct slice name)
 {
     struct key k;
     Pb__Setting *setting;
+    const unsigned traits = setting_kind_of(kind)->traits;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
+    if ((traits & (SETTING_WATCHED | SETTING_INDEXES_LOGINS | SETTING_INDEXES_GRANTS)) == 0) {
+        return OK;
+    }
     TRY(store_required(setting_load(s, kind, name, &arena, &setting)));
-    written_key(&k, s, setting);
-    return store_del_must(s, &k);
-}
-
-static enum err login_names_del(const struct store *s, struct slice user)
-{
-    Pb__Setting *setting;
-    SCOPED_ARENA(arena, SIZE_MAX / 2);
-    TRY(store_required(setting_load(s, PB__SETTING_KIND__SETTING_LOGIN_NAMES, user, &arena, &setting)));
-    return dir_login_names_del(s, setting);
-}
-
-static enum err referrers_del(const struct store *s, struct slice user)
-{
-    Pb__Setting *setting;
-    SCOPED_ARENA(arena, SIZE_MAX / 2);
-    TRY(store_required(setting_load(s, PB__SETTING_KIND__SETTING_IDENTITIES, user, &arena, &setting)));
-    return dir_referrers_del_grants(s, setting);
+    if ((traits & SETTING_WATCHED) != 0) {
+        written_key(&k, s, setting);
+        TRY(store_del_must(s, &k));
+    }
+    if ((traits & SETTING_INDEXES_LOGINS) != 0) {
+        TRY(dir_login_names_del(s, setting));
+    }
+    if ((traits & SETTING_INDEXES_GRANTS) != 0) {
+        TRY(dir_referrers_del_grants(s, setting));
+    }
+    return OK;
 }
 
 enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct slice name)
@@ -426,15 +275,7 @@ enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct sli
     if (count == 0) {
         return ERR_HERE(ERR_CORRUPT);
     }
-    if (dir_setting_followed(kind)) {
-        TRY(written_del(s, kind, name));
-    }
-    if (kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
-        TRY(login_names_del(s, name));
-    }
-    if (kind == PB__SETTING_KIND__SETTING_IDENTITIES) {
-        TRY(referrers_del(s, name));
-    }
+    TRY(indexes_del(s, kind, name));
     setting_key(&k, s, kind, name);
     TRY(store_del_long(s, &k));
     return count_put(s, kind, count - 1);
@@ -449,23 +290,23 @@ enum err dir_setting_put(const struct store *s, const Pb__Setting *setting)
     TRY(dir_setting_del(s, setting->kind, slice_str(setting->name))); /* it may have had more pieces */
     setting_key(&k, s, setting->kind, slice_str(setting->name));
     TRY(store_put_long(s, &k, buf_slice(&packed)));
-    if (dir_setting_followed(setting->kind)) {
+    if (setting_kind_has(setting->kind, SETTING_WATCHED)) {
         written_key(&k, s, setting);
         TRY(store_put(s, &k, slice_str("")));
     }
-    if (setting->kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
+    if (setting_kind_has(setting->kind, SETTING_INDEXES_LOGINS)) {
         TRY(dir_login_names_put(s, setting));
     }
-    if (setting->kind == PB__SETTING_KIND__SETTING_IDENTITIES) {
+    if (setting_kind_has(setting->kind, SETTING_INDEXES_GRANTS)) {
         TRY(dir_referrers_put_grants(s, setting));
     }
     TRY(dir_setting_count(s, setting->kind, &count));
     return count_put(s, setting->kind, count + 1);
 }
 
-static enum err del_owned(const struct store *s, enum dir_setting_form form, struct slice name)
+static enum err del_owned(const struct store *s, enum setting_form form, struct slice name)
 {
-    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+    SETTING_KINDS_FOREACH (k) {
         if ((k->forms & form) != 0 && form_of(k, name) == form) {
             TRY(dir_setting_del(s, k->id, name));
         }
@@ -486,19 +327,31 @@ static enum err del_buckets(const struct store *s, Pb__SettingKind kind, struct 
     return OK;
 }
 
+enum err dir_settings_del_tenant(const struct store *s, uint64_t tenant)
+{
+    char name[24];
+    snprintf(name, sizeof(name), "%" PRIu64, tenant);
+    SETTING_KINDS_FOREACH (k) {
+        if ((k->traits & SETTING_OF_TENANT) != 0) {
+            TRY(dir_setting_del(s, k->id, slice_str(name)));
+        }
+    }
+    return OK;
+}
+
 enum err dir_settings_del_domain(const struct store *s, struct slice domain)
 {
-    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
-        if ((k->forms & DIR_SETTING_BUCKET) != 0) {
+    SETTING_KINDS_FOREACH (k) {
+        if ((k->forms & SETTING_FORM_BUCKET) != 0) {
             TRY(del_buckets(s, k->id, domain));
         }
     }
-    return del_owned(s, DIR_SETTING_DOMAIN, domain);
+    return del_owned(s, SETTING_FORM_DOMAIN, domain);
 }
 
 enum err dir_settings_del_user(const struct store *s, struct arena *a, const struct dir_name *user)
 {
     const char *name = dir_name_text(a, user);
     TRY_ALLOC(name);
-    return del_owned(s, DIR_SETTING_USER, slice_str(name));
+    return del_owned(s, SETTING_FORM_USER, slice_str(name));
 }

@@ -10,8 +10,9 @@ struct dir_account_remove_plan {
     struct dir_account account;
     struct dir_counts counts;
     struct dir_ledger ledger;
-    Pb__Setting *leaver;        /* The mark that the alias inherits, or NULL. */
-    struct dir_targets forward; /* that stays as an alias */
+    struct dir_targets forward; /* The forward that stays as an alias. */
+    Pb__Setting **inherited;    /* The settings that this alias keeps. */
+    size_t n_inherited;
 };
 
 static enum err forward_keep(struct op_context *ox, struct dir_account_remove_plan *p)
@@ -21,8 +22,15 @@ static enum err forward_keep(struct op_context *ox, struct dir_account_remove_pl
         return OK;
     }
     const char *address = dir_name_text(ox->arena, &p->name);
+    p->inherited = arena_calloc(ox->arena, setting_kinds_count, sizeof(Pb__Setting *));
     TRY_ALLOC(address);
-    TRY(store_optional(dir_setting_get(&ox->store, PB__SETTING_KIND__SETTING_LEAVER, address, ox->arena, &p->leaver)));
+    TRY_ALLOC(p->inherited);
+    SETTING_KINDS_FOREACH (k) {
+        if (k->user.removal == SETTING_REMOVAL_TO_ALIAS) {
+            TRY(store_optional(dir_setting_get(&ox->store, k->id, address, ox->arena, &p->inherited[p->n_inherited])));
+            p->n_inherited += p->inherited[p->n_inherited] != NULL;
+        }
+    }
     TRY(dir_ledger_add(&p->ledger, p->name.domain, dir_usage_of_alias()));
     return dir_ledger_check(&p->ledger);
 }
@@ -58,8 +66,8 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
     if (p->forward.n > 0) {
         TRY(dir_alias_put(&ox->store, &p->name, &p->forward));
     }
-    if (p->leaver != NULL) {
-        TRY(dir_setting_put(&ox->store, p->leaver));
+    for (size_t i = 0; i < p->n_inherited; i++) {
+        TRY(dir_setting_put(&ox->store, p->inherited[i]));
     }
     TRY(dir_ledger_store(&p->ledger));
     return dir_counts_put(&ox->store, &p->counts);

@@ -108,11 +108,12 @@ static enum err dir_account_rename_prepare(struct op_context *ox, const void *re
 
 static enum err move_settings(struct op_context *ox, const struct dir_account_rename_plan *p)
 {
-    /* The alias that the new name replaces may have been a leaver's forward. */
-    TRY(dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_LEAVER, slice_str(p->to_text)));
-    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+    SETTING_KINDS_FOREACH (k) {
         Pb__Setting *setting = NULL;
-        if ((k->forms & DIR_SETTING_USER) != 0) {
+        if (k->user.removal == SETTING_REMOVAL_TO_ALIAS) { /* The alias that the new name replaces may have one. */
+            TRY(dir_setting_del(&ox->store, k->id, slice_str(p->to_text)));
+        }
+        if (k->user.rename == SETTING_RENAME_FOLLOWS) {
             TRY(store_optional(dir_setting_get(&ox->store, k->id, p->from_text, ox->arena, &setting)));
         }
         if (setting != NULL) {

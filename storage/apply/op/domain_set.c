@@ -188,16 +188,18 @@ static enum err removal_commit(struct op_context *ox, struct domain_set_plan *p)
     return dir_domain_del(&ox->store, d->name);
 }
 
-/* The mail of the domain's next owner must not be deleted by a tenant's rules, or be copied to an earlier journal. */
+/* Below LEVEL_ENDED_GRANTS, a domain kept its master users under a new tenant. */
 static enum err former_tenant_settings_del(struct op_context *ox, struct slice domain)
 {
     struct dir_domain old = {.tenant = 0};
-    TRY(dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_JOURNAL, domain));
     TRY(store_optional(dir_domain_get(&ox->store, domain, &old)));
-    if (old.tenant == 0) {
-        return OK;
+    SETTING_KINDS_FOREACH (k) {
+        const bool gated = ox->head.level < LEVEL_ENDED_GRANTS && k->id == PB__SETTING_KIND__SETTING_DOMAIN_MASTERS;
+        if (setting_ends_with_tenant(k->domain.new_tenant, old.tenant) && !gated) {
+            TRY(dir_setting_del(&ox->store, k->id, domain));
+        }
     }
-    return dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_AUTOEXPUNGE, domain);
+    return OK;
 }
 
 /* It needs the domains' old rows. */

@@ -17,20 +17,8 @@ struct setting_set_plan {
     struct dir_account user; /* whose login names change, from LEVEL_PRUNE on */
 };
 
-static int64_t expiry_s(const Pb__Setting *setting)
-{
-    if (setting->kind == PB__SETTING_KIND__SETTING_STS) {
-        return setting->sts->expires_s;
-    }
-    if (setting->kind == PB__SETTING_KIND__SETTING_LINK_RATE) {
-        return setting->link_rate->until_s;
-    }
-    return setting->srs_sender->expires_s;
-}
-
-/* Nobody removes other domains' MTA-STS policies, the senders of SRS or the rates of links, so each new one takes its
- * expired neighbours away. */
-static enum err find_expired(struct op_context *ox, struct setting_set_plan *p)
+/* Nobody removes the settings of a kind that expires, so each new one deletes its expired neighbours. */
+static enum err find_expired(struct op_context *ox, const struct setting_kind *kind, struct setting_set_plan *p)
 {
     Pb__Setting *next = &p->setting;
     for (int i = 0; i < EXPIRY_LOOKS; i++) {
@@ -38,37 +26,36 @@ static enum err find_expired(struct op_context *ox, struct setting_set_plan *p)
         if (e != OK) {
             return store_optional(e);
         }
-        if (expiry_s(next) <= op_wall_s(ox)) {
+        if (kind->expiry_s(next) <= op_wall_s(ox)) {
             p->expired[p->n_expired++] = next->name;
         }
     }
     return OK;
 }
 
-/* Jobs expire in the order of their last writes. So each write takes the oldest away, whoever has owned them. */
-static enum err find_expired_jobs(struct op_context *ox, struct setting_set_plan *p)
+/* The settings of a watched kind expire in the order of their last writes, so each write deletes the oldest ones. */
+static enum err find_expired_oldest(struct op_context *ox, const struct setting_kind *kind, struct setting_set_plan *p)
 {
     uint64_t version = 0;
     for (int i = 0; i < EXPIRY_LOOKS; i++) {
-        Pb__Setting *job;
-        TRY(dir_setting_next_written(&ox->store, p->setting.kind, version, ox->arena, &job));
-        TRY(store_required(dir_setting_get(&ox->store, job->kind, job->name, ox->arena, &job)));
-        if (job->api_job->expires_s > op_wall_s(ox)) {
+        Pb__Setting *oldest;
+        TRY(dir_setting_next_written(&ox->store, p->setting.kind, version, ox->arena, &oldest));
+        TRY(store_required(dir_setting_get(&ox->store, oldest->kind, oldest->name, ox->arena, &oldest)));
+        if (kind->expiry_s(oldest) > op_wall_s(ox)) {
             break;
         }
-        p->expired[p->n_expired++] = job->name;
-        version = job->version;
+        p->expired[p->n_expired++] = oldest->name;
+        version = oldest->version;
     }
     return OK;
 }
 
-static enum err setting_set_check_room(struct op_context *ox, const struct dir_setting_kind *kind,
+static enum err setting_set_check_room(struct op_context *ox, const struct setting_kind *kind,
                                        struct setting_set_plan *p)
 {
     uint32_t count;
-    if (kind->id == PB__SETTING_KIND__SETTING_STS || kind->id == PB__SETTING_KIND__SETTING_SRS_SENDER ||
-        kind->id == PB__SETTING_KIND__SETTING_LINK_RATE) {
-        TRY(find_expired(ox, p));
+    if (kind->expiry_s != NULL) {
+        TRY(find_expired(ox, kind, p));
     }
     TRY(dir_setting_count(&ox->store, kind->id, &count));
     if (count >= kind->count_max && p->n_expired == 0) {
@@ -78,7 +65,7 @@ static enum err setting_set_check_room(struct op_context *ox, const struct dir_s
 }
 
 /* version: of the stored setting, 0 without one. */
-static enum err check_change(struct op_context *ox, const Pb__OpSettingSet *req, const struct dir_setting_kind *kind,
+static enum err check_change(struct op_context *ox, const Pb__OpSettingSet *req, const struct setting_kind *kind,
                              uint64_t version, struct setting_set_plan *p)
 {
     if (req->compare && req->setting->version != version) {
@@ -90,17 +77,17 @@ static enum err check_change(struct op_context *ox, const Pb__OpSettingSet *req,
     if (req->remove) {
         return OK;
     }
-    if (!dir_setting_has_value(req->setting)) {
+    if (!setting_has_value(req->setting)) {
         return ERR_INVAL;
     }
     if (pb__setting__get_packed_size(req->setting) > kind->bytes_max) {
         return ERR_LIMIT;
     }
-    if (kind->id == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
+    if ((kind->traits & SETTING_INDEXES_LOGINS) != 0) {
         TRY(dir_login_names_check(&ox->store, &p->setting));
     }
-    if (kind->id == PB__SETTING_KIND__SETTING_API_JOB) { /* the API bounds each owner's (api_job_store.h) */
-        return store_optional(find_expired_jobs(ox, p));
+    if (kind->expiry_s != NULL && (kind->traits & SETTING_WATCHED) != 0) { /* Such a kind has no limit of its count. */
+        return store_optional(find_expired_oldest(ox, kind, p));
     }
     if (version == 0) {
         return setting_set_check_room(ox, kind, p);
@@ -122,13 +109,13 @@ static enum err setting_set_prepare(struct op_context *ox, const void *request, 
     if (name.kind->level > LEVEL_QUEUE && name.kind->level > ox->head.level) {
         return ERR_INVAL; /* an older leader has let it pass, and older replicas answer so to a kind they do not know */
     }
-    if (name.kind->id == PB__SETTING_KIND__SETTING_CLAIMS && name.form == DIR_SETTING_BUCKET &&
-        ox->head.level < LEVEL_PENDING_DOMAINS) {
+    if (name.form == SETTING_FORM_BUCKET && name.kind->value_level != NULL &&
+        ox->head.level < name.kind->value_level(req->setting)) {
         return ERR_INVAL;
     }
     TRY(dir_setting_check_owner(&ox->store, &name));
     TRY(store_optional(dir_setting_get(&ox->store, name.kind->id, name.text, ox->arena, &stored)));
-    if (name.kind->id == PB__SETTING_KIND__SETTING_LOGIN_NAMES && ox->head.level >= LEVEL_PRUNE) {
+    if ((name.kind->traits & SETTING_INDEXES_LOGINS) != 0 && ox->head.level >= LEVEL_PRUNE) {
         TRY(dir_account_get(&ox->store, &name.owner, &p->user));
     }
     p->setting = *req->setting;
@@ -160,11 +147,11 @@ static enum err setting_set_commit(struct op_context *ox, const void *request, v
 static uint8_t setting_set_level(struct slice request)
 {
     ProtobufCMessage *m;
-    SCOPED_ARENA(arena, 4 * DIR_SETTING_BYTES_MAX);
+    SCOPED_ARENA(arena, 4 * SETTING_BYTES_MAX);
     if (pb_unpack(&pb__op_setting_set__descriptor, request, &arena, &m) != OK) {
         return LEVEL_NOW;
     }
-    return dir_setting_level(((const Pb__OpSettingSet *)(const void *)m)->setting);
+    return setting_level(((const Pb__OpSettingSet *)(const void *)m)->setting);
 }
 
 STORAGE_OP(setting_set) = {

@@ -1,5 +1,4 @@
 /* OpTenantSet: makes, replaces or removes a tenant. ERR_STALE, ERR_NOTFOUND, ERR_NONEMPTY, ERR_INVAL. */
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "proto/base/minmax.h"
@@ -33,15 +32,6 @@ static enum err tenant_set_prepare(struct op_context *ox, const void *request, v
         return ERR_NONEMPTY;
     }
     return dir_serials_get(&ox->store, &p->serials);
-}
-
-static enum err tenant_settings_del(struct op_context *ox, uint64_t id)
-{
-    char name[24];
-    snprintf(name, sizeof(name), "%" PRIu64, id);
-    TRY(dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_BRAND, slice_str(name)));
-    TRY(dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_TENANT_HOLD, slice_str(name)));
-    return dir_setting_del(&ox->store, PB__SETTING_KIND__SETTING_CLAIMS, slice_str(name));
 }
 
 static enum err usage_note(struct op_context *ox, const struct dir_tenant *t)
@@ -85,7 +75,7 @@ static enum err tenant_set_commit(struct op_context *ox, const void *request, vo
     if (req->remove) {
         TRY(usage_note(ox, &t));
         TRY(dir_tokens_del_at(&ox->store, (struct dir_token_place){PB__TOKEN_ROLE__TOKEN_TENANT, slice_str(t.name)}));
-        return tenant_settings_del(ox, t.id);
+        return dir_settings_del_tenant(&ox->store, t.id);
     }
     tenant_fill(req->tenant, &t);
     t.version = ox->pos.index;

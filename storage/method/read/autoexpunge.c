@@ -24,7 +24,7 @@ static enum err autoexpunge_user_rules_get(const struct store *s, const Pb__Read
     struct dir_setting_name name;
     struct dir_account account;
     TRY(dir_setting_name_parse(arena, AUTOEXPUNGE_KIND, req->user, &name));
-    if (name.form != DIR_SETTING_USER) {
+    if (name.form != SETTING_FORM_USER) {
         return ERR_INVAL;
     }
     TRY(dir_account_get(s, &name.owner, &account));

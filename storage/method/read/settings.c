@@ -11,7 +11,7 @@
 #include "storage/method/read.h"
 
 #define PAGE_SETTINGS_MAX 500
-#define PAGE_BYTES_MAX (REPLY_BYTES_MAX - 2 * DIR_SETTING_BYTES_MAX)
+#define PAGE_BYTES_MAX (REPLY_BYTES_MAX - 2 * SETTING_BYTES_MAX)
 
 /* Gives the name the spelling in which its owner exists. Where both spellings have a user of that name, these are two
  * users, and the given spelling counts. ERR_NOTFOUND. */
@@ -19,7 +19,7 @@ static enum err respell(const struct store *s, struct arena *a, const char *give
 {
     struct dir_spellings all;
     const char *domain = given;
-    if (n->form == DIR_SETTING_USER) {
+    if (n->form == SETTING_FORM_USER) {
         domain = mail_address_domain(given);
     }
     TRY(dir_domain_spellings(a, slice_str(domain), &all));
@@ -63,14 +63,14 @@ static enum err find_one(const struct store *s, struct arena *a, const Pb__ReadS
         return dir_tenant_hold_of_domain(s, a, slice_str(req->name + 1), out);
     }
     TRY(dir_setting_name_parse(a, req->kind, req->name, &name));
-    if (name.form == DIR_SETTING_DOMAIN || name.form == DIR_SETTING_USER) {
+    if (name.form == SETTING_FORM_DOMAIN || name.form == SETTING_FORM_USER) {
         enum err e = respell(s, a, req->name, &name);
-        if (e == ERR_NOTFOUND && name.form == DIR_SETTING_USER && req->account != 0) {
+        if (e == ERR_NOTFOUND && name.form == SETTING_FORM_USER && req->account != 0) {
             e = follow_rename(s, a, req->account, &name);
         }
         TRY(e);
     }
-    if (req->kind == PB__SETTING_KIND__SETTING_DKIM && !req->unproven) {
+    if ((name.kind->traits & SETTING_NEEDS_PROOF) != 0 && !req->unproven) {
         TRY(require_proven(s, name.owner.domain));
     }
     return dir_setting_get(s, req->kind, name.text, a, out);
@@ -156,7 +156,7 @@ static enum err page_fill_narrowed(struct settings_page *p)
     if (req->n_names > 0) {
         return OK;
     }
-    if (req->kind != PB__SETTING_KIND__SETTING_IDENTITIES || req->grant[0] == '\0') {
+    if (!setting_kind_has(req->kind, SETTING_INDEXES_GRANTS) || req->grant[0] == '\0') {
         return ERR_UNSUPPORTED;
     }
     return dir_referrer_search_run(&(struct dir_referrer_search){.store = p->store,
@@ -195,14 +195,13 @@ static enum err settings_run(struct read_context *rc, const ProtobufCMessage *re
                              struct buf *attach)
 {
     const Pb__ReadSettings *req = (const Pb__ReadSettings *)request;
-    const struct dir_setting_kind *kind;
+    const struct setting_kind *kind = setting_kind_of(req->kind);
     struct store s = method_store(rc);
     Pb__Setting *page[PAGE_SETTINGS_MAX];
     Pb__ReadSettingsResult answer = PB__READ_SETTINGS_RESULT__INIT;
     (void)attach;
     answer.settings = page;
-    TRY(dir_setting_kind_find(req->kind, &kind));
-    if (req->changes != NULL && !dir_setting_followed(req->kind)) {
+    if (kind == NULL || (req->changes != NULL && (kind->traits & SETTING_WATCHED) == 0)) {
         return ERR_INVAL;
     }
     if (req->changes != NULL) {

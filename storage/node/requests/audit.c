@@ -364,12 +364,12 @@ static enum err request_prepare(struct pending *p, struct rpc_request *r)
 static bool is_job_note(const struct rpc_request *r)
 {
     ProtobufCMessage *m;
-    SCOPED_ARENA(arena, 4 * DIR_SETTING_BYTES_MAX);
+    SCOPED_ARENA(arena, 4 * SETTING_BYTES_MAX);
     if (r->head.method != METHOD_SETTING_SET || pb_unpack(&pb__op_setting_set__descriptor, r->meta, &arena, &m) != OK) {
         return false;
     }
     const Pb__Setting *setting = ((const Pb__OpSettingSet *)(const void *)m)->setting;
-    return setting != NULL && setting->kind == PB__SETTING_KIND__SETTING_API_JOB;
+    return setting != NULL && setting_kind_has(setting->kind, SETTING_UNAUDITED);
 }
 
 /* Only ctl and a node that joins ask for their requests to be passed on. A node that passes one on takes that wish off,

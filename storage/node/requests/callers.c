@@ -3,7 +3,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
-#include "proto/mail/public.h"
+#include "proto/mail/setting_kind.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
@@ -85,57 +85,16 @@ static void log_refusal(struct callers *c, const struct rpc_request *r)
     }
 }
 
-static bool is_certificate(Pb__SettingKind kind)
-{
-    return kind == PB__SETTING_KIND__SETTING_ACME_DOMAIN || kind == PB__SETTING_KIND__SETTING_ACME_HOST;
-}
-
-static bool is_of_acme(Pb__SettingKind kind)
-{
-    return is_certificate(kind) || kind == PB__SETTING_KIND__SETTING_ACME_ACCOUNT ||
-           kind == PB__SETTING_KIND__SETTING_ACME_CHALLENGES || kind == PB__SETTING_KIND__SETTING_ACME_LEASE;
-}
-
-/* Other domains' MTA-STS policies, an SRS key where there is none yet, the senders of SRS, the lease for reports, a
- * user's has-scripts flag, their keys public.* and smtp.recipient_delimiter, and what ACME keeps. Of that they remove
- * only host names, which have no owner to go with. */
 static bool may_write_setting(const Pb__OpSettingSet *op)
 {
-    if (op->setting == NULL) {
-        return false;
-    }
-    if (op->setting->kind == PB__SETTING_KIND__SETTING_SRS) {
-        return op->compare && op->setting->version == 0;
-    }
-    if (op->setting->kind == PB__SETTING_KIND__SETTING_PUBLIC) {
-        return !op->remove && strcmp(op->setting->name, PUBLIC_BY_FRONTENDS) == 0;
-    }
-    if (op->setting->kind == PB__SETTING_KIND__SETTING_HAS_SCRIPTS ||
-        op->setting->kind == PB__SETTING_KIND__SETTING_DELIMITERS ||
-        op->setting->kind == PB__SETTING_KIND__SETTING_SRS_SENDER) {
-        return !op->remove;
-    }
-    if (is_of_acme(op->setting->kind) || op->setting->kind == PB__SETTING_KIND__SETTING_REPORT_LEASE) {
-        return op->compare && (!op->remove || op->setting->kind == PB__SETTING_KIND__SETTING_ACME_HOST);
-    }
-    return op->setting->kind == PB__SETTING_KIND__SETTING_STS;
+    const struct setting_kind *kind = op->setting != NULL ? setting_kind_of(op->setting->kind) : NULL;
+    return kind != NULL && setting_write_allows(kind->frontend.write, op);
 }
 
-/* Only routes are listed, and the certificates that each frontend serves. All else is asked for by name: one call must
- * not give away the DKIM keys of all domains. Issuers are counted, without their values. Only the API
- * checks TOTP codes, and shows jobs. */
 static bool may_read_settings(const Pb__ReadSettings *req)
 {
-    if (req->kind == PB__SETTING_KIND__SETTING_ISSUER && req->changes != NULL && req->changes->names_only) {
-        return true;
-    }
-    if (req->kind == PB__SETTING_KIND__SETTING_TOTP || req->kind == PB__SETTING_KIND__SETTING_API_JOB) {
-        return false;
-    }
-    if (req->kind == PB__SETTING_KIND__SETTING_RECOVERY || req->kind == PB__SETTING_KIND__SETTING_LINK_RATE) {
-        return false;
-    }
-    return req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE || is_certificate(req->kind);
+    const struct setting_kind *kind = setting_kind_of(req->kind);
+    return kind != NULL && setting_read_allows(kind->frontend.read, req);
 }
 
 /* Examines a request of a method that frontends may call only with certain arguments. */

@@ -411,9 +411,9 @@ static bool changes_strangers_accounts(const struct renaming *r, Pb__SettingKind
 
 /* Certificates are for the old domain's names. Masters follow the users, and go ahead of them only into a domain that
  * is theirs alone. */
-static bool is_copied(const struct renaming *r, const struct dir_setting_kind *k)
+static bool is_copied(const struct renaming *r, const struct setting_kind *k)
 {
-    return (k->forms & DIR_SETTING_DOMAIN) != 0 && k->id != PB__SETTING_KIND__SETTING_ACME_DOMAIN &&
+    return (k->forms & SETTING_FORM_DOMAIN) != 0 && k->id != PB__SETTING_KIND__SETTING_ACME_DOMAIN &&
            k->id != PB__SETTING_KIND__SETTING_DOMAIN_RENAME &&
            (k->id != PB__SETTING_KIND__SETTING_DOMAIN_MASTERS || r->record.whole);
 }
@@ -421,7 +421,7 @@ static bool is_copied(const struct renaming *r, const struct dir_setting_kind *k
 static enum err settings_copy(struct verb *v, const struct renaming *r)
 {
     TRY(relayed_copy(v, r));
-    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+    SETTING_KINDS_FOREACH (k) {
         Pb__Setting *setting = NULL;
         if (is_copied(r, k)) {
             TRY(verb_setting_get(v, k->id, r->old_domain, &setting));

@@ -59,7 +59,7 @@ static enum err visit_pages(struct verb *v, Pb__ReadSettings req, verb_setting_v
     const bool named = req.n_names > 0;
     struct verb_texts wanted = {req.names, req.n_names};
     req.after = after;
-    req.knows_kinds = req.kind == PB__SETTING_KIND__SETTING_ROUTE;
+    req.knows_kinds = true;
     while (!named || wanted.n > 0) {
         const Pb__ReadSettingsResult *r;
         if (named && strncmp(after, wanted.list[0], strlen(wanted.list[0]) - 1) < 0) {
@@ -134,7 +134,7 @@ enum err verb_setting_change(struct verb *v, Pb__SettingKind kind, const char *n
             op.setting = &fresh;
         }
         TRY(edit(v, &op, user));
-        const enum feature needs = (enum feature)dir_setting_level(op.setting);
+        const enum feature needs = (enum feature)setting_level(op.setting);
         e = verb_exchange(v, &(struct verb_exchange){.call = rpc_setting_set(&op), .needs = needs});
     }
     return e;

@@ -111,9 +111,7 @@ enum err verb_user_properties(struct verb *v, const char *user, const Pb__ReadAc
 enum err verb_properties_require(struct verb *v, unsigned set)
 {
     PROPERTY_FOREACH (p, set & ~PROPERTIES_IN_ACCOUNT) {
-        const struct dir_setting_kind *kind;
-        TRY(dir_setting_kind_find(p->setting, &kind));
-        TRY(verb_require(v, (enum feature)kind->level));
+        TRY(verb_require(v, (enum feature)setting_kind_of(p->setting)->level));
     }
     return OK;
 }

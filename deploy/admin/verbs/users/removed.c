@@ -85,10 +85,10 @@ enum err verb_removed_is_kept(struct verb *v, struct shard_id shard, struct acco
 
 static enum err settings_save(struct verb *v, const char *name, Pb__UserDirectory *d)
 {
-    for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
+    SETTING_KINDS_FOREACH (k) {
         Pb__Setting *setting = NULL;
         enum err e = OK;
-        if ((k->forms & DIR_SETTING_USER) != 0) {
+        if ((k->forms & SETTING_FORM_USER) != 0) {
             e = verb_setting_get(v, k->id, name, &setting);
         }
         if (e != ERR_UNSUPPORTED) { /* an older node has no settings */

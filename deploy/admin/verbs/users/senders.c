@@ -89,7 +89,7 @@ static enum err setting_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     ch->value.n_blocked = made.blocked.n;
     ch->value.allowed = made.allowed.list;
     ch->value.n_allowed = made.allowed.n;
-    if (pb__senders__get_packed_size(&ch->value) > DIR_SETTING_BYTES_MAX) {
+    if (pb__senders__get_packed_size(&ch->value) > SETTING_BYTES_MAX) {
         return ERR_LIMIT;
     }
     op->setting->senders = &ch->value;

@@ -21,7 +21,7 @@ static enum err doubts_count(const struct worker *by, int64_t *io_count)
     const struct slice cluster = slice_make(by->node->cluster.b, sizeof(by->node->cluster.b));
     Pb__Setting *setting;
     struct store s = {.t = NULL};
-    SCOPED_ARENA(arena, 4 * DIR_SETTING_BYTES_MAX);
+    SCOPED_ARENA(arena, 4 * SETTING_BYTES_MAX);
     SCOPED_TXN(t);
     if (worker_led_prefix(by, (struct shard_id){0}, s.prefix) != OK) {
         return ERR_NOTFOUND;

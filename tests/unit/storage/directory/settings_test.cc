@@ -90,7 +90,7 @@ class Settings : public ::testing::Test
             EXPECT_LT(r.bytes.size(), 240u * 1024);
             auto page = UNPACK(Pb__ReadSettingsResult, pb__read_settings_result, r);
             for (size_t i = 0; i < page->n_settings; i++) {
-                EXPECT_NE(names_only, dir_setting_has_value(page->settings[i]));
+                EXPECT_NE(names_only, setting_has_value(page->settings[i]));
                 names.push_back(page->settings[i]->name);
                 version = page->settings[i]->version;
             }
@@ -122,7 +122,7 @@ TEST_F(Settings, ABrandNeedsItsTenantAndItsLevel)
     }
     EXPECT_EQ(Names{}, read(kBrand, "@far.test"));
     const SettingOp of_cluster(kBrand, "0");
-    EXPECT_EQ(LEVEL_BRANDS, dir_setting_level(&of_cluster.setting));
+    EXPECT_EQ(LEVEL_BRANDS, setting_level(&of_cluster.setting));
     EXPECT_EQ(OK, set(of_cluster));
     EXPECT_EQ(Names{"0"}, read(kBrand, "@far.test"));
     EXPECT_EQ(Names{"0"}, read(kBrand, "@"));
@@ -157,7 +157,7 @@ TEST_F(Settings, bad_names_and_values_are_refused)
         EXPECT_EQ(ERR_INVAL, set({kRoute, name}));
         EXPECT_EQ(Names{}, read(kRoute, name));
     }
-    EXPECT_EQ(ERR_LIMIT, set({kRoute, "large", DIR_SETTING_BYTES_MAX}));
+    EXPECT_EQ(ERR_LIMIT, set({kRoute, "large", SETTING_BYTES_MAX}));
     SettingOp o(kRoute, "a.test");
     o.setting.kind = kDkim;
     EXPECT_EQ(ERR_INVAL, set(o));
@@ -250,8 +250,8 @@ TEST_F(Settings, a_new_rate_of_links_takes_those_away_that_have_passed)
 TEST_F(Settings, jobs_share_no_limit_and_each_write_takes_expired_ones_of_any_owner_away)
 {
     const auto kind = PB__SETTING_KIND__SETTING_API_JOB;
-    const struct dir_setting_kind *found;
-    ASSERT_EQ(OK, dir_setting_kind_find(kind, &found));
+    const struct setting_kind *found = setting_kind_of(kind);
+    ASSERT_NE(nullptr, found);
     EXPECT_EQ(UINT32_MAX, found->count_max);
     auto write = [&](const char *name) {
         SettingOp job(kind, name);
@@ -308,20 +308,20 @@ TEST_F(Settings, those_of_acme_are_bounded_and_need_its_level)
         SettingOp o(kind, "*");
         EXPECT_EQ(OK, set(o));
         EXPECT_EQ(ERR_INVAL, set({kind, "a.test"}));
-        EXPECT_EQ(LEVEL_ACME, dir_setting_level(&o.setting));
+        EXPECT_EQ(LEVEL_ACME, setting_level(&o.setting));
     }
     for (auto kind : {kAcmeDomain, kAcmeHost}) {
         SettingOp o(kind, "a.test");
-        EXPECT_EQ(LEVEL_ACME, dir_setting_level(&o.setting));
+        EXPECT_EQ(LEVEL_ACME, setting_level(&o.setting));
     }
 }
 
 TEST_F(Settings, a_route_that_chooses_signatures_needs_the_level_that_brought_that)
 {
     SettingOp o(kRoute, "ses");
-    EXPECT_EQ(LEVEL_QUEUE, dir_setting_level(&o.setting));
+    EXPECT_EQ(LEVEL_QUEUE, setting_level(&o.setting));
     o.setting.route->dkim = const_cast<char *>("rsa");
-    EXPECT_EQ(LEVEL_ROUTE_DKIM, dir_setting_level(&o.setting));
+    EXPECT_EQ(LEVEL_ROUTE_DKIM, setting_level(&o.setting));
     EXPECT_EQ(OK, set(o));
 }
 
