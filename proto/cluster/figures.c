@@ -95,6 +95,7 @@ static const struct source {
     [FIGURE_WEBHOOKS_FAILING] = {"pillarbox_webhooks_failing", OF_NODES, NULL},
     [FIGURE_OPERATOR_REFUSED] = {"pillarbox_rpc_operator_refused_total", OF_NODES | EVENTS, NULL},
     [FIGURE_CONFINED] = {"pillarbox_confined", OF_NODES | OF_CLIENTS, NULL},
+    [FIGURE_TOKEN_SUSPENDED] = {"pillarbox_api_token_suspended_total", OF_CLIENTS | EVENTS, NULL},
 };
 
 /* --- certificates --- */

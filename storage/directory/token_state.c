@@ -45,12 +45,19 @@ static enum err token_user_get(const struct store *s, const char *address, struc
     bool has_networks;
     TRY(dir_access_summary(s, stored, &denied_protocols, &has_networks));
     pb__token_account__init(user);
-    user->restricted = has_networks || (denied_protocols & LOGIN_CONSOLE) != 0;
+    user->console_denied = (denied_protocols & LOGIN_CONSOLE) != 0;
+    user->restricted = has_networks || user->console_denied;
     user->account = account.account.v;
     user->shard = account.shard.v;
     user->suspended = out_owner->tenant.suspended;
     *out = user;
     return OK;
+}
+
+enum err dir_token_account(const struct store *s, const char *address, struct arena *a, Pb__TokenAccount **out)
+{
+    struct owner owner;
+    return token_user_get(s, address, a, &owner, out);
 }
 
 static enum err scope_look_up(const struct store *s, struct arena *a, Pb__TokenState *io, struct owner *out)

@@ -15,6 +15,9 @@ struct dir_token_epoch {
  * it is not spelled as the directory stores it. */
 MUST_CHECK enum err dir_token_look_up(const struct store *s, Pb__Token *t, struct arena *a, Pb__TokenState **out,
                                       struct dir_token_epoch *out_epoch);
+/* Looks up a user by the stored address, in the arena. ERR_NOTFOUND. */
+MUST_CHECK enum err dir_token_account(const struct store *s, const char *address, struct arena *a,
+                                      Pb__TokenAccount **out);
 /* The state of a stored token. ERR_NOTFOUND: it has ended, or its parent has. */
 MUST_CHECK enum err dir_token_state(const struct store *s, Pb__Token *t, int64_t now_s, struct arena *a,
                                     Pb__TokenState **out);

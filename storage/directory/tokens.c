@@ -129,6 +129,14 @@ enum err dir_tokens_at(const struct store *s, Pb__TokenKind kind, struct dir_tok
     return tokens_scan(s, &k, INT64_MAX, DIR_TOKENS_MAX, a, out);
 }
 
+enum err dir_tokens_first(const struct store *s, Pb__TokenKind kind, struct arena *a, struct dir_tokens *out)
+{
+    struct key k;
+    dir_tokens_key(&k, s, DIR_TOKENS_BY_PLACE);
+    key_u8(&k, (uint8_t)kind);
+    return tokens_scan(s, &k, INT64_MAX, DIR_TOKENS_MAX, a, out);
+}
+
 enum err dir_tokens_expired(const struct store *s, int64_t now_s, size_t max, struct arena *a, struct dir_tokens *out)
 {
     struct key k;

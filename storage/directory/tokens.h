@@ -51,6 +51,9 @@ MUST_CHECK enum err dir_token_of_key(const struct store *s, struct slice rest, s
 /* Those at exactly this place. */
 MUST_CHECK enum err dir_tokens_at(const struct store *s, Pb__TokenKind kind, struct dir_token_place place,
                                   struct arena *a, struct dir_tokens *out);
+/* Reads the first DIR_TOKENS_MAX rows by place of a kind. A token with a mailbox may appear twice. */
+MUST_CHECK enum err dir_tokens_first(const struct store *s, Pb__TokenKind kind, struct arena *a,
+                                     struct dir_tokens *out);
 /* Up to `max` of those that have expired, the oldest first. */
 MUST_CHECK enum err dir_tokens_expired(const struct store *s, int64_t now_s, size_t max, struct arena *a,
                                        struct dir_tokens *out);

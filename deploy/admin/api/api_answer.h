@@ -6,11 +6,16 @@
 #define API_JSON_TYPE "application/json"
 #define API_PROBLEM_TYPE "application/problem+json"
 #define API_ANSWER_BYTES_MAX (16 * 1024 * 1024)
+#define API_TOKEN_IDS_BYTES (50 * 18) /* Room for 50 ids with separators. */
 
 /* X(name, status, code, meaning). A code never changes. Verbs have more exact ones of their own (verb_code). */
 #define API_PROBLEM_LIST(X)                                                                                            \
     X(API_MALFORMED, 400, "malformed", "the request is not valid HTTP, or its body is not a JSON object")              \
     X(API_UNAUTHORIZED, 401, "unauthorized", "the request has no valid token")                                         \
+    X(API_TOKEN_SUSPENDED, 401, "token_suspended",                                                                     \
+      "the token is suspended, because its creator has lost access; an administrator can make it independent")         \
+    X(API_TOKEN_RESTRICTED, 401, "token_restricted",                                                                   \
+      "the token's creator may not sign in from this network; an administrator can make the token independent")        \
     X(API_FORBIDDEN, 403, "forbidden", "the caller is not permitted to do this")                                       \
     X(API_NOT_FOUND, 404, "not_found", "the resource does not exist, or is outside the caller's scope")                \
     X(API_NO_ROUTE, 404, "no_route", "the API has no such path")                                                       \
@@ -49,8 +54,9 @@ struct api_answer {
     unsigned status;  /* 0: there is none yet */
     const char *type; /* static */
     struct buf body;
-    char etag[VERB_ETAG_BYTES]; /* empty: none */
-    uint64_t queued;            /* With 204: the recipients that removed users have left in the queue. */
+    char etag[VERB_ETAG_BYTES];       /* empty: none */
+    uint64_t queued;                  /* With 204: the recipients that removed users have left in the queue. */
+    char tokens[API_TOKEN_IDS_BYTES]; /* With 204: the ids of the tokens that stop working. */
 };
 
 void api_answer_init(struct api_answer *a);

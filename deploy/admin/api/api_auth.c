@@ -1,5 +1,6 @@
 #include "deploy/admin/api/api_auth.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "deploy/admin/api/api_passwords.h"
@@ -8,12 +9,17 @@
 #include "frontend/backend/backend_node.h"
 #include "frontend/backend/gateway.h"
 #include "frontend/backend/gateways.h"
+#include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/metrics.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define ARENA_BYTES (64 * 1024)
 #define WHY_BYTES_MAX 1024
+
+METRIC_COUNTER(metric_token_suspended, "pillarbox_api_token_suspended_total",
+               "Number of API requests that were refused because the token's creator no longer has that access.");
 
 struct api_auth {
     struct api_passwords *passwords;
@@ -24,6 +30,7 @@ struct api_auth {
 static enum err api_auth_start(struct api_auth *a, const struct config *c, struct backend *backend, struct buf *why)
 {
     arena_init(&a->arena, ARENA_BYTES);
+    metric_register(&metric_token_suspended); /* so that the alert rule sees the first refusal */
     TRY(console_url(c, &a->arena, &a->console_url));
     return api_passwords_open(c, backend, &a->passwords, why);
 }
@@ -165,6 +172,20 @@ static enum err secret_verify(struct verb *v, const struct api_auth_request *r, 
     return verb_token_verify(v, kind, secret, r->client_address, out);
 }
 
+/* Tells the client and the operator if a token was refused because of its creator. */
+static void creator_refusal_note(const struct verb *v, struct slice secret, struct api_identity *id)
+{
+    char token[17];
+    if (v->code == NULL) {
+        return;
+    }
+    id->refusal = strcmp(v->code, VERB_TOKEN_RESTRICTED) == 0 ? API_TOKEN_RESTRICTED : API_TOKEN_SUSPENDED;
+    snprintf(token, sizeof(token), "%016" PRIx64, token_secret_id(secret));
+    metric_inc(&metric_token_suspended);
+    log_info("api.token_suspended", "a token was refused because of its creator", LOG_STR("id", token),
+             LOG_STR("ip", id->bearer.client), LOG_STR("why", v->code));
+}
+
 enum err api_auth_identify(struct api_auth *a, struct verb *v, const struct api_auth_request *r,
                            struct api_identity *out)
 {
@@ -173,11 +194,17 @@ enum err api_auth_identify(struct api_auth *a, struct verb *v, const struct api_
                                  .principal = {.role = ROLE_ANYONE, .token = &out->bearer},
                                  .login = "anyone",
                                  .auth = a,
+                                 .refusal = API_UNAUTHORIZED,
                                  .plain_origin = origin_is_plain(r->origin)};
     arena_init(&out->arena, ARENA_BYTES);
     snprintf(out->bearer.client, sizeof(out->bearer.client), "%s", r->client_address);
     if (r->authorization.n > 0) {
-        TRY(secret_verify(v, r, PB__TOKEN_KIND__TOKEN_BEARER, bearer_secret(r->authorization), out, &state));
+        const struct slice secret = bearer_secret(r->authorization);
+        const enum err e = secret_verify(v, r, PB__TOKEN_KIND__TOKEN_BEARER, secret, out, &state);
+        if (e == ERR_AUTH) {
+            creator_refusal_note(v, secret, out);
+        }
+        TRY(e);
         return api_identity_take(out, state);
     }
     TRY(secret_verify(v, r, PB__TOKEN_KIND__TOKEN_SESSION, cookie_secret(r->cookie), out, &state));

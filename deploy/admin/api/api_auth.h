@@ -2,6 +2,7 @@
  * api_auth serves all threads. */
 #pragma once
 
+#include "deploy/admin/api/api_answer.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 
 #define API_AUTH_COOKIE "pillarbox-session"
@@ -37,8 +38,9 @@ struct api_identity {
     char set_cookie[API_AUTH_SET_COOKIE_BYTES];
 
     struct api_auth *auth;
-    bool plain_origin; /* the page came by http from the browser's own machine */
-    bool leaderless;   /* a replica has verified the token, since no leader could */
+    bool plain_origin;             /* the page came by http from the browser's own machine */
+    bool leaderless;               /* a replica has verified the token, since no leader could */
+    enum api_problem_kind refusal; /* The problem to answer with after ERR_AUTH. */
     struct arena arena;
 };
 

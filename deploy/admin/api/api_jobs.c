@@ -210,6 +210,7 @@ static enum err job_answer(struct api_job *j, struct api_answer *out, char out_i
     out->status = j->answer.status;
     out->type = j->answer.type;
     out->queued = j->answer.queued;
+    memcpy(out->tokens, j->answer.tokens, sizeof(out->tokens));
     memcpy(out->etag, j->answer.etag, sizeof(out->etag));
     return buf_append_slice(&out->body, buf_slice(&j->answer.body));
 }

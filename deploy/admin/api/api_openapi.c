@@ -274,7 +274,8 @@ static json_t *responses_describe(json_t *schemas, const struct api_route *r)
     if (api_route_is(r, "DELETE")) {
         response_add(all, "204",
                      "The resource was deleted. If removed users have left outgoing mail in the queue, the header "
-                     "`X-Pillarbox-Queued-Recipients` has the number of its recipients.",
+                     "`X-Pillarbox-Queued-Recipients` has the number of its recipients. The header "
+                     "`X-Pillarbox-Affected-Tokens` has the IDs of up to 50 tokens that stop working.",
                      NULL);
         if (verb_param_find(r->def, "dry_run") != NULL) {
             response_add(all, "200", "The result of a dry run.", result_describe(schemas, r));

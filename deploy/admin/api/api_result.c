@@ -129,6 +129,16 @@ static void note_keep(struct buf *notes, const char *text)
     }
 }
 
+/* An id that does not fit is left out. */
+static void token_id_keep(char ids[API_TOKEN_IDS_BYTES], uint64_t id)
+{
+    const size_t used = strlen(ids);
+    const size_t room = API_TOKEN_IDS_BYTES - used;
+    if (id != 0 && (size_t)snprintf(ids + used, room, "%s%016" PRIx64, used > 0 ? ", " : "", id) >= room) {
+        ids[used] = '\0';
+    }
+}
+
 static const char *member_of(const struct verb *v, const char *param)
 {
     if (param == NULL || v->def == NULL || verb_param_find(v->def, param) == NULL) {
@@ -148,6 +158,7 @@ static void note_gather(struct verb *v, const struct verb_note *note)
     if (note->kind == NOTE_WARNING) {
         note_keep(&r->warnings, text);
         r->queued += note->queued;
+        token_id_keep(r->tokens, note->token);
     } else if (note->kind == NOTE_SENTENCE || note->kind == NOTE_ADVICE) {
         note_keep(&r->sentences, text);
     } else {
@@ -251,6 +262,7 @@ static enum err success_write(const struct api_result *r, const struct api_route
     if (api_route_is(route, "DELETE") && !r->is_dry_run) {
         a->status = 204;
         a->queued = r->queued;
+        memcpy(a->tokens, r->tokens, sizeof(a->tokens));
         return OK;
     }
     a->status = v->created ? 201 : 200;

@@ -12,10 +12,11 @@ struct api_result {
     struct buf text; /* the result's JSON, or its document */
     struct verb_json json;
     bool is_list;
-    bool is_dry_run;      /* The request has `dry_run`, so a DELETE is answered with a result too. */
-    uint64_t queued;      /* The sum over the notes of verb_warn_queued. */
-    uint64_t skip, limit; /* as in struct api_params */
-    uint64_t rows;        /* that the verb has given */
+    bool is_dry_run;                  /* The request has `dry_run`, so a DELETE is answered with a result too. */
+    uint64_t queued;                  /* The sum over the notes of verb_warn_queued. */
+    char tokens[API_TOKEN_IDS_BYTES]; /* The ids in the notes of verb_warn_token. */
+    uint64_t skip, limit;             /* as in struct api_params */
+    uint64_t rows;                    /* that the verb has given */
 
     pthread_mutex_t lock;            /* of the rest */
     struct buf warnings;             /* JSON strings, each behind a comma */

@@ -183,6 +183,7 @@ static enum err stranger_admit(struct visit *t, uint64_t credentials)
                         "field " API_AUTH_CONSOLE_FIELD);
         return ERR_PERM;
     }
+    api_answer_fail(&t->answer, t->call->identity.refusal, NULL);
     return ERR_AUTH;
 }
 
@@ -256,6 +257,9 @@ static enum err answer_fields_add(struct visit *t)
         char number[24];
         snprintf(number, sizeof(number), "%" PRIu64, a->queued);
         TRY(http_answer_field(t->x, "X-Pillarbox-Queued-Recipients", number));
+    }
+    if (a->status == 204 && a->tokens[0] != '\0') {
+        TRY(http_answer_field(t->x, "X-Pillarbox-Affected-Tokens", a->tokens));
     }
     if (a->status == 401) {
         TRY(http_answer_field(t->x, "WWW-Authenticate", "Bearer"));

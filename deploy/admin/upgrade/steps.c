@@ -286,6 +286,14 @@ const struct upgrade_step upgrade_steps[] = {
     {"domain_moves", false, SITE_DIRECTORY, steps_tokens_that_move,
      "These providers will lose the right to move domains and users to another tenant.",
      "If one needs that right, create its token or role again after the upgrade, with `--domain-moves yes`."},
+    {"token_creators", false, SITE_DIRECTORY, steps_tokens_beyond_creators,
+     "A token will have no more access than the person who created it has. These tokens will be suspended or narrowed.",
+     "If a program needs one of them, give it a token from `pillarbox ctl token add` before the upgrade, or run "
+     "`pillarbox ctl token detach ID` afterwards."},
+    {"unknown_token_creators", false, SITE_DIRECTORY, steps_tokens_without_creator,
+     "These tokens do not record a creator, as is normal for those from ctl. They will keep working, whoever leaves.",
+     "Remove those that you do not recognise. After the upgrade, `pillarbox ctl token detach ID` marks one as "
+     "independent."},
     {"tenant_domains", false, SITE_DIRECTORY, steps_tenants,
      "A tenant's new domain will be pending until it is proven, and a domain will change its tenant only on request. "
      "Existing domains stay proven.",

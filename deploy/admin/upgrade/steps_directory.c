@@ -10,8 +10,11 @@
 #include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/tokens/token.h"
 #include "deploy/admin/verbs/users/team.h"
+#include "frontend/backend/backend_node.h"
 #include "proto/base/compare.h"
+#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "storage/directory/token_creator.h"
 #include "storage/mailbox/key.h"
 
 #define ROW_NUMBER_BYTES_MAX 20
@@ -99,6 +102,110 @@ enum err steps_tokens_that_move(struct site *s, struct site_names *affected)
     TRY(verb_tokens_visit(s->verb, query, moving_token_visit, &search));
     query.kind = PB__TOKEN_KIND__TOKEN_GRANT;
     return verb_tokens_visit(s->verb, query, moving_token_visit, &search);
+}
+
+/* The last release does not know the rule, so the check compares each token with its creator's grant itself. */
+struct creator_search {
+    struct site *site;
+    struct site_names *found;
+    struct buf grants; /* An array of struct creator_grant. */
+};
+
+struct creator_grant {
+    uint64_t account;
+    const Pb__TokenState *state; /* Allocated in the site's arena. */
+};
+
+static enum err creator_grant_visit(struct verb *v, const Pb__TokenState *state, void *user)
+{
+    struct creator_search *search = user;
+    ProtobufCMessage *copy;
+    (void)v;
+    TRY(backend_message_copy(&state->base, &search->site->arena, &copy));
+    const struct creator_grant grant = {state->mailbox->account, (const Pb__TokenState *)(const void *)copy};
+    return buf_append(&search->grants, &grant, sizeof(grant));
+}
+
+static const Pb__TokenState *creator_grant_find(const struct creator_search *search, uint64_t account)
+{
+    const struct slice all = buf_slice(&search->grants);
+    for (size_t at = 0; at < all.n; at += sizeof(struct creator_grant)) {
+        struct creator_grant grant;
+        memcpy(&grant, all.p + at, sizeof(grant));
+        if (grant.account == account) {
+            return grant.state;
+        }
+    }
+    return NULL;
+}
+
+/* Sets *out to what will happen to the token, or to NULL if nothing will. */
+static enum err token_fate(struct verb *v, const Pb__TokenState *grant, Pb__TokenState state, const char **out)
+{
+    TRY(dir_token_narrow(grant, state.token->maker_account, &v->arena, &state));
+    const Pb__TokenAccount *creator = grant != NULL ? grant->mailbox : state.user;
+    *out = "suspended";
+    if (state.suspension != PB__TOKEN_SUSPENSION__TOKEN_NOT_SUSPENDED || creator == NULL || creator->suspended) {
+        return OK;
+    }
+    const enum err e = verb_token_user_check(v, creator, 0);
+    if (e == ERR_AUTH) {
+        return OK;
+    }
+    TRY(e);
+    if (grant != NULL && creator->restricted) {
+        *out = "bound by its creator's access restrictions";
+    } else {
+        *out = state.narrowed != NULL ? "narrowed" : NULL;
+    }
+    return OK;
+}
+
+static enum err created_token_visit(struct verb *v, const Pb__TokenState *state, void *user)
+{
+    const struct creator_search *search = user;
+    const Pb__Token *t = state->token;
+    const char *fate = NULL;
+    if (t->maker_account != 0) {
+        TRY(token_fate(v, creator_grant_find(search, t->maker_account), *state, &fate));
+    }
+    if (fate == NULL) {
+        return OK;
+    }
+    return site_names_add(search->site, search->found, "token %s (%016" PRIx64 "): %s", t->name, t->id, fate);
+}
+
+static void creator_search_fini(struct creator_search *search)
+{
+    buf_fini(&search->grants);
+}
+
+enum err steps_tokens_beyond_creators(struct site *s, struct site_names *affected)
+{
+    SCOPED(creator_search_fini) struct creator_search search = {.site = s, .found = affected};
+    struct verb_tokens_query query = {.kind = PB__TOKEN_KIND__TOKEN_GRANT, .role = ROLE_OPERATOR};
+    buf_init(&search.grants, SIZE_MAX / 2);
+    TRY(verb_tokens_visit(s->verb, query, creator_grant_visit, &search));
+    query.kind = PB__TOKEN_KIND__TOKEN_BEARER;
+    return verb_tokens_visit(s->verb, query, created_token_visit, &search);
+}
+
+static enum err creatorless_token_visit(struct verb *v, const Pb__TokenState *state, void *user)
+{
+    const struct step_search *search = user;
+    const Pb__Token *t = state->token;
+    (void)v;
+    if (t->maker_account != 0) {
+        return OK;
+    }
+    return site_names_add(search->site, search->found, "token %s (%016" PRIx64 ")", t->name, t->id);
+}
+
+enum err steps_tokens_without_creator(struct site *s, struct site_names *affected)
+{
+    struct step_search search = {.site = s, .found = affected};
+    const struct verb_tokens_query query = {.kind = PB__TOKEN_KIND__TOKEN_BEARER, .role = ROLE_OPERATOR};
+    return verb_tokens_visit(s->verb, query, creatorless_token_visit, &search);
 }
 
 /* --- users --- */

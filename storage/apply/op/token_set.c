@@ -1,13 +1,16 @@
-/* OpTokenSet: adds a token, removes one, or both. Each new one takes some that have ended away. ERR_INVAL,
- * ERR_NOTFOUND, ERR_PERM, ERR_EXISTS, ERR_LIMIT. */
+/* OpTokenSet: adds a token, removes one, or does both; or it suspends a token, or makes it independent. Adding a token
+ * also deletes some that have ended. ERR_INVAL, ERR_NOTFOUND, ERR_PERM, ERR_EXISTS, ERR_LIMIT. */
 #include "storage/apply/context/op.h"
-#include "storage/directory/token_state.h"
+#include "storage/directory/renamed.h"
+#include "storage/directory/token_creator.h"
 
 #define EXPIRED_MAX 8
+#define TOKEN_SET_FIELD_DISTRUST 5
 
 struct token_set_plan {
     Pb__Token made;
-    Pb__TokenState *maker; /* NULL: there is none */
+    const Pb__TokenState *maker; /* With the rights that are in effect. NULL: there is none. */
+    Pb__Token *changed;
     Pb__Token *removed;
     struct dir_tokens expired;
     struct dir_tokens of_scope; /* those that make room there */
@@ -86,6 +89,37 @@ static uint64_t maker_account(const Pb__TokenState *maker)
     return maker->mailbox->account;
 }
 
+/* Records whom the new token belongs to: the person behind its maker, or else nobody. */
+static enum err creator_assign(struct op_context *ox, const Pb__TokenState *maker, Pb__Token *io)
+{
+    const Pb__Token *origin;
+    io->maker_account = 0;
+    io->creator = (char *)(uintptr_t)protobuf_c_empty_string;
+    io->creator_role = PB__TOKEN_ROLE__TOKEN_NO_ROLE;
+    io->independent = maker == NULL;
+    io->distrusted = false;
+    if (maker == NULL) {
+        return OK;
+    }
+    if (maker->mailbox != NULL) {
+        Pb__Token *grant = maker->token;
+        if (grant->parent != 0) {
+            TRY(dir_token_get(&ox->store, grant->parent, ox->arena, &grant));
+        }
+        io->maker_account = maker->mailbox->account;
+        io->creator = maker->token->mailbox;
+        io->creator_role = grant->role;
+    } else if (maker->creator != NULL) {
+        io->maker_account = maker->creator->id;
+        io->creator = maker->creator->address;
+        io->creator_role = maker->creator->role;
+    } else {
+        TRY(dir_token_origin(&ox->store, maker->token, ox->arena, &origin));
+        io->independent = origin->independent;
+    }
+    return OK;
+}
+
 static enum err token_names_check(struct op_context *ox, const Pb__OpTokenSet *req, struct token_set_plan *p)
 {
     Pb__TokenState *state;
@@ -94,6 +128,10 @@ static enum err token_names_check(struct op_context *ox, const Pb__OpTokenSet *r
     p->made.epoch = today.epoch;
     if (ox->head.level >= LEVEL_SECURE_ACCOUNT) {
         p->made.resumed_ms = today.resumed_ms;
+    }
+    if (ox->head.level >= LEVEL_TOKEN_CREATORS && !req->restores) {
+        TRY(creator_assign(ox, p->maker, &p->made));
+    } else if (ox->head.level >= LEVEL_SECURE_ACCOUNT && !req->restores) {
         p->made.maker_account = maker_account(p->maker);
     }
     if (req->account != 0 && (state->mailbox == NULL || state->mailbox->account != req->account)) {
@@ -117,7 +155,9 @@ static enum err token_add_prepare(struct op_context *ox, const Pb__OpTokenSet *r
         return ERR_INVAL;
     }
     p->made = *req->add;
-    p->made.created_s = op_wall_s(ox);
+    if (!req->restores) {
+        p->made.created_s = op_wall_s(ox);
+    }
     if (p->maker != NULL && p->maker->token->no_domain_moves && ox->head.level >= LEVEL_DOMAIN_MOVES) {
         p->made.no_domain_moves = true;
     }
@@ -136,26 +176,75 @@ static enum err token_add_prepare(struct op_context *ox, const Pb__OpTokenSet *r
     return dir_tokens_expired(&ox->store, op_wall_s(ox), EXPIRED_MAX, ox->arena, &p->expired);
 }
 
+/* ERR_PERM: the maker has ended, or is suspended. */
+static enum err token_maker_find(struct op_context *ox, uint64_t id, const Pb__TokenState **out)
+{
+    Pb__TokenState *state = NULL;
+    TRY(store_optional(dir_token_state_by_id(&ox->store, id, op_wall_s(ox), ox->arena, &state)));
+    if (state != NULL && ox->head.level >= LEVEL_TOKEN_CREATORS) {
+        TRY(dir_token_creator_limit(&ox->store, op_wall_s(ox), ox->arena, state));
+    }
+    if (state == NULL || state->suspension != PB__TOKEN_SUSPENSION__TOKEN_NOT_SUSPENDED) {
+        return ERR_PERM;
+    }
+    *out = dir_token_effective(state);
+    return OK;
+}
+
+static enum err token_change_prepare(struct op_context *ox, const Pb__OpTokenSet *req, struct token_set_plan *p)
+{
+    const uint64_t id = req->detach != 0 ? req->detach : req->distrust;
+    Pb__TokenState *state;
+    if (req->add != NULL || req->remove != 0 || (req->detach != 0 && req->distrust != 0)) {
+        return ERR_INVAL;
+    }
+    TRY(dir_token_state_by_id(&ox->store, id, op_wall_s(ox), ox->arena, &state));
+    if (state->token->kind != PB__TOKEN_KIND__TOKEN_BEARER) {
+        return ERR_NOTFOUND;
+    }
+    TRY(maker_covers(p, state));
+    p->changed = state->token;
+    if (req->detach != 0) {
+        return creator_assign(ox, NULL, p->changed);
+    }
+    p->changed->distrusted = p->changed->maker_account != 0;
+    return OK;
+}
+
 static enum err token_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpTokenSet *req = request;
     struct token_set_plan *p = plan;
-    if (req->add == NULL && req->remove == 0) {
+    const bool changes = (req->detach != 0 || req->distrust != 0) && ox->head.level >= LEVEL_TOKEN_CREATORS;
+    if (req->add == NULL && req->remove == 0 && !changes) {
         return ERR_INVAL;
     }
     if (req->remove != 0) {
         TRY(dir_token_get(&ox->store, req->remove, ox->arena, &p->removed));
     }
     if (req->maker != 0) {
-        TRY(store_optional(dir_token_state_by_id(&ox->store, req->maker, op_wall_s(ox), ox->arena, &p->maker)));
+        TRY(token_maker_find(ox, req->maker, &p->maker));
     }
-    if (req->maker != 0 && p->maker == NULL) {
-        return ERR_PERM;
+    if (changes) {
+        return token_change_prepare(ox, req, p);
     }
     if (req->add == NULL) {
         return OK;
     }
     return token_add_prepare(ox, req, p);
+}
+
+/* Older tokens have only their creator's account id, and find the creator by the grant that is being changed. */
+static enum err administrator_name_keep(struct op_context *ox, const Pb__Token *t)
+{
+    struct dir_name name;
+    struct dir_account account;
+    if (t->kind != PB__TOKEN_KIND__TOKEN_GRANT || ox->head.level < LEVEL_TOKEN_CREATORS) {
+        return OK;
+    }
+    TRY(dir_name_parse(ox->arena, slice_str(t->mailbox), &name));
+    TRY(store_required(dir_account_get(&ox->store, &name, &account)));
+    return dir_renamed_put(&ox->store, account.account, &name);
 }
 
 static enum err tokens_drop(struct op_context *ox, const struct dir_tokens *tokens)
@@ -172,7 +261,11 @@ static enum err token_set_commit(struct op_context *ox, const void *request, voi
     const struct token_set_plan *p = plan;
     (void)result;
     ox->changed = true;
+    if (p->changed != NULL) {
+        return dir_token_put(&ox->store, p->changed);
+    }
     if (p->removed != NULL) {
+        TRY(administrator_name_keep(ox, p->removed));
         TRY(dir_token_del(&ox->store, p->removed));
     }
     if (req->add == NULL) {
@@ -181,12 +274,18 @@ static enum err token_set_commit(struct op_context *ox, const void *request, voi
     TRY(tokens_drop(ox, &p->expired));
     TRY(tokens_drop(ox, &p->of_scope));
     TRY(tokens_drop(ox, &p->of_mailbox));
+    TRY(administrator_name_keep(ox, &p->made));
     return dir_token_put(&ox->store, &p->made);
+}
+
+static uint8_t token_set_level(struct slice request)
+{
+    return op_highest_field(request) >= TOKEN_SET_FIELD_DISTRUST ? LEVEL_TOKEN_CREATORS : LEVEL_TOKENS;
 }
 
 STORAGE_OP(token_set) = {
     .method = METHOD_TOKEN_SET, /* not `grows`: people must be able to sign in to a full cluster */
-    .level = LEVEL_TOKENS,
+    .level_of = token_set_level,
     .plan_bytes = sizeof(struct token_set_plan),
     .prepare = token_set_prepare,
     .commit = token_set_commit,

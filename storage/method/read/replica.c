@@ -1,15 +1,22 @@
 /* ReadReplica: an operator's token, or an account, as this node's replica has it. */
 #include "proto/schema/replica.pb-c.h"
 #include "storage/apply/restoring.h"
-#include "storage/directory/token_state.h"
+#include "storage/directory/token_creator.h"
 #include "storage/method/account_answer.h"
 
 static enum err operator_token_get(struct read_context *rc, uint64_t id, Pb__TokenState **out)
 {
     const struct store s = method_store(rc);
     Pb__TokenState *state;
-    TRY(dir_token_state_by_id(&s, id, (int64_t)(rc->wall_ms / 1000), rc->arena, &state));
-    if (state->token->role != PB__TOKEN_ROLE__TOKEN_OPERATOR) {
+    const int64_t now_s = (int64_t)(rc->wall_ms / 1000);
+    bool creators_count;
+    TRY(dir_token_state_by_id(&s, id, now_s, rc->arena, &state));
+    TRY(dir_token_creators_count(&s, &creators_count));
+    if (creators_count) {
+        TRY(dir_token_creator_limit(&s, now_s, rc->arena, state));
+    }
+    if (state->suspension != PB__TOKEN_SUSPENSION__TOKEN_NOT_SUSPENDED ||
+        dir_token_effective(state)->token->role != PB__TOKEN_ROLE__TOKEN_OPERATOR) {
         return ERR_NOTFOUND;
     }
     *out = state;

@@ -3,7 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/directory/tenants.h"
-#include "storage/directory/token_state.h"
+#include "storage/directory/token_creator.h"
 #include "storage/method/read.h"
 
 #define PAGE_TOKENS_MAX 64
@@ -22,6 +22,7 @@ struct token_page {
     Pb__TokenState *list[PAGE_TOKENS_MAX];
     size_t n;
     bool more;
+    bool creators_count;
 };
 
 static bool token_page_is_full(const struct token_page *p)
@@ -34,24 +35,38 @@ static bool key_lies_in(const struct key *k, const struct key *range)
     return k->n >= range->n && memcmp(k->b, range->b, range->n) == 0;
 }
 
+/* Adds the token to the page, unless it has ended. */
+static enum err token_page_add(struct token_page *p, Pb__Token *t)
+{
+    const int64_t now_s = (int64_t)(p->rc->wall_ms / 1000);
+    Pb__TokenState *state = NULL;
+    TRY(store_optional(dir_token_state(&p->store, t, now_s, p->rc->arena, &state)));
+    if (state == NULL) {
+        return OK;
+    }
+    if (p->creators_count) {
+        TRY(dir_token_creator_limit(&p->store, now_s, p->rc->arena, state));
+    }
+    p->list[p->n++] = state;
+    return OK;
+}
+
 /* A token with a mailbox has two places. A list of more than one user has it at its scope. */
 static enum err token_page_take(struct token_page *p, struct slice rest)
 {
     struct key keys[DIR_TOKEN_KEYS_MAX];
     Pb__Token *t;
-    Pb__TokenState *state = NULL;
     TRY(dir_token_of_key(&p->store, rest, p->rc->arena, &t));
     (void)dir_token_keys(&p->store, t, keys);
     if (p->req->role != PB__TOKEN_ROLE__TOKEN_USER &&
         (t->role < p->req->role || !slice_eq(key_slice(&keys[0]), key_slice(&p->at)))) {
         return OK;
     }
-    TRY(store_optional(dir_token_state(&p->store, t, (int64_t)(p->rc->wall_ms / 1000), p->rc->arena, &state)));
-    if (state != NULL) {
-        t->digest.len = 0;
-        p->list[p->n++] = state;
+    if (p->req->creator != 0 && t->maker_account != p->req->creator) {
+        return OK;
     }
-    return OK;
+    t->digest.len = 0;
+    return token_page_add(p, t);
 }
 
 static enum err token_range_read(struct token_page *p, const struct key *range)
@@ -149,10 +164,13 @@ static enum err tokens_run(struct read_context *rc, const ProtobufCMessage *requ
     struct token_page p = {.rc = rc, .store = method_store(rc), .req = req, .max = PAGE_TOKENS_MAX};
     Pb__ReadTokensResult answer = PB__READ_TOKENS_RESULT__INIT;
     (void)attach;
+    TRY(dir_token_creators_count(&p.store, &p.creators_count));
     if (req->id != 0) {
-        enum err e = dir_token_state_by_id(&p.store, req->id, (int64_t)(rc->wall_ms / 1000), rc->arena, &p.list[0]);
-        TRY(store_optional(e));
-        p.n = e == OK;
+        Pb__Token *t = NULL;
+        TRY(store_optional(dir_token_get(&p.store, req->id, rc->arena, &t)));
+        if (t != NULL) {
+            TRY(token_page_add(&p, t));
+        }
     } else {
         TRY(token_page_read(&p));
     }

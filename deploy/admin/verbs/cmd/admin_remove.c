@@ -1,8 +1,9 @@
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/tokens/token.h"
+#include "deploy/admin/verbs/tokens/created.h"
 
 static const struct verb_param admin_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Address of the administrator."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "Change nothing. Only name the tokens that would stop working."},
     {NULL},
 };
 
@@ -15,6 +16,11 @@ static enum err admin_remove_run(struct verb *v)
     if (grant == NULL || !verb_token_covered(v, grant)) {
         return ERR_NOTFOUND;
     }
+    verb_tokens_role_end_warn(v, user->name);
+    if (verb_given(v, "dry_run")) {
+        verb_say(v, "nothing was changed");
+        return OK;
+    }
     verb_token_audit(v, user->name, grant->token, NULL);
     return verb_token_remove(v, grant->token->id);
 }
@@ -22,7 +28,7 @@ static enum err admin_remove_run(struct verb *v)
 VERB(admin_remove) = {
     .name = "admin remove",
     .group = GROUP_CUSTOMERS,
-    .help = "revoke a user's role in the console, and end the sessions that use that role",
+    .help = "revoke a user's role in the console, end the sessions that use that role, and suspend the user's tokens",
     .params = admin_remove_params,
     .missing = "there is no such administrator",
     .run = admin_remove_run,

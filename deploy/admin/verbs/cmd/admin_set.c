@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/recovery/link.h"
+#include "deploy/admin/verbs/tokens/created.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 #include "storage/directory/token_state.h"
 
@@ -52,6 +53,7 @@ static enum err grant_write(struct verb *v, const Pb__Token *old, Pb__Token *t)
     }
     TRY(e);
     ended_links_delete(v, t->mailbox);
+    verb_tokens_role_change_warn(v, t->mailbox, old != NULL);
     if (invited && !invitation_is_open(v, t->mailbox)) {
         verb_warn(v, "the role change has cancelled the user's open invitation; invite the user again");
     }

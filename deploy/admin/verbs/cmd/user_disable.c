@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/tokens/created.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/readers.h"
 #include "deploy/admin/verbs/verb.h"
@@ -7,8 +8,8 @@
 static const struct verb_param user_disable_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
     {"dry_run", PARAM_FLAG, PARAM_OPTION,
-     "Change nothing. Only check the request, and warn if disabling the user would leave a mailbox that nobody can "
-     "read."},
+     "Change nothing. Only check the request, and warn of tokens that would stop working and of mailboxes that nobody "
+     "could read."},
     {NULL},
 };
 
@@ -19,6 +20,7 @@ static enum err user_disable_run(struct verb *v)
     TRY(verb_administrator_guard(v, "address", user.name));
     verb_invitations_end_warn(v, user.name);
     verb_unread_teams_warn(v, user.name);
+    verb_tokens_user_end_warn(v, user.name);
     if (verb_given(v, "dry_run")) {
         verb_say(v, "nothing was changed");
         return OK;

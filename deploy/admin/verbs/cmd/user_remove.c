@@ -4,6 +4,7 @@
 #include "deploy/admin/verbs/apply/nested.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/tokens/created.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/memberships.h"
@@ -61,15 +62,17 @@ static enum err others_grants_revoke(struct verb *v, const char *address)
     return verb_identity_revoke_all(v, address, verb_is_nested(v));
 }
 
-static enum err last_reader_warn(struct verb *v, const char *address)
+static enum err removal_effects_warn(struct verb *v, const char *address)
 {
     const Pb__ResolvedTarget *user = NULL;
-    if (!verb_is_nested(v)) {
-        TRY(store_optional(verb_account_find(v, address, &user)));
+    TRY(store_optional(verb_account_find(v, address, &user)));
+    if (user == NULL) {
+        return OK;
     }
-    if (user != NULL) {
+    if (!verb_is_nested(v)) {
         verb_unread_teams_warn(v, user->name);
     }
+    verb_tokens_user_end_warn(v, user->name);
     return OK;
 }
 
@@ -96,7 +99,7 @@ static enum err user_remove_run(struct verb *v)
     size_t aliases = 0;
     TRY(verb_address_free_guard(v, "address", address));
     TRY(removal_precondition(v, address));
-    TRY(last_reader_warn(v, address));
+    TRY(removal_effects_warn(v, address));
     if (verb_given(v, "dry_run")) {
         return removal_preview(v, address);
     }

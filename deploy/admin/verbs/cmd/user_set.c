@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/recovery/recovery.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/tokens/created.h"
 #include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/readers.h"
@@ -106,6 +107,7 @@ static void access_end_warn(struct verb *v, const char *user, bool new_password,
     }
     if (disables) {
         verb_unread_teams_warn(v, user);
+        verb_tokens_user_end_warn(v, user);
     }
 }
 

@@ -61,6 +61,11 @@ void verb_warn_queued(struct verb *v, const char *subject, uint64_t queued, cons
     NOTE_SEND(NOTE_WARNING, .verb = v->name, .subject = subject, .queued = queued);
 }
 
+void verb_warn_token(struct verb *v, const char *subject, uint64_t token, const char *format, ...)
+{
+    NOTE_SEND(NOTE_WARNING, .verb = v->name, .subject = subject, .token = token);
+}
+
 void verb_warn_plain(struct verb *v, const char *format, ...)
 {
     NOTE_SEND(NOTE_WARNING);

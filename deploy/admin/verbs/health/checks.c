@@ -222,6 +222,12 @@ const struct health_check health_checks[CHECKS] = {
          "server a certificate of cluster.api_ca. The log event rpc.forbidden shows the caller's address. If the "
          "caller is not yours, look for an intruder on that frontend.",
          NULL},
+    [CHECK_TOKEN_SUSPENDED] =
+        {"token_suspended", "PillarboxTokenSuspended", HEALTH_WARNING, "logins",
+         "The program that uses this token cannot use the API. Mail is not affected.",
+         "Find the token in the list of tokens, or by its id in the log event api.token_suspended. If the program "
+         "should keep working, run `pillarbox ctl token detach ID`. Otherwise, remove the token.",
+         "pillarbox ctl token list"},
     [CHECK_NOT_CONFINED] =
         {"not_confined", "PillarboxNotConfined", HEALTH_WARNING, "nodes",
          "Nobody yet. An intruder in this process could use more files or system calls than its role needs.",

@@ -1,5 +1,6 @@
-/* Warns of the teams and shared mailboxes whose last readers the import disables. */
+/* Warns of the teams and shared mailboxes whose last readers the import disables, and of those users' tokens. */
 #include "deploy/admin/verbs/import/import.h"
+#include "deploy/admin/verbs/tokens/created.h"
 #include "deploy/admin/verbs/users/readers.h"
 #include "proto/base/scope.h"
 
@@ -66,5 +67,6 @@ void verb_import_readers_warn(struct verb *v, const struct verb_import *job)
             return;
         }
         verb_unread_teams_warn_without(v, user, &disabled, &examined);
+        verb_tokens_user_end_warn(v, user);
     }
 }

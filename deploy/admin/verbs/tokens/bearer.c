@@ -52,6 +52,11 @@ static bool bearer_moves_as(const struct verb *v, const Pb__Token *grant)
     return verb_may_move(v) || !dir_token_may_move(grant);
 }
 
+bool verb_bearer_includes(const struct verb *v, const Pb__TokenState *other)
+{
+    return verb_token_covered(v, other) && bearer_outlasts(v, other->token) && bearer_moves_as(v, other->token);
+}
+
 enum err verb_administrator_outranks(struct verb *v, const char *address, bool *out)
 {
     const Pb__ResolvedTarget *user;
@@ -66,8 +71,7 @@ enum err verb_administrator_outranks(struct verb *v, const char *address, bool *
     }
     TRY(e);
     TRY(verb_grant_find(v, user->name, &grant));
-    *out = grant != NULL &&
-           !(verb_token_covered(v, grant) && bearer_outlasts(v, grant->token) && bearer_moves_as(v, grant->token));
+    *out = grant != NULL && !verb_bearer_includes(v, grant);
     return OK;
 }
 

@@ -23,6 +23,10 @@ bool verb_may_move(const struct verb *v);
 /* Returns whether this token has that right. */
 bool verb_token_may_move(const Pb__Token *t);
 
+/* Returns whether the caller has every right of this token or grant. Networks and lifetime count only between equal
+ * roles. */
+bool verb_bearer_includes(const struct verb *v, const Pb__TokenState *other);
+
 /* Whoever can set a mailbox's password gets the role that it was granted. So this must pass before a user is changed.
  * ERR_PERM, which it reports: the user is an administrator with rights that the caller lacks. It passes if there is no
  * such user. It costs two calls, but none for ctl. param may be NULL. */

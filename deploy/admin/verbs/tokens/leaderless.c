@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "proto/schema/replica.pb-c.h"
+#include "storage/directory/token_creator.h"
 
 struct cluster_view {
     struct verb *verb;
@@ -36,24 +37,35 @@ static const Pb__ReadReplicaResult *latest_replica_read(const struct cluster_vie
     return latest;
 }
 
-/* A new password and a disabled user end a session, and only the mailbox's shard knows of these. */
-static bool mailbox_ends_token(const struct cluster_view *c, const Pb__TokenState *state)
+/* Returns the account of the session's user, or of the token's creator. NULL: the token belongs to no person. */
+static const Pb__TokenAccount *token_person(const Pb__TokenState *state)
 {
+    return state->creator != NULL ? state->creator->account : state->mailbox;
+}
+
+/* Only the person's shard knows whether the person is disabled, or has a new password, which ends a session. */
+static bool person_ends_token(const struct cluster_view *c, const Pb__TokenState *state)
+{
+    const Pb__TokenAccount *person = token_person(state);
     Pb__ReadReplica req = PB__READ_REPLICA__INIT;
-    if (state->mailbox->suspended) {
+    if (person == NULL) {
+        return false;
+    }
+    if (person->suspended || person->console_denied) {
         return true;
     }
-    req.account = state->mailbox->account;
-    const Pb__ReadReplicaResult *r = latest_replica_read(c, state->mailbox->shard, &req);
+    req.account = person->account;
+    const Pb__ReadReplicaResult *r = latest_replica_read(c, person->shard, &req);
     if (r == NULL) {
-        return !lacks_leader(c, state->mailbox->shard);
+        return !lacks_leader(c, person->shard);
     }
     return r->account == NULL || !verb_token_user_counts(r->account, state->token->mailbox_version);
 }
 
 static bool leaders_can_verify(const struct cluster_view *c, const Pb__TokenState *state)
 {
-    return !lacks_leader(c, 0) && (state->mailbox == NULL || !lacks_leader(c, state->mailbox->shard));
+    const Pb__TokenAccount *person = token_person(state);
+    return !lacks_leader(c, 0) && (person == NULL || !lacks_leader(c, person->shard));
 }
 
 enum err verb_token_verify_leaderless(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,
@@ -69,9 +81,10 @@ enum err verb_token_verify_leaderless(struct verb *v, Pb__TokenKind kind, struct
     if (r == NULL || r->token == NULL) {
         return ERR_UNAVAILABLE;
     }
-    const Pb__TokenState *state = r->token;
-    if (!verb_token_matches(state->token, kind, secret, client) || verb_token_role(state->token) != ROLE_OPERATOR ||
-        leaders_can_verify(&c, state) || (state->mailbox != NULL && mailbox_ends_token(&c, state))) {
+    const Pb__TokenState *state = dir_token_effective(r->token);
+    if (!verb_token_matches(r->token->token, kind, secret, client) || !verb_token_allows_client(state->token, client) ||
+        verb_token_role(state->token) != ROLE_OPERATOR || leaders_can_verify(&c, state) ||
+        person_ends_token(&c, state)) {
         return ERR_UNAVAILABLE;
     }
     *out = state;

@@ -11,7 +11,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/login.h"
-#include "storage/directory/token_state.h"
+#include "storage/directory/token_creator.h"
 #include "storage/mailbox/pb.h"
 
 #define WHY_BYTES_MAX 1024
@@ -51,7 +51,7 @@ bool verb_token_covered(const struct verb *v, const Pb__TokenState *state)
 
 /* --- reads --- */
 
-static enum err tokens_read(struct verb *v, const Pb__ReadTokens *req, const Pb__ReadTokensResult **out)
+enum err verb_tokens_read(struct verb *v, const Pb__ReadTokens *req, const Pb__ReadTokensResult **out)
 {
     static const Pb__ReadTokensResult none = PB__READ_TOKENS_RESULT__INIT;
     enum err e = verb_directory_call(v, rpc_tokens(req, out));
@@ -71,11 +71,40 @@ static enum err token_get(struct verb *v, Pb__TokenKind kind, uint64_t id, const
         return ERR_NOTFOUND;
     }
     req.id = id;
-    TRY(tokens_read(v, &req, &r));
+    TRY(verb_tokens_read(v, &req, &r));
     if (r->n_tokens == 0 || r->tokens[0]->token->kind != kind) {
         return ERR_NOTFOUND;
     }
     *out = r->tokens[0];
+    return OK;
+}
+
+enum err verb_token_suspension(struct verb *v, const Pb__TokenState *state, Pb__TokenSuspension *out)
+{
+    const Pb__TokenAccount *creator = state->creator != NULL ? state->creator->account : NULL;
+    const Pb__ReadAccountResult *row = NULL;
+    if (creator == NULL || state->suspension != PB__TOKEN_SUSPENSION__TOKEN_NOT_SUSPENDED) {
+        *out = state->suspension;
+        return OK;
+    }
+    TRY(store_optional(
+        verb_account_read(v, (struct shard_id){creator->shard}, (struct account_id){creator->account}, &row)));
+    if (row == NULL) {
+        *out = PB__TOKEN_SUSPENSION__TOKEN_CREATOR_REMOVED;
+    } else {
+        *out = row->disabled ? PB__TOKEN_SUSPENSION__TOKEN_CREATOR_DISABLED : PB__TOKEN_SUSPENSION__TOKEN_NOT_SUSPENDED;
+    }
+    return OK;
+}
+
+/* ERR_AUTH: the token is suspended. */
+static enum err token_creator_check(struct verb *v, const Pb__TokenState *state)
+{
+    Pb__TokenSuspension suspension;
+    TRY(verb_token_suspension(v, state, &suspension));
+    if (suspension != PB__TOKEN_SUSPENSION__TOKEN_NOT_SUSPENDED) {
+        return ERR_AUTH;
+    }
     return OK;
 }
 
@@ -84,11 +113,15 @@ enum err verb_token_parent_check(struct verb *v, uint64_t id)
     Pb__ReadTokens req = PB__READ_TOKENS__INIT;
     const Pb__ReadTokensResult *r;
     req.id = id;
-    TRY(tokens_read(v, &req, &r));
-    if (r->n_tokens > 0) {
-        return OK;
+    TRY(verb_tokens_read(v, &req, &r));
+    if (r->n_tokens == 0) {
+        return ERR_AUTH;
     }
-    return ERR_AUTH;
+    const Pb__TokenState *parent = r->tokens[0];
+    if (parent->mailbox != NULL && (parent->mailbox->suspended || parent->mailbox->console_denied)) {
+        return ERR_AUTH;
+    }
+    return token_creator_check(v, parent);
 }
 
 bool verb_token_allows_client(const Pb__Token *t, const char *client)
@@ -126,7 +159,7 @@ enum err verb_token_user_check(struct verb *v, const Pb__TokenAccount *user, uin
     return OK;
 }
 
-enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state)
+static enum err token_named_users_check(struct verb *v, const Pb__TokenState *state)
 {
     if (state->mailbox != NULL && state->mailbox->suspended) {
         return ERR_AUTH;
@@ -140,13 +173,16 @@ enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state)
     return OK;
 }
 
-/* The restrictions of a user's logins also cover the sessions and the tokens that the user has created. A sign-in link
- * of an administrator is not the user's login. ERR_AUTH. */
-static enum err token_access_check(struct verb *v, const Pb__TokenState *state, const char *client)
+enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state)
 {
-    const Pb__Token *t = state->token;
-    const bool own_bearer = state->user != NULL && t->maker_account == state->user->account;
-    const Pb__TokenAccount *account = own_bearer ? state->user : state->mailbox;
+    TRY(token_creator_check(v, state));
+    return token_named_users_check(v, state);
+}
+
+/* ERR_AUTH: the user's access restrictions refuse the console for this client. `account` may be NULL. */
+static enum err token_access_check(struct verb *v, const Pb__TokenAccount *account, const char *user,
+                                   const char *client)
+{
     struct login_grant grant = {.protocol = LOGIN_CONSOLE};
     struct network_address address = {{0}};
     if (account == NULL || !account->restricted) {
@@ -154,7 +190,7 @@ static enum err token_access_check(struct verb *v, const Pb__TokenState *state, 
     }
     (void)!network_address_parse(slice_str(client), &address); /* An unknown address is in no network. */
     memcpy(grant.client, address.b, sizeof(grant.client));
-    Pb__AccessQuestion question = access_question_of(own_bearer ? t->scope : t->mailbox, &grant);
+    Pb__AccessQuestion question = access_question_of(user, &grant);
     Pb__ReadAccess req = PB__READ_ACCESS__INIT;
     const Pb__ReadAccessResult *r = NULL;
     req.questions = (Pb__AccessQuestion *[]){&question};
@@ -164,6 +200,38 @@ static enum err token_access_check(struct verb *v, const Pb__TokenState *state, 
         return OK;
     }
     return ERR_AUTH;
+}
+
+/* Leaves the reason for a refusal in the verb's code. */
+static enum err token_creator_verify(struct verb *v, const Pb__TokenState *state, const char *client)
+{
+    enum err e = token_creator_check(v, state);
+    if (e == ERR_AUTH) {
+        verb_code(v, VERB_TOKEN_SUSPENDED);
+    }
+    TRY(e);
+    e = ERR_AUTH;
+    if (verb_token_allows_client(dir_token_effective(state)->token, client)) {
+        e = token_access_check(v, state->creator->account, state->creator->address, client);
+    }
+    if (e == ERR_AUTH) {
+        verb_code(v, VERB_TOKEN_RESTRICTED);
+    }
+    return e;
+}
+
+/* Checks the restrictions of the person behind the token. They are not those of the user whom an administrator has
+ * signed in as. */
+static enum err token_person_verify(struct verb *v, const Pb__TokenState *state, const char *client)
+{
+    const Pb__Token *t = state->token;
+    if (state->creator != NULL) {
+        return token_creator_verify(v, state, client);
+    }
+    if (state->user != NULL && t->maker_account == state->user->account) {
+        return token_access_check(v, state->user, t->scope, client);
+    }
+    return token_access_check(v, state->mailbox, t->mailbox, client);
 }
 
 enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,
@@ -178,9 +246,9 @@ enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secr
     if (!verb_token_matches(state->token, kind, secret, client)) {
         return ERR_AUTH;
     }
-    TRY(verb_token_users_check(v, state));
-    TRY(token_access_check(v, state, client));
-    *out = state;
+    TRY(token_person_verify(v, state, client));
+    TRY(token_named_users_check(v, state));
+    *out = dir_token_effective(state);
     return OK;
 }
 
@@ -191,7 +259,7 @@ enum err verb_token_find_of_user(struct verb *v, Pb__TokenKind kind, const char 
     req.kind = kind;
     req.role = PB__TOKEN_ROLE__TOKEN_USER;
     req.scope = (char *)(uintptr_t)address;
-    TRY(tokens_read(v, &req, &r));
+    TRY(verb_tokens_read(v, &req, &r));
     *out = NULL;
     if (r->n_tokens > 0) {
         *out = r->tokens[0];
@@ -236,7 +304,7 @@ static enum err token_walk_step(struct verb *v, struct token_walk *w, verb_token
 {
     const Pb__ReadTokensResult *r;
     w->req.limit = (uint32_t)size_min(w->left, VERB_PAGE_ROWS_MAX);
-    TRY(tokens_read(v, &w->req, &r));
+    TRY(verb_tokens_read(v, &w->req, &r));
     for (size_t i = 0; i < r->n_tokens && w->left > 0; i++, w->left--) {
         if (verb_token_covered(v, r->tokens[i])) {
             TRY(visit(v, r->tokens[i]));
@@ -280,7 +348,7 @@ enum err verb_tokens_visit(struct verb *v, struct verb_tokens_query query,
     do {
         const Pb__ReadTokensResult *r;
         req.after = pb_bytes(buf_slice(&cursor));
-        TRY(tokens_read(v, &req, &r));
+        TRY(verb_tokens_read(v, &req, &r));
         for (size_t i = 0; i < r->n_tokens; i++) {
             if (verb_token_covered(v, r->tokens[i])) {
                 TRY(visit(v, r->tokens[i], user));
@@ -317,13 +385,21 @@ enum err verb_token_remove(struct verb *v, uint64_t id)
     return token_set(v, &op);
 }
 
-enum err verb_token_revoke(struct verb *v, Pb__TokenKind kind)
+enum err verb_token_named(struct verb *v, Pb__TokenKind kind, const Pb__TokenState **out)
 {
     const Pb__TokenState *state;
     TRY(token_get(v, kind, token_id_parse(slice_str(verb_text(v, "id"))), &state));
     if (!verb_token_covered(v, state)) {
         return ERR_NOTFOUND;
     }
+    *out = state;
+    return OK;
+}
+
+enum err verb_token_revoke(struct verb *v, Pb__TokenKind kind)
+{
+    const Pb__TokenState *state;
+    TRY(verb_token_named(v, kind, &state));
     verb_token_audit(v, verb_token_login(&v->arena, state->token), state->token, NULL);
     return verb_token_remove(v, state->token->id);
 }
@@ -354,6 +430,7 @@ static const char *token_words(struct arena *a, const Pb__Token *t)
         words = word_append(a, words, "domain_moves", "no");
     }
     words = word_append(a, words, "networks", t->networks);
+    words = word_append(a, words, "suspended", t->distrusted ? "yes" : "");
     if (words != NULL && t->until_s != 0) {
         return arena_printf(a, "%s expires=%" PRId64, words, t->until_s);
     }
@@ -362,11 +439,14 @@ static const char *token_words(struct arena *a, const Pb__Token *t)
 
 void verb_token_audit(struct verb *v, const char *subject, const Pb__Token *before, const Pb__Token *after)
 {
-    const Pb__Token *t = after;
-    if (t == NULL) {
-        t = before;
-    }
-    verb_audit(v, subject, token_words(&v->arena, before), token_words(&v->arena, after));
+    verb_token_audit_states(v, subject, after != NULL ? after : before, token_words(&v->arena, before),
+                            token_words(&v->arena, after));
+}
+
+void verb_token_audit_states(struct verb *v, const char *subject, const Pb__Token *t, const char *before,
+                             const char *after)
+{
+    verb_audit(v, subject, before, after);
     if (t->role == PB__TOKEN_ROLE__TOKEN_TENANT) {
         verb_audit_scope(v, t->scope, NULL);
     } else if (t->role > PB__TOKEN_ROLE__TOKEN_TENANT) {

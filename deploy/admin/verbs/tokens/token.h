@@ -6,6 +6,10 @@
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/auth/credentials_token.h"
 
+/* The codes that verb_token_verify leaves in the verb if it refuses a token because of the token's creator. */
+#define VERB_TOKEN_SUSPENDED "token_suspended"
+#define VERB_TOKEN_RESTRICTED "token_restricted"
+
 enum verb_role verb_token_role(const Pb__Token *t);
 /* Who acts by it, for the audit log: "token:NAME", a mailbox, or "link:" and the sign-in link's maker. NULL without
  * memory. */
@@ -19,14 +23,23 @@ bool verb_token_matches(const Pb__Token *t, Pb__TokenKind kind, struct slice sec
 /* Whether the user is enabled, and has had no new password since the version that a token names. */
 bool verb_token_user_counts(const Pb__ReadAccountResult *user, uint64_t version);
 
-/* The token of this kind that has the secret, and counts from this client's address. ERR_AUTH. */
+/* Sends the request as it is. A cluster that does not support tokens has none. */
+MUST_CHECK enum err verb_tokens_read(struct verb *v, const Pb__ReadTokens *req, const Pb__ReadTokensResult **out);
+/* Finds the token that the parameter `id` names. ERR_NOTFOUND, also if the caller does not cover it. */
+MUST_CHECK enum err verb_token_named(struct verb *v, Pb__TokenKind kind, const Pb__TokenState **out);
+/* Finds out whether and why the token is suspended. It costs a call if the token has a creator. */
+MUST_CHECK enum err verb_token_suspension(struct verb *v, const Pb__TokenState *state, Pb__TokenSuspension *out);
+
+/* Finds the token of this kind that has the secret, and is valid from this client's address. *out has only the rights
+ * that the token's creator still has. ERR_AUTH. */
 MUST_CHECK enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,
                                       const Pb__TokenState **out);
-/* ERR_AUTH: its user is disabled or suspended, or has had a new password since. A call for each user that it names. */
+/* ERR_AUTH: the token is suspended, or its user is disabled, is suspended or has had a new password since. It costs a
+ * call for each user that the token names. */
 MUST_CHECK enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state);
 /* As verb_token_user_counts, for a user who is read first. ERR_AUTH. */
 MUST_CHECK enum err verb_token_user_check(struct verb *v, const Pb__TokenAccount *user, uint64_t version);
-/* ERR_AUTH: the bearer token or the grant with this id, which is not 0, has ended. */
+/* ERR_AUTH: the bearer token or the grant with this id, which is not 0, has ended or cannot be used now. */
 MUST_CHECK enum err verb_token_parent_check(struct verb *v, uint64_t id);
 /* A user's first token of this kind, by the stored address. *out is NULL if there is none. */
 MUST_CHECK enum err verb_token_find_of_user(struct verb *v, Pb__TokenKind kind, const char *address,
@@ -58,3 +71,6 @@ MUST_CHECK enum err verb_token_revoke(struct verb *v, Pb__TokenKind kind);
 
 /* Words for the audit log, which the token's scope may read. Either of the two may be NULL. */
 void verb_token_audit(struct verb *v, const char *subject, const Pb__Token *before, const Pb__Token *after);
+/* As verb_token_audit, with states that the caller has worded. */
+void verb_token_audit_states(struct verb *v, const char *subject, const Pb__Token *t, const char *before,
+                             const char *after);

@@ -479,6 +479,13 @@ groups:
           summary: "{{ $labels.instance }} has refused a backup, ctl or an API server that uses a frontend's certificate"
           description: Set cluster.operator_ca on the storage nodes, and give ctl and backups a certificate of that CA. Give an API server a certificate of cluster.api_ca. The log event rpc.forbidden shows the caller's address.
 
+      - alert: PillarboxTokenSuspended
+        expr: increase(pillarbox_api_token_suspended_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused a token whose creator no longer has that access"
+          description: Find the token in the list of tokens, or by its id in the log event api.token_suspended. If the program should keep working, run `pillarbox ctl token detach ID`. Otherwise, remove the token.
+
       - alert: PillarboxCertificateNotYetValid
         expr: pillarbox_tls_certificate_start_timestamp_seconds > time() or pillarbox_cluster_certificate_start_timestamp_seconds > time()
         for: 5m
