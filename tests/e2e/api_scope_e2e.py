@@ -147,7 +147,7 @@ SAMPLES = {
     r"POST /tokens": lambda s: {"name": "new", "role": "user", "scope": s.user},
     r"POST /login-links": lambda s: {"role": "user", "scope": s.user},
     r"POST /login$": lambda s: {"address": s.user, "password": PASSWORD},
-    r"DELETE /tokens/": lambda s: {"id": s.token},
+    r"(DELETE|POST) /tokens/": lambda s: {"id": s.token},
     r"DELETE /console-sessions/": lambda s: {"id": s.session},
     r"/scripts/": lambda s: {"name": s.script},
     r"/rules/": lambda s: {"name": s.rule},

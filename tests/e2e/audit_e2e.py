@@ -249,7 +249,7 @@ CHANGES_NOTHING = {"access list", "access show", "autoexpunge list", "autoexpung
                    "sieve get", "sieve list", "sieve redirects", "sieve test", "source list", "rule list", "team list", "team members",
                    "shard status", "share list", "status", "tls results", "trace", "queue history", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
-NEEDS_THE_CONSOLE = {"console kick", "totp remove"}  # tokens_e2e.py looks for their lines
+NEEDS_THE_CONSOLE = {"console kick", "token detach", "totp remove"}  # tokens_e2e.py looks for their lines
 NEEDS_THE_CONSOLE |= {"user invite", "recovery add", "recovery send", "recovery remove", "recovery revoke"}  # and recovery_e2e.py for these
 NEEDS_A_DEAD_RELAY = {"queue reclaim"}  # requeue_e2e.py looks for its line
 NEEDS_AN_AUTHORITY = {"certificate renew", "key replace"}  # acme_e2e.py looks for their lines

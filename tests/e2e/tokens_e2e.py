@@ -15,6 +15,7 @@ import time
 
 import api
 import case
+import health
 from ctl_verbs import audit_lines
 from polling import eventually
 
@@ -87,7 +88,8 @@ class Tokens(Case):
         wrong = [self.api.client(t) for t in (token.token[:-1], token.token + "0", token.token[:19] + "0" * 64, "pb_" + "0" * 80, link)]
         wrong += [self.api.client(headers=h) for h in ({"Authorization": "Basic " + token.token}, {"Cookie": "pillarbox-session=" + token.token})]
         self.assertEqual(self.alive(*wrong), [False] * 7)
-        self.assertEqual(token.items("/tokens"), [{k: v for k, v in token.made.items() if k != "token"} | {"created": token.items("/tokens")[0]["created"]}])
+        self.assertEqual(token.items("/tokens"), [{k: v for k, v in token.made.items() if k != "token"} | {
+            "created": token.items("/tokens")[0]["created"], "creator": None, "state": "independent", "reason": None}])
         self.token("domain", self.domain).delete("/tokens/" + token.made["id"], 404)
         token.delete("/tokens/" + token.made["id"])
         self.assertEqual(self.alive(token), [False])
@@ -251,6 +253,141 @@ class Administrators(Case):
         self.operator.put(f"/administrators/{self.ann}", {"role": "provider"})
         self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": tenant})
         self.assertEqual(self.sign_in(self.ann).me["role"], "user")
+
+
+class Creators(Case):
+    """A token has no more access than the person who created it."""
+
+    api_settings = {"api.url": "https://console.test"}
+
+    def appoint(self, role, scope=None, user=None, **more):
+        return self.operator.put(f"/administrators/{user or self.ann}", {"role": role, "scope": scope, **more})
+
+    def created(self, role, scope=None, user=None, **more):
+        """Gives the user this role, and returns a token with the same rights that the user has created."""
+        self.appoint(role, scope, user, **more)
+        return self.token(role, scope, by=self.sign_in(user or self.ann), **more)
+
+    def row(self, token, by=None):
+        row = next(t for t in (by or self.operator).items("/tokens") if t["id"] == token.made["id"])
+        return row["creator"], row["reason"] or row["state"]
+
+    def rights(self, token, *names):
+        return tuple(token.get("/me")[name] for name in names or ("role", "scope"))
+
+    def assert_suspended(self, token, reason):
+        self.assertEqual((token.get("/me", 401)["code"], self.row(token)[1]), ("token_suspended", reason))
+
+    def invitation(self, by, user):
+        return {"link": by.post(f"/users/{user}/invitation", {}, 201)["url"].split("#account=")[1]}
+
+    def test_the_whole_chain_is_suspended_while_its_creator_has_no_access(self):
+        token = self.created("tenant", self.tenant)
+        session = self.sign_in_as(token, "domain", self.domain)
+        chain = [token, session, self.token("domain", self.domain, by=token), self.token("domain", self.domain, by=session)]
+        link = token.post("/login-links", {"role": "tenant", "valid": "1h"})["link"]
+        invitation = self.invitation(token, self.user_add(f"new@{self.domain}"))
+        user, tenant = f"/users/{self.ann}", f"/tenants/{self.tenant}"
+        for reason, take, give in (
+                ("creator_disabled", ("PATCH", user, {"disabled": True}), ("PATCH", user, {"disabled": False})),
+                ("tenant_suspended", ("PATCH", tenant, {"suspended": True}), ("PATCH", tenant, {"suspended": False})),
+                ("creator_restricted", ("PUT", user + "/access", {"protocols": "imap"}), ("DELETE", user + "/access")),
+                ("creator_lacks_role", ("DELETE", f"/administrators/{self.ann}"),
+                 ("PUT", f"/administrators/{self.ann}", {"role": "tenant", "scope": self.tenant}))):
+            with self.subTest(reason):
+                self.assertLess(self.operator.call(*take).status, 300)
+                self.assert_suspended(token, reason)
+                self.assertEqual(self.alive(*chain), [False] * 4)
+                self.stranger.post("/login", {"link": link}, 401)
+                self.stranger.post("/recovery/check", invitation, 401)
+                self.assertLess(self.operator.call(*give).status, 300)
+                self.assertEqual((self.alive(*chain), self.row(chain[3])), ([True] * 4, (self.ann, "active")))
+                self.stranger.post("/recovery/check", invitation)
+        health.finds(self.server, "PillarboxTokenSuspended")
+
+    def test_the_creators_networks_apply(self):
+        token = self.created("domain", self.domain)
+        for networks, status in ("192.0.2.0/24", 401), ("127.0.0.0/8", 200):
+            self.operator.put(f"/users/{self.ann}/access", {"networks": networks})
+            self.assertEqual(token.get("/me", status).get("code"), "token_restricted" if status == 401 else None)
+        office = self.token("provider", networks=["127.0.0.1", "192.0.2.0/24"], expires="1h")
+        wide = self.token("domain", self.domain, by=token, networks=["127.0.0.0/8"])
+        office.put(f"/administrators/{self.ann}", {"role": "tenant", "scope": self.tenant})
+        made = self.token("domain", by=wide).made
+        self.assertEqual((made["networks"], made["expires"]), (["127.0.0.1"], office.made["expires"]))
+
+    def test_a_lower_role_narrows_the_token(self):
+        other = self.order()
+        token = self.created("operator")
+        foreign, own = self.token("tenant", other[0], by=token), self.token("user", self.ann, by=token)
+        self.assertEqual(len(self.appoint("provider", domain_moves=True)["warnings"]), 1)
+        self.assertEqual((self.rights(token, "role", "domain_moves"), self.row(token)), (("provider", True), (self.ann, "narrowed")))
+        self.appoint("provider", read_only=True)
+        self.assertEqual((self.rights(token, "domain_moves", "read_only"), self.rights(foreign, "read_only")), ((False, True), (True,)))
+        self.appoint("tenant", self.tenant)
+        self.assertEqual(self.rights(token), ("tenant", self.tenant))
+        self.assert_suspended(foreign, "creator_lacks_role")
+        token.get(f"/users/{other[2]}", 404)
+        token.post("/tokens", {"name": "more", "role": "provider"}, 403)
+        self.appoint("domain", self.domain)
+        self.assertEqual(self.rights(self.sign_in_as(token, "domain")), ("domain", self.domain))
+        self.operator.delete(f"/administrators/{self.ann}")
+        self.assertEqual(self.alive(token, own), [False, True])
+        self.assertIn("works again", self.appoint("operator")["warnings"][0])
+        self.assertEqual(self.rights(token), ("operator", None))
+
+    def test_the_token_follows_the_person_and_not_the_address(self):
+        token, anna = self.created("tenant", self.tenant), f"anna@{self.domain}"
+        self.provider.post(f"/users/{self.ann}/rename", {"to": anna, "no_alias": True})
+        self.assertEqual((self.alive(token), self.row(token)), ([True], (anna, "active")))
+        self.provider.delete(f"/users/{anna}")
+        for address in self.ann, anna:
+            self.appoint("tenant", self.tenant, self.user_add(address))
+        self.assert_suspended(token, "creator_removed")
+        token, (tenant, domain, _) = self.created("tenant", self.tenant), self.order()
+        self.operator.post(f"/users/{self.ann}/rename", {"to": f"moved@{domain}", "move": True})
+        self.appoint("tenant", tenant, f"moved@{domain}")
+        self.assert_suspended(token, "creator_lacks_role")
+        token = self.created("tenant", self.tenant, anna)
+        self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": tenant})
+        self.assert_suspended(token, "creator_lacks_role")
+
+    def test_only_a_higher_role_makes_a_token_independent(self):
+        tenant = self.token("tenant", self.tenant)
+        for n, (role, scope, equal, higher) in enumerate((("domain", self.domain, self.token("domain", self.domain), tenant),
+                                                          ("tenant", self.tenant, tenant, self.provider),
+                                                          ("provider", None, self.provider, self.operator))):
+            user = self.user_add(f"admin{n}@{self.domain}")
+            token = self.token("domain", self.domain, by=self.created(role, scope, user))
+            detach = f"/tokens/{token.made['id']}/detach"
+            token.post(detach, want=403)
+            self.operator.delete(f"/users/{user}")
+            equal.post(detach, want=403)
+            self.token("tenant", self.order()[0]).post(detach, want=404)
+            higher.post(detach)
+            self.assertEqual([self.row(t) for t in (token, self.token("domain", by=token))], [(None, "independent")] * 2)
+        self.assertIn(("token detach", "independent=yes"), [(line.get("verb"), line.get("after")) for line in audit_lines(self.server.logs())])
+
+    def test_a_customer_does_not_see_the_providers_staff(self):
+        staff = self.order()[2]
+        self.appoint("provider", user=staff)
+        token = self.token("tenant", self.tenant, by=self.sign_in_as(self.sign_in(staff), "tenant", self.tenant))
+        self.assertEqual((self.row(token), self.row(token, by=token)), ((staff, "active"), (None, "active")))
+
+    def test_dry_runs_and_answers_name_the_tokens(self):
+        token, user, role = self.created("tenant", self.tenant), f"/users/{self.ann}", f"/administrators/{self.ann}"
+        named = f"the token some ({token.made['id']})"
+        for answer in (self.provider.post(user + "/disable", {"dry_run": True}), self.provider.delete(user + "?dry_run=true", 200),
+                       self.provider.delete(role + "?dry_run=true", 200)):
+            self.assertIn(named, answer["warnings"][0])
+        imported = self.server.ctl("account", "import", "-", "--format", "csv", "--update", "--dry-run", stdin=f"address,disabled\n{self.ann},yes\n")
+        self.assertIn(named, imported.stdout + imported.stderr)
+        self.assertEqual(self.alive(token), [True])
+        self.assertIn(named, self.provider.patch(user, {"disabled": True})["warnings"][0])
+        for path in role, user:
+            self.appoint("tenant", self.tenant)
+            answer = self.provider.call("DELETE", path)
+            self.assertEqual((answer.status, answer.headers["X-Pillarbox-Affected-Tokens"]), (204, token.made["id"]))
 
 
 class Elsewhere(Case):

@@ -10,6 +10,7 @@ import socket
 import subprocess
 import unittest
 
+import api
 import case
 import health
 import mail
@@ -89,14 +90,47 @@ class OneProcess(LastRelease):
         server.ctl("admin", "set", server.add_user("ann@c.example"), "--role", "provider")
         server.ctl("backup", "rotate", f"{server.folder}/backups")
         health.wait(server, lambda found: found["last_backup"], "the backup's time")
-        billing, = (t["id"] for t in json.loads(server.ctl("token", "list", "--json").stdout) if t["name"] == "billing")
+        tokens = {t["name"]: f"token {t['name']} ({t['id']})" for t in json.loads(server.ctl("token", "list", "--json").stdout)}
         audit = server.ctl("audit", "list").stdout
         self.assertEqual(self.check("review", *where), {
             "undelete_retention": ["storage.undelete_retention"], "confinement": ["confine.enabled"], "forward_junk": ["rspamd.forward_junk"],
             "count_local": ["limits.count_local"], "dmarc": ["a.example", "c.example"], "journal_junk": ["a.example"], "tenant_domains": ["tenant shop"],
-            "domain_moves": [f"token billing ({billing})", "administrator ann@c.example"]})
+            "domain_moves": [tokens["billing"], "administrator ann@c.example"], "unknown_token_creators": list(tokens.values())})
         self.assertRegex(run(*where).stdout, r"(?s)^No step is required.*\nreview    These domains .*\n  affects a.example, c.example\n  do      List")
         self.assertEqual(server.ctl("audit", "list").stdout, audit)
+
+    def test_tokens_of_the_last_release_depend_on_their_creators(self):
+        server = self.reporting({})
+        server.ctl("tenant", "set", "shop")
+        server.ctl("domain", "set", "a.example", "--tenant", "shop", "--no-dkim")
+        served, tokens = api.Api(server).start(), {}
+        changes = {"kept": "", "disabled": "user disable {}", "removed": "user remove {}", "lowered": "admin set {} --role domain --scope a.example"}
+        for name, change in changes.items():
+            user = f"{name}@a.example"
+            server.ctl("user", "add", user, stdin="long-Enough-17\n")
+            server.ctl("admin", "set", user, "--role", "tenant", "--scope", "shop")
+            cookie = served.client().call("POST", "/login", {"address": user, "password": "long-Enough-17"}).headers["Set-Cookie"].split(";")[0]
+            tokens[name] = served.client(headers={"Cookie": cookie, "X-Pillarbox-Console": "1"}).post("/tokens", {"name": name, "role": "tenant"})
+            if change:
+                server.ctl(*change.format(user).split())
+        server.ctl("token", "add", "billing", "--role", "provider")
+        self.assertCountEqual(self.check("review", "--data", server.data)["token_creators"], [
+            f"token {name} ({tokens[name]['id']}): {fate}" for name, fate in (("disabled", "suspended"), ("removed", "suspended"), ("lowered", "narrowed"))])
+
+        def states():
+            return {t["name"]: (t["creator"], t["state"]) for t in json.loads(server.ctl("token", "list", "--json").stdout)}
+
+        served.stop()
+        server.kill9()
+        server.program = pillarbox.binary()
+        server.restart()
+        eventually(lambda: states() == {
+            "billing": (None, "unknown_creator"), "kept": ("kept@a.example", "active"), "disabled": ("disabled@a.example", "suspended"),
+            "removed": (None, "suspended"), "lowered": ("lowered@a.example", "narrowed")}, states)
+        server.ctl("admin", "remove", "kept@a.example")
+        server.ctl("token", "detach", tokens["removed"]["id"])
+        self.assertEqual((states()["kept"], states()["removed"]), (("kept@a.example", "suspended"), (None, "independent")))
+        server.stop()
 
     def test_a_generated_file_keeps_the_old_defaults(self):
         server = self.reporting({})

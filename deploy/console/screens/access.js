@@ -1,5 +1,5 @@
 // Access: administrators, tokens for the API, and the audit log.
-import { button } from '../lib/actions.js';
+import { button, onThisScreen } from '../lib/actions.js';
 import { api, BASE, path } from '../lib/api.js';
 import { formDialog, secretDialog } from '../lib/dialog.js';
 import { fill, h, text, texts } from '../lib/dom.js';
@@ -10,10 +10,12 @@ import { timeValue } from '../lib/list_rows.js';
 import { may, me } from '../lib/session.js';
 import { pagedTable } from '../lib/table.js';
 import { english, language, rich, t } from '../lib/texts.js';
-import { badge, card, empty, muted, page, row, tabs, when } from '../lib/ui.js';
+import { badge, card, empty, muted, notice, page, row, tabs, when } from '../lib/ui.js';
+import { warnings } from './warnings.js';
 
 /** @typedef {import('../lib/session.js').Role} Role */
 /** @typedef {{role: Role, scope: string | null, read_only: boolean, domain_moves: boolean, networks: string[], created: number, expires: number | null}} Grant */
+/** @typedef {Grant & {id: string, name: string, creator: string | null, state: string | null, reason: string | null}} Token */
 /** @typedef {{time: number, who: string, client: string, verb: string, subject: string, before: string, after: string}} AuditLine */
 
 /** @type {Record<Role, {label: string, scope?: string}>} */
@@ -88,18 +90,22 @@ function rights({ role, scope, read_only, domain_moves, networks }) {
   ];
 }
 
-function administratorsCard() {
+/** @param {() => unknown} changed runs after a role was given or taken, which can change the state of tokens */
+function administratorsCard(changed) {
+  const done = () => Promise.all([list.reload(), changed()]);
   const add = () => formDialog({
-    title: t('access.add_title'), submit: t('access.add'), message: t('access.added'), done: list.reload,
+    title: t('access.add_title'), submit: t('access.add'), message: t('access.added'), done,
     save: (values) => api.create(path`/administrators/${values.text('address')}`, grantOf(values),
       'address', t('access.has_role')),
   }, addressField('address', t('common.mailbox'), { hint: t('access.mailbox_hint') }),
   grantFields(['domain', 'tenant', 'provider', 'operator'], ['operator']));
-  /** @param {string} address */
-  const remove = (address) => formDialog({
-    title: rich('access.remove_question', { address: text(address) }), submit: t('access.remove'), message: t('access.removed'), done: list.reload, danger: true,
+  /** @param {string} address @param {import('./warnings.js').Warned} effect */
+  const confirm = (address, effect) => formDialog({
+    title: rich('access.remove_question', { address: text(address) }), submit: t('access.remove'), message: t('access.removed'), done, danger: true,
     save: () => api.delete(path`/administrators/${address}`),
-  }, h('p', {}, address === me.mailbox ? t('access.own_rights') : t('access.remove_effect')));
+  }, h('p', {}, address === me.mailbox ? t('access.own_rights') : t('access.remove_effect')), warnings(effect));
+  /** @param {string} address */
+  const remove = (address) => api.previewDelete(path`/administrators/${address}`).then(onThisScreen((effect) => confirm(address, effect)));
   /** @type {import('../lib/live.js').Live} */
   const list = pagedTable({
     route: '/administrators',
@@ -114,6 +120,28 @@ function administratorsCard() {
     ],
   });
   return card({ title: t('access.administrators'), lead: t('access.lead'), actions: button(t('access.add'), add, { icon: 'plus' }) }, list);
+}
+
+/** @type {Record<string, string>} */
+const SUSPENSIONS = {
+  creator_disabled: t('tokens.creator_disabled'),
+  creator_removed: t('tokens.creator_removed'),
+  creator_lacks_role: t('tokens.creator_lacks_role'),
+  creator_restricted: t('tokens.creator_restricted'),
+  tenant_suspended: t('tokens.tenant_suspended'),
+  account_secured: t('tokens.account_secured'),
+};
+
+/** Shows whom a token belongs to, and how that limits it. @param {Token} token */
+function creatorOf({ creator, state, reason }) {
+  if (state === 'independent') return t('tokens.independent');
+  if (state === 'unknown_creator') return t('tokens.unknown_creator');
+  return [
+    row(h('span', {}, creator ? text(creator) : t('tokens.other_creator')),
+      state === 'suspended' && badge('bad', t('tokens.suspended')), state === 'narrowed' && badge('warn', t('tokens.narrowed'))),
+    state === 'narrowed' && muted(t('tokens.narrowed_hint')),
+    reason && muted(SUSPENSIONS[reason] ?? reason),
+  ];
 }
 
 function tokensCard() {
@@ -136,24 +164,38 @@ function tokensCard() {
     title: rich('common.revoke_question', { name: text(name) }), submit: t('common.revoke'), message: t('tokens.revoked'), done: list.reload, danger: true,
     save: () => api.delete(path`/tokens/${id}`),
   }, h('p', {}, t('tokens.revoke_effect')));
+  /** @param {Token} token */
+  const detach = ({ id, name, reason }) => formDialog({
+    title: rich('tokens.detach_question', { name: text(name) }), submit: t('tokens.detach'), message: t('tokens.detached'), done: list.reload,
+    save: () => api.post(path`/tokens/${id}/detach`),
+  }, h('p', {}, t('tokens.detach_effect')), reason === 'account_secured' && notice('warn', t('tokens.detach_secured')));
   /** @type {import('../lib/live.js').Live} */
   const list = pagedTable({
     route: '/tokens',
     none: empty('key', t('tokens.none')),
-    /** @type {import('../lib/table.js').Column<Grant & {id: string, name: string}>[]} */
+    /** @type {import('../lib/table.js').Column<Token>[]} */
     columns: [
       { title: t('common.name'), cell: (token) => h('strong', {}, text(token.name)) },
       { title: t('access.manages'), cell: rights },
+      { title: t('tokens.creator'), cell: creatorOf },
       { title: t('common.expires'), value: (token) => timeValue(token.expires), cell: (token) => (token.expires ? date(token.expires) : t('common.never')) },
-      { title: t('common.actions'), kind: 'actions', cell: (token) => button(t('common.revoke'), () => revoke(token),
-        { name: t('common.revoke_named', { name: token.name }) }) },
+      { title: t('common.actions'), kind: 'actions', cell: (token) => [
+        token.state !== 'independent' && may('tenant') && button(t('tokens.detach'), () => detach(token), { name: t('tokens.detach_named', { name: token.name }) }),
+        button(t('common.revoke'), () => revoke(token), { name: t('common.revoke_named', { name: token.name }) }),
+      ] },
     ],
   });
-  return card({
+  const element = card({
     title: t('common.tokens'),
     lead: rich('tokens.lead', { api: h('a', { href: `${BASE}v1/openapi.json` }, t('tokens.api')) }),
     actions: button(t('tokens.new'), add, { icon: 'plus' }),
   }, list);
+  return { element, reload: list.reload };
+}
+
+function accessCards() {
+  const tokens = tokensCard();
+  return [administratorsCard(tokens.reload), tokens.element];
 }
 
 /** "User removed" for the verb `user remove`. A phrase without a key stays English. @param {AuditLine} line */
@@ -165,7 +207,7 @@ function action({ verb, before }) {
   const words = {
     add: before && !applied ? 'changed' : 'added', change: 'changed', set: before ? 'changed' : (makes && 'added') || 'saved',
     remove: 'removed', rename: 'renamed', restore: 'restored', me: 'own', confirm: 'turned on', passwd: 'password changed', password: 'application password',
-    admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
+    detach: 'made independent', admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
   };
   const phrase = verb.replace(/^apply (.*)/, '$1 by a document').replace(/\S+/g, (word) => words[word] ?? word);
   const key = `audit.action.${phrase.toLowerCase().replace(/\W/g, '_')}`;
@@ -206,5 +248,5 @@ export default async function ({ params: [part] }) {
   const audit = part === 'audit';
   return page({ title: t('nav.access') },
     tabs([['#/access', t('access.tab')], ['#/access/audit', t('audit.title')]], audit ? '#/access/audit' : '#/access'),
-    audit ? auditCard() : [administratorsCard(), tokensCard()]);
+    audit ? auditCard() : accessCards());
 }

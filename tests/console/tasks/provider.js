@@ -43,6 +43,34 @@ export const long = {
     assert.equal(items.find((token) => token.name === 'orders').domain_moves, false);
   },
 
+  async aLeaversTokenIsNamedAndMadeIndependent(tab, world) {
+    const password = await world.customer('leaver', ['ann']);
+    await world.put('/administrators/ann@leaver.example', { role: 'tenant', scope: 'leaver' });
+    await tab.signIn('ann@leaver.example', password);
+    await tab.press('Access');
+    await tab.ask('New token', 'Make token', { Name: 'payroll' });
+    const token = await tab.secret();
+    await tab.go(await world.link('provider'));
+    await tab.heading('Tenants');
+    await tab.go('#/users/ann@leaver.example');
+    for (const opener of ['Disable', 'Remove']) {
+      await tab.press(opener);
+      await tab.sees(/token payroll .* stops working/);
+      await tab.press('Cancel');
+    }
+    await tab.press('Access');
+    await tab.press('Remove ann@leaver.example');
+    await tab.sees(/token payroll .* stops working/);
+    await tab.check('administrator-remove');
+    await tab.submit('Take away');
+    await tab.sees('Its creator no longer has these rights.');
+    await tab.check('token-suspended');
+    assert.equal(await world.status_with(token, '/users'), 401);
+    await tab.ask('Make independent: payroll', 'Make independent');
+    await tab.sees('The token is independent.');
+    assert.equal(await world.status_with(token, '/users'), 200);
+  },
+
   async providerChangesAndEndsATenant(tab, world) {
     await world.customer('closing', ['office'], { users: 5 });
     await world.many_users('closing.example', 4);
