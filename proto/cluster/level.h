@@ -141,6 +141,9 @@
 #define LEVEL_WEBHOOK_PAUSE 11 /* A webhook pauses while its receiver is overloaded. */
 #define LEVEL_TENANT_HOLD 11   /* A tenant's mail can be held, and held mail shows its subject and client address. */
 
+#define LEVEL_PROTOCOL_EXCEPTIONS 12 /* A user's restrictions can leave some protocols to the domain's rule. */
+#define LEVEL_JOURNAL_EVENTS 12      /* The trace marks the events of journal copies. */
+
 #define LEVEL_ATOMIC_COPY 12     /* A COPY in several steps shows its messages only when the last step commits. */
 #define LEVEL_KEPT_LIMIT 12      /* Each account has a limit for the expunged mail that it keeps. */
 #define LEVEL_REMOVED_MAIL 12    /* Only administrators can restore mail that an administrator has removed. */

@@ -24,7 +24,17 @@ bool access_rule_is_empty(const Pb__AccessRule *rule)
 bool access_rule_equal(const Pb__AccessRule *a, const Pb__AccessRule *b)
 {
     return a->has_protocols == b->has_protocols && a->protocols == b->protocols &&
-           strcmp(a->networks, b->networks) == 0;
+           a->inherited_protocols == b->inherited_protocols && strcmp(a->networks, b->networks) == 0;
+}
+
+uint32_t access_rule_allowed(const Pb__AccessRule *rule)
+{
+    return rule->has_protocols ? rule->protocols & ~rule->inherited_protocols : 0;
+}
+
+uint32_t access_rule_denied(const Pb__AccessRule *rule)
+{
+    return rule->has_protocols ? ACCESS_PROTOCOLS_ALL & ~rule->protocols : 0;
 }
 
 struct access_rules access_rules_combine(const Pb__Access *user, const Pb__Access *domain)
@@ -33,14 +43,11 @@ struct access_rules access_rules_combine(const Pb__Access *user, const Pb__Acces
     for (enum access_party party = 0; party < ACCESS_PARTIES; party++) {
         const Pb__AccessRule *own = access_rule_of(user, party);
         const Pb__AccessRule *inherited = access_rule_of(domain, party);
-        const Pb__AccessRule *protocols = own->has_protocols ? own : inherited;
         const char *networks = own->networks;
         if (networks[0] == '\0') {
             networks = inherited->networks;
         }
-        if (protocols->has_protocols) {
-            rules.denied_protocols |= ACCESS_PROTOCOLS_ALL & ~protocols->protocols;
-        }
+        rules.denied_protocols |= access_rule_denied(own) | (access_rule_denied(inherited) & ~access_rule_allowed(own));
         if (networks[0] != '\0' && strcmp(networks, ACCESS_ANY_NETWORK) != 0) {
             rules.networks[party] = networks;
         }

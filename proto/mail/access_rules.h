@@ -21,6 +21,9 @@ struct access_rules {
 const Pb__AccessRule *access_rule_of(const Pb__Access *access, enum access_party party);
 bool access_rule_is_empty(const Pb__AccessRule *rule);
 bool access_rule_equal(const Pb__AccessRule *a, const Pb__AccessRule *b);
+/* These functions return the protocols that the rule itself allows and denies. It leaves the others to the domain. */
+uint32_t access_rule_allowed(const Pb__AccessRule *rule);
+uint32_t access_rule_denied(const Pb__AccessRule *rule);
 
 /* Returns the rules that apply to a user. Either setting may be NULL. */
 struct access_rules access_rules_combine(const Pb__Access *user, const Pb__Access *domain);

@@ -4,8 +4,7 @@
 static enum err access_list_visit(struct verb *v, const Pb__Setting *setting, void *user)
 {
     (void)user;
-    verb_access_rule_rows(v, setting);
-    return OK;
+    return verb_access_rule_rows(v, setting);
 }
 
 static enum err access_list_run(struct verb *v)

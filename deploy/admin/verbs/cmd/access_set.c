@@ -12,7 +12,16 @@ static const struct verb_param access_set_params[] = {
      "Networks from which logins are allowed: `any`, or a comma-separated list such as 192.0.2.0/24. An empty value "
      "restores the domain's default.",
      .label = "LIST", .check = verb_access_networks_check},
+    {"allow", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "Comma-separated list of protocols to allow. The other protocols stay as they are, and may go on following the "
+     "domain's default.",
+     .label = "LIST", .check = verb_access_protocols_check},
+    {"deny", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "Comma-separated list of protocols to forbid. The other protocols stay as they are, and may go on following the "
+     "domain's default.",
+     .label = "LIST", .check = verb_access_protocols_check},
     VERB_ACCESS_CUSTOMER_PARAM,
+    VERB_ACCESS_FORCE_PARAM,
     {NULL},
 };
 
@@ -21,9 +30,15 @@ static enum err access_set_run(struct verb *v)
     struct verb_setting_owner owner;
     struct verb_access_edit edit = {.sets_protocols = verb_sets(v, "protocols"),
                                     .sets_networks = verb_sets(v, "networks"),
-                                    .values = PB__ACCESS_RULE__INIT};
-    if (!edit.sets_protocols && !edit.sets_networks && verb_form(v) != FORM_DATA) {
-        return verb_misuse(v, NULL, "--protocols or --networks must be given");
+                                    .values = PB__ACCESS_RULE__INIT,
+                                    .allow = (uint32_t)verb_number(v, "allow"),
+                                    .deny = (uint32_t)verb_number(v, "deny"),
+                                    .force = verb_given(v, "force")};
+    if (!edit.sets_protocols && !edit.sets_networks && (edit.allow | edit.deny) == 0 && verb_form(v) != FORM_DATA) {
+        return verb_misuse(v, NULL, "--protocols, --networks, --allow or --deny must be given");
+    }
+    if ((edit.allow & edit.deny) != 0) {
+        return verb_refuse(v, "deny", "a protocol cannot be both allowed and denied");
     }
     edit.values.has_protocols = verb_given(v, "protocols");
     edit.values.protocols = (uint32_t)verb_number(v, "protocols");

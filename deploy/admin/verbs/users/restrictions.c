@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/health/older_frontends.h"
 #include "deploy/admin/verbs/logins/options.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/tokens/rights.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -22,6 +23,11 @@ const struct verb_cell verb_access_rule_cells[] = {
      .optional = true, .before = "\tprotocols="},
     {"networks", CELL_TEXT, "Comma-separated list of the allowed networks, or `any`. Absent if it is not set here.",
      .optional = true, .before = "\tnetworks="},
+    {"allow", CELL_TEXT, "Protocols that the user may use whatever the domain's rule says. Absent if there are none.",
+     .optional = true, .before = "\tallow="},
+    {"deny", CELL_TEXT,
+     "Protocols that the user may not use whatever the domain's rule says. Absent if there are none.", .optional = true,
+     .before = "\tdeny="},
     {NULL},
 };
 
@@ -33,6 +39,10 @@ const struct verb_cell verb_access_fields[] = {
     {"protocols", CELL_TEXT,
      "Protocols that the caller's own rule for this user or domain allows. Null if it sets none.", .only = FORM_DATA},
     {"networks", CELL_TEXT, "Networks that the caller's own rule for this user or domain allows. Null if it sets none.",
+     .only = FORM_DATA},
+    {"allow", CELL_TEXT, "Single protocols that the caller's own rule for this user allows. Null if there are none.",
+     .only = FORM_DATA},
+    {"deny", CELL_TEXT, "Single protocols that the caller's own rule for this user denies. Null if there are none.",
      .only = FORM_DATA},
     {"rules", CELL_LIST, "Restrictions that are set for the domain and for the user.", verb_access_rule_cells},
     {NULL},
@@ -63,10 +73,10 @@ enum err verb_access_protocols_check(struct verb *v, const struct verb_param *p,
     for (struct slice rest = slice_str(text); rest.n > 0;) {
         const uint32_t bit = access_protocol_bit(piece_take(&rest, ','));
         if (bit == 0) {
-            return verb_refuse(
-                v, p->name,
-                "--protocols must be `all`, `none`, or a comma-separated list of imap, pop3, managesieve, "
-                "submission and console");
+            return verb_refuse(v, p->name,
+                               "--%s must be `all`, `none`, or a comma-separated list of imap, pop3, managesieve, "
+                               "submission and console",
+                               p->name);
         }
         *out |= bit;
     }
@@ -98,28 +108,50 @@ static struct verb_texts access_protocol_names(uint32_t protocols, char *room[AC
     return names;
 }
 
-/* Returns "" if the rule sets no protocols, and NULL without memory. */
-static const char *access_protocol_words(struct verb *v, const Pb__AccessRule *rule)
+/* A rule's protocols, as the values of the options that set them. A value that is not set is "". */
+struct access_words {
+    const char *protocols, *allow, *deny;
+};
+
+/* Returns NULL without memory. */
+static const char *access_protocol_list(struct verb *v, uint32_t protocols)
 {
     char *room[ACCESS_PROTOCOLS_MAX];
-    if (!rule->has_protocols) {
+    if (protocols == 0) {
         return "";
     }
-    if (rule->protocols == 0) {
-        return "none";
-    }
-    return verb_texts_join(v, access_protocol_names(rule->protocols, room), ",");
+    return verb_texts_join(v, access_protocol_names(protocols, room), ",");
 }
 
-void verb_access_rule_rows(struct verb *v, const Pb__Setting *setting)
+static enum err access_words_make(struct verb *v, const Pb__AccessRule *rule, struct access_words *out)
+{
+    struct access_words words = {"", "", ""};
+    if (rule->inherited_protocols != 0) {
+        words.allow = access_protocol_list(v, access_rule_allowed(rule));
+        words.deny = access_protocol_list(v, access_rule_denied(rule));
+    } else if (rule->has_protocols) {
+        words.protocols = rule->protocols == 0 ? "none" : access_protocol_list(v, rule->protocols);
+    }
+    if (words.protocols == NULL || words.allow == NULL || words.deny == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = words;
+    return OK;
+}
+
+enum err verb_access_rule_rows(struct verb *v, const Pb__Setting *setting)
 {
     for (enum access_party party = 0; party < ACCESS_PARTIES && setting != NULL; party++) {
         const Pb__AccessRule *rule = access_rule_of(setting->access, party);
+        struct access_words words;
         if (!access_rule_is_empty(rule)) {
+            TRY(access_words_make(v, rule, &words));
             VERB_ROW(v, {"name", .text = setting->name}, {"set_by", .text = party_names[party]},
-                     {"protocols", .text = access_protocol_words(v, rule)}, {"networks", .text = rule->networks});
+                     {"protocols", .text = words.protocols}, {"networks", .text = rule->networks},
+                     {"allow", .text = words.allow}, {"deny", .text = words.deny});
         }
     }
+    return OK;
 }
 
 static const Pb__Access *access_of(const Pb__Setting *setting)
@@ -147,10 +179,10 @@ const Pb__AccessRule *verb_access_own_rule(const struct verb *v, const Pb__Setti
 static enum err access_own_rule_give(struct verb *v, const Pb__Setting *setting)
 {
     const Pb__AccessRule *rule = verb_access_own_rule(v, setting);
-    const char *protocols = access_protocol_words(v, rule);
-    TRY_ALLOC(protocols);
-    VERB_FIELDS(v, {"protocols", .text = protocols, .none = !rule->has_protocols},
-                {"networks", .text = rule->networks, .none = rule->networks[0] == '\0'});
+    struct access_words words;
+    TRY(access_words_make(v, rule, &words));
+    VERB_FIELDS(v, verb_text_value("protocols", words.protocols), verb_text_value("networks", rule->networks),
+                verb_text_value("allow", words.allow), verb_text_value("deny", words.deny));
     return OK;
 }
 
@@ -179,9 +211,8 @@ enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner
         {"allowed_networks", .texts = networks, .n = n_networks, .shown = n_networks == 0 ? ACCESS_ANY_NETWORK : NULL});
     TRY(access_own_rule_give(v, own));
     verb_list(v, "rules");
-    verb_access_rule_rows(v, domain);
-    verb_access_rule_rows(v, user);
-    return OK;
+    TRY(verb_access_rule_rows(v, domain));
+    return verb_access_rule_rows(v, user);
 }
 
 /* --- changes --- */
@@ -197,19 +228,78 @@ struct access_editing {
 
 static const char *access_rule_words(struct verb *v, enum access_party party, const Pb__AccessRule *rule)
 {
-    const char *protocols = access_protocol_words(v, rule);
-    if (protocols == NULL) {
+    struct access_words words;
+    if (access_words_make(v, rule, &words) != OK) {
         return NULL;
     }
     if (access_rule_is_empty(rule)) {
         return "";
     }
-    return arena_printf(&v->arena, "set_by=%s protocols=%s networks=%s", party_names[party], protocols, rule->networks);
+    if (rule->inherited_protocols != 0) {
+        return arena_printf(&v->arena, "set_by=%s allow=%s deny=%s networks=%s", party_names[party], words.allow,
+                            words.deny, rule->networks);
+    }
+    return arena_printf(&v->arena, "set_by=%s protocols=%s networks=%s", party_names[party], words.protocols,
+                        rule->networks);
 }
 
 enum err verb_access_require(struct verb *v)
 {
     return health_require_processes(v, HEALTH_ACCESS_ROLES, LEVEL_ACCESS, "would ignore the restrictions");
+}
+
+/* Allows and denies single protocols. The other protocols of a user who had no rule go on following the domain. */
+static void access_exceptions_apply(const struct verb_access_edit *edit, const char *name, Pb__AccessRule *io)
+{
+    if ((edit->allow | edit->deny) == 0) {
+        return;
+    }
+    if (!io->has_protocols) {
+        io->has_protocols = true;
+        io->protocols = ACCESS_PROTOCOLS_ALL;
+        io->inherited_protocols = mail_address_has_at(slice_str(name)) ? ACCESS_PROTOCOLS_ALL : 0;
+    }
+    io->protocols = (io->protocols | edit->allow) & ~edit->deny;
+    io->inherited_protocols &= ~(edit->allow | edit->deny);
+}
+
+/* Returns the new restrictions if they are those of `name`, and else the stored ones. */
+static enum err access_after_change(struct verb *v, const Pb__Setting *changed, const char *name,
+                                    const Pb__Access **out)
+{
+    Pb__Setting *stored;
+    if (strcmp(changed->name, name) == 0) {
+        *out = changed->access;
+        return OK;
+    }
+    TRY(verb_setting_get(v, ACCESS, name, &stored));
+    *out = access_of(stored);
+    return OK;
+}
+
+/* Refuses a change after which the caller's own session would end. Restrictions bind only a token that has a mailbox,
+ * so no program with an administrator's API token is refused. */
+static enum err access_lockout_check(struct verb *v, const Pb__Setting *changed)
+{
+    const Pb__Token *token = verb_bearer_token(v);
+    const Pb__Access *user;
+    const Pb__Access *domain;
+    struct network_address client = {{0}};
+    if (token == NULL || token->mailbox[0] == '\0') {
+        return OK;
+    }
+    const struct verb_bearer *bearer = verb_principal(v)->token;
+    TRY(access_after_change(v, changed, token->mailbox, &user));
+    TRY(access_after_change(v, changed, mail_address_domain(token->mailbox), &domain));
+    const struct access_rules rules = access_rules_combine(user, domain);
+    (void)!network_address_parse(slice_str(bearer->client), &client); /* An unknown address is in no network. */
+    if (access_rules_allow(&rules, LOGIN_CONSOLE, &client)) {
+        return OK;
+    }
+    verb_code(v, "locks_out");
+    return verb_fail(v, ERR_LOCKED, NULL,
+                     "this change would lock you out, because %s could no longer sign in here from %s",
+                     verb_safe(&v->arena, token->mailbox), bearer->client);
 }
 
 /* Applies the change to the stored setting. Returns ERR_EXISTS if the setting stays the same. */
@@ -222,18 +312,26 @@ static enum err access_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     if (e->edit->sets_protocols) {
         e->rule.has_protocols = e->edit->values.has_protocols;
         e->rule.protocols = e->edit->values.protocols;
+        e->rule.inherited_protocols = 0;
     }
+    access_exceptions_apply(e->edit, op->setting->name, &e->rule);
     if (e->edit->sets_networks) {
         e->rule.networks = e->edit->values.networks;
     }
     if (access_rule_equal(old, &e->rule)) {
         return ERR_EXISTS;
     }
+    if (e->rule.inherited_protocols != 0) {
+        TRY(verb_require(v, FEATURE_PROTOCOL_EXCEPTIONS));
+    }
     if (!access_rule_is_empty(&e->rule) && !e->processes_checked) {
         TRY(verb_access_require(v));
     }
     *(e->party == ACCESS_PROVIDER ? &e->access.provider : &e->access.customer) = &e->rule;
     op->setting->access = &e->access;
+    if (!e->edit->force) {
+        TRY(access_lockout_check(v, op->setting));
+    }
     verb_audit(v, op->setting->name, access_rule_words(v, e->party, old), access_rule_words(v, e->party, &e->rule));
     return OK;
 }

@@ -11,28 +11,34 @@
 #define VERB_ACCESS_CUSTOMER_PARAM \
     {"customer", PARAM_FLAG, PARAM_OPTION, \
      "Change the customer's own restrictions instead of the provider's. A customer's administrator always does so."}
+#define VERB_ACCESS_FORCE_PARAM \
+    {"force", PARAM_FLAG, PARAM_OPTION, \
+     "Make the change even if it locks the caller out. Only a console session of a mailbox can lock itself out."}
 // clang-format on
 
 extern const struct verb_cell verb_access_fields[];
 extern const struct verb_cell verb_access_rule_cells[];
 
-/* These functions validate the parameters `protocols` and `networks`. The first sets *out to the protocols' bits. */
+/* These functions validate lists of protocols and of networks. The first sets *out to the protocols' bits. */
 MUST_CHECK enum err verb_access_protocols_check(struct verb *v, const struct verb_param *p, const char *text,
                                                 uint64_t *out);
 MUST_CHECK enum err verb_access_networks_check(struct verb *v, const struct verb_param *p, const char *text,
                                                uint64_t *out);
 
 /* Outputs a row for each party that has a rule in the setting. */
-void verb_access_rule_rows(struct verb *v, const Pb__Setting *setting);
+MUST_CHECK enum err verb_access_rule_rows(struct verb *v, const Pb__Setting *setting);
 /* Outputs the restrictions that apply to the owner, as the fields of verb_access_fields. */
 MUST_CHECK enum err verb_access_give(struct verb *v, const struct verb_setting_owner *owner);
 
 struct verb_access_edit {
     bool sets_protocols, sets_networks;
     Pb__AccessRule values;
+    uint32_t allow, deny; /* These protocols are changed after `values` has been applied. */
+    bool force;           /* The caller accepts being locked out. */
 };
 
-/* Changes the caller's rule for the owner. Nothing is written if the rule stays the same. */
+/* Changes the caller's rule for the owner. Nothing is written if the rule stays the same. Fails with
+ * ERR_LOCKED if the change would end the caller's own session. */
 MUST_CHECK enum err verb_access_change(struct verb *v, const struct verb_setting_owner *owner,
                                        const struct verb_access_edit *edit);
 
