@@ -193,6 +193,7 @@ static void draft_init(struct draft *d, const struct trace *t)
     d->event.tls = draft_text(d, t->tls, WORD_BYTES_MAX);
     d->event.reason = draft_text(d, t->reason, reply_bytes_max(t));
     d->event.due_ms = t->due_ms;
+    d->event.journal = t->journal;
     d->event.junk_cause = t->junk_cause;
     d->event.not_forwarded = t->not_forwarded;
     if (t->message != NULL) {

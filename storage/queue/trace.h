@@ -31,6 +31,8 @@ struct trace {
     bool for_users; /* the entry has LEVEL_TRACE_USERS, so the event has the message's author and `accounts` */
     const uint64_t *accounts; /* as TraceEvent.accounts. A row takes as many as it has room for */
     size_t n_accounts;
+
+    bool journal; /* As in TraceEvent. */
 };
 
 /* Stands for a message that is not queued. login: who has submitted it, or "". It points to the texts. */

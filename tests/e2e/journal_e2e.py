@@ -221,10 +221,28 @@ class Customers(api.ApiCase, Case):
         tenant.delete(self.route, 403)
         self.provider.delete(self.route)
         for to in "thief@far.test", self.address("alice"):
-            self.assertIn(tenant.call("PUT", self.route, {"to": to}).status, (403, 404))
+            self.assertIn("only your provider can name another address", tenant.put(self.route, {"to": to}, 403)["detail"])
         self.api.token("domain", self.domain).put(self.route, {"to": self.cy}, 403)
         self.api.token("user", self.ann).delete(f"/users/{self.ann}/journal", 403)
         self.assertEqual(tenant.put(self.route, {"to": self.cy})["set_by"], "customer")
+
+    def test_a_customer_does_not_learn_the_target_of_the_providers_journal(self):
+        tenant = self.api.token("tenant", self.tenant)
+        self.server.ctl("journal", "set", self.ann, "--to", self.cy)
+        self.send("hello", self.ann)
+        self.drain()
+        self.assertEqual({e["to"][0] for e in self.provider.items(f"/trace?to={self.cy}") if e["journal"]}, {self.cy})
+        shown = tenant.get(f"/users/{self.ann}/journal")
+        self.assertEqual((shown["to"], shown["domain_to"]), ("(hidden)", "(hidden)"))
+        self.assertEqual(self.ask("journal", "show", self.ann)["domain_to"], self.sink)
+        eventually(lambda: any(line["subject"] == self.ann and "junk=" in line["after"] for line in tenant.items("/audit")), "the audit line")
+        state = tenant.get(f"/tenants/{self.tenant}/state")
+        seen = [tenant.items("/trace"), [line for line in tenant.items("/audit") if "journal" in line["verb"]], state["journals"]]
+        self.assertNotRegex(str(seen), f"{self.cy}|{self.sink}")
+        tenant.put(self.route, {"to": self.sink}, 403)
+        tenant.put(self.route, {"to": "(hidden)"})
+        self.assertEqual(tenant.post("/apply?prune=true", {"tenant": self.tenant, "journals": state["journals"]})["changes"], [])
+        self.assertEqual(self.provider.get(self.route)["to"], self.sink)
 
     def test_journals_end_when_the_domain_gets_another_tenant(self):
         self.server.ctl("journal", "set", self.ann, "--to", self.sink)

@@ -62,6 +62,9 @@ static bool event_is_from(struct arena *scratch, const char *from, const Pb__Tra
 
 static bool narrow_to_scope(const Pb__QueueScope *scope, Pb__TraceEvent *event)
 {
+    if (scope != NULL && event->journal) { /* It would show the journal's target to a customer. */
+        return false;
+    }
     if (scope != NULL && scope->account != 0) {
         return trace_user_narrow_event(scope, event);
     }

@@ -4,6 +4,7 @@
 #include "deploy/admin/verbs/context/page.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/tenant.h"
+#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/hex.h"
 #include "proto/base/minmax.h"
@@ -85,6 +86,7 @@ static enum err value_is_shown(struct verb *v, const Pb__AuditScope *scope, stru
 static enum err state_hide(struct verb *v, const Pb__AuditScope *scope, const char *state, struct buf *out)
 {
     struct slice key = slice_str("");
+    const bool by_provider = strstr(state, " set_by=provider") != NULL; /* A journal's target is then always hidden. */
     for (const char *at = state; *at != '\0';) {
         const size_t key_bytes = strspn(at, "abcdefghijklmnopqrstuvwxyz_");
         bool shown;
@@ -95,6 +97,7 @@ static enum err state_hide(struct verb *v, const Pb__AuditScope *scope, const ch
         }
         const struct slice value = slice_make(at, strcspn(at, " ,"));
         TRY(value_is_shown(v, scope, key, value, &shown));
+        shown = shown && !(by_provider && slice_eq_str(key, "to"));
         TRY(buf_append_slice(out, shown ? value : slice_str(HIDDEN)));
         at += value.n;
         if (*at == ' ') {
@@ -162,6 +165,9 @@ static enum err line_give(struct verb *v, Pb__AuditLine *line)
     if (line->audit == NULL || line->change == NULL || line->change->scope == NULL ||
         line->request.len != sizeof(struct u128)) {
         return ERR_HERE(ERR_CORRUPT);
+    }
+    if (verb_is_scoped(v) && !line->audit->by_customer && strcmp(line->change->after, VERB_JOURNAL_MARK_WORDS) == 0) {
+        return OK; /* The line's subject is the target of a provider's journal. */
     }
     if (verb_is_scoped(v)) {
         TRY(line_hide(v, line));

@@ -1,13 +1,23 @@
+#include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/verb.h"
 
+/* A customer may send back what it has read. */
+static enum err journal_set_target_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    if (verb_is_scoped(v) && strcmp(text, VERB_JOURNAL_HIDDEN) == 0) {
+        return OK;
+    }
+    return verb_type_check(v, p, text, out);
+}
+
 static const struct verb_param journal_set_params[] = {
     VERB_JOURNAL_OWNER_PARAM,
-    {"to", PARAM_ADDRESS, PARAM_OPTION,
+    {"to", PARAM_ADDRESS, PARAM_OPTION | PARAM_UNSCOPED,
      "Address that gets the copies: a user, or an address at another server. A customer can name only one of its own "
      "users.",
-     .label = "ADDRESS"},
+     .label = "ADDRESS", .check = journal_set_target_check},
     {"junk", PARAM_BOOL, PARAM_OPTION, "Whether junk mail is copied too. A new journal copies it."},
     {NULL},
 };

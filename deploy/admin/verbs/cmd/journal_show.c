@@ -14,6 +14,12 @@ static const struct verb_cell journal_show_fields[] = {
     {"waiting", CELL_NUMBER, "Number of copies that have not reached the target yet."},
     {"oldest", CELL_TIME_MS, "Time at which the oldest waiting copy was accepted."},
     {"why", CELL_TEXT, "The reason for a hold or the last reply of one of the waiting copies. May be empty."},
+    {"domain_to", CELL_TEXT,
+     "Target of the domain's journal, which copies this user's mail too. Absent for a domain, and if the domain has no "
+     "journal.",
+     .optional = true},
+    {"domain_set_by", CELL_TEXT, "Who has set the domain's journal: `provider` or `customer`. Absent with `domain_to`.",
+     .optional = true},
     {NULL},
 };
 
@@ -75,6 +81,20 @@ static enum err backlog_shard_add(struct verb *v, struct shard_id shard, void *u
     return verb_queue_pages(v, shard, &req, backlog_page_add, backlog);
 }
 
+/* A user's own journal does not replace the domain's. Both get copies. */
+static enum err domain_journal_give(struct verb *v, const struct verb_setting_owner *owner)
+{
+    Pb__Setting *setting = NULL;
+    if (owner->user != NULL) {
+        TRY(verb_journal_get(v, owner->domain, &setting));
+    }
+    if (setting != NULL) {
+        VERB_FIELDS(v, {"domain_to", .text = setting->journal->to},
+                    {"domain_set_by", .text = verb_journal_party(setting->journal)});
+    }
+    return OK;
+}
+
 static enum err journal_show_run(struct verb *v)
 {
     struct verb_setting_owner owner;
@@ -87,13 +107,17 @@ static enum err journal_show_run(struct verb *v)
         VERB_FIELDS(v, {"name", .text = owner.name}, {"to", .text = ""}, {"junk", .flag = false},
                     {"set_by", .text = ""}, {"since", .number = 0}, {"waiting", .number = 0}, {"oldest", .number = 0},
                     {"why", .text = ""});
-        return OK;
+        return domain_journal_give(v, &owner);
     }
     backlog.filter.journal = setting->name;
     TRY(verb_queue_read_begin(v, &read));
     TRY(verb_queue_shards(v, verb_queue_read_shard, &read));
+    if (verb_journal_is_hidden(v, setting->journal)) { /* A reply can name the target or its server. */
+        backlog.why[0] = '\0';
+    }
     VERB_FIELDS(v, VERB_JOURNAL_VALUES(setting), {"waiting", .number = backlog.waiting},
                 {"oldest", .number = backlog.oldest_ms}, {"why", .text = backlog.why});
+    TRY(domain_journal_give(v, &owner));
     return verb_queue_read_end(v, &read);
 }
 

@@ -27,6 +27,11 @@ const char *verb_journal_party(const Pb__Journal *journal)
     return "customer";
 }
 
+bool verb_journal_is_hidden(const struct verb *v, const Pb__Journal *journal)
+{
+    return journal->by_provider && verb_is_scoped(v);
+}
+
 /* --- reading --- */
 
 static enum err journal_target_locate(struct verb *v, Pb__Journal *io)
@@ -61,6 +66,10 @@ enum err verb_journal_refresh(struct verb *v, const Pb__Setting *setting, bool *
     if (!*out) {
         return OK;
     }
+    if (verb_journal_is_hidden(v, setting->journal)) {
+        setting->journal->to = (char *)(uintptr_t)VERB_JOURNAL_HIDDEN;
+        return OK;
+    }
     return journal_target_locate(v, setting->journal);
 }
 
@@ -79,10 +88,17 @@ enum err verb_journal_get(struct verb *v, const char *name, Pb__Setting **out)
 
 /* --- the target --- */
 
+/* The answer is the same for other servers and other customers, so it does not show which domains are hosted here. */
+static enum err journal_target_refuse(struct verb *v)
+{
+    return verb_fail(v, ERR_PERM, "to",
+                     "the journal must go to one of your own users; only your provider can name another address");
+}
+
 static enum err journal_target_set_remote(struct verb *v, const char *address, Pb__Journal *io)
 {
     if (verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, "to", "only your provider can send a journal to another server");
+        return journal_target_refuse(v);
     }
     if (!mail_address_valid(slice_str(address), MAIL_ADDRESS_REMOTE) ||
         mail_address_to_ascii(&v->arena, slice_str(address), &io->to) != OK) {
@@ -98,6 +114,11 @@ static enum err journal_target_set(struct verb *v, const char *address, Pb__Jour
 {
     const Pb__ReadResolveResult *found;
     const Pb__ResolvedTarget *user;
+    bool in_scope;
+    TRY(verb_in_scope(v, address, &in_scope));
+    if (!in_scope) {
+        return journal_target_refuse(v);
+    }
     TRY(verb_resolve(v, address, &found));
     const bool relayed = found->n_targets == 1 && found->targets[0]->relayed && found->n_aliases == 0;
     const bool unproven = found->pending && found->tenant != io->tenant;
@@ -126,7 +147,7 @@ static enum err journal_target_mark(struct verb *v, const Pb__Journal *journal)
     }
     mark.kind = JOURNAL_TARGET_KIND;
     mark.journal_target = &empty;
-    verb_audit(v, journal->to, "", "journal_target=yes");
+    verb_audit(v, journal->to, "", VERB_JOURNAL_MARK_WORDS);
     return verb_setting_copy(v, &mark, journal->to);
 }
 
@@ -180,7 +201,8 @@ static enum err journal_compose(struct verb *v, struct journal_editing *e, const
     return OK;
 }
 
-/* Refuses a customer's change of the provider's journal. Returns ERR_EXISTS if the request changes nothing. */
+/* Refuses a customer's change of the provider's journal. Returns ERR_EXISTS if the request repeats what the customer
+ * has read. `old` has the hidden target, so guessing the real one gets the same refusal as any other address. */
 static enum err journal_refuse_change(struct verb *v, const struct verb_journal_edit *edit, const Pb__Journal *old)
 {
     if (!edit->remove && edit->to != NULL && strcmp(edit->to, old->to) == 0 &&
@@ -202,7 +224,7 @@ static enum err journal_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     if (applies) {
         old = op->setting->journal;
     }
-    if (old != NULL && old->by_provider && verb_is_scoped(v)) {
+    if (old != NULL && verb_journal_is_hidden(v, old)) {
         return journal_refuse_change(v, e->edit, old);
     }
     if (e->edit->remove) {

@@ -42,6 +42,9 @@ const struct verb_cell verb_trace_cells[] = {
      .only = FORM_JSON, .optional = true},
     {"not_forwarded", CELL_BOOL, "Whether `junk_cause` has also stopped any forward or redirect of the mailbox.",
      .only = FORM_DATA},
+    {"journal", CELL_BOOL,
+     "Whether the event is about a journal's copy, and not about a recipient. Customers do not get such events.",
+     .only = FORM_DATA},
     {"remote", CELL_BOOL, "Whether the reply came from the remote server in `host`, rather than from this cluster.",
      .only = FORM_DATA},
     {NULL},
@@ -80,6 +83,9 @@ static enum err event_describe(const void *of, struct buf *out)
     TRY(text_append(out, " by ", event->originator));
     for (size_t i = 0; i < event->n_recipients; i++) {
         TRY(text_append(out, i == 0 ? " -> " : ", ", event->recipients[i]));
+    }
+    if (event->journal) {
+        TRY(buf_append_str(out, "; journal copy"));
     }
     if (event->reply == NULL || strcmp(event->folder, "INBOX") != 0) {
         TRY(text_append(out, "; account ", event->account));
@@ -130,16 +136,16 @@ enum err verb_trace_give(struct verb *v, const Pb__TraceEvent *event, struct sha
         verb_say(v, "%s  %-16s  %-12s  %s", verb_queue_time(ms, time), verb_safe(&arena, event->id),
                  kind_name(event->kind), verb_safe(&arena, details));
     }
-    VERB_ROW(v, {"time", .number = ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
-             {"details", .text = details}, {"shard", .number = verb_is_scoped(v) ? 0 : shard.v},
-             {"from", .text = event->sender}, {"user", .text = user},
-             {"to", .texts = event->recipients, .n = event->n_recipients}, {"host", .text = reply->host},
-             {"status", .text = reply->status}, {"reply", .text = reply->text}, {"tls", .text = event->tls},
-             {"reason", .text = event->reason}, {"due", .number = event->due_ms},
-             {"message_id", .text = event->message_id}, {"account", .text = event->account},
-             {"folder", .text = event->folder}, {"sentence", .text = sentence},
-             {"header_from", .text = event->header_from}, {"via", .text = verb_trace_via(event)},
-             {"junk_cause", .text = junk_cause_name(event->junk_cause)},
-             {"not_forwarded", .flag = event->not_forwarded}, {"remote", .flag = reply->remote});
+    VERB_ROW(
+        v, {"time", .number = ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
+        {"details", .text = details}, {"shard", .number = verb_is_scoped(v) ? 0 : shard.v},
+        {"from", .text = event->sender}, {"user", .text = user},
+        {"to", .texts = event->recipients, .n = event->n_recipients}, {"host", .text = reply->host},
+        {"status", .text = reply->status}, {"reply", .text = reply->text}, {"tls", .text = event->tls},
+        {"reason", .text = event->reason}, {"due", .number = event->due_ms}, {"message_id", .text = event->message_id},
+        {"account", .text = event->account}, {"folder", .text = event->folder}, {"sentence", .text = sentence},
+        {"header_from", .text = event->header_from}, {"via", .text = verb_trace_via(event)},
+        {"junk_cause", .text = junk_cause_name(event->junk_cause)}, {"not_forwarded", .flag = event->not_forwarded},
+        {"journal", .flag = event->journal}, {"remote", .flag = reply->remote});
     return OK;
 }

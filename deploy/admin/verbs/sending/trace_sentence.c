@@ -54,7 +54,7 @@ static const char *const junk_causes[] = {
 const char *verb_trace_via(const Pb__TraceEvent *event)
 {
     const char *first = event->named[0] != '\0' ? event->named : event->forwarder;
-    return event->masked || first[0] == '*' || first[0] == '@' ? "" : first;
+    return event->masked || event->journal || first[0] == '*' || first[0] == '@' ? "" : first;
 }
 
 const char *verb_trace_other_from(const Pb__TraceEvent *event)
@@ -82,7 +82,9 @@ static enum err message_write(const Pb__TraceEvent *event, struct buf *out)
 {
     const char *first = verb_trace_via(event);
     const bool forwarded = first[0] != '\0';
-    if (event->sender[0] == '\0') {
+    if (event->journal) {
+        TRY(buf_append_str(out, "The journal's copy to "));
+    } else if (event->sender[0] == '\0') {
         TRY(buf_append_str(out, "The automatic message to "));
     } else {
         TRY(buf_printf(out, "The message from %s to ", event->sender));
