@@ -137,6 +137,40 @@ class Customers(api.ApiCase, Ways):
         self.api.token("domain", self.plan).patch(f"/domains/{self.plan}/access", {"protocols": "none"}, 403)
         self.api.token("user", self.user).delete(self.route, 403)
 
+    def test_an_exception_leaves_the_other_protocols_to_the_domain(self):
+        self.assertEqual(self.customer.patch(self.route, {"deny": "pop3"})["deny"], "pop3")
+        self.customer.patch(f"/domains/{self.plan}/access", {"deny": "managesieve,submission"})
+        shown = self.customer.patch(self.route, {"allow": "submission"})
+        self.assertEqual(self.entered(self.user, self.password(self.user)), {"imap", "submission"})
+        self.assertEqual(self.customer.put(self.route, {name: shown[name] for name in ("protocols", "networks", "allow", "deny")}), shown)
+        self.customer.patch(self.route, {"allow": "pop3", "deny": "pop3"}, 422)
+        self.provider.delete(f"{self.route}?customer=true")
+        self.assertEqual(self.customer.get(self.route)["allowed_protocols"], ["imap", "pop3", "console"])
+
+    def test_a_session_does_not_lock_itself_out_without_force(self):
+        default = f"/domains/{self.plan}/access"
+        self.customer.put(f"/administrators/{self.user}", {"role": "tenant"})
+        answer = self.api.client().call("POST", "/login", {"address": self.user, "password": self.password(self.user)})
+        session = self.api.client(headers={"Cookie": answer.headers["Set-Cookie"].split(";")[0], "X-Pillarbox-Console": "1"})
+        for route in self.route, default:
+            for body in {"networks": OFFICE}, {"protocols": "imap"}, {"deny": "console"}:
+                self.assertEqual(session.patch(route, body, 409)["code"], "locks_out")
+        session.patch(f"/domains/{self.free}/access", {"networks": OFFICE})
+        session.patch(self.route, {"networks": "127.0.0.0/8"})
+        session.patch(default, {"networks": OFFICE})
+        self.assertEqual(session.delete(self.route, 409)["code"], "locks_out")
+        session.get("/me")
+        session.delete(f"{self.route}?force=true")
+        eventually(lambda: session.call("GET", "/me").status == 401, "the session to end")
+
+    def test_a_tenants_hold_is_shown_with_the_limits(self):
+        limits = f"/users/{self.user}/limits"
+        self.assertEqual((self.customer.get("/me")["tenant_held"], self.customer.get(limits).get("tenant_held")), (None, None))
+        self.provider.post("/queue/hold", {"tenant": self.tenant, "reason": "unpaid"})
+        self.assertEqual([self.customer.get(route)["tenant_held"] for route in ("/me", limits)], ["unpaid"] * 2)
+        self.assertNotIn(self.api.token("user", self.user).get("/me")["tenant_held"], (None, "unpaid"))
+        self.assertIn("the tenant is held: unpaid", self.server.ctl("limit", "show", self.plan).stdout)
+
     def test_a_customer_cannot_shed_them_by_renaming_or_removing(self):
         self.provider.patch(f"/domains/{self.plan}/access", {"protocols": "imap"})
         refusals = [self.customer.post(f"/users/{self.user}/rename", {"to": f"ann@{self.free}"}, 403),

@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/calls/audit_words.h"
 #include "deploy/admin/verbs/directory/brand.h"
+#include "deploy/admin/verbs/sending/limit_use.h"
 #include "deploy/admin/verbs/tokens/console_url.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 #include "deploy/admin/verbs/tokens/totp.h"
@@ -43,6 +44,7 @@ static const struct verb_cell me_cells[] = {
     {"read_only", CELL_BOOL, "Whether the caller is limited to reading."},
     {"domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP},
     {"suspended", CELL_BOOL, "Whether the caller's tenant is suspended."},
+    {"tenant_held", CELL_TEXT, VERB_TENANT_HELD_HELP},
     {"totp", CELL_BOOL,
      "Whether signing in to the caller's mailbox requires an authenticator code. Null while a majority of the storage "
      "nodes is unavailable."},
@@ -71,6 +73,10 @@ static enum err me_run(struct verb *v)
     const char *mailbox = own_mailbox(t);
     bool totp = false;
     const char *name = NULL;
+    const char *held = "";
+    if (!id->leaderless) {
+        TRY(verb_tenant_hold_reason(v, id->principal.tenant_id, &held));
+    }
     if (mailbox[0] != '\0' && !id->leaderless) {
         TRY(verb_totp_is_on(v, mailbox, &totp));
         TRY(verb_display_name(v, mailbox, &name));
@@ -79,8 +85,9 @@ static enum err me_run(struct verb *v)
                 verb_text_value("tenant", id->principal.tenant), verb_text_value("mailbox", mailbox),
                 {"name", .text = name}, {"login", .text = id->login}, {"read_only", .flag = t->read_only},
                 {"domain_moves", .flag = verb_token_may_move(t)}, {"suspended", .flag = id->principal.suspended},
-                {"totp", .flag = totp, .none = id->leaderless}, {"by_link", .flag = t->by_link},
-                {"expires", .seconds = t->expires_s, .none = t->expires_s == 0}, {"version", .text = PB_VERSION});
+                verb_text_value("tenant_held", held), {"totp", .flag = totp, .none = id->leaderless},
+                {"by_link", .flag = t->by_link}, {"expires", .seconds = t->expires_s, .none = t->expires_s == 0},
+                {"version", .text = PB_VERSION});
     return OK;
 }
 
@@ -115,7 +122,8 @@ static enum err login_refuse(struct verb *v)
     }
     verb_code(v, "login_failed");
     return verb_fail(v, ERR_AUTH, NULL,
-                     "the address or the password is wrong, or the account is disabled or suspended");
+                     "the sign-in was refused; if the address and the password are right, the account is disabled or "
+                     "suspended, or may not sign in here from your network");
 }
 
 /* Writes the session, and makes its holder the caller. */

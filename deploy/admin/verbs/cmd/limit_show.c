@@ -1,5 +1,7 @@
+#include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/sending/limit_use.h"
 #include "deploy/admin/verbs/verb.h"
+#include "storage/mailbox/key.h"
 
 #define LINE "%-5s  %-15s  %10s  %10s  %s"
 
@@ -29,6 +31,7 @@ static const struct verb_cell limit_show_fields[] = {
               "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail.")},
     {OWN_CELL("spam_hour", "Number of spam messages within an hour at which the account is put on hold.")},
     {"held", CELL_TEXT, "Reason why the user's outgoing mail is on hold. Empty if it is not on hold."},
+    {"tenant_held", CELL_TEXT, VERB_TENANT_HELD_HELP, .optional = true},
     {"limits", CELL_LIST,
      "Sending limits in effect, each with the amount used so far. Limits for a single user are listed first, followed "
      "by limits on the combined mail of several users.",
@@ -85,19 +88,36 @@ static enum err defaults_give(struct verb *v)
     return OK;
 }
 
+static enum err tenant_hold_find_reason(struct verb *v, const struct verb_setting_owner *subject, const char **out)
+{
+    const Pb__HostedDomain *domain = NULL;
+    if (subject->domain != NULL) {
+        TRY(store_optional(verb_domain_owner(v, subject->domain, &domain)));
+    }
+    return verb_tenant_hold_reason(v, domain != NULL ? domain->tenant : 0, out);
+}
+
 static enum err limit_show_run(struct verb *v)
 {
     struct verb_setting_owner subject;
     struct verb_limit_use use;
+    const char *tenant_held;
     TRY(verb_limit_subject(v, &subject));
+    TRY(tenant_hold_find_reason(v, &subject, &tenant_held));
     TRY(verb_report(v, verb_limit_use_read(v, &subject, &use), subject.name));
     own_limits_give(v, subject.name, &use);
+    if (tenant_held[0] != '\0') {
+        VERB_FIELDS(v, {"tenant_held", .text = tenant_held});
+    }
     verb_limit_use_give(v, &use);
     if (verb_form(v) == FORM_DATA) {
         TRY(defaults_give(v));
     }
     if (verb_form(v) == FORM_LINES) {
         limits_say(v, &use);
+    }
+    if (verb_form(v) == FORM_LINES && tenant_held[0] != '\0') {
+        verb_say(v, "the tenant is held: %s", verb_safe(&v->arena, tenant_held));
     }
     return OK;
 }

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/sending/limit_use.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "deploy/admin/verbs/access/access.h"
@@ -7,6 +8,7 @@
 #include "deploy/config/config.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue_forward.h"
 #include "proto/message/mail_address.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
@@ -178,6 +180,24 @@ enum err verb_limit_is_restricted(struct verb *v, const Pb__ResolvedTarget *user
         return OK;
     }
     return own_limit_is_lower(v, &own, mail_address_domain(user->name), out);
+}
+
+enum err verb_tenant_hold_reason(struct verb *v, uint64_t tenant, const char **out)
+{
+    Pb__Setting *setting = NULL;
+    char name[24];
+    snprintf(name, sizeof(name), "%" PRIu64, tenant);
+    if (tenant != 0 && verb_require(v, FEATURE_TENANT_HOLD) != ERR_UNSUPPORTED) {
+        TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_TENANT_HOLD, name, &setting));
+    }
+    if (setting == NULL) {
+        *out = "";
+    } else if (verb_has_role(v, ROLE_TENANT) && setting->tenant_hold->reason[0] != '\0') {
+        *out = setting->tenant_hold->reason;
+    } else { /* A reseller's domains belong to different customers. */
+        *out = QUEUE_TENANT_HOLD_REASON;
+    }
+    return OK;
 }
 
 const char *verb_limit_used_text(const struct verb_limit_row *row, char out[16])

@@ -26,6 +26,10 @@ MUST_CHECK enum err verb_limit_use_read(struct verb *v, const struct verb_settin
 MUST_CHECK enum err verb_limit_defaults(struct verb *v, uint64_t out[LIMIT_KINDS]);
 /* Whether the user is held, or has a limit of its own that is lower than a new user's would be. */
 MUST_CHECK enum err verb_limit_is_restricted(struct verb *v, const Pb__ResolvedTarget *user, bool *out);
+/* Sets *out to the reason why the tenant's outgoing mail is on hold, or to "" if it is not. Only the tenant's
+ * administrators and stronger roles get the provider's own words. */
+MUST_CHECK enum err verb_tenant_hold_reason(struct verb *v, uint64_t tenant, const char **out);
+#define VERB_TENANT_HELD_HELP "Reason why the outgoing mail of the whole tenant is on hold. Has no value if it is not."
 /* Gives the field "held" and the list "limits". */
 void verb_limit_use_give(struct verb *v, const struct verb_limit_use *use);
 /* A row's numbers for people: "-", "none" and "default" where there is none. */
