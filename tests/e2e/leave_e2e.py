@@ -73,6 +73,38 @@ class Case(tokens_e2e.Case, QueueCase):
 
 
 class Leave(Case):
+    def test_a_teams_members_get_their_usual_rights_on_the_copies(self):
+        team, reader = f"team@{self.domain}", self.user_add(f"reader@{self.domain}")
+        self.fill(self.ann, "Clients/2019")
+        self.server.ctl("team", "add", team, self.ann, self.bob)
+        self.server.ctl("team", "add", team, reader, "--rights", "read")
+        self.leave(folders_to=team, remove=True)
+        rights = {(s["folder"] or "", s["grantee"]): s["rights"] for s in self.admin.items(f"/users/{team}/shares")}
+        self.assertEqual([rights.get((f"{self.ann}/Clients/2019", member)) for member in (self.bob, reader)], [rights["", self.bob], "lr"])
+
+    def test_a_second_run_keeps_the_reply_unless_it_is_cleared(self):
+        def replies_after(**request):
+            self.leave(**request)
+            return self.admin.get(f"{self.at}/vacation")["enabled"]
+        self.admin.put(f"{self.at}/vacation", {"enabled": True, "text": "On holiday."})
+        self.assertEqual([replies_after(), replies_after(reply="Gone."), replies_after(), replies_after(reply="")], [False, True, True, False])
+
+    def test_a_stronger_administrators_mailbox_cannot_be_shared_or_converted(self):
+        self.admin.put(f"/administrators/{self.ann}", {"role": "tenant"})
+        weaker = self.token("domain", self.domain)
+        refusals = [weaker.put(f"{self.at}/shares/{self.bob}", {"all": True}, 403),
+                    weaker.post(f"/teams/{self.ann}/members", {"members": [self.bob], "convert": True}, 403)]
+        self.assertEqual([refusal["code"] for refusal in refusals], ["stronger_administrator"] * 2)
+        self.sign_in(self.ann).put(f"{self.at}/shares/{self.bob}", {"folder": "INBOX"})
+
+    def test_a_change_of_a_share_warns_of_the_rights_that_remain(self):
+        self.fill(self.ann, "Job/New")
+        self.server.ctl("share", "add", self.ann, self.bob, "Job", "--recursive", "--rights", "write")
+        self.assertIn("more rights on subfolders such as 'Job/New'", self.server.ctl("share", "add", self.ann, self.bob, "Job").stderr)
+        self.server.ctl("share", "add", self.ann, "anyone", "Job/New")
+        self.assertEqual(self.server.ctl("share", "remove", self.ann, self.bob, "Job").stderr, "")
+        self.assertIn("keeps access to 'Job/New'", self.server.ctl("share", "remove", self.ann, self.bob, "--dry-run").stderr)
+
     def test_the_person_is_shut_out_and_the_colleague_gets_everything(self):
         self.fill(self.ann, "INBOX", "Clients/2019", DEEP)
         had = self.mail(self.ann)

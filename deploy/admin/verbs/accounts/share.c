@@ -210,6 +210,57 @@ bool verb_share_covers_inbox(const struct share_change *change)
     return change->folder[0] == '\0' || slice_ieq_str(slice_str(change->folder), "INBOX");
 }
 
+/* --- rights that a change leaves --- */
+
+static bool share_folder_is_below(const char *folder, const char *parent)
+{
+    const size_t n = strlen(parent);
+    return n == 0 || (strncmp(folder, parent, n) == 0 && folder[n] == '/');
+}
+
+enum err verb_share_subfolders_warn(struct verb *v, struct account_ref *owner, const struct share_change *change)
+{
+    struct share_right *rights;
+    size_t n;
+    if (change->subtree) {
+        return OK;
+    }
+    TRY(shares_get(v->backend, owner, NULL, &v->arena, &rights, &n));
+    for (const struct share_right *r = rights; r < rights + n; r++) {
+        if (strcmp(r->identifier, change->identifier) == 0 && (r->rights & ~change->rights) != 0 &&
+            share_folder_is_below(r->folder, change->folder)) {
+            verb_warn(v, "%s keeps more rights on subfolders such as '%s', because they were not included",
+                      verb_safe(&v->arena, change->identifier), verb_safe(&v->arena, r->folder));
+            break;
+        }
+    }
+    return OK;
+}
+
+enum err verb_share_anyone_warn(struct verb *v, struct account_ref *owner, const struct share_change *change)
+{
+    struct share_right *rights;
+    size_t n;
+    uint32_t owners_max;
+    TRY(shares_anyone_limit(v->backend, mail_address_domain(owner->name), &v->arena, &owners_max));
+    if (owners_max == 0 || strcmp(change->identifier, GRANTEE_ANYONE_NAME) == 0) {
+        return OK;
+    }
+    TRY(shares_get(v->backend, owner, NULL, &v->arena, &rights, &n));
+    for (const struct share_right *r = rights; r < rights + n; r++) {
+        const bool changed = strcmp(r->folder, change->folder) == 0 ||
+                             (change->subtree && share_folder_is_below(r->folder, change->folder));
+        if (changed && r->folder[0] != '\0' && strcmp(r->identifier, GRANTEE_ANYONE_NAME) == 0) {
+            verb_warn(v,
+                      "%s keeps access to '%s', which is shared with everybody in the domain, and then has the same "
+                      "rights as everybody",
+                      verb_safe(&v->arena, change->identifier), verb_safe(&v->arena, r->folder));
+            break;
+        }
+    }
+    return OK;
+}
+
 /* --- owners who change their domain --- */
 
 enum err verb_share_announce(struct verb *v, const struct account_ref *owner)

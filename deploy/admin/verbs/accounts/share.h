@@ -29,6 +29,12 @@ MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *param, const 
 MUST_CHECK enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct share_change *change);
 /* For a dry run: fails as verb_share_set would for a missing folder or for the owner's own rights. */
 MUST_CHECK enum err verb_share_check(struct verb *v, struct account_ref *owner, const struct share_change *change);
+/* Warns if existing subfolders give the grantee more rights than the change sets on their parent. */
+MUST_CHECK enum err verb_share_subfolders_warn(struct verb *v, struct account_ref *owner,
+                                               const struct share_change *change);
+/* Warns if a user whose rights the change removes still has those of `anyone` on one of the folders. */
+MUST_CHECK enum err verb_share_anyone_warn(struct verb *v, struct account_ref *owner,
+                                           const struct share_change *change);
 /* Reports whether the change sets the rights on INBOX, where new mail arrives. */
 bool verb_share_covers_inbox(const struct share_change *change);
 

@@ -1,4 +1,6 @@
 #include "deploy/admin/verbs/accounts/share.h"
+#include "deploy/admin/verbs/context/role.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/readers.h"
 
 static const struct verb_param share_add_params[] = {
@@ -19,8 +21,12 @@ static enum err share_add_run(struct verb *v)
                                   .subtree = verb_given(v, "all") || verb_given(v, "recursive"),
                                   .rights = verb_rights(v, VERB_RIGHTS_READ)};
     TRY(verb_share_user(v, verb_text(v, "owner"), &owner));
+    if (verb_has_role(v, ROLE_DOMAIN)) { /* A caller with a user's role is the owner. */
+        TRY(verb_administrator_guard(v, "owner", owner.name));
+    }
     TRY(verb_share_grantee(v, "grantee", owner.name, verb_text(v, "grantee"), &change.identifier));
     TRY(verb_share_set(v, &owner, &change));
+    TRY(verb_share_subfolders_warn(v, &owner, &change));
     if ((change.rights & RIGHT_READ) == 0 && verb_share_covers_inbox(&change) &&
         verb_mailbox_is_unread(v, owner.name, "")) {
         verb_unread_warn(v, owner.name);

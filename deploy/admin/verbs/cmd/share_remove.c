@@ -11,7 +11,7 @@ static const struct verb_param share_remove_params[] = {
     {"recursive", PARAM_FLAG, PARAM_OPTION, "Also revoke the rights on the folder's subfolders.", .needs = "folder"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION,
      "Change nothing. Only check the request, and warn if revoking the rights would leave a mailbox that nobody can "
-     "read."},
+     "read, or if the grantee would keep access through `anyone`."},
     {NULL},
 };
 
@@ -28,6 +28,7 @@ static enum err share_remove_run(struct verb *v)
     } else {
         TRY(verb_share_set(v, &owner, &change));
     }
+    TRY(verb_share_anyone_warn(v, &owner, &change));
     if (verb_mailbox_is_unread(v, owner.name, verb_share_covers_inbox(&change) ? change.identifier : "")) {
         verb_unread_warn(v, owner.name);
     }

@@ -8,6 +8,7 @@
 #include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/account_make.h"
 #include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/readers.h"
@@ -131,6 +132,7 @@ static enum err existing_account_take(struct verb *v, const char *name)
     if (verb_given(v, "only_new")) {
         return verb_fail_on(v, ERR_EXISTS, "address", name, "this address has a mailbox already");
     }
+    TRY(verb_administrator_guard(v, "address", name));
     TRY(verb_team_is_marked(v, name, &is_team));
     if (is_team || verb_given(v, "convert")) {
         return OK;

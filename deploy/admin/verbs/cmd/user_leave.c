@@ -34,7 +34,9 @@ static const struct verb_param user_leave_params[] = {
      "of an earlier leaver must be repeated, or removed with an empty value.",
      .label = "ADDRESS"},
     {"reply", PARAM_TEXT, PARAM_OPTION | PARAM_NULLABLE | PARAM_UNSCOPED,
-     "Text of the automatic reply to senders. If omitted, any existing vacation reply is turned off.", .label = "TEXT"},
+     "Text of the automatic reply to senders. If omitted, the user's own vacation reply is turned off, but the reply "
+     "of an earlier leaver stays. An empty value turns that off too.",
+     .label = "TEXT"},
     {"folders_to", PARAM_USER, PARAM_OPTION | PARAM_NULLABLE | PARAM_OWNED,
      "Address of a colleague who receives a copy of all of the user's folders.", .label = "ADDRESS"},
     {"folder", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED,

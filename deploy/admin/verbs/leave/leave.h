@@ -9,6 +9,7 @@ struct verb_leave {
     struct account_ref user;
     bool dry_run;
     bool remove;
+    bool has_left;                    /* An earlier run has marked the user as a leaver. */
     struct verb_folder_copy copy;     /* its parent is NULL if nobody gets the folders */
     struct verb_folder_counts counts; /* of that copy */
     uint64_t tenant;
@@ -17,7 +18,7 @@ struct verb_leave {
 };
 
 /* leave_check.c: refuses what can be foreseen, and warns of mail that nobody will read or that is deleted, before
- * anything is changed. It fills the fields from `copy` on; `counts` only for a dry run. */
+ * anything is changed. It fills the fields from `has_left` on; `counts` only for a dry run. */
 MUST_CHECK enum err verb_leave_check(struct verb *v, struct verb_leave *l);
 
 /* leave_access.c: checks the forward and the reply as their own verbs do, and writes nothing. */

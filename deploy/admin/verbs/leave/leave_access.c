@@ -62,18 +62,20 @@ enum err verb_leave_settings_check(struct verb *v, const struct verb_leave *l)
     return reply_put(v, nested);
 }
 
-static enum err settings_put(struct verb *v, struct verb_secure *s)
+/* The user's own reply ends before the mark is set. So the reply of a marked user is an administrator's, and stays. */
+static enum err settings_put(struct verb *v, struct verb_secure *s, const struct verb_leave *l)
 {
     const struct verb_nested nested = {.subject = s->user.name, .name = v->name};
+    if (verb_given(v, "reply")) {
+        TRY(reply_put(v, nested));
+    } else if (!l->has_left || verb_cleared(v, "reply")) {
+        TRY(verb_secure_vacation(v, s));
+    }
     const enum err e = verb_leaver_mark(v, s->user.name);
     if (e != ERR_UNSUPPORTED) {
         TRY(e);
     }
-    TRY(forward_put(v, nested));
-    if (verb_given(v, "reply")) {
-        return reply_put(v, nested);
-    }
-    return verb_secure_vacation(v, s);
+    return forward_put(v, nested);
 }
 
 /* --- the ways in --- */
@@ -109,9 +111,8 @@ static enum err role_end(struct verb *v, const char *user)
     return store_optional(verb_token_remove(v, grant->token->id));
 }
 
-static enum err shut_out_pass(struct verb *v, struct verb_secure *s, void *user)
+static enum err shut_out_pass(struct verb *v, struct verb_secure *s, void *leave)
 {
-    (void)user;
     s->found = 0;
     TRY(logins_end(v, &s->user));
     TRY(role_end(v, s->user.name));
@@ -120,14 +121,15 @@ static enum err shut_out_pass(struct verb *v, struct verb_secure *s, void *user)
     TRY(verb_secure_recovery(v, s));
     TRY(verb_secure_totp(v, s));
     TRY(verb_secure_scripts(v, s));
-    return settings_put(v, s);
+    return settings_put(v, s, leave);
 }
 
 enum err verb_leave_shut_out(struct verb *v, const struct verb_leave *l)
 {
     struct verb_secure s = {.user = l->user, .all_scripts = true}; /* one might discard new mail */
-    TRY(shut_out_pass(v, &s, NULL));
-    return verb_secure_repeat(v, &s, shut_out_pass, NULL);
+    void *leave = (void *)(uintptr_t)l;
+    TRY(shut_out_pass(v, &s, leave));
+    return verb_secure_repeat(v, &s, shut_out_pass, leave);
 }
 
 /* --- teams and shared folders --- */

@@ -83,14 +83,11 @@ static enum err target_check(struct verb *v, const struct verb_leave *l, const c
 static enum err earlier_forward_check(struct verb *v, const struct verb_leave *l)
 {
     struct verb_targets forward;
-    bool has_left;
-    if (verb_given(v, "forward") || verb_cleared(v, "forward") ||
-        verb_require(v, FEATURE_LEAVER_FORWARD) == ERR_UNSUPPORTED) {
+    if (verb_given(v, "forward") || verb_cleared(v, "forward")) {
         return OK;
     }
-    TRY(verb_leaver_is_marked(v, l->user.name, &has_left));
     TRY(verb_alias_get(v, l->user.name, &forward));
-    if (!has_left || forward.n == 0) {
+    if (!l->has_left || forward.n == 0) {
         return OK;
     }
     return verb_fail(v, ERR_INVAL, "forward",
@@ -217,6 +214,9 @@ enum err verb_leave_check(struct verb *v, struct verb_leave *l)
                      "the password, scripts or automatic reply on that server");
     }
     TRY(verb_domain_owner(v, l->user.name, &domain));
+    if (verb_require(v, FEATURE_LEAVER_FORWARD) != ERR_UNSUPPORTED) {
+        TRY(verb_leaver_is_marked(v, l->user.name, &l->has_left));
+    }
     TRY(verb_leave_settings_check(v, l));
     TRY(forward_check(v, l, domain->tenant));
     l->tenant = domain->tenant;

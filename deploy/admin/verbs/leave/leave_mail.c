@@ -4,6 +4,7 @@
 #include "deploy/admin/verbs/leave/leave.h"
 #include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/remove.h"
+#include "deploy/admin/verbs/users/team.h"
 
 #define REMOVALS_MAX 10
 
@@ -14,6 +15,7 @@ static enum err folders_copy(struct verb *v, struct verb_leave *l)
         return OK;
     }
     TRY(verb_folders_copy(v, &l->copy, &l->counts));
+    TRY(verb_team_folder_share(v, &l->copy.to, l->copy.parent));
     l->counts.missing += before.missing;
     l->counts.missing_bytes += before.missing_bytes;
     return OK;

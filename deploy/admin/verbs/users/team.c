@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/users/team.h"
 
 #include "deploy/admin/verbs/access/scope.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/identity.h"
 
@@ -44,6 +45,25 @@ enum err verb_team_is_marked(struct verb *v, const char *name, bool *out)
         TRY(e);
     }
     *out = mark != NULL;
+    return OK;
+}
+
+enum err verb_team_folder_share(struct verb *v, struct account_ref *team, const char *folder)
+{
+    struct verb_team_members members = {.n = 0};
+    bool is_team;
+    TRY(verb_team_is_marked(v, team->name, &is_team));
+    if (is_team) {
+        TRY(verb_team_members(v, team, &members));
+    }
+    for (size_t i = 0; i < members.n; i++) {
+        VERB_OWN_ARENA(v);
+        const struct share_change change = {.folder = folder,
+                                            .subtree = true,
+                                            .identifier = members.list[i].identifier,
+                                            .rights = members.list[i].rights};
+        TRY(verb_share_set(v, team, &change));
+    }
     return OK;
 }
 
