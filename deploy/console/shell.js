@@ -10,6 +10,7 @@ import { me, whyLocked } from './lib/session.js';
 import { language, t } from './lib/texts.js';
 import { card, empty, notice, page } from './lib/ui.js';
 import { visibleGroups } from './screens.js';
+import { tenantHoldNotice } from './screens/tenant_hold.js';
 
 const ROLE_NAMES = { operator: t('role.operator'), provider: t('role.provider'), tenant: t('role.administrator'), domain: t('role.administrator'), user: t('role.user') };
 
@@ -79,7 +80,7 @@ function sidebar(signedOut) {
 /** Fills `root`, and returns the function that shows the address's screen. @param {HTMLElement} root @param {() => void} signedOut */
 export function showShell(root, signedOut) {
   const content = h('div', { tabindex: -1 });
-  const main = h('main', { id: 'content', tabindex: -1 }, whyLocked() && notice('warn', whyLocked()), content);
+  const main = h('main', { id: 'content', tabindex: -1 }, whyLocked() && notice('warn', whyLocked()), tenantHoldNotice(me.tenant_held), content);
   const side = sidebar(signedOut);
   const skip = h('a', { class: 'skip', href: '#content', onclick(event) { event.preventDefault(); main.focus(); } }, t('shell.skip'));
   fill(root, h('div', { class: 'shell' }, skip, side, main));

@@ -17,6 +17,7 @@ const ROLES = /** @type {const} */ (['user', 'domain', 'tenant', 'provider', 'op
  * @property {boolean} read_only
  * @property {boolean} domain_moves
  * @property {boolean} suspended
+ * @property {string | null} tenant_held why the tenant's outgoing mail is on hold
  * @property {string} version of the program that serves the API
  */
 

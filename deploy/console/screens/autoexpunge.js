@@ -10,6 +10,7 @@ import { may } from '../lib/session.js';
 import { table } from '../lib/table.js';
 import { t } from '../lib/texts.js';
 import { card, muted } from '../lib/ui.js';
+import { origin } from './origin.js';
 
 /** @typedef {{name: string, folder: 'trash' | 'junk' | 'mailbox', after: string, mailbox?: string | null}} Rule */
 /** @typedef {{mailbox: string, after: string, set_for: string, next: number | null, skipped?: string | null}} Folder */
@@ -24,39 +25,47 @@ function age(after) {
   return after === 'never' ? t('common.never') : duration(parseInt(after, 10) * UNIT_SECONDS[after.replace(/^\d+/, '')]);
 }
 
-/** @param {string} name */
-const origin = (name) => (name === '*' ? muted(t('limits.everybody')) : text(name));
-
 /** It sends only what was changed. @param {string} name @param {string} route @param {Rule[]} rules @param {() => unknown} done */
 function rulesDialog(name, route, rules, done) {
   /** @param {string} kind */
   const own = (kind) => rules.find((rule) => rule.name === name && rule.folder === kind)?.after ?? '';
-  /** @param {string} kind @returns {[string, string][]} */
-  const choices = (kind) => [...new Set(['', ...AGES, own(kind)])].map((after) => [after, after ? age(after) : t('autoexpunge.default')]);
+  const named = rules.filter((rule) => rule.name === name && rule.mailbox);
+  /** @param {string} key @param {import('../lib/dom.js').Child} label @param {string} value @param {Rule} [inherited] */
+  function period(key, label, value, inherited) {
+    const usual = inherited ? t('autoexpunge.default_is', { age: age(inherited.after) }) : t('autoexpunge.default');
+    return select(key, label, [...new Set(['', ...AGES, value])].map((after) => [after, after ? age(after) : usual]), { value });
+  }
+  /** @param {import('../lib/form.js').Values} values */
+  async function save(values) {
+    await api.patch(route, Object.fromEntries(KINDS.filter((kind) => values.text(kind) !== own(kind)).map((kind) => [kind, values.text(kind)])));
+    for (const [i, { mailbox, after }] of named.entries()) {
+      if (values.text(`named${i}`) !== after) await api.patch(route, { mailbox, after: values.text(`named${i}`) });
+    }
+  }
   formDialog({
-    title: t('autoexpunge.change'), submit: t('common.save'), message: t('autoexpunge.saved'), done,
-    save: (values) => api.patch(route, Object.fromEntries(KINDS.filter((kind) => values.text(kind) !== own(kind)).map((kind) => [kind, values.text(kind)]))),
+    title: t('autoexpunge.change'), submit: t('common.save'), message: t('autoexpunge.saved'), done, save,
   }, muted(t('autoexpunge.effect')),
-  KINDS.map((kind) => select(kind, t(`autoexpunge.kind.${kind}`), choices(kind), { value: own(kind) })));
+  KINDS.map((kind) => period(kind, t(`autoexpunge.kind.${kind}`), own(kind), rules.find((rule) => rule.name !== name && rule.folder === kind))),
+  named.map(({ mailbox, after }, i) => period(`named${i}`, text(mailbox ?? ''), after, rules.find((rule) => rule.name !== name && rule.mailbox === mailbox))));
 }
 
-/** @param {Folder[]} folders */
-function foldersTable(folders) {
+/** @param {string} name @param {Folder[]} folders */
+function foldersTable(name, folders) {
   return table([
     { title: t('common.folder'), cell: (f) => text(folderName(f.mailbox)) },
     { title: t('autoexpunge.after'), cell: (f) => (f.skipped ? t('autoexpunge.renamed') : age(f.after)) },
-    { title: t('limits.set_for'), cell: (f) => origin(f.set_for) },
+    { title: t('limits.set_for'), cell: (f) => origin(name, f.set_for) },
     { title: t('autoexpunge.next'), cell: (f) => (f.next ? date(f.next) : muted(t('autoexpunge.nothing_due'))) },
   ], folders);
 }
 
-/** @param {Rule[]} rules */
-function rulesTable(rules) {
+/** @param {string} name @param {Rule[]} rules */
+function rulesTable(name, rules) {
   const applied = rules.filter((rule, i) => i === rules.findIndex((first) => first.folder === rule.folder && first.mailbox === rule.mailbox));
   return table([
     { title: t('common.folder'), cell: (r) => (r.mailbox ? text(r.mailbox) : t(`autoexpunge.kind.${r.folder}`)) },
     { title: t('autoexpunge.after'), cell: (r) => age(r.after) },
-    { title: t('limits.set_for'), cell: (r) => origin(r.name) },
+    { title: t('limits.set_for'), cell: (r) => origin(name, r.name) },
   ], applied);
 }
 
@@ -67,7 +76,7 @@ export function autoexpungeCard(name) {
   const part = live(async () => {
     /** @type {{rules: Rule[], folders?: Folder[]}} */
     const { rules, folders } = await api.get(route);
-    const shown = folders ? folders.length > 0 && foldersTable(folders) : rules.length > 0 && rulesTable(rules);
+    const shown = folders ? folders.length > 0 && foldersTable(name, folders) : rules.length > 0 && rulesTable(name, rules);
     return card({
       title: t('autoexpunge.title'),
       actions: may('domain') && button(t('autoexpunge.change'), () => rulesDialog(name, route, rules, part.reload)),

@@ -4,12 +4,22 @@ import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { text } from '../lib/dom.js';
 import { checkbox, field } from '../lib/form.js';
+import { number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { may } from '../lib/session.js';
-import { t } from '../lib/texts.js';
-import { card, facts, muted } from '../lib/ui.js';
+import { rich, t } from '../lib/texts.js';
+import { card, facts, muted, notice } from '../lib/ui.js';
 
-/** @typedef {{to: string, junk: boolean, set_by: 'provider' | 'customer' | '', waiting: number, why: string}} Journal */
+/**
+ * @typedef {{to: string, junk: boolean, set_by: 'provider' | 'customer' | '', waiting: number, why: string, domain_to?: string,
+ *   domain_set_by?: string}} Journal
+ */
+
+/** A customer does not learn the target of the provider's journal. @param {string | undefined} setBy */
+const isHidden = (setBy) => setBy === 'provider' && !may('provider');
+
+/** @param {string} to @param {string | undefined} setBy */
+const target = (to, setBy) => (isHidden(setBy) ? t('journal.hidden') : text(to));
 
 /** @param {string} route @param {Journal} journal @param {() => unknown} done */
 function journalDialog(route, journal, done) {
@@ -19,7 +29,8 @@ function journalDialog(route, journal, done) {
       const to = values.text('to');
       return to ? api.put(route, { to, junk: values.flag('junk') }) : api.delete(route);
     },
-  }, field('to', t('journal.to'), { value: journal.to, hint: t('journal.to_hint') }), checkbox('junk', t('journal.junk'), journal.junk || !journal.to));
+  }, field('to', t('journal.to'), { value: journal.to, hint: may('provider') ? t('journal.to_hint_provider') : t('journal.to_hint') }),
+  checkbox('junk', t('journal.junk'), journal.junk || !journal.to));
 }
 
 /** @param {string} name of a user or a domain, as it is stored */
@@ -30,12 +41,17 @@ export function journalCard(name) {
   const part = live(async () => {
     /** @type {Journal} */
     const journal = await api.get(route);
-    const locked = journal.set_by === 'provider' && !may('provider');
+    const locked = isHidden(journal.set_by);
     return card({
       title: t('journal.title'), lead: t('journal.lead'),
       actions: !locked && button(t('journal.change'), () => journalDialog(route, journal, part.reload)),
-    }, journal.to ? facts([[t('journal.to'), text(journal.to)], [t('journal.waiting'), text(`${journal.waiting} ${journal.why}`.trim())]])
-      : muted(t('journal.none')), locked && muted(t('journal.by_provider')));
+    }, journal.to || journal.domain_to ? facts([
+      Boolean(journal.to) && [t('journal.to'), target(journal.to, journal.set_by)],
+      Boolean(journal.to) && [t('journal.waiting'), number(journal.waiting)],
+      Boolean(journal.domain_to) && [t('journal.domain_to'), target(journal.domain_to ?? '', journal.domain_set_by)],
+    ]) : muted(t('journal.none')),
+    Boolean(journal.why) && notice('warn', rich('journal.stuck', { reason: text(journal.why) })),
+    journal.domain_to && muted(t('journal.domain_too')), locked && muted(t('journal.by_provider')));
   });
   return part;
 }

@@ -2,15 +2,17 @@
 import { button } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
-import { h, text } from '../lib/dom.js';
+import { h } from '../lib/dom.js';
 import { field, fieldRow } from '../lib/form.js';
 import { number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { said } from '../lib/server_texts.js';
-import { may } from '../lib/session.js';
+import { may, me } from '../lib/session.js';
 import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { card, muted, notice, row, stack, usage } from '../lib/ui.js';
+import { origin } from './origin.js';
+import { tenantHoldNotice } from './tenant_hold.js';
 
 /** @typedef {{scope: 'each' | 'total', limit: string, used: number | null, max: number | null, set_by: string}} Limit */
 
@@ -22,18 +24,18 @@ function amount({ used, max }) {
   return max ? usage(used, max, number) : t('limits.unlimited', { used: number(used) });
 }
 
-/** @param {Limit} limit */
-function origin({ scope, limit, set_by }) {
+/** @param {string} name @param {Limit} limit */
+function limitOrigin(name, { scope, limit, set_by }) {
   const general = scope === 'total' ? t('limits.everybody') : t('limits.default');
-  return set_by === '*' || set_by.endsWith(limit) ? muted(general) : text(set_by);
+  return set_by === '*' || set_by.endsWith(limit) ? muted(general) : origin(name, set_by);
 }
 
-/** @param {Limit[]} limits */
-function limitsTable(limits) {
+/** @param {string} name @param {Limit[]} limits */
+function limitsTable(name, limits) {
   return table([
     { title: t('limits.what'), cell: (l) => t(`limits.kind.${l.limit}`) },
     { title: limits.some((l) => l.used !== null) ? t('limits.used') : t('limits.max'), cell: amount },
-    { title: t('limits.set_for'), cell: origin },
+    { title: t('limits.set_for'), cell: (l) => limitOrigin(name, l) },
   ], KINDS.flatMap((kind) => limits.filter((l) => l.limit === kind)));
 }
 
@@ -66,19 +68,20 @@ export function limitsCards(name) {
   const isUser = name.includes('@');
   /** @type {import('../lib/live.js').Live} */
   const part = live(async () => {
-    /** @type {{held: string | null, limits: Limit[], defaults: {limit: string, max: number}[]}} */
-    const { held, limits, defaults } = await api.get(path`/limits/${name}`);
+    /** @type {{held: string | null, tenant_held?: string, limits: Limit[], defaults: {limit: string, max: number}[]}} */
+    const { held, tenant_held, limits, defaults } = await api.get(path`/limits/${name}`);
     const each = limits.filter((l) => l.scope === 'each').map((l) => ({ ...l, max: l.max ?? defaults.find((d) => d.limit === l.limit)?.max ?? 0 }));
     const totals = limits.filter((l) => l.scope === 'total');
     return [
+      !me.tenant_held && tenantHoldNotice(tenant_held),
       card({
         title: isUser ? t('limits.title') : t('limits.each'), lead: t('limits.lead'),
         actions: may('provider') && button(t('limits.change'), () => limitsDialog(name, each, false, part.reload)),
-      }, held && heldNotice(name, held, part.reload), limitsTable(each), !may('provider') && muted(t('limits.ask'))),
+      }, held && heldNotice(name, held, part.reload), limitsTable(name, each), !may('provider') && muted(t('limits.ask'))),
       (!isUser || totals.length > 0) && card({
         title: t('limits.totals'),
         actions: !isUser && may('provider') && button(t('limits.change_totals'), () => limitsDialog(name, totals, true, part.reload)),
-      }, totals.length > 0 ? limitsTable(totals) : muted(t('limits.no_totals'))),
+      }, totals.length > 0 ? limitsTable(name, totals) : muted(t('limits.no_totals'))),
     ];
   });
   return part;

@@ -4,7 +4,14 @@ import { api } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { field } from '../lib/form.js';
+import { may } from '../lib/session.js';
 import { rich, t } from '../lib/texts.js';
+import { notice } from '../lib/ui.js';
+
+/** Weaker roles than a tenant's administrator do not get the provider's words. @param {string | null | undefined} reason */
+export function tenantHoldNotice(reason) {
+  return reason ? notice('warn', t('tenants.is_held'), may('tenant') && [' ', rich('trace.reason', { reason: text(reason) })].flat()) : null;
+}
 
 /** @param {string} tenant @param {() => unknown} done */
 export function holdTenantButton(tenant, done) {

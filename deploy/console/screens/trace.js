@@ -48,8 +48,10 @@ function firstRecipients(to) {
   return to.length > RECIPIENTS_SHOWN ? rich('common.and_more', { names, count: to.length - RECIPIENTS_SHOWN }) : names;
 }
 
-/** @param {TraceEvent[]} events @param {string} [own] */
-function messageItem(events, own) {
+/** A journal's copy is not a recipient, so only the timeline shows it. @param {TraceEvent[]} all @param {string} [own] */
+function messageItem(all, own) {
+  const onlyCopies = all.every((e) => e.journal);
+  const events = all.filter((e) => onlyCopies || !e.journal);
   const { from, id, time } = events[0];
   const shownFrom = events.find((e) => e.header_from)?.header_from ?? from;
   const messageId = events.find((e) => e.message_id)?.message_id;
@@ -61,11 +63,11 @@ function messageItem(events, own) {
   return h('li', {}, h('details', { class: 'message' },
     h('summary', {},
       h('span', { class: 'message-title' },
-        h('strong', {}, shownFrom ? text(shownFrom) : t('find.mail_system')),
+        h('strong', {}, shownFrom ? text(shownFrom) : t(onlyCopies ? 'find.journal_copy' : 'find.mail_system')),
         to.length > 0 && [h('span', { class: 'muted' }, ' ', t('find.to'), ' '), firstRecipients(to)],
         h('span', { class: 'message-last muted' }, partly ? t('trace.partly') : inShort(latest))),
       h('span', { class: 'row' }, badges(states), h('span', { class: 'muted' }, when(time)))),
-    h('ol', { class: 'timeline' }, events.map((e) => h('li', { class: OUTCOMES[e.event]?.[0] ?? 'plain' },
+    h('ol', { class: 'timeline' }, all.map((e) => h('li', { class: OUTCOMES[e.event]?.[0] ?? 'plain' },
       muted(dateTime(e.time), ...(to.length > 1 && e.to.length > 0 ? [' · ', texts(e.to)] : [])), h('p', {}, inFull(e, own))))),
     facts([
       shownFrom !== from && [t('find.envelope'), from ? text(from) : t('find.mail_system')],

@@ -18,6 +18,7 @@ import { rich, t } from '../lib/texts.js';
  * @property {string} folder
  * @property {string} [junk_cause]
  * @property {boolean} [not_forwarded]
+ * @property {boolean} [journal]
  * @property {string} host
  * @property {string} status
  * @property {string} reply
@@ -128,6 +129,7 @@ export function inFull(e, own) {
   const ownReply = !e.remote && !e.status.startsWith('2') && (e.host || !meaning(e) || e.status.endsWith('.3.1')) && e.reply;
   const reason = !['dsn', 'skipped', 'discarded'].includes(e.event) && e.reason;
   return joined([
+    e.journal && rich('trace.journal', { address: text(e.to[0] ?? '') }),
     e.via && rich('trace.via', { address: text(e.via) }),
     inShort(e),
     e.account && e.account !== own && e.account !== e.to[0] && rich('trace.account', { address: text(e.account) }),

@@ -18,7 +18,7 @@ export const short = {
     await tab.sees('Von einem Sprachmodell übersetzt');
     tab.allowed.push(401, 409, 422);
     await tab.submit('Anmelden', { Adresse: address, Passwort: 'not this one' });
-    await tab.sees('Adresse oder Passwort ist falsch');
+    await tab.sees('Die Anmeldung wurde abgelehnt');
 
     await tab.go(await world.link('tenant', 'german'));
     await tab.go(`#/users/${address}`);

@@ -16,9 +16,80 @@ export const long = {
     await tab.check('restrictions');
     await world.wait_login(ann, password, false);
     await tab.ask('Change restrictions', 'Save', { Networks: '' });
-    await tab.sees('Any');
+    await tab.seesNo('192.0.2.0/24');
     await world.wait_login(ann, password, true);
     assert.deepEqual((await world.get(`/users/${ann}/access`)).allowed_protocols, ['imap', 'submission', 'console']);
+  },
+
+  async anExceptionIsShownAndFollowsTheDomainsLaterBans(tab, world) {
+    const ann = 'ann@except.example';
+    const allowed = async () => (await world.get(`/users/${ann}/access`)).allowed_protocols;
+    await world.customer('except', ['ann']);
+    await tab.go(await world.link('tenant', 'except'));
+    await tab.go(`#/users/${ann}/programs`);
+    await tab.ask('Change restrictions', 'Save', { 'Downloading mail (POP3)': { choose: 'deny' } });
+    await tab.sees('Own rule');
+    await tab.go('#/domains/except.example/policies');
+    await tab.ask('Change restrictions', 'Save', { 'Editing filters (ManageSieve)': false });
+    await tab.sees('Own rule');
+    assert.deepEqual(await allowed(), ['imap', 'submission', 'console']);
+    await tab.go(`#/users/${ann}/programs`);
+    await tab.sees('Inherited from except.example');
+    await tab.check('restrictions-exception');
+    await tab.ask('Remove the customer’s rule', 'Remove');
+    await tab.seesNo('Own rule');
+    assert.deepEqual(await allowed(), ['imap', 'pop3', 'submission', 'console']);
+  },
+
+  async aLockoutNeedsConfirmationAndTheProviderLiftsIt(tab, world) {
+    const boss = 'boss@lockout.example';
+    const password = await world.customer('lockout', ['boss']);
+    await world.put(`/administrators/${boss}`, { role: 'tenant', scope: 'lockout' });
+    await tab.signIn(boss, password);
+    await tab.sees('Sign out');
+    await tab.go('#/domains/lockout.example/policies');
+    await tab.expecting(409, async () => {
+      await tab.ask('Change restrictions', 'Save', { Networks: '192.0.2.0/24' });
+      await tab.sees('This change would lock you out');
+    });
+    await tab.check('restrictions-lockout');
+    await tab.expecting(401, async () => {
+      await tab.submit('Save', { 'Lock me out anyway': true });
+      await tab.heading('Sign in');
+      await tab.signIn(boss, password);
+      await tab.sees('may not sign in here from your network');
+    });
+    await tab.go(await world.link('provider'));
+    await tab.go('#/domains/lockout.example/policies');
+    await tab.sees('Only from 192.0.2.0/24');
+    await tab.check('restrictions-provider');
+    await tab.ask('Change the customer’s restrictions', 'Save', { Networks: '' });
+    await world.wait_login(boss, password, true);
+  },
+
+  async aCustomerSeesItsHoldAndThatTheProviderKeepsAJournal(tab, world) {
+    const ann = 'ann@watched.example';
+    await world.customer('watched', ['ann', 'archive']);
+    await world.put('/domains/watched.example/journal', { to: 'archive@watched.example' });
+    await world.send_until_failed(ann, 'nobody@elsewhere.example');
+    await tab.go(await world.link('provider'));
+    await tab.go('#/find');
+    const message = tab.top.locator('details', { hasText: ann });
+    await message.locator('summary').first().click();
+    await tab.sees('This is the journal’s copy for archive@watched.example.');
+    assert.doesNotMatch(await message.locator('summary').first().innerText(), /archive@|not to all/);
+    await tab.check('find-journal');
+
+    await world.post('/queue/hold', { tenant: 'watched', reason: 'Unpaid invoice' });
+    await tab.go(await world.link('tenant', 'watched'));
+    await tab.sees('Unpaid invoice');
+    await tab.go(`#/users/${ann}/sending`);
+    await tab.sees('An archive that your provider has chosen');
+    await tab.check('journal-of-the-domain');
+    await tab.expecting(403, async () => {
+      await tab.ask('Change journal', 'Save', { 'Copies go to': 'all@archiver.example' });
+      await tab.sees('only your provider can name another address');
+    });
   },
 
   async administratorSetsAJournal(tab, world) {
@@ -49,9 +120,15 @@ export const long = {
     await tab.sees('30 days');
     await tab.check('policies');
     assert.deepEqual((await world.get('/domains/tidy.example/autoexpunge')).rules.map((rule) => [rule.folder, rule.after]), [['trash', '30d']]);
+    await world.patch(`/users/${ann}/autoexpunge`, { mailbox: 'Sent', after: '90d' });
+    await tab.go(`#/users/${ann}/deleted`);
+    await tab.sees('Own rule');
+    await tab.ask('Change periods', 'Save', { Sent: { choose: { index: 0 } } });
+    await tab.seesNo('Own rule');
     await tab.go(await world.link('user', ann));
     await tab.press('Deleted mail');
     await tab.sees('30 days');
+    await tab.sees('Inherited from tidy.example');
     await tab.seesNo('Change periods');
     await tab.check('autoexpunge');
   },

@@ -76,7 +76,7 @@ export const long = {
     await world.put(`/users/${bob}/shares/ann`, { all: true });
     await tab.signIn(ann, password);
     await tab.press('Sharing');
-    await tab.sees('All folders');
+    await tab.sees('Folders that are created later');
     await tab.expecting(404, async () => {
       await tab.ask('Share a folder', 'Share', { Folder: { choose: 'Projects' }, With: 'bop' });
       await tab.sees(NO_COLLEAGUE);
@@ -94,6 +94,35 @@ export const long = {
     await tab.ask(`Stop sharing “Projects” with ${bob}`, 'Stop sharing');
     await tab.sees('No folder of this mailbox is shared.');
     assert.equal(await seen(), null);
+  },
+
+  async theListOfSharesShowsTheRealRights(tab, world) {
+    const [ann, bob, cy] = ['ann', 'bob', 'cy'].map((name) => `${name}@real.example`);
+    const seen = (user, folder) => world.folder_seen_by(user, `Other Users/${ann}/${folder}`);
+    const password = await world.customer('real', ['ann', 'bob', 'cy']);
+    for (const folder of ['Job', 'Job/New', 'Private']) await world.add_folder(ann, folder, 10);
+    await world.put(`/users/${ann}/shares/cy`, { all: true });
+    await world.delete(`/users/${ann}/shares/cy?folder=Private`);
+    await tab.signIn(ann, password);
+    await tab.press('Sharing');
+    await tab.top.locator('tr', { hasText: 'Private' }).getByText('Not shared').waitFor();
+    await tab.ask('Share a folder', 'Share', { Folder: { choose: 'Job' }, 'Include existing subfolders': true, With: bob, Rights: { choose: 'write' } });
+    await tab.sees('Job/New');
+    assert.equal((await seen(bob, 'Job/New')).writable, true);
+    await tab.check('sharing-exceptions');
+    await tab.press(`Change the rights of ${bob} on “Job”`);
+    await tab.check('sharing-subfolders');
+    await tab.submit('Save', { Rights: { choose: 'read' } });
+    await tab.sees('The share is saved.');
+    assert.equal((await seen(bob, 'Job/New')).writable, false);
+
+    await world.put(`/users/${ann}/shares/anyone`, { folder: 'Job', rights: 'write' });
+    await tab.reload();
+    await tab.press(`Stop sharing “Job” with ${bob}`);
+    await tab.sees('Other shares of these folders stay in effect.');
+    await tab.sees(`${bob} keeps access to`);
+    await tab.check('sharing-keeps-access');
+    assert.equal(await seen(cy, 'Private'), null);
   },
 
   async administratorLetsAUserSendAsAnother(tab, world) {
