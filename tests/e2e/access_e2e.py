@@ -155,6 +155,8 @@ class Customers(api.ApiCase, Ways):
         for route in self.route, default:
             for body in {"networks": OFFICE}, {"protocols": "imap"}, {"deny": "console"}:
                 self.assertEqual(session.patch(route, body, 409)["code"], "locks_out")
+        made = self.api.client(session.post("/tokens", {"name": "script", "role": "tenant", "scope": self.tenant})["token"])
+        self.assertEqual(made.patch(default, {"networks": OFFICE}, 409)["code"], "locks_out")
         session.patch(f"/domains/{self.free}/access", {"networks": OFFICE})
         session.patch(self.route, {"networks": "127.0.0.0/8"})
         session.patch(default, {"networks": OFFICE})

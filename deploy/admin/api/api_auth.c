@@ -134,6 +134,7 @@ enum err api_identity_take(struct api_identity *id, const Pb__TokenState *given)
     TRY_ALLOC(login);
     id->login = login;
     id->bearer.token = state->token;
+    id->bearer.person = state->creator != NULL ? state->creator->address : state->token->mailbox;
     id->principal = (struct verb_principal){.role = verb_token_role(state->token),
                                             .scope = text_or_null(state->token->scope),
                                             .tenant = text_or_null(state->tenant),

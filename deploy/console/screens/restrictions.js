@@ -61,7 +61,7 @@ function restrictionsDialog(subject, party) {
   function protocolField(protocol) {
     const hint = (verdict(other.own, protocol) || verdict(other.inherited, protocol)) === 'deny' ? t(`restrictions.denied_by.${otherParty}`) : undefined;
     if (!isUser) return checkbox(protocol, protocolName(protocol), verdict(own, protocol) !== 'deny', hint);
-    const usual = verdict(inherited, protocol) === 'deny' ? t('restrictions.default_denied') : t('restrictions.default_allowed');
+    const usual = [inherited, other.inherited].some((rule) => verdict(rule, protocol) === 'deny') ? t('restrictions.default_denied') : t('restrictions.default_allowed');
     return select(protocol, protocolName(protocol), [['', usual], ['allow', t('restrictions.allow')], ['deny', t('restrictions.deny')]],
       { value: verdict(own, protocol), hint });
   }

@@ -9,6 +9,7 @@
 /* The `token` of a struct verb_principal. */
 struct verb_bearer {
     const Pb__Token *token; /* NULL: a stranger */
+    const char *person;     /* The address of the user whose access restrictions bind the token, or "". */
     char client[INET6_ADDRSTRLEN];
     const char *console_url; /* of the process that serves it; may be NULL */
     /* Checks a user's own password as a login does, within the same limits. ERR_AUTH, ERR_THROTTLED. */

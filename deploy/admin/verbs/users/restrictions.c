@@ -277,20 +277,18 @@ static enum err access_after_change(struct verb *v, const Pb__Setting *changed, 
     return OK;
 }
 
-/* Refuses a change after which the caller's own session would end. Restrictions bind only a token that has a mailbox,
- * so no program with an administrator's API token is refused. */
+/* Refuses a change after which the caller's own session or token would stop working. */
 static enum err access_lockout_check(struct verb *v, const Pb__Setting *changed)
 {
-    const Pb__Token *token = verb_bearer_token(v);
+    const struct verb_bearer *bearer = verb_principal(v)->token;
     const Pb__Access *user;
     const Pb__Access *domain;
     struct network_address client = {{0}};
-    if (token == NULL || token->mailbox[0] == '\0') {
+    if (bearer == NULL || bearer->person == NULL || bearer->person[0] == '\0') {
         return OK;
     }
-    const struct verb_bearer *bearer = verb_principal(v)->token;
-    TRY(access_after_change(v, changed, token->mailbox, &user));
-    TRY(access_after_change(v, changed, mail_address_domain(token->mailbox), &domain));
+    TRY(access_after_change(v, changed, bearer->person, &user));
+    TRY(access_after_change(v, changed, mail_address_domain(bearer->person), &domain));
     const struct access_rules rules = access_rules_combine(user, domain);
     (void)!network_address_parse(slice_str(bearer->client), &client); /* An unknown address is in no network. */
     if (access_rules_allow(&rules, LOGIN_CONSOLE, &client)) {
@@ -299,7 +297,7 @@ static enum err access_lockout_check(struct verb *v, const Pb__Setting *changed)
     verb_code(v, "locks_out");
     return verb_fail(v, ERR_LOCKED, NULL,
                      "this change would lock you out, because %s could no longer sign in here from %s",
-                     verb_safe(&v->arena, token->mailbox), bearer->client);
+                     verb_safe(&v->arena, bearer->person), bearer->client);
 }
 
 /* Applies the change to the stored setting. Returns ERR_EXISTS if the setting stays the same. */

@@ -13,7 +13,7 @@
      "Change the customer's own restrictions instead of the provider's. A customer's administrator always does so."}
 #define VERB_ACCESS_FORCE_PARAM \
     {"force", PARAM_FLAG, PARAM_OPTION, \
-     "Make the change even if it locks the caller out. Only a console session of a mailbox can lock itself out."}
+     "Make the change even if it locks the caller out. This can happen to a user's session or token."}
 // clang-format on
 
 extern const struct verb_cell verb_access_fields[];
@@ -38,7 +38,7 @@ struct verb_access_edit {
 };
 
 /* Changes the caller's rule for the owner. Nothing is written if the rule stays the same. Fails with
- * ERR_LOCKED if the change would end the caller's own session. */
+ * ERR_LOCKED if the change would lock the caller out. */
 MUST_CHECK enum err verb_access_change(struct verb *v, const struct verb_setting_owner *owner,
                                        const struct verb_access_edit *edit);
 
