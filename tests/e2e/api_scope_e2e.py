@@ -144,7 +144,7 @@ SAMPLES = {
     r"POST /teams/": lambda s: {"convert": True},
     r"/administrators/": lambda s: {"address": s.administrator},
     r"PUT /administrators/": lambda s: {"role": "domain", "scope": s.domain},
-    r"POST /tokens": lambda s: {"name": "new", "role": "user", "scope": s.user},
+    r"POST /tokens$": lambda s: {"name": "new", "role": "user", "scope": s.user},
     r"POST /login-links": lambda s: {"role": "user", "scope": s.user},
     r"POST /login$": lambda s: {"address": s.user, "password": PASSWORD},
     r"(DELETE|POST) /tokens/": lambda s: {"id": s.token},

@@ -115,7 +115,7 @@ class OneProcess(LastRelease):
                 server.ctl(*change.format(user).split())
         server.ctl("token", "add", "billing", "--role", "provider")
         self.assertCountEqual(self.check("review", "--data", server.data)["token_creators"], [
-            f"token {name} ({tokens[name]['id']}): {fate}" for name, fate in (("disabled", "suspended"), ("removed", "suspended"), ("lowered", "narrowed"))])
+            f"token {name} ({tokens[name]['id']}): {end}" for name, end in (("disabled", "suspended"), ("removed", "suspended"), ("lowered", "narrowed"))])
 
         def states():
             return {t["name"]: (t["creator"], t["state"]) for t in json.loads(server.ctl("token", "list", "--json").stdout)}

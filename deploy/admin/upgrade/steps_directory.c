@@ -140,7 +140,7 @@ static const Pb__TokenState *creator_grant_find(const struct creator_search *sea
 }
 
 /* Sets *out to what will happen to the token, or to NULL if nothing will. */
-static enum err token_fate(struct verb *v, const Pb__TokenState *grant, Pb__TokenState state, const char **out)
+static enum err token_outcome(struct verb *v, const Pb__TokenState *grant, Pb__TokenState state, const char **out)
 {
     TRY(dir_token_narrow(grant, state.token->maker_account, &v->arena, &state));
     const Pb__TokenAccount *creator = grant != NULL ? grant->mailbox : state.user;
@@ -165,14 +165,14 @@ static enum err created_token_visit(struct verb *v, const Pb__TokenState *state,
 {
     const struct creator_search *search = user;
     const Pb__Token *t = state->token;
-    const char *fate = NULL;
+    const char *outcome = NULL;
     if (t->maker_account != 0) {
-        TRY(token_fate(v, creator_grant_find(search, t->maker_account), *state, &fate));
+        TRY(token_outcome(v, creator_grant_find(search, t->maker_account), *state, &outcome));
     }
-    if (fate == NULL) {
+    if (outcome == NULL) {
         return OK;
     }
-    return site_names_add(search->site, search->found, "token %s (%016" PRIx64 "): %s", t->name, t->id, fate);
+    return site_names_add(search->site, search->found, "token %s (%016" PRIx64 "): %s", t->name, t->id, outcome);
 }
 
 static void creator_search_fini(struct creator_search *search)

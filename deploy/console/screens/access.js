@@ -179,10 +179,9 @@ function tokensCard() {
       { title: t('access.manages'), cell: rights },
       { title: t('tokens.creator'), cell: creatorOf },
       { title: t('common.expires'), value: (token) => timeValue(token.expires), cell: (token) => (token.expires ? date(token.expires) : t('common.never')) },
-      { title: t('common.actions'), kind: 'actions', cell: (token) => [
+      { title: t('common.actions'), kind: 'actions', cell: (token) => row(
         token.state !== 'independent' && may('tenant') && button(t('tokens.detach'), () => detach(token), { name: t('tokens.detach_named', { name: token.name }) }),
-        button(t('common.revoke'), () => revoke(token), { name: t('common.revoke_named', { name: token.name }) }),
-      ] },
+        button(t('common.revoke'), () => revoke(token), { name: t('common.revoke_named', { name: token.name }) })) },
     ],
   });
   const element = card({
@@ -207,7 +206,8 @@ function action({ verb, before }) {
   const words = {
     add: before && !applied ? 'changed' : 'added', change: 'changed', set: before ? 'changed' : (makes && 'added') || 'saved',
     remove: 'removed', rename: 'renamed', restore: 'restored', me: 'own', confirm: 'turned on', passwd: 'password changed', password: 'application password',
-    detach: 'made independent', admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
+    detach: 'made independent',
+    admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
   };
   const phrase = verb.replace(/^apply (.*)/, '$1 by a document').replace(/\S+/g, (word) => words[word] ?? word);
   const key = `audit.action.${phrase.toLowerCase().replace(/\W/g, '_')}`;
