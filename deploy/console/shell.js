@@ -6,10 +6,11 @@ import { fill, h, text } from './lib/dom.js';
 import { icon } from './lib/icons.js';
 import { forgetLists } from './lib/list_state.js';
 import { failure, loading, refill } from './lib/live.js';
-import { me, whyLocked } from './lib/session.js';
+import { may, me, whyLocked } from './lib/session.js';
 import { language, t } from './lib/texts.js';
 import { card, empty, notice, page } from './lib/ui.js';
 import { visibleGroups } from './screens.js';
+import { suspendedHint } from './screens/suspended.js';
 import { tenantHoldNotice } from './screens/tenant_hold.js';
 
 const ROLE_NAMES = { operator: t('role.operator'), provider: t('role.provider'), tenant: t('role.administrator'), domain: t('role.administrator'), user: t('role.user') };
@@ -80,7 +81,8 @@ function sidebar(signedOut) {
 /** Fills `root`, and returns the function that shows the address's screen. @param {HTMLElement} root @param {() => void} signedOut */
 export function showShell(root, signedOut) {
   const content = h('div', { tabindex: -1 });
-  const main = h('main', { id: 'content', tabindex: -1 }, whyLocked() && notice('warn', whyLocked()), tenantHoldNotice(me.tenant_held), content);
+  const main = h('main', { id: 'content', tabindex: -1 }, whyLocked() && notice('warn', whyLocked()), tenantHoldNotice(me.tenant_held),
+    me.mailbox && may('domain') && suspendedHint(me.mailbox), content);
   const side = sidebar(signedOut);
   const skip = h('a', { class: 'skip', href: '#content', onclick(event) { event.preventDefault(); main.focus(); } }, t('shell.skip'));
   fill(root, h('div', { class: 'shell' }, skip, side, main));

@@ -35,12 +35,11 @@ bool sieve_program_is_current(struct slice program);
 /* Whether some message might be redirected by the program and stored nowhere. It does not look at tests, and a script
  * that is included may do anything. ERR_CORRUPT, ERR_NOMEM. */
 MUST_CHECK enum err sieve_program_may_only_redirect(struct slice program, bool *out);
-/* A command by which a program sends mail, or runs another script. */
+/* A command by which a program sends mail, files it into a mailbox, or runs another script. */
 struct sieve_send {
-    enum { SIEVE_SEND_TO, SIEVE_SEND_REPLY, SIEVE_SEND_PERSONAL, SIEVE_SEND_GLOBAL } kind;
-    struct slice
-        text;      /* an address of `redirect` or `notify`; the name of an included script. It lasts for the visit */
-    bool computed; /* the text has variables, and is as it was written */
+    enum { SIEVE_SEND_TO, SIEVE_SEND_REPLY, SIEVE_SEND_FILE, SIEVE_SEND_PERSONAL, SIEVE_SEND_GLOBAL } kind;
+    struct slice text; /* The address, the mailbox, or the included script's name. It is valid during the visit. */
+    bool computed;     /* The text has variables, which are not expanded. */
 };
 /* Visits all that the program has, whatever their tests say. ERR_CORRUPT, ERR_NOMEM, and the errors of `visit`. */
 MUST_CHECK enum err sieve_program_sends(struct slice program,

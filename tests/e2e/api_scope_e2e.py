@@ -182,7 +182,7 @@ SAMPLES = {
 }
 # Routes whose sample ends with this code instead: the site has no ACME or TOTP, and a token is neither a session nor a mailbox.
 ENDS = {r"/certificates/renew|DELETE .*/totp|/totp/.* user": "not_found", r"(/deleted/messages|/me/totp.*) (tenant|domain)": "forbidden", r"/logout": "invalid",
-        r"POST /recovery/": "link_invalid", r"/logos/": "not_found",
+        r"POST /recovery/": "link_invalid", r"/logos/|/suspended/": "not_found",
         # One route serves users and domains. Only a tenant's administrator changes a domain's access rule, and a user cannot name a domain.
         r"(PUT|PATCH|DELETE) /domains/\S*/access domain": "forbidden", r"GET /domains/\S*/(access|autoexpunge) user": "not_found"}
 # The recipient of a link may be anybody, and gets mail.
@@ -194,7 +194,7 @@ FREE = re.compile("|".join([
     r"/trace (subject|from|to)$", r"/queue\S* (to|domain|site)$", r"/expunge (from|ids)$",
     r"/(invitation|recovery\S*) language$", MAILED.pattern,
     r"/rules/\S* (name|from|from_is|to|to_is|subject|list|forward|rename)$", r"/activate-rules instead_of$",
-    r"/brand name$",
+    r"/brand name$", r"/suspended/\S* id$",
     r"/leave (forward|reply)$", r"/user-imports (language|skip_columns)$",
     r"POST /domain-claims domain$",  # a claim counts only once DNS proves it
     r"/users/\{address\}(/name)? name$",

@@ -168,7 +168,13 @@ STEPS = [
     Step(f"sieve deactivate {NEW}", [(NEW, "active=simple-rules", "")]),
     Step(f"rule activate {NEW}", [(NEW, "", "active=simple-rules")]),
     Step(f"rule remove {NEW} r", [(NEW, "position=1 enabled=yes trash=no forward=a@x.test rule=r", "")]),
-    Step(f"user secure {NEW}", [(NEW, "scheme=*", "scheme=ARGON2ID password=new"), (NEW, "", "sessions=ended")], SECRET),
+    Step(f"forward set {NEW} a@x.test", [(NEW, "", f"a@x.test {NEW}")]),
+    Step(f"sieve put {NEW} --name two", [(NEW, "", "bytes=* script=two")], 'redirect "a@x.test";'),
+    Step(f"sieve activate {NEW} two --no-wait", [(NEW, "active=simple-rules", "active=two")]),
+    Step(f"user secure {NEW}", [(NEW, "scheme=*", "scheme=ARGON2ID password=new"), (NEW, "", "suspended=forward id=*"), (NEW, f"a@x.test {NEW}", ""),
+                                (NEW, "", "suspended=script id=*"), (NEW, "active=two", ""), (NEW, "", "sessions=ended")], SECRET),
+    Step(f"suspended discard {NEW} 11c4a18269d7a17e", [(NEW, "suspended=forward id=*", "")]),
+    Step(f"suspended confirm {NEW} c6a67e359d29542c", [(NEW, "", "active=two"), (NEW, "suspended=script id=*", "confirmed=yes")]),
     Step("sieve put other.test --name after --no-wait", [("other.test", "", "bytes=6 script=after")], "keep;"),
     Step("sieve delete other.test after --no-wait", [("other.test", "bytes=6 script=after", "")]),
     Step("limit set example.test --messages-day 900", [("example.test", "", "messages_day=900")]),
@@ -246,7 +252,7 @@ CHANGES_NOTHING = {"access list", "access show", "autoexpunge list", "autoexpung
                    "report list", "report print", "scrub status", "health", "service list", "archive status",
                    "brand show", "claim list", "domain show", "tenant list", "tenant show", "tenant usage", "tenant records",
                    "recovery show", "deleted list", "forward show", "sender show", "vacation show",
-                   "sieve get", "sieve list", "sieve redirects", "sieve test", "source list", "rule list", "team list", "team members",
+                   "suspended list", "sieve get", "sieve list", "sieve redirects", "sieve test", "source list", "rule list", "team list", "team members",
                    "shard status", "share list", "status", "tls results", "trace", "queue history", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_THE_CONSOLE = {"console kick", "token detach", "totp remove"}  # tokens_e2e.py looks for their lines

@@ -3,6 +3,7 @@
 # Covers: deploy/admin/api deploy/admin/verbs/recovery deploy/admin/verbs/cmd frontend/mail frontend/route
 
 import concurrent.futures
+import contextlib
 import email
 import email.policy
 import imaplib
@@ -129,6 +130,20 @@ class Case(api.ApiCase):
             c.login(user, password)
             c.select("INBOX")
             return [parsed(self.body_of(c, uid)) for uid in self.uids(c)]
+
+    def logs_in(self, user, password):
+        with imaplib.IMAP4("127.0.0.1", self.server.ports["imap"]) as c, contextlib.suppress(imaplib.IMAP4.error):
+            return c.login(user, password)[0] == "OK"
+        return False
+
+    def equip(self, user):
+        """Gives the user a forward and a share, and returns a new application password."""
+        self.admin.put(f"/users/{user}/forward", {"targets": ["former@home.test"], "keep_copy": True})
+        self.admin.put(f"/users/{user}/shares/{self.user(f'guest@{self.domain}')}", {"folder": "INBOX", "rights": "lr"})
+        return self.admin.post(f"/users/{user}/app-passwords", {"name": "phone"})["password"]
+
+    def suspended(self, user):
+        return [item["kind"] for item in self.admin.items(f"/users/{user}/suspended")]
 
     def audited(self, *words):
         eventually(lambda: all(word in str(self.admin.items("/audit")) for word in words), f"audit lines with {words}")
@@ -258,6 +273,40 @@ class Links(Case):
         self.assertEqual(self.works(*links), [False, True])
         self.provider.delete(f"/tokens/{token['id']}")
         self.assertEqual(self.works(*links), [False, False])
+
+
+class Handover(Case):
+    def test_an_invitation_shuts_the_former_holder_out(self):
+        self.provider.put(f"/administrators/{self.ann}", {"role": "domain", "scope": self.domain})
+        phone, browser = self.equip(self.ann), self.signed_in(self.ann)
+        created = self.api.client(browser.post("/tokens", {"name": "kept", "role": "domain", "scope": self.domain})["token"])
+        own, sign_in_link = self.token("user", self.ann), browser.post("/login-links", {"role": "domain", "valid": "1h"})["link"]
+        browser.put(f"{self.at}/scripts/copy", {"text": 'require "copy"; redirect :copy "former@home.test";', "active": True})
+        browser.put(f"{self.at}/vacation", {"text": "Write to me at home."})
+        with imaplib.IMAP4("127.0.0.1", self.server.ports["imap"]) as session:
+            session.login(self.ann, phone)
+            self.choose(self.invite(self.provider))
+            self.assertRaises((imaplib.IMAP4.abort, OSError), session.select)
+            session.state = "LOGOUT"
+            session.sock.close()
+        self.assertEqual([self.logs_in(self.ann, password) for password in (PASSWORD, phone, NEW)], [False, False, True])
+        self.assertEqual([client.call("GET", "/me").status for client in (browser, created, own)], [401] * 3)
+        self.assertEqual(self.stranger.call("POST", "/login", {"link": sign_in_link}, {"X-Pillarbox-Console": "1"}).status, 401)
+        self.assertEqual([(item["kind"], item["reason"]) for item in self.admin.items(f"{self.at}/suspended")],
+                         [(kind, "new_holder") for kind in ("forward", "script", "share")])
+        self.assertEqual([self.admin.get(f"{self.at}/forward")["targets"], self.admin.items(f"{self.at}/shares"), self.admin.items(f"{self.at}/redirects"),
+                          self.admin.get(f"{self.at}/vacation")["enabled"]], [[], [], [], False])
+
+    def test_a_first_invitation_and_a_reset_keep_everything(self):
+        new = f"new@{self.domain}"
+        self.provider.put(f"/users/{new}", {})
+        phones = {user: self.equip(user) for user in (new, self.ann)}
+        self.choose(self.invite(user=new))
+        self.confirm(self.home)
+        self.choose(self.reset_link())
+        for user, phone in phones.items():
+            self.assertEqual((self.logs_in(user, phone), self.suspended(user), len(self.admin.items(f"/users/{user}/shares"))), (True, [], 1))
+            self.assertEqual(self.admin.get(f"/users/{user}/forward")["targets"], ["former@home.test"])
 
 
 class Administrators(Case):
@@ -473,6 +522,22 @@ class More(Case):
         self.choose(self.invite(self.provider))
         self.assertIsNone(self.shown()["recovery_address"])
 
+    def test_a_mailbox_that_was_used_without_a_password_is_handed_over(self):
+        user = f"used@{self.domain}"
+        self.provider.put(f"/users/{user}", {})
+        phone = self.equip(user)
+        self.assertTrue(self.logs_in(user, phone))
+        eventually(lambda: self.admin.get(f"/users/{user}")["last_login"], "the login to be recorded")
+        self.choose(self.invite(user=user))
+        self.assertEqual((self.logs_in(user, phone), self.suspended(user)), (False, ["forward", "share"]))
+
+    def test_a_leavers_forward_and_shares_do_not_get_the_successors_mail(self):
+        self.equip(self.ann)
+        self.server.ctl("user", "leave", self.ann, "--forward", self.home, "--reply", "Ann has left.")
+        self.admin.patch(self.at, {"disabled": False, "password": PASSWORD})
+        self.choose(self.invite())
+        self.assertEqual((self.suspended(self.ann), self.admin.get(f"{self.at}/vacation")["enabled"]), (["forward", "share"], False))
+
     def test_securing_clears_the_address_and_all_links(self):
         self.confirm(self.home)
         links = self.invite(), self.reset_link(), self.mailed(self.home, lambda: self.add(self.home))
@@ -521,9 +586,10 @@ class More(Case):
 
     def test_after_a_crash_at_any_write_either_the_link_or_the_password_works(self):
         ends = []
-        for n in range(1, 10):
+        for n in range(1, 15):
             self.setUp()
             self.confirm(self.home)
+            phone = self.equip(self.ann)
             link = self.invite()
             dying = self.other_api({"PILLARBOX_FAULT": f"ctl.write:{n}"})
             try:
@@ -533,10 +599,12 @@ class More(Case):
                 self.assertEqual(dying.process.process.wait(30), -signal.SIGKILL)
                 self.server.processes.remove(dying.process)
             ends += self.works(link)
-            self.inbox(self.ann, 1, PASSWORD if ends[-1] else NEW)
+            self.assertEqual(self.logs_in(self.ann, NEW), not ends[-1])
             self.choose(link, want=200 if ends[-1] else 401)
             self.assertIsNone(self.shown()["recovery_address"])
-        self.assertEqual(ends, [True, True, False, False])  # the address, the password, the ended links, the notice
+            self.assertEqual((self.logs_in(self.ann, phone), self.suspended(self.ann)), (False, ["forward", "share"]))
+        self.assertEqual(ends[-3:], [True, False, False])  # the password, the ended links, the notice
+        self.assertEqual(ends.count(False), 2)
 
     def test_links_expire(self):
         self.confirm(self.home)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`user secure` takes a stolen account back; and sessions that were ended stay so (deploy/docs/operating/limits.md)."""
-# Covers: deploy/admin/verbs/accounts deploy/admin/verbs/users deploy/admin/verbs/sieve
+# Covers: deploy/admin/verbs/accounts deploy/admin/verbs/users deploy/admin/verbs/sieve deploy/admin/verbs/suspended
 
 import contextlib
 import json
@@ -95,7 +95,8 @@ class Secure(Case):
         self.assert_clean()
         owner = self.sign_in(self.ann, NEW)
         self.assertEqual([(s["name"], s["active"]) for s in owner.items(f"{self.at}/scripts")], [("rules", False)])
-        self.assertEqual((owner.get(f"{self.at}/vacation")["text"], len(owner.items(f"{self.at}/shares"))), ("Pay elsewhere.", 1))
+        self.assertEqual((owner.get(f"{self.at}/vacation")["text"], owner.items(f"{self.at}/shares")), ("Pay elsewhere.", []))
+        self.assertEqual([item["kind"] for item in owner.items(f"{self.at}/suspended")], ["forward", "script", "share"])
         self.assertEqual(self.queued("--state", "held"), queued)
         said = " ".join(f"{line['before']} {line['after']}" for line in self.operator.items("/audit") if line["verb"] == "user secure")
         for words in "password=new", "name=phone", "totp=on", "fence@one.test", "active=rules", "imapsieve=rules mailbox=Sent", "held reason=":
@@ -183,6 +184,8 @@ class Secure(Case):
         done = self.admin.post(route, {"password": NEW})
         self.assertEqual((done["administrator"], self.alive(made, self.admin)), ("tenant", [False, True]))
         self.assertEqual(self.alive(child, by_link, unrelated), [False, False, True])
+        self.provider.post(f"/tokens/{made.made['id']}/detach")
+        self.assertEqual(self.alive(made, child), [True, False])
         self.assertIn("audit log", done["warnings"][0])
 
     def scheduled(self, sender, recipients, seconds):
@@ -416,12 +419,101 @@ class Elsewhere(Case):
         self.admin.put(f"{self.at}/vacation", {"text": "Pay elsewhere."})
         self.script("rules", 'redirect "thief@one.test";')
         self.activate("rules")
-        for write in 1, 2, 2, 3, 3, 3:  # each run sets the password anew
+        for write in 1, 2, 2, 3, 3, 3, 3, 3:  # each run sets the password anew
             with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{write}"):
                 self.assertEqual(self.server.ctl("user", "secure", self.ann, stdin=NEW + "\n", check=False).returncode, -signal.SIGKILL)
         self.assertEqual(len(json.loads(self.server.ctl("user", "secure", self.ann, "--json", stdin=NEW + "\n").stdout)["scripts"]), 1)
+        self.assertEqual([item["kind"] for item in self.admin.items(f"{self.at}/suspended")], ["forward", "script"])
         self.assert_clean()
         self.assertTrue(self.enters("imap", self.ann, NEW))
+
+
+class Suspended(Case):
+    def suspended(self, user=None):
+        return {item["name"] or "forward": item for item in self.admin.items(f"/users/{user or self.ann}/suspended")}
+
+    def confirm(self, item, user=None, want=(200, 204)):
+        return self.admin.post(f"/users/{user or self.ann}/suspended/{item['id']}/confirm", {}, want)
+
+    def shares(self, user=None):
+        return sorted((s["folder"], s["grantee"], s["rights"]) for s in self.admin.items(f"/users/{user or self.ann}/shares"))
+
+    def test_an_intruder_in_the_domain_stops_reading_and_a_confirmation_returns_each_item(self):
+        eve, bob, carol = (self.user_add(f"{name}@{self.domain}") for name in ("eve", "bob", "carol"))
+        self.server.ctl("share", "add", eve, self.ann, "INBOX", "--rights", "lrip")
+        self.script("inner", f'require ["fileinto", "copy"]; fileinto :copy "Other Users/{eve}/INBOX";')
+        self.script("main", 'require "include"; include "inner";')
+        self.script("sent", 'require ["fileinto", "copy", "variables"]; fileinto :copy "${anywhere}";')
+        self.script("own", 'require "fileinto"; fileinto "Lists/Own";')
+        self.activate("main")
+        self.wire_imap(self.ann).must(f'SETMETADATA Sent ({ENTRY} "sent")')
+        for words in (eve, "INBOX"), ("anyone", "Sent"), (bob, "--all"), (carol, "--all", "--rights", "write"):
+            self.server.ctl("share", "add", self.ann, *words)
+        self.server.ctl("share", "remove", self.ann, carol, "Drafts")
+        self.admin.put(f"{self.at}/forward", {"targets": [eve], "keep_copy": True})
+        before = self.shares(), self.redirects(), self.admin.get(f"{self.at}/forward")
+
+        self.admin.post(f"{self.at}/secure", {"password": NEW})
+        self.deliver(self.ann, b"Subject: private\r\n\r\n")
+        self.assertEqual((self.messages(self.ann), self.messages(eve)), (1, 0))
+        self.assertEqual(([s for s in self.shares() if s[1] != self.ann], self.redirects()), ([], {}))
+        items = self.suspended()
+        self.assertEqual({name: (item["targets"], item["folders"]) for name, item in items.items() if name != carol}, {
+            "forward": ([eve], []), "main": ([f"Other Users/{eve}/INBOX"], []), "sent": (["${anywhere}"], ["Sent"]),
+            eve: ([], ["INBOX"]), "anyone": ([], ["Sent"]), bob: ([], [""])})
+        self.token("user", eve).post(f"{self.at}/suspended/{items[eve]['id']}/confirm", {}, (403, 404))
+
+        self.activate("own")
+        self.assertEqual(self.confirm(items["main"], want=409)["code"], "other_script")
+        self.server.ctl("sieve", "deactivate", self.ann)
+        self.assertEqual(self.confirm(items["sent"], want=403)["code"], "imapsieve")
+        self.server.ctl("suspended", "confirm", self.ann, items.pop("sent")["id"])
+        for item in items.values():
+            self.confirm(item)
+        self.assertEqual((self.shares(), self.redirects(), self.admin.get(f"{self.at}/forward")), before)
+        self.assertEqual(self.suspended(), {})
+
+    def test_items_follow_renames_and_restores_and_never_pass_to_a_new_holder_of_a_name(self):
+        bob, carol, dave = (self.user_add(f"{name}@{self.domain}") for name in ("bob", "carol", "dave"))
+        anna, robert = f"anna@{self.domain}", f"robert@{self.domain}"
+        self.wire_imap(self.ann).must("CREATE Old")
+        for guest in bob, carol, dave:
+            self.server.ctl("share", "add", self.ann, guest, "Old")
+        self.admin.put(f"{self.at}/forward", {"targets": [bob, carol, "far@one.test"], "keep_copy": False})
+        self.server.ctl("user", "remove", dave)
+        self.admin.post(f"{self.at}/secure", {"password": NEW})
+        self.server.ctl("user", "restore", dave)
+        self.assertEqual(self.shares(), [])
+        carols = self.suspended()[carol]
+
+        imap = self.imap_session(self.ann, NEW)
+        imap.must("RENAME Old New")
+        imap.must("CREATE Old")
+        self.server.ctl("user", "rename", bob, robert, "--no-alias")
+        self.server.ctl("user", "rename", self.ann, anna, "--no-alias")
+        for user in carol, anna:
+            self.server.ctl("user", "remove", user)
+        self.server.ctl("user", "restore", anna)
+        for user in bob, carol, self.ann:
+            self.user_add(user)
+        self.assertEqual((self.suspended(), self.shares(anna)), ({}, []))
+        items = self.suspended(anna)
+        self.assertEqual(set(items), {"forward", robert, dave})
+        self.confirm(carols, anna, 404)
+        self.admin.delete(f"/users/{anna}/suspended/{items.pop(dave)['id']}")
+        for item in items.values():
+            self.confirm(item, anna)
+        self.assertEqual((self.shares(anna), self.suspended(anna)), ([("New", robert, "lr")], {}))
+        self.assertEqual(self.admin.get(f"/users/{anna}/forward"), {"targets": [robert, "far@one.test"], "keep_copy": False})
+
+    def test_the_members_of_a_team_keep_their_access(self):
+        team, eve = f"info@{self.domain}", self.user_add(f"eve@{self.domain}")
+        self.server.ctl("team", "add", team, self.ann)
+        members = self.shares(team)
+        self.server.ctl("share", "add", team, eve, "INBOX")
+        self.server.ctl("share", "add", team, "anyone", "--all")
+        self.assertEqual(self.admin.post(f"/users/{team}/secure", {"password": NEW})["team_members"], [self.ann])
+        self.assertEqual((self.shares(team), set(self.suspended(team))), (members, {eve, "anyone"}))
 
 
 class StaysEnded(Case):

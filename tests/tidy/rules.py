@@ -161,7 +161,7 @@ EDGES = {
     READERS + "maildir/": MAILDIR + [READERS + "mail_reader.h", READERS + "maildir/"],
     **layers(VERBS, BELOW_VERBS, "context", "calls json", "directory", "access"),
     VERBS: RUNNER,
-    **layers(VERBS, RUNNER, "accounts aliases sending health webhooks", "logins sieve cluster archive journal", "tokens", "users",
+    **layers(VERBS, RUNNER, "accounts aliases sending health webhooks", "logins sieve cluster archive journal", "tokens suspended", "users",
              "domains recovery expunge", "tenants", "apply", "import leave", "cmd"),
     # The count looks for the readers' mistakes, so it has none of their code for folders.
     MIGRATION + "count/": ["proto/", MIGRATION + "count/", READERS + "maildir/format/pattern.h", READERS + "maildir/format/octets.h",

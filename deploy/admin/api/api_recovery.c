@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/calls/audit_words.h"
+#include "deploy/admin/verbs/recovery/handover.h"
 #include "deploy/admin/verbs/recovery/invitation.h"
 #include "deploy/admin/verbs/recovery/link.h"
 #include "deploy/admin/verbs/recovery/mail.h"
@@ -200,12 +201,15 @@ static const struct verb_param password_params[] = {
     {NULL},
 };
 
-/* An invitation may give the mailbox to another person, whom the former one must not follow. */
+/* Removes the recovery address, with which a former holder could reset the password. ERR_EXISTS: there is none. */
 static enum err address_drop_edit(struct verb *v, Pb__Recovery *io, void *user)
 {
     const struct shown_link *s = user;
     if (verb_link_among(io, s->text) == NULL) {
         return link_refuse(v);
+    }
+    if (io->confirmed == NULL && verb_recovery_link_of_kind(io, LINK_CONFIRMATION) == NULL) {
+        return ERR_EXISTS;
     }
     verb_audit(v, s->of.user.name, verb_recovery_words(v, io->confirmed), "");
     io->confirmed = NULL;
@@ -213,19 +217,34 @@ static enum err address_drop_edit(struct verb *v, Pb__Recovery *io, void *user)
     return OK;
 }
 
+/* An invitation may give the mailbox to another person. The recovery address goes before the tokens, because suspending
+ * the token that has created this invitation ends the link. */
+static enum err former_holder_shut_out(struct verb *v, struct shown_link *s)
+{
+    bool handover;
+    TRY(verb_handover_is_needed(v, &s->of, &handover));
+    if (handover) {
+        TRY(verb_handover_lock(v, &s->of, s->link));
+    }
+    const enum err e = verb_recovery_change(v, &s->of, address_drop_edit, s);
+    if (e != ERR_EXISTS) {
+        TRY(e);
+    }
+    if (handover) {
+        return verb_handover_clear(v, &s->of);
+    }
+    return OK;
+}
+
 static enum err password_write(struct verb *v, struct shown_link *s, const struct verb_password *password)
 {
     Pb__Credentials made = PB__CREDENTIALS__INIT;
     TRY(verb_password_make(v, password, &made));
-    if (s->link->kind == LINK_INVITATION && (s->of.has.confirmed != NULL || s->of.has.n_links > 1)) {
-        TRY(verb_recovery_change(v, &s->of, address_drop_edit, s));
-    }
     verb_invitations_end_warn(v, s->of.user.name);
-    const enum err e = verb_user_credentials_replace(v, &s->of.user, s->link->version, &made);
-    if (e == ERR_STALE || e == ERR_NOTFOUND) {
-        return link_refuse(v);
+    if (s->link->kind == LINK_INVITATION) {
+        TRY(former_holder_shut_out(v, s));
     }
-    return e;
+    return verb_user_credentials_replace(v, &s->of.user, s->link->version, &made);
 }
 
 /* A password that is refused must not use up a code. */
@@ -241,7 +260,11 @@ static enum err password_run(struct verb *v)
     if (s.of.second_factor) { /* A mailed link was accepted on this value, so it must not be read again. */
         TRY(verb_totp_take(v, s.of.user.name, verb_text(v, "code")));
     }
-    TRY(password_write(v, &s, &password));
+    const enum err e = password_write(v, &s, &password);
+    if (e == ERR_STALE || e == ERR_NOTFOUND) {
+        return link_refuse(v);
+    }
+    TRY(e);
     (void)!verb_recovery_prune(v, s.of.user.name); /* After a failure, the next change deletes them. */
     const Pb__Credentials *old = s.of.user.row->credentials;
     if (old->argon2id.len + old->crypt.len > 0) {
@@ -252,7 +275,8 @@ static enum err password_run(struct verb *v)
 
 static const struct verb_def password_set = {
     .name = "recovery password",
-    .help = "set the password with an invitation or reset link; sessions that were opened with the old password end",
+    .help = "set the password with an invitation or reset link; sessions that were opened with the old password end, "
+            "and an invitation also shuts out the former holder of the mailbox",
     .params = password_params,
     .run = password_run,
     .route = "POST /v1/recovery/password",

@@ -13,6 +13,7 @@ import { card, columns, facts, meter, muted, notice, page, stats } from '../lib/
 import { nameButton } from './person.js';
 import { recoveryNotice } from './recovery.js';
 import { scriptsCard } from './scripts.js';
+import { suspendedCard, suspendedItems } from './suspended.js';
 
 /**
  * @typedef {object} User
@@ -112,9 +113,10 @@ export function settingsCard({ user: address, app_passwords_only }) {
 /** @param {import('../screens.js').View} view */
 export default async function (view) {
   const address = myAddress();
-  const [user, vacation, recovery] = await Promise.all([
-    api.get(path`/users/${address}`), api.get(path`/users/${address}/vacation`), recoveryNotice(address, view.reload)]);
+  const [user, vacation, recovery, suspended] = await Promise.all([
+    api.get(path`/users/${address}`), api.get(path`/users/${address}/vacation`), recoveryNotice(address, view.reload), suspendedItems(address)]);
   return page({ title: t('nav.mail'), lead: [user.name && [text(user.name), ' · '], text(address)], actions: nameButton(user, view.reload) },
+    suspendedCard(address, suspended, view.reload),
     userNotices(user),
     vacation.active && notice('info',
       vacation.until ? t('mailbox.away_until', { date: date(vacation.until - 1) }) : t('mailbox.away'), ' ', h('a', { href: '#/away' }, t('mailbox.change_away'))),

@@ -6,24 +6,25 @@ import { live } from '../lib/live.js';
 import { rich, t } from '../lib/texts.js';
 import { card, facts, muted } from '../lib/ui.js';
 
-/** @typedef {{name: string, active: boolean, folders: string[], redirects: string[], unlisted: boolean, replies: boolean}} Script */
+/** @typedef {{name: string, active: boolean, folders: string[], redirects: string[], unlisted: boolean, replies: boolean, shared_folders?: string[]}} Script */
 
 const FOLDERS_SHOWN = 5;
 
 /** @param {Script} script */
-export const sendsMail = ({ redirects, unlisted, replies }) => redirects.length > 0 || unlisted || replies;
+export const sendsMail = ({ redirects, unlisted, replies, shared_folders }) => redirects.length > 0 || unlisted || replies || shared_folders !== undefined;
 
 /** @param {string[]} folders */
-function folderNames(folders) {
+export function folderNames(folders) {
   const names = texts(folders.slice(0, FOLDERS_SHOWN).map((folder) => folderName(folder)));
   return folders.length > FOLDERS_SHOWN ? h('span', {}, rich('common.and_more', { names, count: folders.length - FOLDERS_SHOWN })) : names;
 }
 
 /** When it runs, and what it sends. @param {Script} script */
 export function scriptSummary(script) {
-  const { active, folders, redirects, unlisted, replies } = script;
+  const { active, folders, redirects, unlisted, replies, shared_folders } = script;
   return h('div', {},
     redirects.length > 0 && h('p', {}, rich('scripts.redirects', { targets: texts(redirects) })),
+    shared_folders && h('p', {}, rich('scripts.files_elsewhere', { folders: texts(shared_folders) })),
     unlisted && h('p', {}, t('scripts.unlisted')),
     replies && h('p', {}, t('scripts.replies')),
     !sendsMail(script) && h('p', {}, t('scripts.sends_nothing')),

@@ -25,6 +25,7 @@ import { scriptSummary, sendsMail } from './scripts.js';
  * @property {string | null} vacation
  * @property {import('./scripts.js').Script[]} scripts
  * @property {{folder: string, grantee: string}[]} shares
+ * @property {string[]} [team_members]
  * @property {string[]} [blocked_senders]
  * @property {number} held_recipients
  */
@@ -45,6 +46,7 @@ function ending(found) {
   const sessions = found.sessions.length + browsers.length;
   const clients = [...found.sessions.map((s) => s.address), ...browsers.map((b) => b.client)];
   const scripts = found.scripts.filter(sendsMail);
+  const shares = found.shares.filter((s) => !found.team_members?.includes(s.grantee));
   return facts([
     [t('common.sessions'),
       sessions ? rich(clients.some(Boolean) ? 'secure.sessions_from' : 'secure.sessions', { count: sessions, clients: some(clients) }) : t('common.none')],
@@ -56,16 +58,17 @@ function ending(found) {
     found.forward.length > 0 && [t('common.forward'), texts(found.forward)],
     found.vacation !== null && [t('common.away_message'), text([...found.vacation].slice(0, VACATION_SHOWN).join(''))],
     scripts.length > 0 && [t('secure.scripts'), scripts.map((s) => [h('strong', {}, text(s.name)), scriptSummary(s)])],
+    shares.length > 0 && [t('nav.sharing'),
+      rich('secure.shares', { people: some(shares.map((s) => s.grantee)), folders: some(shares.map((s) => folderName(s.folder) || t('secure.new_folders'))) })],
     found.held_recipients > 0 && [t('secure.waiting'), t('secure.will_hold', { count: found.held_recipients })],
   ]);
 }
 
 /** What somebody has to look at. @param {Findings} found */
-function staying({ scripts, shares, administrator, blocked_senders }) {
+function staying({ scripts, team_members, administrator, blocked_senders }) {
   const harmless = scripts.filter((s) => !sendsMail(s));
   const lines = [
-    shares.length > 0 && h('p', {},
-      rich('secure.shares_stay', { people: some(shares.map((s) => s.grantee)), folders: some(shares.map((s) => folderName(s.folder) || t('secure.new_folders'))) })),
+    team_members && h('p', {}, rich('secure.members_stay', { people: some(team_members) })),
     harmless.length > 0 && h('p', {}, rich('secure.script_stays', { names: texts(harmless.map((s) => s.name)) })),
     blocked_senders && h('p', {}, rich('secure.blocked_stay', { senders: some(blocked_senders) })),
     administrator && h('p', {}, t('secure.administrator_stays')),

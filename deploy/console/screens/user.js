@@ -25,6 +25,7 @@ import { secureButton } from './secure.js';
 import { appPasswordsCard, sessionsCard } from './security.js';
 import { sendingCards } from './sending.js';
 import { sharingCards } from './sharing.js';
+import { suspendedCard, suspendedItems } from './suspended.js';
 import { warnings } from './warnings.js';
 
 /** @typedef {import('./mail.js').User} User */
@@ -104,9 +105,10 @@ export async function userScreen({ params: [name, part = ''], reload }) {
   const user = await api.get(path`/users/${name}`);
   const address = user.user;
   const tenant = may('provider') && (await api.get(path`/domains/${address.slice(address.lastIndexOf('@') + 1)}`)).tenant;
-  /** @type {[part: string, title: string, content: () => import('../lib/dom.js').Child | Promise<HTMLElement>][]} */
+  /** @type {[part: string, title: string, content: () => import('../lib/dom.js').Child | Promise<import('../lib/dom.js').Child>][]} */
   const parts = [
-    ['', t('user.overview'), () => [userNotices(user), userStats(user), accountCard(user, reload), invitationCard(address),
+    ['', t('user.overview'), async () => [suspendedCard(address, await suspendedItems(address), reload), userNotices(user), userStats(user),
+      accountCard(user, reload), invitationCard(address),
       columns(foldersCard(user), addressesCard(user)),
       scriptsCard(address)]],
     ['programs', t('common.mail_programs'), () => [settingsCard(user), appPasswordsCard(address), sessionsCard(address), restrictionsCard(address)]],

@@ -1,4 +1,4 @@
-/* Finds the commands by which a program sends mail, and the scripts that it includes. */
+/* Finds the commands by which a program sends or files mail, and the scripts that it includes. */
 #include "frontend/sieve/compose/generated_mailto.h"
 #include "frontend/sieve/engine/sieve_program.h"
 #include "proto/base/scope.h"
@@ -51,6 +51,9 @@ static enum err command_visit(const struct sends *s, const struct sieve_skipped_
     }
     if (slice_ieq_str(call->name, "vacation")) {
         return s->visit(s->user, &(struct sieve_send){SIEVE_SEND_REPLY, slice_str(""), false});
+    }
+    if (slice_ieq_str(call->name, "fileinto")) {
+        return s->visit(s->user, &(struct sieve_send){SIEVE_SEND_FILE, call->text, call->has_variables});
     }
     if (slice_ieq_str(call->name, "include")) {
         return s->visit(

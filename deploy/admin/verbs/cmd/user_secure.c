@@ -21,7 +21,7 @@
 
 static const struct verb_param user_secure_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Email address of the user."},
-    {"dry_run", PARAM_FLAG, PARAM_OPTION, "Change nothing. Only show what would be revoked, removed or held."},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "Change nothing. Only show what would be revoked, suspended or held."},
     {"password", PARAM_SECRET, PARAM_OPTION,
      "New password for the user. ctl asks for it even if this option is omitted.",
      .summary = "New password for the user.", .label = "Password"},
@@ -40,23 +40,26 @@ static const struct verb_cell user_secure_fields[] = {
      "The user's administrator role, which is not changed. Has no value if the user is not an administrator."},
     {"sessions", CELL_LIST, "The user's open mail client sessions, which this command closes.", verb_session_cells},
     {"tokens", CELL_LIST,
-     "API tokens that this command revokes: the user's own tokens, and tokens that were created by the user or with "
-     "one of the revoked tokens.",
+     "The user's own sessions, links and API tokens, which this command revokes, and the other tokens that the user "
+     "has created, which it suspends.",
      verb_secure_token_cells},
     {"application_passwords", CELL_TEXTS, "Names of the application passwords that are removed."},
     {"totp", CELL_BOOL, "Whether the user has a second factor (TOTP), which this command removes."},
     {"recovery_address", CELL_TEXT,
      "The user's recovery address, which this command removes together with all links that can set the password.",
      .optional = true},
-    {"forward", CELL_TEXTS, "Addresses to which the user's mail is forwarded. This command removes the forward."},
+    {"forward", CELL_TEXTS, "Addresses to which the user's mail is forwarded. This command suspends the forward."},
     {"vacation", CELL_TEXT,
      "Text of the user's vacation reply, if it is enabled. The reply is turned off, and its text is kept."},
     {"scripts", CELL_LIST,
-     "The user's active Sieve scripts. This command deactivates the scripts that can send mail, but does not delete "
-     "them.",
+     "The user's active Sieve scripts. This command suspends the scripts that can send mail, or file it into other "
+     "users' folders.",
      verb_running_script_cells},
-    {"shares", CELL_LIST, "Rights that other users have on the user's folders. They are not changed.",
+    {"shares", CELL_LIST,
+     "Rights that other users have on the user's folders. This command suspends them, except those of `team_members`.",
      verb_share_cells},
+    {"team_members", CELL_TEXTS, "Members of the team, if the mailbox is a team's. They keep their rights.",
+     .optional = true},
     {"blocked_senders", CELL_TEXTS, "Senders that the user has blocked. They remain blocked.", .optional = true},
     {"held_recipients", CELL_NUMBER,
      "Number of recipients of the user's queued and scheduled mail. This command puts that mail on hold."},
@@ -65,8 +68,7 @@ static const struct verb_cell user_secure_fields[] = {
 
 /* The ways in come first, and the password before what a login could set again. */
 static enum err (*const steps[])(struct verb *v, struct verb_secure *s) = {
-    verb_secure_tokens,  verb_secure_passwords, verb_secure_recovery, verb_secure_totp,
-    verb_secure_forward, verb_secure_vacation,  verb_secure_scripts,
+    verb_secure_tokens, verb_secure_passwords, verb_secure_recovery, verb_secure_totp, verb_secure_mail,
 };
 
 /* --- before anything is changed --- */
@@ -143,16 +145,9 @@ static enum err secure_prepare(struct verb *v, struct arena *arena, struct verb_
 
 /* --- passes --- */
 
-/* Queued mail is changed in the shard that is named, so the account is looked up anew: it may have moved. */
 static enum err pass_run(struct verb *v, struct verb_secure *s, void *out_queued)
 {
-    const Pb__ResolvedTarget *user;
-    TRY(verb_account_find(v, s->user.name, &user));
-    if (user->account != s->user.id.v) {
-        return ERR_NOTFOUND;
-    }
-    s->user.shard.v = user->shard;
-    s->found = 0;
+    TRY(verb_secure_pass_begin(v, s));
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         TRY(steps[i](v, s));
     }
@@ -172,7 +167,8 @@ static enum err blocked_senders_give(struct verb *v, const char *user)
 static enum err user_secure_run(struct verb *v)
 {
     SCOPED_ARENA(arena, v->arena.limit_bytes);
-    struct verb_secure s = {.dry_run = verb_given(v, "dry_run"), .first_pass = true};
+    struct verb_secure s = {
+        .dry_run = verb_given(v, "dry_run"), .first_pass = true, .suspends = true, .reason = SUSPENDED_SECURED};
     bool partial = false;
     struct verb_queue_stolen queued = {.held = 0};
     TRY(secure_prepare(v, &arena, &s));
@@ -189,8 +185,6 @@ static enum err user_secure_run(struct verb *v)
         verb_warn(v, "some mail that was forwarded to local mailboxes is still queued and may still be delivered. That "
                      "mail cannot be held, because it also has other recipients or is waiting for free space");
     }
-    verb_list(v, "shares");
-    TRY(verb_share_rows(v, s.user, NULL));
     TRY(blocked_senders_give(v, s.user.name));
     VERB_FIELDS(v, {"held_recipients", .number = queued.held});
     return OK;
@@ -199,7 +193,8 @@ static enum err user_secure_run(struct verb *v)
 VERB(user_secure) = {
     .name = "user secure",
     .group = GROUP_SENDING,
-    .help = "secure a compromised account: set a new password, revoke all other access, stop all forwarding, and hold "
+    .help = "secure a compromised account: set a new password, revoke all other access, suspend forwarding and "
+            "sharing, and hold "
             "the queued mail",
     .params = user_secure_params,
     .fields = user_secure_fields,

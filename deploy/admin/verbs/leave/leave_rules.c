@@ -53,12 +53,12 @@ static enum err redirect_report(struct verb_sieve *s, const char *script, const 
 static enum err colleague_script_check(struct verb_sieve *s, const struct verb_running_script *script, void *user)
 {
     const struct rule_search *search = user;
-    for (size_t i = 0; i < script->sends.n; i++) {
+    for (size_t i = 0; i < script->sends.to.n; i++) {
         bool names_leaver;
         VERB_OWN_ARENA(s->verb);
-        TRY(verb_memberships_is_own(s->verb, search->own, script->sends.redirects[i], &names_leaver));
+        TRY(verb_memberships_is_own(s->verb, search->own, script->sends.to.list[i], &names_leaver));
         if (names_leaver) {
-            TRY(redirect_report(s, script->name, script->sends.redirects[i]));
+            TRY(redirect_report(s, script->name, script->sends.to.list[i]));
         }
     }
     return OK;

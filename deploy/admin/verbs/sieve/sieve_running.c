@@ -5,10 +5,13 @@
 #include "frontend/backend/metadata.h"
 #include "proto/base/scope.h"
 #include "proto/mail/metadata.h"
+#include "proto/message/mail_address.h"
 #include "proto/schema/metadata.pb-c.h"
+#include "storage/mailbox/key.h"
+#include "storage/mailbox/pb.h"
 
 #define NODES_MAX (SCRIPT_STORE_SCRIPTS_MAX + 100)
-#define ADDRESS_BYTES_MAX 320
+#define PLACE_BYTES_MAX 320
 
 const struct verb_cell verb_running_script_cells[] = {
     {"name", CELL_TEXT, "Name of the Sieve script."},
@@ -23,6 +26,10 @@ const struct verb_cell verb_running_script_cells[] = {
      "variables.",
      .before = "\tunlisted="},
     {"replies", CELL_BOOL, "Whether the script sends vacation replies.", .before = "\treplies="},
+    {"shared_folders", CELL_TEXTS,
+     "Folders into which the script files mail, and which may belong to other users. A name with variables may be any "
+     "folder.",
+     .optional = true, .before = "\tshared_folders=", .between = ","},
     {NULL},
 };
 
@@ -45,7 +52,7 @@ struct graph {
 
 bool verb_script_sends_mail(const struct verb_running_script *script)
 {
-    return script->sends.n > 0 || script->sends.unlisted || script->sends.replies;
+    return script->sends.to.n > 0 || script->sends.into.n > 0 || script->sends.unlisted || script->sends.replies;
 }
 
 void verb_running_script_row(struct verb *v, const struct verb_running_script *script)
@@ -54,8 +61,8 @@ void verb_running_script_row(struct verb *v, const struct verb_running_script *s
     VERB_ROW(v, {"name", .text = script->name}, {"active", .flag = script->active},
              {"folders", .texts = script->folders.list, .n = script->folders.n,
               .shown = script->folders.n > 0 && script->folders.list[0][0] == '\0' ? "(all)" : NULL},
-             {"redirects", .texts = sends->redirects, .n = sends->n}, {"unlisted", .flag = sends->unlisted},
-             {"replies", .flag = sends->replies});
+             {"redirects", .texts = sends->to.list, .n = sends->to.n}, {"unlisted", .flag = sends->unlisted},
+             {"replies", .flag = sends->replies}, {"shared_folders", .texts = sends->into.list, .n = sends->into.n});
 }
 
 /* --- what scripts send --- */
@@ -71,21 +78,32 @@ static struct node *node_find(const struct graph *g, bool global, struct slice n
     return NULL;
 }
 
-static enum err redirect_add(struct arena *arena, struct slice address, struct verb_script_sends *io)
+static enum err place_add(struct arena *arena, struct slice place, struct verb_script_places *io, bool *io_unlisted)
 {
     for (size_t i = 0; i < io->n; i++) {
-        if (slice_eq_str(address, io->redirects[i])) {
+        if (slice_eq_str(place, io->list[i])) {
             return OK;
         }
     }
-    if (io->n == VERB_REDIRECTS_MAX || address.n > ADDRESS_BYTES_MAX) {
-        io->unlisted = true;
+    if (io->n == VERB_REDIRECTS_MAX || place.n > PLACE_BYTES_MAX) {
+        *io_unlisted = true;
         return OK;
     }
-    io->redirects[io->n] = arena_slice_str(arena, address);
-    TRY_ALLOC(io->redirects[io->n]);
+    io->list[io->n] = arena_slice_str(arena, place);
+    TRY_ALLOC(io->list[io->n]);
     io->n++;
     return OK;
+}
+
+/* A shared folder's name is a prefix, a separator and the owner's address. Only frontends know the prefix. */
+static bool folder_may_be_shared(const struct sieve_send *send)
+{
+    for (size_t i = 0; i < send->text.n && !send->computed; i++) {
+        if (send->text.p[i] == '/' || send->text.p[i] == '.') {
+            return mail_address_has_at(slice_sub(send->text, i, send->text.n));
+        }
+    }
+    return send->computed;
 }
 
 static enum err include_add(struct graph *g, bool global, struct slice name)
@@ -115,14 +133,18 @@ static enum err send_take(void *user, const struct sieve_send *send)
         sends->replies = true;
         return OK;
     }
-    if (send->kind != SIEVE_SEND_TO) {
+    if (send->kind == SIEVE_SEND_GLOBAL || send->kind == SIEVE_SEND_PERSONAL) {
         return include_add(g, send->kind == SIEVE_SEND_GLOBAL, send->text);
     }
-    sends->unlisted = sends->unlisted || send->computed || concealed;
+    const bool files = send->kind == SIEVE_SEND_FILE;
+    if (files && !folder_may_be_shared(send)) {
+        return OK;
+    }
+    sends->unlisted = sends->unlisted || (send->computed && !files) || concealed;
     if (concealed) {
         return OK;
     }
-    return redirect_add(g->arena, send->text, sends);
+    return place_add(g->arena, send->text, files ? &sends->into : &sends->to, &sends->unlisted);
 }
 
 static enum err node_load(struct graph *g, struct node *node)
@@ -153,8 +175,11 @@ static enum err sends_gather(struct graph *g, size_t at, bool seen[NODES_MAX], s
     }
     io->unlisted = io->unlisted || node->script.sends.unlisted;
     io->replies = io->replies || node->script.sends.replies;
-    for (size_t i = 0; i < node->script.sends.n; i++) {
-        TRY(redirect_add(g->arena, slice_str(node->script.sends.redirects[i]), io));
+    for (size_t i = 0; i < node->script.sends.to.n; i++) {
+        TRY(place_add(g->arena, slice_str(node->script.sends.to.list[i]), &io->to, &io->unlisted));
+    }
+    for (size_t i = 0; i < node->script.sends.into.n; i++) {
+        TRY(place_add(g->arena, slice_str(node->script.sends.into.list[i]), &io->into, &io->unlisted));
     }
     for (size_t i = 0; i < g->n; i++) {
         if (node->includes[i] && !seen[i]) {
@@ -270,20 +295,103 @@ enum err verb_running_scripts_visit(struct verb_sieve *s, verb_running_visit vis
     return OK;
 }
 
-static enum err entry_remove(struct verb_sieve *s, const char *script, char *folder)
+enum err verb_script_inspect(struct verb_sieve *s, const char *name, struct verb_running_script *out)
+{
+    struct graph g = {.sieve = s, .arena = &s->verb->arena};
+    bool seen[NODES_MAX] = {false};
+    TRY(graph_open(&g));
+    const struct node *node = node_find(&g, false, slice_str(name));
+    if (node == NULL) {
+        return ERR_NOTFOUND;
+    }
+    struct verb_running_script script = {.name = name, .active = node->script.active};
+    TRY(sends_gather(&g, (size_t)(node - g.nodes), seen, &script.sends));
+    *out = script;
+    return OK;
+}
+
+/* --- stopping and starting --- */
+
+static enum err entry_write(struct verb_sieve *s, char *folder, Pb__MetadataChange change)
 {
     char entry[] = METADATA_SCRIPT_ENTRY;
-    Pb__MetadataChange change = PB__METADATA_CHANGE__INIT;
     Pb__MetadataChange *changes[] = {&change};
     Pb__OpMetadataSet op = PB__OP_METADATA_SET__INIT;
     change.name = entry;
-    change.remove = true;
     op.account = s->account.id.v;
     op.mailbox = folder;
     op.changes = changes;
     op.n_changes = 1;
-    verb_audit(s->verb, s->owner, arena_printf(&s->verb->arena, "imapsieve=%s mailbox=%s", script, folder), "");
     return verb_call(s->verb, s->account.shard, s->account.id, rpc_metadata_set(&op));
+}
+
+static const char *entry_words(struct verb_sieve *s, const char *script, const char *folder)
+{
+    return arena_printf(&s->verb->arena, "imapsieve=%s mailbox=%s", script, folder);
+}
+
+static enum err entry_remove(struct verb_sieve *s, const char *script, char *folder)
+{
+    Pb__MetadataChange change = PB__METADATA_CHANGE__INIT;
+    change.remove = true;
+    verb_audit(s->verb, s->owner, entry_words(s, script, folder), "");
+    return entry_write(s, folder, change);
+}
+
+/* Storage refuses this to an API server, because such a script could send it mail that is already stored. */
+static enum err entry_put(struct verb_sieve *s, const char *script, char *folder)
+{
+    Pb__MetadataChange change = PB__METADATA_CHANGE__INIT;
+    change.value = pb_bytes(slice_str(script));
+    verb_audit(s->verb, s->owner, "", entry_words(s, script, folder));
+    const enum err e = entry_write(s, folder, change);
+    if (e == ERR_PERM && verb_sieve_by_api(s->verb)) {
+        verb_code(s->verb, "imapsieve");
+        return verb_fail(s->verb, e, NULL,
+                         "the API cannot attach an IMAPSIEVE script to a folder; ask the operator to confirm this "
+                         "script, or attach it again with a mail client");
+    }
+    return e;
+}
+
+static enum err replacement_refuse(struct verb_sieve *s, const char *other)
+{
+    verb_code(s->verb, "other_script");
+    return verb_fail(s->verb, ERR_EXISTS, NULL, "the script \"%s\" now runs in this script's place; turn it off first",
+                     verb_safe(&s->verb->arena, other));
+}
+
+static enum err entry_check_free(struct verb_sieve *s, const struct verb_scripts *all, const char *script,
+                                 const char *folder)
+{
+    struct slice name = slice_str("");
+    TRY(store_optional(metadata_get(s->backend, &s->account, slice_str(folder), slice_str(METADATA_SCRIPT_ENTRY),
+                                    &s->verb->arena, &name)));
+    const struct script_info *other = verb_scripts_named(all, arena_slice_str(&s->verb->arena, name));
+    if (other != NULL && strcmp(other->name, script) != 0) {
+        return replacement_refuse(s, other->name);
+    }
+    return OK;
+}
+
+enum err verb_running_script_start(struct verb_sieve *s, const struct verb_running_script *script)
+{
+    struct verb_scripts all;
+    TRY(verb_scripts_list(s, &all));
+    const struct script_info *active = verb_scripts_active(&all);
+    if (script->active && active != NULL && strcmp(active->name, script->name) != 0) {
+        return replacement_refuse(s, active->name);
+    }
+    for (size_t i = 0; i < script->folders.n; i++) {
+        TRY(entry_check_free(s, &all, script->name, script->folders.list[i]));
+    }
+    for (size_t i = 0; i < script->folders.n; i++) {
+        TRY(entry_put(s, script->name, script->folders.list[i]));
+    }
+    if (script->active && active == NULL) {
+        return verb_scripts_activate(s, &all, script->name, false);
+    }
+    return OK;
 }
 
 enum err verb_running_script_stop(struct verb_sieve *s, const struct verb_running_script *script)

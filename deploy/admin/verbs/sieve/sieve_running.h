@@ -5,11 +5,16 @@
 
 #define VERB_REDIRECTS_MAX 100
 
-/* What a script can send, with the scripts that it includes. */
-struct verb_script_sends {
-    char *redirects[VERB_REDIRECTS_MAX];
+struct verb_script_places {
+    char *list[VERB_REDIRECTS_MAX];
     size_t n;
-    bool unlisted; /* it can also send to addresses that are not in the list */
+};
+
+/* Where a script can pass mail on, together with the scripts that it includes. */
+struct verb_script_sends {
+    struct verb_script_places to;   /* Addresses. */
+    struct verb_script_places into; /* Names of folders that may be other users'. */
+    bool unlisted;                  /* The script can also reach places that are missing from these lists. */
     bool replies;
 };
 
@@ -22,11 +27,16 @@ struct verb_running_script {
 
 extern const struct verb_cell verb_running_script_cells[];
 
+/* Returns true if the script can send mail, or file it into another user's folder. */
 bool verb_script_sends_mail(const struct verb_running_script *script);
 void verb_running_script_row(struct verb *v, const struct verb_running_script *script);
 
 /* Visits the active script, and those that IMAPSIEVE runs and that can send mail. A script lasts for its visit. */
 typedef enum err (*verb_running_visit)(struct verb_sieve *s, const struct verb_running_script *script, void *user);
 MUST_CHECK enum err verb_running_scripts_visit(struct verb_sieve *s, verb_running_visit visit, void *user);
-/* It no longer runs, and is kept. Each change has its line in the audit log. */
+/* Describes a stored script, except for its `folders`. The result is allocated in the arena. ERR_NOTFOUND. */
+MUST_CHECK enum err verb_script_inspect(struct verb_sieve *s, const char *name, struct verb_running_script *out);
+/* Undoes verb_running_script_stop. It reports ERR_EXISTS if another script runs in one of the same places. */
+MUST_CHECK enum err verb_running_script_start(struct verb_sieve *s, const struct verb_running_script *script);
+/* Stops running the script, which stays stored. Each change has its line in the audit log. */
 MUST_CHECK enum err verb_running_script_stop(struct verb_sieve *s, const struct verb_running_script *script);

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/users/secure.h"
 
+#include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/session.h"
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/backend_node.h"
@@ -8,6 +9,18 @@
 
 _Static_assert(2 * VERB_SESSIONS_UPDATE_MS >= BACKEND_RESOLVED_MS,
                "a wait outlasts the frontends' copies of a forward");
+
+enum err verb_secure_pass_begin(struct verb *v, struct verb_secure *s)
+{
+    const Pb__ResolvedTarget *user;
+    TRY(verb_account_find(v, s->user.name, &user));
+    if (user->account != s->user.id.v) {
+        return ERR_NOTFOUND;
+    }
+    s->user.shard.v = user->shard;
+    s->found = 0;
+    return OK;
+}
 
 enum err verb_secure_repeat(struct verb *v, struct verb_secure *s, verb_secure_pass pass, void *user)
 {

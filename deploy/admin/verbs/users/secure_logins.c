@@ -3,6 +3,7 @@
 
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/logins/app_passwords.h"
+#include "deploy/admin/verbs/tokens/created.h"
 #include "deploy/admin/verbs/tokens/rights.h"
 #include "deploy/admin/verbs/tokens/totp.h"
 #include "deploy/admin/verbs/users/change.h"
@@ -60,11 +61,16 @@ static enum err bearer_end(struct verb *v, const Pb__TokenState *state, void *us
 {
     struct verb_secure *s = user;
     const uint64_t account = s->user.id.v;
-    if (state->token->maker_account != account && (state->user == NULL || state->user->account != account)) {
-        return OK;
+    const bool own = state->user != NULL && state->user->account == account;
+    const bool created = state->token->maker_account == account;
+    if (own || (created && !s->suspends)) {
+        s->found++;
+        return token_end(v, state, s);
     }
-    s->found++;
-    return token_end(v, state, s);
+    if (created && s->first_pass && !state->token->distrusted) {
+        return token_show(v, state);
+    }
+    return OK;
 }
 
 /* Sessions come first: once they are removed, storage takes no further token or sign-in link from them. The tokens that
@@ -78,8 +84,15 @@ enum err verb_secure_tokens(struct verb *v, struct verb_secure *s)
     }
     TRY(verb_tokens_visit(v, (struct verb_tokens_query){PB__TOKEN_KIND__TOKEN_SESSION, ROLE_USER, user}, token_end, s));
     TRY(verb_tokens_visit(v, (struct verb_tokens_query){PB__TOKEN_KIND__TOKEN_LINK, ROLE_USER, user}, token_end, s));
-    return verb_tokens_visit(v, (struct verb_tokens_query){PB__TOKEN_KIND__TOKEN_BEARER, who->role, who->scope},
-                             bearer_end, s);
+    struct verb_tokens_query bearers = {PB__TOKEN_KIND__TOKEN_BEARER, who->role, who->scope};
+    if (s->suspends && !s->first_pass) { /* The created tokens are neither listed nor removed. */
+        bearers = (struct verb_tokens_query){PB__TOKEN_KIND__TOKEN_BEARER, ROLE_USER, user};
+    }
+    TRY(verb_tokens_visit(v, bearers, bearer_end, s));
+    if (!s->suspends || s->dry_run) {
+        return OK;
+    }
+    return verb_tokens_suspend_created(v, s->user.id, &s->found);
 }
 
 /* --- passwords --- */
