@@ -2,7 +2,6 @@
 
 #include "frontend/backend/directory_read.h"
 #include "proto/base/scope.h"
-#include "proto/mail/login.h"
 
 #define ACCESS_ANSWER_BYTES (16 * 1024)
 
@@ -31,15 +30,4 @@ enum err backend_access_check(struct backend *b, const char *user, const struct 
     TRY(directory_read(b, &(struct backend_request){.call = rpc_access(&req, &r)}, &arena, &reply, &as_of_ms));
     *out = r->n_allowed == 1 && r->allowed[0];
     return OK;
-}
-
-enum err backend_access_may_submit(struct backend *b, const struct account_ref *a, bool *out)
-{
-    struct login_grant grant = a->grant;
-    grant.protocol = LOGIN_SUBMISSION;
-    if (grant.cannot_submit || !backend_has(b, FEATURE_ACCESS)) {
-        *out = !grant.cannot_submit;
-        return OK;
-    }
-    return backend_access_check(b, a->name, &grant, out);
 }

@@ -13,6 +13,3 @@ Pb__AccessQuestion access_question_of(const char *user, const struct login_grant
  * backend_call does. */
 MUST_CHECK enum err backend_access_check(struct backend *b, const char *user, const struct login_grant *grant,
                                          bool *out);
-/* Sets *out to whether a session of any protocol may send mail, that is, whether submission would accept its login. It
- * blocks and fails as backend_access_check does. */
-MUST_CHECK enum err backend_access_may_submit(struct backend *b, const struct account_ref *a, bool *out);

@@ -81,6 +81,7 @@ struct account_ref {
     bool by_password;    /* the login gave the user's own password */
     bool last_login_due; /* the login has found the stored time of the last one out of date */
     bool restricted;     /* After a login that has failed with ERR_PERM: its protocol or its network is not allowed. */
+    bool held;           /* Its outgoing mail was on hold when one of the account's scripts was last loaded. */
     struct login_grant grant;
     struct folder_namespace names; /* known after a login, and after one of the account's scripts was loaded */
     /* The guest on whose behalf calls are made, with only its rights; NULL: the owner. It outlives this reference. */

@@ -60,6 +60,15 @@ enum err backend_resolve_moved_target(struct backend *b, const Pb__ReadResolveRe
     return OK;
 }
 
+enum err backend_tenant_of(struct backend *b, const char *address, uint64_t *out)
+{
+    const Pb__ReadResolveResult *r;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(resolve_in(b, slice_str("postmaster"), mail_address_domain(address), RESOLVE_CACHED, &arena, &r));
+    *out = r->tenant;
+    return OK;
+}
+
 enum err backend_same_customer(struct backend *b, const char *sender, const char *user, bool *out)
 {
     const Pb__ReadResolveResult *r;

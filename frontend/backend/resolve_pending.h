@@ -19,6 +19,9 @@ MUST_CHECK enum err backend_resolve_moved_target(struct backend *b, const Pb__Re
 /* Whether a user of ours belongs to the customer of such a sender. */
 MUST_CHECK enum err backend_same_customer(struct backend *b, const char *sender, const char *user, bool *out);
 
+/* Returns the id of the tenant that owns the address's domain, or 0. The answer is cached for each domain. */
+MUST_CHECK enum err backend_tenant_of(struct backend *b, const char *address, uint64_t *out);
+
 /* As RESOLVE_FRESH, for an address in mail that was queued at that time. If its domain has yielded since, it means the
  * former owner's name, which was renamed aside. */
 MUST_CHECK enum err backend_resolve_queued(struct backend *b, const char *address, uint64_t accepted_ms,

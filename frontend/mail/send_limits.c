@@ -98,7 +98,7 @@ enum err send_limits_read_hold(struct backend *b, struct account_ref user, struc
     return OK;
 }
 
-static enum err account_is_held(struct backend *b, struct account_ref user, bool *out)
+enum err send_limits_is_held(struct backend *b, struct account_ref user, bool *out)
 {
     const char *reason;
     SCOPED_ARENA(arena, ARENA_BYTES);
@@ -117,7 +117,7 @@ static enum err totals_take(struct backend *b, struct send_ticket *t, struct are
         return OK;
     }
     if (t->user.id.v != 0) {
-        TRY(account_is_held(b, t->user, &held));
+        TRY(send_limits_is_held(b, t->user, &held));
     }
     if (held) {
         return OK;
@@ -225,7 +225,7 @@ static bool is_refundable(struct backend *b, const struct send_ticket *t, enum e
 {
     bool held = false;
     if (status == OK) {
-        return result->held[0] != '\0' && account_is_held(b, t->user, &held) == OK && held;
+        return result->held[0] != '\0' && send_limits_is_held(b, t->user, &held) == OK && held;
     }
     return is_refused(status);
 }
@@ -247,13 +247,11 @@ void send_limits_end(struct backend *b, const struct send_ticket *ticket, enum e
 enum err send_limits_take_one(struct backend *b, const struct account_ref *user)
 {
     struct send_ticket t = {.user = *user, .policy.each = PB__QUEUE_LIMITS__INIT};
-    bool held;
     SCOPED_ARENA(arena, ARENA_BYTES);
-    TRY(account_is_held(b, *user, &held));
     TRY(policy_load(b, user->name, &arena, &t.policy));
     t.policy.count.recipients = 1;
     TRY(totals_take(b, &t, &arena));
-    if (held || (t.exceeded != NULL && !t.counted)) {
+    if (t.exceeded != NULL && !t.counted) {
         return ERR_THROTTLED;
     }
     return OK;
@@ -343,7 +341,7 @@ enum err send_limits_join(struct backend *b, struct send_ticket *ticket, struct 
     if (ticket == NULL) {
         return OK;
     }
-    TRY(account_is_held(b, ticket->user, &ticket->was_held));
+    TRY(send_limits_is_held(b, ticket->user, &ticket->was_held));
     ticket->next = *io_list;
     *io_list = ticket;
     return OK;

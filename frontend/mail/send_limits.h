@@ -49,9 +49,11 @@ void send_limits_count_spam(struct backend *b, const struct send_limits_config *
 /* Returns the reason why the account is on hold, in the arena, or "". Fails as backend_call does. */
 MUST_CHECK enum err send_limits_read_hold(struct backend *b, struct account_ref user, struct arena *arena,
                                           const char **out);
+/* Sets *out to whether the account is on hold. Fails as backend_call does. */
+MUST_CHECK enum err send_limits_is_held(struct backend *b, struct account_ref user, bool *out);
 
 /* For a message that the server sends at a user's or an administrator's request: counts it in the totals, and holds
- * nobody. ERR_THROTTLED: the user is held, or a total is used up. Also fails as backend_call does. */
+ * nobody. ERR_THROTTLED: a total is used up. Also fails as backend_call does. */
 MUST_CHECK enum err send_limits_take_one(struct backend *b, const struct account_ref *user);
 
 /* Recipients that a domain's list reaches with mail whose sender is not charged for them. */

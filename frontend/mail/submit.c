@@ -1,9 +1,5 @@
 #include "frontend/mail/submit.h"
 
-#include <stdio.h>
-
-#include "frontend/backend/resolve_pending.h"
-#include "frontend/backend/tenant_hold.h"
 #include "frontend/mail/queued_signing.h"
 #include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/spool/spooled_message.h"
@@ -17,18 +13,18 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
+#include "proto/mail/queue_forward.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
 
-#define HOLD_BYTES_MAX 400
-#define SPAM_HOLD_REASON "the message is likely spam"
 #define REPORT_LIFETIME_MS (24u * 3600 * 1000) /* RFC 8460, 5.5 */
-#define REDIRECT_KEEPS_FLAGS (QUEUE_FLAG_UTF8 | QUEUE_FLAG_TLS_OPTIONAL | QUEUE_FLAG_REQUIRETLS)
+#define REDIRECT_KEEPS_FLAGS (QUEUE_FLAG_UTF8 | QUEUE_FLAG_TLS_OPTIONAL)
 
 struct row {
     Pb__QueueMail mail;
     Pb__QueueMessage message;
     Pb__QueueSigning signing;
+    struct outgoing_verdict verdict;
 };
 
 static char *row_text(const char *text)
@@ -37,13 +33,6 @@ static char *row_text(const char *text)
         return "";
     }
     return (char *)(uintptr_t)text;
-}
-
-struct slice submit_hold_reason(const struct submit_config *cfg)
-{
-    enum utf8_stop stop;
-    struct slice reason = slice_sub(slice_str(cfg->hold), 0, HOLD_BYTES_MAX);
-    return slice_sub(reason, 0, utf8_valid_bytes(reason, &stop));
 }
 
 static uint32_t mx_flag(const struct submit *s)
@@ -88,7 +77,8 @@ static enum err submit_find_sender(struct submit *s)
     if (s->sender != SUBMIT_SENDER_UNKNOWN) {
         return OK;
     }
-    if (s->reverse_path[0] == '\0' || s->kind == SUBMIT_USER) { /* a login's DSN goes to its account in any case */
+    if (s->reverse_path[0] == '\0' ||
+        s->kind == OUTGOING_SUBMISSION) { /* a login's DSN goes to its account in any case */
         s->sender = s->reverse_path[0] == '\0' ? SUBMIT_SENDER_NOBODY : SUBMIT_SENDER_LOCAL;
         return OK;
     }
@@ -100,9 +90,14 @@ static enum err submit_find_sender(struct submit *s)
     return e;
 }
 
+static bool is_reply(const struct submit *s)
+{
+    return s->kind == OUTGOING_REPLY || s->kind == OUTGOING_AWAY_REPLY || s->kind == OUTGOING_SYSTEM_REPLY;
+}
+
 static bool is_automatic(const struct submit *s)
 {
-    return s->kind == SUBMIT_REPLY || s->kind == SUBMIT_NOTICE || s->kind == SUBMIT_REPORT;
+    return is_reply(s) || s->kind == OUTGOING_NOTICE || s->kind == OUTGOING_REPORT;
 }
 
 static bool declines_notices(const struct submit_mail *mail)
@@ -120,7 +115,7 @@ static bool declines_notices(const struct submit_mail *mail)
  */
 static uint32_t notice_flags(const struct submit *s, const struct submit_mail *mail)
 {
-    bool proven = s->sender_proven || s->kind == SUBMIT_USER;
+    bool proven = s->sender_proven || s->kind == OUTGOING_SUBMISSION;
     if (is_automatic(s)) {
         return QUEUE_FLAG_NO_DSN | QUEUE_FLAG_EXPENDABLE;
     }
@@ -133,7 +128,7 @@ static uint32_t notice_flags(const struct submit *s, const struct submit_mail *m
     if (s->sender == SUBMIT_SENDER_REMOTE && proven) {
         return QUEUE_FLAG_DSN_LEAVES;
     }
-    if (s->kind == SUBMIT_REDIRECT && !s->kept) { /* otherwise the message would be lost silently */
+    if (s->kind == OUTGOING_REDIRECT && !s->kept) { /* otherwise the message would be lost silently */
         return QUEUE_FLAG_OWNER_TOLD;
     }
     if (mail->relayed) {
@@ -145,14 +140,14 @@ static uint32_t notice_flags(const struct submit *s, const struct submit_mail *m
 /* It has come to an SRS address, and goes on to the sender behind that. */
 static bool is_returned(const struct submit *s, const struct submit_mail *mail)
 {
-    return s->kind == SUBMIT_FORWARD && mail->account.v == 0 && !mail->relayed &&
+    return s->kind == OUTGOING_FORWARD && mail->account.v == 0 && !mail->relayed &&
            mail_address_is_srs(slice_str(mail->originator));
 }
 
 /* An alias without a mailbox has no Junk folder in which a filter's mistake could be found. */
 static bool is_only_copy_of_alias(const struct submit *s, const struct submit_mail *mail)
 {
-    return s->kind == SUBMIT_FORWARD && mail->account.v == 0 && mail->delivered_to != NULL && !mail->relayed;
+    return s->kind == OUTGOING_FORWARD && mail->account.v == 0 && mail->delivered_to != NULL && !mail->relayed;
 }
 
 /* Spam, and the bounces of others: those that come to an SRS address, and those of which a mailbox has a copy. */
@@ -190,7 +185,7 @@ void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver
     origin->flags = s->flags | mx_flag(s);
     origin->envid = row_text(s->envid);
     origin->unproven_authors = stored_authors(s);
-    if (s->kind == SUBMIT_USER) {
+    if (s->kind == OUTGOING_SUBMISSION) {
         origin->login = row_text(s->submitter);
     } else {
         origin->flags |= QUEUE_FLAG_FORWARDED | (s->sender_proven ? QUEUE_FLAG_DSN_LEAVES : QUEUE_FLAG_NO_DSN);
@@ -204,7 +199,7 @@ void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver
  * header that somebody else has changed. A relayed domain's server knows us, and wants the real sender. */
 static bool needs_srs(const struct submit *s, const struct submit_mail *mail)
 {
-    return (s->kind == SUBMIT_FORWARD && !mail->relayed) || (s->kind == SUBMIT_REDIRECT && !s->keeps_sender);
+    return (s->kind == OUTGOING_FORWARD && !mail->relayed) || (s->kind == OUTGOING_REDIRECT && !s->keeps_sender);
 }
 
 /* A sender that cannot be rewritten becomes the null path. */
@@ -225,7 +220,7 @@ static enum err rewrite_sender(const struct submit *s, Pb__QueueMessage *m)
 static enum err row_set_sender(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
                                struct row *row)
 {
-    if (s->kind == SUBMIT_REDIRECT && first->originator_is_sender && s->reverse_path[0] != '\0') { /* RFC 6009, 6 */
+    if (s->kind == OUTGOING_REDIRECT && first->originator_is_sender && s->reverse_path[0] != '\0') { /* RFC 6009, 6 */
         row->message.reverse_path = row->message.originator;
         return OK;
     }
@@ -235,84 +230,136 @@ static enum err row_set_sender(struct submit *s, const struct submit_mail *mail,
     return row_set_notices(s, mail, row);
 }
 
-/* --- whose mail it is --- */
+/* --- whether the mail may leave --- */
 
-static bool originator_is_submitter(const struct submit *s, const struct submit_mail *mail)
+/* `to` is the first of the recipients. Its address is NULL if there are none. */
+static enum err policy_ask(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *to,
+                           enum outgoing_target target, struct outgoing_verdict *out)
 {
-    return strcmp(row_text(s->submitter), mail->originator) == 0;
+    const struct outgoing_mail m = {.cfg = s->cfg,
+                                    .arena = s->arena,
+                                    .kind = is_returned(s, mail) ? OUTGOING_RETURNED : s->kind,
+                                    .target = target,
+                                    .originator = mail->originator,
+                                    .account = mail->account,
+                                    .shard = mail->shard,
+                                    .submitter = s->submitter,
+                                    .recipient = to->address,
+                                    .alias = to->alias,
+                                    .foreign_alias = to->foreign_alias != NULL,
+                                    .user_spam = s->user_spam,
+                                    .flags = s->flags};
+    TRY(outgoing_decide(&m, &s->charged, out));
+    s->refusal = out->refusal;
+    return s->refusal == NULL ? OK : ERR_PERM;
 }
 
-/* A script of the same customer passes a user's message on as an alias would, so it is counted as that user's.
- * Otherwise a second account or domain would lift the limits. Another customer's script must not get the user held. */
-static enum err find_same_customer_user(struct submit *s, const struct submit_mail *mail)
+/* Returns whether one verdict applies to both recipients at other servers. */
+static bool rcpts_share_alias(const struct submit_rcpt *a, const struct submit_rcpt *b)
 {
-    const Pb__ReadResolveResult *r = NULL;
-    const char *submitter = s->submitter;
-    bool same;
-    TRY(backend_same_customer(s->cfg->backend, submitter, mail->originator, &same));
-    if (!same) {
-        return OK;
-    }
-    TRY(backend_resolve(s->cfg->backend, slice_str(submitter), s->arena, &r));
-    for (size_t i = 0; i < r->n_targets; i++) {
-        const Pb__ResolvedTarget *t = r->targets[i];
-        if (t->account != 0 && strcmp(t->name, submitter) == 0) {
-            s->charged.id.v = t->account;
-            s->charged.shard.v = t->shard;
+    return strcmp(a->alias, b->alias) == 0 &&
+           outgoing_is_relayed(a->alias, a->address) == outgoing_is_relayed(b->alias, b->address);
+}
+
+/* Notes the tenant of each recipient's alias, and whether it is on hold, so that held recipients get separate rows. If
+ * any recipient has an alias, io->rcpts is replaced with a marked copy. */
+static enum err rcpts_mark_aliases(struct submit *s, struct submit_mail *io)
+{
+    struct submit_rcpt *copy = NULL;
+    const struct submit_rcpt *asked = NULL;
+    struct outgoing_verdict verdict = {.refusal = NULL};
+    for (size_t i = 0; i < io->n_rcpts; i++) {
+        const struct submit_rcpt *r = &io->rcpts[i];
+        if (r->local || row_text(r->alias)[0] == '\0') {
+            continue;
         }
+        if (asked == NULL || !rcpts_share_alias(asked, r)) {
+            TRY(policy_ask(s, io, r, OUTGOING_TO_SERVER, &verdict));
+            asked = r;
+        }
+        if (copy == NULL) {
+            copy = arena_dup(s->arena, io->rcpts, io->n_rcpts * sizeof(*copy));
+            TRY_ALLOC(copy);
+        }
+        copy[i].alias_held = verdict.alias_held;
+        copy[i].alias_tenant = verdict.alias_tenant;
+    }
+    if (copy != NULL) {
+        io->rcpts = copy;
     }
     return OK;
 }
 
-static enum err find_charged(struct submit *s, const struct submit_mail *mail)
+static uint32_t rcpts_counted(const struct submit_rcpt *first, size_t n)
 {
-    if (s->charged.id.v != 0 || row_text(s->submitter)[0] == '\0') {
-        return OK;
+    uint32_t counted = 0;
+    for (size_t i = 0; i < n; i++) {
+        counted += first[i].counted && submit_rcpts_share_row(first, &first[i]);
     }
-    (void)snprintf(s->charged.name, sizeof(s->charged.name), "%s", s->submitter);
-    if (originator_is_submitter(s, mail)) {
-        s->charged.id = mail->account;
-        s->charged.shard = mail->shard;
-        return OK;
-    }
-    if (s->kind == SUBMIT_REDIRECT) {
-        return find_same_customer_user(s, mail);
-    }
-    return OK;
+    return counted;
 }
 
-/* A hold of an account stops what its user has written or brought, and lets the mail of others pass. */
-static bool is_own_mail(const struct submit *s, const struct submit_mail *mail)
+static enum outgoing_target rcpts_target(const struct submit *s, const struct submit_rcpt *first, size_t n)
 {
-    return s->kind == SUBMIT_USER || s->kind == SUBMIT_REPLY ||
-           (s->kind == SUBMIT_REDIRECT && originator_is_submitter(s, mail));
+    if (!first->local) {
+        return OUTGOING_TO_SERVER;
+    }
+    if (rcpts_counted(first, n) > 0) {
+        return OUTGOING_TO_COUNTED;
+    }
+    /* The members of a large list are counted in the shard of its row. */
+    if (first->list && s->kind == OUTGOING_REDIRECT && local_count_enabled(s->cfg)) {
+        return OUTGOING_TO_LIST;
+    }
+    return OUTGOING_TO_UNCOUNTED;
 }
 
-/* The row waits in the queue of the user who has caused it, if there is one. Other senders must not use up the
- * allowance of a user who forwards. */
-static enum err row_set_charged(struct submit *s, const struct submit_mail *mail, struct row *row)
+/* A row that counts against a user's limits waits in that user's queue. */
+static void row_set_queue(const struct submit *s, const struct submit_mail *mail, struct row *row)
 {
-    TRY(find_charged(s, mail));
-    if (s->charged.id.v != 0) {
+    row->mail.account = mail->account.v;
+    row->mail.shard = mail->shard.v;
+    row->mail.hold = row->verdict.hold;
+    if (row->verdict.charged) {
         row->mail.account = s->charged.id.v;
         row->mail.queued_bytes_max = s->cfg->limits.queued_bytes;
         row->message.flags &= ~QUEUE_FLAG_FORWARDED;
     }
+}
+
+/* `room` is the number of tenants that the message can have at most. */
+static enum err message_add_tenant(struct arena *arena, uint64_t tenant, size_t room, Pb__QueueMessage *io)
+{
+    if (tenant == 0 || queue_message_is_forwarded_by(io, tenant)) {
+        return OK;
+    }
+    if (io->forwarding_tenants == NULL) {
+        io->forwarding_tenants = arena_calloc(arena, room, sizeof(*io->forwarding_tenants));
+        TRY_ALLOC(io->forwarding_tenants);
+    }
+    io->forwarding_tenants[io->n_forwarding_tenants++] = tenant;
     return OK;
 }
 
-/* A script or a list passes a message on after the SMTP reply, when it is too late to refuse. So spam that submission
- * would refuse is held instead. */
-static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail, struct row *row)
+/* Records the tenants that pass a complete row on, and applies their hold. A row that is held keeps its reason. */
+static enum err row_set_tenants(const struct submit *s, const struct submit_rcpt *first, size_t n, struct row *row)
 {
-    TRY(row_set_charged(s, mail, row));
-    row->mail.hold = arena_slice_str(s->arena, submit_hold_reason(s->cfg));
-    TRY_ALLOC(row->mail.hold);
-    if (s->user_spam && s->cfg->on_spam != SUBMIT_SPAM_SEND && s->charged.id.v != 0) {
-        row->mail.hold = row_text(SPAM_HOLD_REASON);
+    TRY(message_add_tenant(s->arena, row->verdict.script_tenant, n + 1, &row->message));
+    for (size_t i = 0; i < n; i++) {
+        if (submit_rcpts_share_row(first, &first[i])) {
+            TRY(message_add_tenant(s->arena, first[i].alias_tenant, n + 1, &row->message));
+        }
+    }
+    if (first->alias_held) {
+        row->message.forwarder = first->alias;
+    }
+    if (row->mail.hold[0] == '\0') {
+        row->mail.hold = row->verdict.tenant_hold;
     }
     return OK;
 }
+
+/* --- who pays for the recipients --- */
 
 /* Charges a domain for what its aliases pass on, and holds the row if that exceeds the domain's limit. */
 static enum err row_charge_domain(struct submit *s, const struct submit_mail *mail, struct send_passed_on charge,
@@ -353,31 +400,13 @@ static enum err row_set_passed_on(struct submit *s, const struct submit_mail *ma
     return row_charge_domain(s, mail, charge, row);
 }
 
-static void row_set_local(const struct submit *s, const struct submit_mail *mail, struct row *row)
+static void row_set_local(const struct submit *s, const struct submit_mail *mail, uint32_t counted, struct row *row)
 {
     row->message.flags |= QUEUE_FLAG_LOCAL | s->local_flags;
-    if (s->kind == SUBMIT_REDIRECT || originator_is_submitter(s, mail)) {
+    if (s->kind == OUTGOING_REDIRECT || strcmp(row_text(s->submitter), mail->originator) == 0) {
         row->message.submitter = row_text(s->submitter);
     }
-}
-
-/* A redirect to other customers' mailboxes is counted and held like a redirect to other servers. */
-static enum err row_count_local(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
-                                size_t n, struct row *row)
-{
-    uint32_t counted = 0;
-    for (size_t i = 0; i < n; i++) {
-        counted += first[i].counted && submit_rcpts_share_row(first, &first[i]);
-    }
-    /* The members of a large list are counted in the shard of its row. */
-    const bool counts_later = first->list && s->kind == SUBMIT_REDIRECT && local_count_enabled(s->cfg);
-    if ((counted == 0 && !counts_later) ||
-        (s->cfg->limits.count_local == SEND_COUNT_LOCAL_ALL && !originator_is_submitter(s, mail))) {
-        return OK;
-    }
-    TRY(row_set_charged(s, mail, row));
-    row->mail.local_recipients = s->charged.id.v != 0 ? counted : 0;
-    return OK;
+    row->mail.local_recipients = row->verdict.charged ? counted : 0;
 }
 
 /* Call this once the row has its final reverse-path. */
@@ -389,7 +418,7 @@ static Pb__QueueKind row_kind(const struct submit *s, const struct row *row)
     if (is_automatic(s) || row->message.reverse_path[0] == '\0') {
         return PB__QUEUE_KIND__KIND_NOTICE;
     }
-    return s->kind == SUBMIT_USER ? PB__QUEUE_KIND__KIND_OWN : PB__QUEUE_KIND__KIND_FORWARDED;
+    return s->kind == OUTGOING_SUBMISSION ? PB__QUEUE_KIND__KIND_OWN : PB__QUEUE_KIND__KIND_FORWARDED;
 }
 
 /* --- what goes in front of the message --- */
@@ -407,7 +436,7 @@ static enum err prefix_put_delivered_to(const char *address, struct arena *arena
 
 static enum err prefix_put_trace(const struct submit *s, const struct submit_mail *mail, struct buf *out)
 {
-    if (s->kind == SUBMIT_REDIRECT) {
+    if (s->kind == OUTGOING_REDIRECT) {
         return buf_printf(out, SIEVE_REDIRECTED_FIELD ": %s\r\n", mail->originator);
     }
     if (mail->delivered_to != NULL) {
@@ -467,7 +496,7 @@ static enum err row_set_signing(struct submit *s, const struct submit_mail *mail
     }
     pb__queue_signing__init(&row->signing);
     row->mail.forwarded_for = row_text(mail->forwarded_for);
-    if (s->kind == SUBMIT_REPLY) {
+    if (is_reply(s)) {
         row->message.signing = &row->signing;
     } else if (s->content->verdicts != NULL && s->content->verdicts->arc.sealable && may_seal(s, mail)) {
         TRY(row_ask_for_seal(s, row));
@@ -504,12 +533,14 @@ static struct row *row_new(struct arena *arena)
     return row;
 }
 
-/* Appends a row with what notices need. */
-static enum err row_append(struct submit *s, const struct submit_mail *mail, struct row **out)
+/* Appends a row with what notices need, if the mail may leave. `first` and `target` describe the row's recipients. */
+static enum err row_append(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
+                           enum outgoing_target target, struct row **out)
 {
     TRY(mails_make_room(s));
     struct row *row = row_new(s->arena);
     TRY_ALLOC(row);
+    TRY(policy_ask(s, mail, first, target, &row->verdict));
     Pb__QueueMessage *m = &row->message;
     m->id = row_text(s->id);
     m->reverse_path = row_text(s->reverse_path);
@@ -519,10 +550,10 @@ static enum err row_append(struct submit *s, const struct submit_mail *mail, str
     m->priority = s->priority;
     m->deliver_by_ms = s->deliver_by_ms;
     m->unproven_authors = stored_authors(s);
-    m->flags =
-        s->content->flags | mx_flag(s) | (s->kind == SUBMIT_REDIRECT ? s->flags & REDIRECT_KEEPS_FLAGS : s->flags);
-    if (!is_own_mail(s, mail)) {
-        m->flags |= QUEUE_FLAG_FORWARDED | (s->kind == SUBMIT_REDIRECT ? QUEUE_FLAG_REDIRECTED : 0);
+    const uint32_t kept = s->kind == OUTGOING_REDIRECT ? REDIRECT_KEEPS_FLAGS : ~QUEUE_FLAG_REQUIRETLS;
+    m->flags = s->content->flags | mx_flag(s) | (s->flags & kept) | row->verdict.flags;
+    if (!row->verdict.own) {
+        m->flags |= QUEUE_FLAG_FORWARDED | (s->kind == OUTGOING_REDIRECT ? QUEUE_FLAG_REDIRECTED : 0);
     }
     s->mails[s->n_mails++] = &row->mail;
     *out = row;
@@ -532,7 +563,7 @@ static enum err row_append(struct submit *s, const struct submit_mail *mail, str
 static void row_set_times(const struct submit *s, Pb__QueueMail *mail)
 {
     mail->release_ms = s->release_ms;
-    mail->lifetime_ms = s->kind == SUBMIT_REPORT ? REPORT_LIFETIME_MS : s->cfg->lifetime_ms;
+    mail->lifetime_ms = s->kind == OUTGOING_REPORT ? REPORT_LIFETIME_MS : s->cfg->lifetime_ms;
     if (!is_automatic(s)) {
         mail->warn_ms = s->cfg->warn_ms;
     }
@@ -542,85 +573,26 @@ static void row_set_times(const struct submit *s, Pb__QueueMail *mail)
 static void row_set_quarantined(const struct submit *s, struct row *row)
 {
     row->mail.hold = row_text(QUEUE_MILTER_HOLD_REASON);
-    if (s->junk && s->kind != SUBMIT_USER) {
+    if (s->junk && s->kind != OUTGOING_SUBMISSION) {
         row->message.flags |= QUEUE_FLAG_EXPENDABLE;
     }
 }
 
-/* --- the holds of tenants --- */
-
-/* Bounces and reports are delivered even through the alias of a tenant on hold. */
-static bool ignores_forward_holds(const struct submit *s, const struct submit_mail *mail)
-{
-    return s->kind == SUBMIT_NOTICE || s->kind == SUBMIT_REPORT || is_returned(s, mail);
-}
-
-/* Marks the recipients whose alias belongs to a tenant on hold, so that they are queued in separate rows. If there are
- * any, io->rcpts is replaced with a marked copy. */
-static enum err rcpts_mark_held(const struct submit *s, struct submit_mail *io)
-{
-    struct submit_rcpt *copy = NULL;
-    const struct submit_rcpt *asked = NULL;
-    bool held = false;
-    for (size_t i = 0; i < io->n_rcpts && !ignores_forward_holds(s, io); i++) {
-        const struct submit_rcpt *r = &io->rcpts[i];
-        if (r->local || r->alias == NULL || tenant_hold_spares_relayed(r->alias, r->address)) {
-            continue;
-        }
-        if (asked == NULL || strcmp(asked->alias, r->alias) != 0) {
-            TRY(tenant_hold_find_forward(s->cfg->backend, r->alias, r->address, &held));
-            asked = r;
-        }
-        if (held && copy == NULL) {
-            copy = arena_dup(s->arena, io->rcpts, io->n_rcpts * sizeof(*copy));
-            TRY_ALLOC(copy);
-        }
-        if (held) {
-            copy[i].alias_held = true;
-        }
-    }
-    if (copy != NULL) {
-        io->rcpts = copy;
-    }
-    return OK;
-}
-
-/* Holds a complete row if its sender, the alias of its recipients or the script that redirects it belongs to a tenant
- * on hold. A row that is already held keeps its reason. */
-static enum err row_set_tenant_hold(const struct submit *s, const struct submit_mail *mail,
-                                    const struct submit_rcpt *first, struct row *row)
-{
-    const bool redirects_out =
-        (row->message.flags & QUEUE_FLAG_REDIRECTED) != 0 && row->mail.n_parcels > 0 && !first->local;
-    bool held = first->alias_held;
-    TRY(tenant_hold_apply(s->cfg->backend, &s->charged, &row->mail));
-    if (held) {
-        row->message.forwarder = first->alias; /* `queue release --tenant` selects the row by this address. */
-    } else if (redirects_out) {
-        TRY(tenant_hold_find_forward(s->cfg->backend, mail->originator, first->address, &held));
-    }
-    if (held && row->mail.hold[0] == '\0') {
-        row->mail.hold = row_text(QUEUE_FORWARD_HOLD_REASON);
-    }
-    return OK;
-}
-
 /* --- adding recipients --- */
+
+static const struct submit_rcpt no_recipient;
 
 /* Adds a row for those of the n recipients from `first` on that can share one with it. */
 static enum err add_row(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first, size_t n)
 {
     struct row *row;
-    TRY(row_append(s, mail, &row));
-    row->mail.account = mail->account.v;
-    row->mail.shard = mail->shard.v;
+    TRY(row_append(s, mail, first, rcpts_target(s, first, n), &row));
+    row_set_queue(s, mail, row);
     row->message.flags |= first->ret;
     row_set_times(s, &row->mail);
     if (first->local) {
-        row_set_local(s, mail, row);
-        TRY(row_count_local(s, mail, first, n, row));
+        row_set_local(s, mail, rcpts_counted(first, n), row);
     } else {
-        TRY(row_set_leaving(s, mail, row));
         TRY(row_set_passed_on(s, mail, first, n, row));
     }
     TRY(row_set_sender(s, mail, first, row));
@@ -644,17 +616,16 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         row->message.kind = row_kind(s, row);
     }
     TRY(submit_parcels_fill(first, n, s->arena, &row->mail));
-    return row_set_tenant_hold(s, mail, first, row);
+    return row_set_tenants(s, first, n, row);
 }
 
 enum err submit_add(struct submit *s, const struct submit_mail *mail)
 {
-    static const struct submit_rcpt nobody;
     if (mail->n_rcpts == 0) {
-        return add_row(s, mail, &nobody, 0);
+        return add_row(s, mail, &no_recipient, 0);
     }
     struct submit_mail marked = *mail;
-    TRY(rcpts_mark_held(s, &marked));
+    TRY(rcpts_mark_aliases(s, &marked));
     for (size_t i = 0; i < marked.n_rcpts; i++) {
         size_t first = 0;
         while (!submit_rcpts_share_row(&marked.rcpts[first], &marked.rcpts[i])) {
@@ -667,11 +638,21 @@ enum err submit_add(struct submit *s, const struct submit_mail *mail)
     return OK;
 }
 
+enum err submit_add_counted(struct submit *s, uint32_t n_mailboxes)
+{
+    const struct submit_mail mail = {
+        .originator = s->charged.name, .account = s->charged.id, .shard = s->charged.shard};
+    struct outgoing_verdict verdict;
+    TRY(policy_ask(s, &mail, &no_recipient, OUTGOING_TO_DELIVERED, &verdict));
+    s->mails[0]->local_recipients = n_mailboxes;
+    return OK;
+}
+
 enum err submit_add_for_notices(struct submit *s, const char *originator)
 {
     const struct submit_mail mail = {.originator = originator};
     struct row *row;
-    TRY(row_append(s, &mail, &row));
+    TRY(row_append(s, &mail, &no_recipient, OUTGOING_TO_UNCOUNTED, &row));
     return row_set_notices(s, &mail, row);
 }
 

@@ -1,7 +1,8 @@
 /* The one way into the queue. A caller says what kind of message it has, who sent it and who gets it. This module
- * decides the reverse-path (SRS), who hears of a failure, holds and limits, and makes the queue's rows.
+ * decides the reverse-path (SRS) and who hears of a failure, asks outgoing.h whether the mail may leave, and builds the
+ * queue's rows.
  *
- *     struct submit s = {.cfg = cfg, .kind = SUBMIT_USER, ...};
+ *     struct submit s = {.cfg = cfg, .kind = OUTGOING_SUBMISSION, ...};
  *     submit_add(&s, &mail);     once for each address of ours that answers for some of the recipients
  *     submit_commit(&s, ...);    or submit_count(&s), and s.mails go into the outcome of a script
  *
@@ -10,17 +11,9 @@
 #pragma once
 
 #include "frontend/backend/upload.h"
+#include "frontend/mail/policy/outgoing.h"
 #include "frontend/mail/submit_content.h"
 #include "frontend/mail/submit_rcpt.h"
-
-enum submit_kind {
-    SUBMIT_USER,     /* a user has logged in and sends it */
-    SUBMIT_FORWARD,  /* it came from another server, for an alias, a user's forward or a relayed domain */
-    SUBMIT_REDIRECT, /* a script passes it on */
-    SUBMIT_REPLY,    /* a script has written it: a vacation reply, a notification or a refusal */
-    SUBMIT_NOTICE,   /* the server has written it about other mail or an account: a DSN or a warning */
-    SUBMIT_REPORT    /* of DMARC or TLS */
-};
 
 /* What the directory says of a reverse-path. */
 enum submit_sender {
@@ -34,7 +27,7 @@ enum submit_sender {
 struct submit {
     const struct submit_config *cfg;
     struct arena *arena; /* of the rows */
-    enum submit_kind kind;
+    enum outgoing_kind kind;
     const struct submit_content *content; /* ended */
     const char *id;                       /* in the mail log */
     const char *reverse_path;             /* as it came; "": null */
@@ -58,6 +51,7 @@ struct submit {
 
     /* Set by this module. */
     enum submit_sender sender;
+    const char *refusal; /* Why the mail may not leave. It is NULL unless a call has returned ERR_PERM for that. */
     Pb__QueueMail **mails;
     size_t n_mails, cap_mails;
     struct account_ref charged; /* whose limits count the mails for other servers; id 0: nobody's. A login's is given */
@@ -80,8 +74,12 @@ struct submit_mail {
 };
 
 /* Appends to s->mails: one row for the recipients that can share a transaction. The first mail of a user may have
- * none: its row then says when the local recipients get the message, and whose it is. */
+ * none: its row then says when the local recipients get the message, and whose it is. ERR_PERM: see s->refusal. */
 MUST_CHECK enum err submit_add(struct submit *s, const struct submit_mail *mail);
+/* Says in the first row how many of the request's mailboxes count towards the limits of the user who is charged.
+ * Copies for mailboxes cannot be held, so this returns ERR_PERM if the user's tenant is on hold, and the commit returns
+ * ERR_THROTTLED if the user is. */
+MUST_CHECK enum err submit_add_counted(struct submit *s, uint32_t n_mailboxes);
 /* For a message that has only mailboxes as recipients: appends a row without parcels, to which storage attaches the
  * notices about them. */
 MUST_CHECK enum err submit_add_for_notices(struct submit *s, const char *originator);
@@ -105,6 +103,3 @@ MUST_CHECK enum err submit_commit_spooled(struct submit *s, Pb__OpSend *op, cons
 /* In place of that, for mails that go into an outcome: gives them their limits. The ticket lies in `lasting`, and joins
  * the list that send_limits_end_outcomes takes. */
 MUST_CHECK enum err submit_count(struct submit *s, struct arena *lasting, struct send_ticket **io_tickets);
-
-/* The reason for which mail to other servers begins as held; empty: it does not. It fits into a reply. */
-struct slice submit_hold_reason(const struct submit_config *cfg);

@@ -37,12 +37,13 @@ struct submit_rcpt {
     bool list;                 /* With `local`: the address is a large list, which a relay expands. */
     uint64_t account;          /* The account of a local recipient that submit_rcpts_add has found. */
     struct submit_owner owner;
-    char *alias;         /* The alias or forward that names a recipient at another server. It may be NULL or empty. */
-    bool alias_held;     /* The tenant of that alias is on hold. submit_add sets this. */
-    char *foreign_alias; /* The alias that names the recipient, if another customer has chosen it. Otherwise NULL. */
-    bool uncounted;      /* The domain of that alias is charged for the recipient, instead of the sender. */
-    bool quarantined;    /* A milter has stopped the message for this recipient, so its row is held. */
-    bool counted;        /* With `local`: the recipient counts towards the sending limits (local_count.h). */
+    char *alias;           /* The alias or forward that names a recipient at another server. It may be NULL or empty. */
+    uint64_t alias_tenant; /* As in struct outgoing_verdict. submit_add sets this member and the next. */
+    bool alias_held;       /* The tenant of that alias is on hold. */
+    char *foreign_alias;   /* The alias that names the recipient, if another customer has chosen it. Otherwise NULL. */
+    bool uncounted;        /* The domain of that alias is charged for the recipient, instead of the sender. */
+    bool quarantined;      /* A milter has stopped the message for this recipient, so its row is held. */
+    bool counted;          /* With `local`: the recipient counts towards the sending limits (local_count.h). */
 };
 
 /* Sets address and domain, and clears the rest. ERR_INVAL: no mail can be sent to such an address. ERR_NOMEM. */

@@ -19,7 +19,7 @@ static enum err find_recipients(struct backend *b, const struct submit_text *t, 
                                     .stays = t->stays,
                                     .remote_only = t->remote_only,
                                     .automatic = true};
-        if (t->kind == SUBMIT_NOTICE) {
+        if (t->kind == OUTGOING_NOTICE) {
             to.notify = QUEUE_NOTIFY_NEVER;
         }
         enum err e = submit_rcpts_add(out, b, &to, arena);

@@ -7,8 +7,8 @@
 struct spool_place;
 
 struct submit_text {
-    enum submit_kind kind; /* SUBMIT_NOTICE or SUBMIT_REPORT */
-    const char *id;        /* in the mail log */
+    enum outgoing_kind kind; /* OUTGOING_NOTICE or OUTGOING_REPORT */
+    const char *id;          /* in the mail log */
     const char *reverse_path;
     const char *originator;  /* the address of ours by whose routes it leaves */
     const char *author;      /* an address whose domain must sign it; NULL: it is not signed */

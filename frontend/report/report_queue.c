@@ -20,7 +20,7 @@ enum err report_queue_put(const struct report_queue *q, const Pb__Report *head, 
     const struct u128 key = report_key(head);
     char id[REPORT_MAIL_ID_BYTES];
     report_mail_id(head, id);
-    const struct submit_text t = {.kind = SUBMIT_REPORT,
+    const struct submit_text t = {.kind = OUTGOING_REPORT,
                                   .id = id,
                                   .reverse_path = q->author->address,
                                   .originator = q->author->address,

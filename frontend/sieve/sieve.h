@@ -199,9 +199,12 @@ struct sieve_action {
     enum sieve_action_kind kind;
     const struct sieve_script *script; /* NULL: the implicit keep */
     uint32_t line;
+    bool by_owner; /* The owner's script has asked for it, or a script that the owner's has included. */
     /* Of STORE and REDIRECT: the fields as editheader has left them. Actions that have the same fields have the same
      * pointer, and without a change it is the message's. */
     struct slice header;
+    /* Set if the owner's script has added fields to `header`: the fields as they were before that script ran. */
+    struct slice header_before_owner;
     struct sieve_copy copy;           /* STORE */
     struct sieve_address to;          /* REDIRECT */
     struct sieve_generated generated; /* GENERATED */

@@ -16,6 +16,7 @@
 #include "proto/base/scope.h"
 #include "proto/mail/outcome.h"
 
+#define DEFAULT_REFUSAL "the recipient refuses this message"
 #define FORWARD_NOTICE_S (24 * 3600)
 #define REFUSAL_BYTES_MAX 400 /* fits into a reply */
 /* A run may use its arena up. The programs and the plan must still find room. */
@@ -166,7 +167,7 @@ static enum err refusal_text(struct slice reason, struct arena *arena, const cha
         }
     }
     text[n] = '\0';
-    *out = "the recipient refuses this message";
+    *out = DEFAULT_REFUSAL;
     if (n > 0) {
         *out = arena_strdup(arena, text);
     }
@@ -221,21 +222,33 @@ static enum err write_notice_of_reject(struct deciding *d, const struct sieve_ac
     return write_refusal(d, reject, out);
 }
 
+static enum err commit_notice_of_reject(struct deciding *d, const struct sieve_action *reject, enum outgoing_kind kind)
+{
+    struct sieve_generated generated;
+    const enum err e = write_notice_of_reject(d, reject, &generated);
+    d->plan.refusal = NULL;
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    return script_pending_commit_generated(&d->pending_ids, kind, &generated);
+}
+
+/* If the owner's reason may not leave, the sender must still learn that the message was rejected. */
 static enum err decide_refusal(struct deciding *d)
 {
     const struct sieve_action *reject = find_reject(&d->result);
-    struct sieve_generated generated;
     size_t pending_before = d->decision.n_pending_ids;
     if (reject == NULL) {
         return OK;
     }
     TRY(refusal_text(reject->reason, d->lasting, &d->decision.refusal));
-    enum err e = write_notice_of_reject(d, reject, &generated);
-    if (e == ERR_NOTFOUND) {
-        return OK;
+    TRY(commit_notice_of_reject(d, reject, script_reply_kind(reject)));
+    if (d->plan.refusal != NULL) {
+        struct sieve_action plain = *reject;
+        plain.reason = slice_str(DEFAULT_REFUSAL);
+        TRY(commit_notice_of_reject(d, &plain, OUTGOING_SYSTEM_REPLY));
     }
-    TRY(e);
-    TRY(script_pending_commit_generated(&d->pending_ids, &generated));
     d->decision.refusal_sent = d->decision.n_pending_ids > pending_before;
     return OK;
 }
@@ -465,7 +478,7 @@ static enum err answer_with_scripts(struct deciding *d)
         return OK;
     }
     d->pending_ids.out = NULL;
-    enum err e = script_pending_commit_generated(&d->pending_ids, reply);
+    enum err e = script_pending_commit_generated(&d->pending_ids, OUTGOING_AWAY_REPLY, reply);
     send_limits_end_outcomes(d->mail->cfg->backend, d->plan.tickets, e);
     TRY(e);
     script_log_answer(&d->plan, reply);

@@ -131,8 +131,8 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
     return e;
 }
 
-enum err script_send(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
-                     const struct sieve_result *result, const struct spooled_message *mail, bool *out_keep)
+static enum err send_for_stored(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
+                                const struct sieve_result *result, const struct spooled_message *mail, bool *out_keep)
 {
     /* A user can store any Return-Path, so mail leaves in the user's own name (RFC 6785, 3.4). */
     struct script_mail m =
@@ -155,5 +155,31 @@ enum err script_send(const struct script_config *cfg, struct account_ref *a, con
     send_limits_end_outcomes(cfg->backend, plan.tickets, OK);
     script_log_run(&plan, result);
     *out_keep = plan.must_keep;
+    return OK;
+}
+
+enum err script_send(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
+                     const struct sieve_result *result, const struct spooled_message *mail, struct script_sent *out)
+{
+    const struct outgoing_mail all = {.cfg = cfg->submit,
+                                      .kind = OUTGOING_IMAP_SCRIPT,
+                                      .originator = a->name,
+                                      .account = a->id,
+                                      .shard = a->shard,
+                                      .submitter = a->name,
+                                      .login = &a->grant};
+    struct script_sent sent = {.sends = mail != NULL};
+    for (uint32_t i = 0; i < result->n_actions; i++) {
+        sent.sends = sent.sends || result->actions[i].kind == SIEVE_ACTION_GENERATED;
+    }
+    if (sent.sends) {
+        TRY(outgoing_refusal(&all, &sent.refusal));
+    }
+    if (sent.refusal != NULL) {
+        sent.must_keep = mail != NULL;
+    } else if (sent.sends || result->failed != NULL) {
+        TRY(send_for_stored(cfg, a, job, result, mail, &sent.must_keep));
+    }
+    *out = sent;
     return OK;
 }

@@ -43,8 +43,16 @@ struct script_delivery {
 MUST_CHECK enum err script_deliver(const struct script_config *cfg, const struct script_delivery *d,
                                    struct spooled_message *mail, struct arena *arena, const char **out_reason);
 
+/* What script_send has done. */
+struct script_sent {
+    bool sends;          /* The result has redirects or generated messages. */
+    bool must_keep;      /* A redirect was refused, so the message must stay. */
+    const char *refusal; /* Why the session may not send mail at all. NULL if it may. */
+};
+
 /* For a message that is in a mailbox already: queues the redirects and generated messages of a result, within the
- * account's limits, and tells the owner of its problem. The caller does the STORE actions. mail may be NULL if there is
- * no redirect. *out_keep: a redirect was refused, so the message must stay. */
+ * account's limits, and tells the owner of its problem. The caller does the STORE actions. `a` is the session's login.
+ * `mail` must be NULL if there is no redirect. */
 MUST_CHECK enum err script_send(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
-                                const struct sieve_result *result, const struct spooled_message *mail, bool *out_keep);
+                                const struct sieve_result *result, const struct spooled_message *mail,
+                                struct script_sent *out);

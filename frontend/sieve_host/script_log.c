@@ -75,7 +75,7 @@ static void note_action(const struct script_plan *p, const struct sieve_action *
         count_action(line, ACTION_KIND_REDIRECT, a->to.address);
     } else if (a->kind == SIEVE_ACTION_REJECT) {
         count_action(line, ACTION_KIND_REJECT, NULL);
-    } else if (a->generated.n_to > 0 && a->generated.kind != SIEVE_GENERATED_VACATION) {
+    } else if (a->generated.n_to > 0 && !p->files_junk && a->generated.kind != SIEVE_GENERATED_VACATION) {
         count_action(line, ACTION_KIND_NOTIFY, a->generated.to[0]);
     } else if (a->generated.n_to > 0 && !p->files_junk) {
         count_action(line, ACTION_KIND_VACATION, a->generated.to[0]);
@@ -136,6 +136,11 @@ void script_log_unsent(const struct script_plan *p, const char *to, enum err why
     } else if (why == ERR_LIMIT) {
         reason = "the message has too many recipients";
     }
+    script_log_refused(p, to, reason);
+}
+
+void script_log_refused(const struct script_plan *p, const char *to, const char *reason)
+{
     metric_inc(&metric_unsent);
     log_info("sieve.unsent", "a reply or notification requested by a Sieve script was not sent",
              LOG_STR("id", p->mail->id), LOG_STR("account", p->host->account->name), LOG_STR("to", to),

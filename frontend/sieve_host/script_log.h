@@ -9,4 +9,6 @@ void script_log_run(const struct script_plan *p, const struct sieve_result *resu
 void script_log_answer(const struct script_plan *p, const struct sieve_generated *reply);
 /* A generated message is left out. why: as of script_queue_add, ERR_THROTTLED, or an error of storage. */
 void script_log_unsent(const struct script_plan *p, const char *to, enum err why);
+/* The same for a message that outgoing.h has refused. */
+void script_log_refused(const struct script_plan *p, const char *to, const char *reason);
 void script_log_waiting(void);

@@ -88,7 +88,7 @@ struct outcome_owner {
 };
 
 static enum err commit_outcome(const struct script_pending *pending_ids, struct outcome_owner owner,
-                               Pb__Outcome *outcome, const struct spooled_message *content, enum submit_kind kind)
+                               Pb__Outcome *outcome, const struct spooled_message *content, enum outgoing_kind kind)
 {
     struct script_plan *p = pending_ids->plan;
     const struct account_ref *account = owner.account;
@@ -105,10 +105,10 @@ static enum err commit_outcome(const struct script_pending *pending_ids, struct 
     TRY(script_pending_pack(outcome, &arena, &row.outcome));
     row.has_outcome = true;
     row.post = owner.post;
-    row.expendable = kind == SUBMIT_REPLY || screen_is_expendable(p->recipient->junk, false);
+    row.expendable = kind == OUTGOING_REPLY || screen_is_expendable(p->recipient->junk, false);
     row.account = account->id.v;
     row.address = (char *)(uintptr_t)p->recipient->address;
-    if (kind != SUBMIT_REPLY) {
+    if (kind != OUTGOING_REPLY) {
         request_delivery_fields(p, content, &row);
         screen_describe(submit_screen_config(from.cfg), p->recipient->junk, &row);
         from.unproven_authors = p->mail->unproven_authors;
@@ -132,7 +132,7 @@ static enum err commit_with_version(const struct script_pending *pending_ids, st
     SCOPED(spooled_fini) struct spooled_message scratch;
     spooled_init(&scratch, pending_ids->plan->mail->cfg->spool);
     TRY(script_plan_content(pending_ids->plan, v, &scratch, &content));
-    return commit_outcome(pending_ids, owner, outcome, &content, SUBMIT_REDIRECT);
+    return commit_outcome(pending_ids, owner, outcome, &content, OUTGOING_REDIRECT);
 }
 
 enum err script_pending_commit_version(const struct script_pending *pending_ids, struct script_version *v)
@@ -245,15 +245,22 @@ static enum err generated_spool(const struct sieve_generated *generated, const s
     return submit_rcpts_leave(to) ? downgrade_whole(&config, generated->text) : spooled_append(io, generated->text);
 }
 
-static enum err generated_address(struct script_plan *p, const struct sieve_generated *generated, const char *notify,
+/* The notice of a problem quotes the owner's script. If that may not leave, it goes only to the owner's mailbox. */
+static bool generated_stays(const struct script_plan *p, enum outgoing_kind kind,
+                            const struct sieve_generated *generated)
+{
+    return (generated->kind == SIEVE_GENERATED_REFUSAL && p->recipient->forward_owner.account != 0) ||
+           (generated->kind == SIEVE_GENERATED_PROBLEM && kind == OUTGOING_SYSTEM_REPLY);
+}
+
+static enum err generated_address(struct script_plan *p, enum outgoing_kind kind,
+                                  const struct sieve_generated *generated, const char *notify,
                                   struct submit_rcpts *io_to, Pb__Outcome *io)
 {
     for (uint32_t i = 0; i < generated->n_to; i++) {
         const struct sieve_address to = {.address = generated->to[i], .notify = notify, .ret = ""};
-        const bool for_forward_owner =
-            generated->kind == SIEVE_GENERATED_REFUSAL && p->recipient->forward_owner.account != 0;
-        enum err e = for_forward_owner ? script_queue_add_mailbox(p, to.address, io_to)
-                                       : script_queue_add(p, SUBMIT_REPLY, &to, io_to);
+        enum err e = generated_stays(p, kind, generated) ? script_queue_add_mailbox(p, to.address, io_to)
+                                                         : script_queue_add(p, OUTGOING_REPLY, &to, io_to);
         if (e == ERR_NOTFOUND || e == ERR_PERM || e == ERR_LIMIT) {
             script_log_unsent(p, to.address, e);
         } else {
@@ -292,13 +299,15 @@ static enum err generated_give_sender(const struct script_plan *p, struct sieve_
 }
 
 /* notify: as NOTIFY has it. dup_record: one more to leave, unless its time is 0. */
-static enum err commit_generated(const struct script_pending *pending_ids, const struct sieve_generated *generated,
-                                 const char *notify, struct sieve_dup_record dup_record)
+static enum err commit_generated(const struct script_pending *pending_ids, enum outgoing_kind kind,
+                                 const struct sieve_generated *generated, const char *notify,
+                                 struct sieve_dup_record dup_record)
 {
     struct script_plan *p = pending_ids->plan;
     Pb__Outcome outcome = PB__OUTCOME__INIT;
     struct submit_rcpts to = {.n = 0};
-    TRY(generated_address(p, generated, notify, &to, &outcome));
+    p->refusal = NULL;
+    TRY(generated_address(p, kind, generated, notify, &to, &outcome));
     if (to.n == 0 && generated->n_to > 0) {
         return OK;
     }
@@ -306,7 +315,11 @@ static enum err commit_generated(const struct script_pending *pending_ids, const
     spooled_init(&content, p->mail->cfg->spool);
     TRY(generated_spool(generated, &to, &content));
     if (to.n > 0) {
-        TRY(script_queue_generated(p, generated, &to, &content, &outcome));
+        TRY(script_queue_generated(p, kind, generated, &to, &content, &outcome));
+    }
+    if (p->refusal != NULL) {
+        script_log_refused(p, generated->to[0], p->refusal);
+        return OK;
     }
     if (generated->fcc != NULL) {
         TRY(script_plan_copy(p, NULL, generated->fcc, &outcome));
@@ -315,7 +328,7 @@ static enum err commit_generated(const struct script_pending *pending_ids, const
     TRY(script_plan_unless(p, &outcome));
     outcome.n_unless -= dup_record.seconds > 0;
     enum err e = commit_outcome(pending_ids, (struct outcome_owner){.account = p->host->account}, &outcome, &content,
-                                SUBMIT_REPLY);
+                                OUTGOING_REPLY);
     if (e == ERR_THROTTLED && to.n > 0) { /* storage's limit for MX frontends must not delay the message itself */
         script_log_unsent(p, generated->to[0], e);
         return OK;
@@ -323,14 +336,23 @@ static enum err commit_generated(const struct script_pending *pending_ids, const
     return e;
 }
 
-enum err script_pending_commit_generated(const struct script_pending *pending_ids,
+enum outgoing_kind script_reply_kind(const struct sieve_action *action)
+{
+    if (sieve_action_is_of_vacation(action)) {
+        return OUTGOING_AWAY_REPLY;
+    }
+    /* A later global script could quote the fields that the owner's script has added. */
+    return action->by_owner || action->header_before_owner.n > 0 ? OUTGOING_REPLY : OUTGOING_SYSTEM_REPLY;
+}
+
+enum err script_pending_commit_generated(const struct script_pending *pending_ids, enum outgoing_kind kind,
                                          const struct sieve_generated *generated)
 {
     struct sieve_generated sent = *generated;
     struct sieve_dup_record dup_record = {.seconds = 0};
     TRY(generated_give_sender(pending_ids->plan, &sent, &dup_record));
     bool given = sent.reverse_path != generated->reverse_path;
-    return commit_generated(pending_ids, &sent, given ? "NEVER" : "", dup_record); /* RFC 3834, 3.3 */
+    return commit_generated(pending_ids, kind, &sent, given ? "NEVER" : "", dup_record); /* RFC 3834, 3.3 */
 }
 
 /* brand may be NULL. */
@@ -361,7 +383,11 @@ static enum err notify_owner(const struct script_pending *pending_ids)
     if (brand != NULL) {
         TRY(problem_notice_write(p, brand, &notice));
     }
-    return script_pending_commit_generated(pending_ids, &notice);
+    TRY(script_pending_commit_generated(pending_ids, OUTGOING_REPLY, &notice));
+    if (p->refusal == NULL) {
+        return OK;
+    }
+    return script_pending_commit_generated(pending_ids, OUTGOING_SYSTEM_REPLY, &notice);
 }
 
 enum err script_pending_commit_all_generated(const struct script_pending *pending_ids,
@@ -372,9 +398,8 @@ enum err script_pending_commit_all_generated(const struct script_pending *pendin
         if (sieve_action_is_of_vacation(action) && pending_are_used_up(pending_ids)) {
             continue; /* an error would cancel the owner's rules */
         }
-        if (action->kind == SIEVE_ACTION_GENERATED &&
-            !(action->generated.kind == SIEVE_GENERATED_VACATION && pending_ids->plan->files_junk)) {
-            TRY(script_pending_commit_generated(pending_ids, &action->generated));
+        if (action->kind == SIEVE_ACTION_GENERATED && !pending_ids->plan->files_junk) {
+            TRY(script_pending_commit_generated(pending_ids, script_reply_kind(action), &action->generated));
         }
     }
     return notify_owner(pending_ids);

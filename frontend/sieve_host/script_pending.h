@@ -2,6 +2,7 @@
  * and fail as backend_call does. */
 #pragma once
 
+#include "frontend/mail/policy/outgoing.h"
 #include "frontend/sieve_host/script_plan.h"
 
 /* The pending deliveries of one run. */
@@ -21,8 +22,11 @@ MUST_CHECK enum err script_pending_commit_version(const struct script_pending *p
 MUST_CHECK enum err script_pending_commit_charged(const struct script_pending *pending_ids, struct script_version *v);
 /* The copies for shares. One that storage refuses is kept for the script's owner instead. */
 MUST_CHECK enum err script_pending_commit_posts(const struct script_pending *pending_ids);
-/* Leaves out a generated message that nobody can get, or that would pass the hour's limit. */
-MUST_CHECK enum err script_pending_commit_generated(const struct script_pending *pending_ids,
+/* Returns the kind of the reply, notification or refusal that the action causes. */
+enum outgoing_kind script_reply_kind(const struct sieve_action *action);
+/* Leaves out a generated message that nobody can get, that would pass the hour's limit, or that may not leave. In the
+ * last case it sets the plan's `refusal`. */
+MUST_CHECK enum err script_pending_commit_generated(const struct script_pending *pending_ids, enum outgoing_kind kind,
                                                     const struct sieve_generated *generated);
 /* The generated messages among the actions, and the notice of the plan's problem unless the owner has had it. */
 MUST_CHECK enum err script_pending_commit_all_generated(const struct script_pending *pending_ids,

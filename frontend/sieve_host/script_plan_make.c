@@ -13,7 +13,9 @@ static enum err plan_action(struct script_plan *p, const struct sieve_action *ac
 {
     struct script_version *v;
     if (action->kind == SIEVE_ACTION_REDIRECT) {
-        TRY(script_plan_version(p, action->header, &v));
+        struct slice header;
+        TRY(script_redirect_header(p, action, &header));
+        TRY(script_plan_version(p, header, &v));
         return script_redirect_plan(p, action, v);
     }
     if (action->kind == SIEVE_ACTION_STORE && !p->skips_copies) {

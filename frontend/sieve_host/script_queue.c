@@ -41,7 +41,7 @@ static enum err script_journals_begin(const struct script_plan *p, struct submit
     return OK;
 }
 
-enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, const struct sieve_address *to,
+enum err script_queue_add(const struct script_plan *p, enum outgoing_kind kind, const struct sieve_address *to,
                           struct submit_rcpts *io)
 {
     struct submit_address address = {.address = to->address,
@@ -50,14 +50,14 @@ enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, co
                                      .may_leave = p->mail->cfg->relay_accept};
     struct screen screen = {.cfg = submit_screen_config(p->mail->cfg->submit),
                             .from = {address.originator, slice_str(""), NULL}};
-    if (kind == SUBMIT_REDIRECT) {
+    if (kind == OUTGOING_REDIRECT) {
         screen.from = (struct sender_claims){p->mail->reverse_path, p->job->message->header, NULL};
     }
-    if (kind == SUBMIT_REDIRECT && slice_str(p->mail->submitter).n > 0 && local_count_enabled(p->mail->cfg->submit)) {
+    if ((kind == OUTGOING_REPLY || slice_str(p->mail->submitter).n > 0) && local_count_enabled(p->mail->cfg->submit)) {
         address.counts_local = p->mail->cfg->submit;
     }
     address.screen = &screen;
-    address.automatic = kind == SUBMIT_REPLY;
+    address.automatic = kind == OUTGOING_REPLY;
     address.originator_is_sender = to->ret[0] != '\0' || to->notify[0] != '\0';
     if (strcmp(to->ret, "FULL") == 0) {
         address.ret = QUEUE_FLAG_RET_FULL;
@@ -75,7 +75,7 @@ enum err script_queue_add_mailbox(const struct script_plan *p, const char *user,
     return submit_rcpts_add(io, p->host->backend, &address, p->host->arena);
 }
 
-static struct submit submit_of_plan(const struct script_plan *p, enum submit_kind kind,
+static struct submit submit_of_plan(const struct script_plan *p, enum outgoing_kind kind,
                                     const struct submit_content *content)
 {
     return (struct submit){.cfg = p->mail->cfg->submit,
@@ -95,7 +95,7 @@ static enum err outcome_add_journal_copies(const struct submit *s, const char *o
         return OK;
     }
     journals->reverse_path = s->reverse_path;
-    if (s->kind == SUBMIT_REDIRECT) { /* An archiver may keep only this copy of the Message-ID. */
+    if (s->kind == OUTGOING_REDIRECT) { /* An archiver may keep only this copy of the Message-ID. */
         TRY(journals_add_sent_to(journals, (struct journal_rcpt){.address = owner}));
     }
     const struct journal_message message = {s->id, s->content->skip, s->flags, s->unproven_authors};
@@ -115,7 +115,12 @@ static enum err outcome_take_mails(struct script_plan *p, struct submit *s, cons
     struct submit_mail mail = {
         .originator = owner->name, .account = owner->id, .shard = owner->shard, .rcpts = to->all, .n_rcpts = to->n};
     TRY(submit_rcpts_served(to, s->arena, &mail.served, &mail.n_served));
-    TRY(submit_add(s, &mail));
+    const enum err e = submit_add(s, &mail);
+    p->refusal = s->refusal;
+    if (p->refusal != NULL) {
+        return OK;
+    }
+    TRY(e);
     TRY(submit_count(s, p->lasting, &p->tickets));
     io->mails = s->mails;
     io->n_mails = s->n_mails;
@@ -158,7 +163,7 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     content.results = m->results;
     content.client_ip = m->remote_ip;
     TRY(submit_content_of_redirect(&content, &mail, &redirect));
-    struct submit s = submit_of_plan(p, SUBMIT_REDIRECT, &content);
+    struct submit s = submit_of_plan(p, OUTGOING_REDIRECT, &content);
     s.reverse_path = m->reverse_path;
     s.sender_proven = m->vouched;
     s.keeps_sender = submit_redirect_is_logins(&redirect, &mail);
@@ -174,19 +179,20 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
         redirects_make_private(p, PB__FORWARD_PRIVACY__FORWARD_HIDDEN, &v->to);
     }
     TRY(outcome_take_mails(p, &s, &v->to, &v->outcome));
-    v->charged = s.charged;
+    if (p->refusal == NULL) {
+        v->charged = s.charged;
+    }
     return OK;
 }
 
-enum err script_queue_generated(struct script_plan *p, const struct sieve_generated *generated,
+enum err script_queue_generated(struct script_plan *p, enum outgoing_kind kind, const struct sieve_generated *generated,
                                 const struct submit_rcpts *to, const struct spooled_message *content, Pb__Outcome *io)
 {
     SCOPED(submit_content_fini) struct submit_content signed_content = {.cfg = NULL};
     submit_content_init(&signed_content, p->mail->cfg->submit);
     TRY(submit_content_of_reply(&signed_content, content, p->host->account, generated->author));
-    struct submit s = submit_of_plan(p, SUBMIT_REPLY, &signed_content);
+    struct submit s = submit_of_plan(p, kind, &signed_content);
     s.reverse_path = generated->reverse_path;
-    /* A reply quotes parts of the original message, so it inherits REQUIRETLS (RFC 8689, 6). */
-    s.flags = p->mail->flags & QUEUE_FLAG_REQUIRETLS;
+    s.flags = p->mail->flags & QUEUE_FLAG_REQUIRETLS; /* The other flags describe only the original message. */
     return outcome_take_mails(p, &s, to, io);
 }

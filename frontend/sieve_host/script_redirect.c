@@ -94,6 +94,24 @@ static bool returns_to_alias(const struct script_plan *p, const char *to)
            mail_address_same(&arena, slice_str(to), slice_str(p->recipient->address));
 }
 
+/* The owner's own message needs no check here, because it is held or refused as a whole. */
+enum err script_redirect_header(const struct script_plan *p, const struct sieve_action *action, struct slice *out)
+{
+    const struct account_ref *owner = p->host->account;
+    const struct outgoing_mail fields = {.cfg = p->mail->cfg->submit,
+                                         .kind = OUTGOING_ADDED_FIELDS,
+                                         .originator = owner->name,
+                                         .account = owner->id,
+                                         .shard = owner->shard,
+                                         .account_held = &owner->held};
+    const char *refusal = NULL;
+    if (action->header_before_owner.n > 0 && !slice_eq_str(slice_str(p->mail->submitter), owner->name)) {
+        TRY(outgoing_refusal(&fields, &refusal));
+    }
+    *out = refusal == NULL ? action->header : action->header_before_owner;
+    return OK;
+}
+
 enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *action, struct script_version *v)
 {
     TRY(find_earlier_redirect(p));
@@ -104,7 +122,7 @@ enum err script_redirect_plan(struct script_plan *p, const struct sieve_action *
     }
     enum err e = script_author_check(p, v);
     if (e == OK) {
-        e = script_queue_add(p, SUBMIT_REDIRECT, &action->to, &v->to);
+        e = script_queue_add(p, OUTGOING_REDIRECT, &action->to, &v->to);
     }
     if (e == ERR_AUTH) {
         script_plan_problem(p, action, "you may not send mail with this From field, so it is not redirected",
@@ -172,5 +190,12 @@ enum err script_redirect_end(struct script_plan *p, const struct sieve_result *r
         return OK;
     }
     TRY(e);
-    return script_queue_redirects(p, v, has_copy || p->recipient->junk > PB__JUNK_CAUSE__JUNK_DMARC);
+    TRY(script_queue_redirects(p, v, has_copy || p->recipient->junk > PB__JUNK_CAUSE__JUNK_DMARC));
+    if (p->refusal != NULL) {
+        const struct sieve_action *action = first_redirect(result);
+        script_plan_problem(p, action, p->refusal, action->to.address);
+        p->must_keep = true;
+        v->outcome.count = NULL;
+    }
+    return OK;
 }

@@ -115,6 +115,7 @@ static enum err reading_fill(struct backend *b, struct account_ref *a, Pb__ReadS
         req->offset = (uint32_t)r->bytes.len;
         TRY(backend_account_call(b, a, rpc_script(req, &result), slice_str(""), &arena, &reply));
         TRY(reading_extend(r, req, result->script, reply.attach, &whole));
+        a->held = result->held;
         if (a->version == 0) { /* a session keeps the namespace of its login */
             a->names = namespace_of(result->folder_namespace);
         }

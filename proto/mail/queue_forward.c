@@ -26,5 +26,21 @@ bool queue_message_is_forward(const Pb__QueueMessage *m)
 
 const char *queue_message_other_alias(const Pb__QueueMessage *m)
 {
-    return names_one_alias(m) && (m->passed_on || queue_message_is_forward(m)) ? m->forwarder : "";
+    if (!m->passed_on && !queue_message_is_forward(m)) {
+        return "";
+    }
+    if (strcmp(m->forwarder, "*") != 0) {
+        return m->forwarder;
+    }
+    return m->n_forwarding_tenants == 0 ? m->named : "";
+}
+
+bool queue_message_is_forwarded_by(const Pb__QueueMessage *m, uint64_t tenant)
+{
+    for (size_t i = 0; i < m->n_forwarding_tenants; i++) {
+        if (m->forwarding_tenants[i] == tenant) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -12,5 +12,8 @@ bool queue_hold_is_tenants(const char *reason);
 /* Whether the originator's alias, forward or script passes somebody else's message on to another server. */
 bool queue_message_is_forward(const Pb__QueueMessage *m);
 /* Returns the alias that named the recipients of a forwarded message. It may belong to another tenant than the
- * originator. Returns an empty string if the message records no single alias. */
+ * originator. If a message from before LEVEL_OUTGOING_POLICY has passed several aliases, this is the one that its
+ * sender gave. Returns an empty string if the message records no such alias. */
 const char *queue_message_other_alias(const Pb__QueueMessage *m);
+/* Returns whether the message records that the tenant with this id passes it on. */
+bool queue_message_is_forwarded_by(const Pb__QueueMessage *m, uint64_t tenant);

@@ -15,7 +15,7 @@ bool queue_senders_match_forward(const Pb__QueueScope *senders, const Pb__QueueM
 {
     return senders != NULL && senders->with_forwards &&
            ((queue_message_is_forward(m) && senders_have(senders, m->originator)) ||
-            senders_have(senders, queue_message_other_alias(m)));
+            senders_have(senders, queue_message_other_alias(m)) || queue_message_is_forwarded_by(m, senders->tenant));
 }
 
 enum err queue_senders_match(const struct store *s, const Pb__QueueScope *senders, struct account_id sender,

@@ -9,5 +9,5 @@
  * All mail matches unchanged if `senders` is NULL. */
 MUST_CHECK enum err queue_senders_match(const struct store *s, const Pb__QueueScope *senders, struct account_id sender,
                                         Pb__QueueMessage *io_message, struct arena *arena, bool *out);
-/* Returns whether senders->with_forwards is set and an address in one of the listed domains forwards the message. */
+/* Returns whether senders->with_forwards is set and the tenant or one of its listed domains forwards the message. */
 bool queue_senders_match_forward(const Pb__QueueScope *senders, const Pb__QueueMessage *m);

@@ -259,6 +259,27 @@ class Holds(Desk):
         self.provider.post("/queue/release", {"tenant": "shifty"})
         self.assertEqual(self.states("shifty"), {"renamed": "waiting", "u": "scheduled"})
 
+    def test_forwards_stay_the_tenants_when_its_domain_is_renamed(self):
+        own, other = self.tenant("moving"), self.tenant("nesting")
+        own.put("/aliases/news@moving.test", {"targets": ["moved@outside.test"]})
+        other.put("/aliases/both@nesting.test", {"targets": ["beside@outside.test", "news@moving.test"]})
+        self.server.ctl("sieve", "put", "u@moving.test", "--activate", stdin='redirect "followed@outside.test";')
+        self.send("u@nesting.test", "both@nesting.test", LATER)
+        self.server.ctl("queue", "stop")
+        self.addCleanup(self.server.ctl, "queue", "start")
+        for to in "both@nesting.test", "u@moving.test":
+            self.assertRegex(self.arrive(to), "^250 ")
+        self.provider.post("/queue/hold", {"tenant": "moving"})
+        self.assertRegex(self.arrive("news@moving.test"), "^250 ")
+        self.server.ctl("domain", "rename", "moving.test", "moved.test", "--no-alias", "--pending", "no")
+        self.server.ctl("queue", "start")
+        self.assertEqual([name for name in self.held_recipients("moving") if name != "beside"], ["followed"] + ["moved"] * 3)
+        self.assertEqual(self.provider.post("/queue/release", {"to": "moved@outside.test"})["recipients"], 0)
+        self.provider.post("/queue/release", {"tenant": "moving"})
+        for name, count in ("followed", 1), ("moved", 2), ("beside", 1):
+            self.real.wait_messages(count, to=f"{name}@outside.test")
+        self.assertEqual(self.held_recipients("nesting"), [])
+
     def assert_not_removable(self, client, user):
         tenant, domain = user.split("@")[1].removesuffix(".test"), user.split("@")[1]
         before = self.states(tenant)

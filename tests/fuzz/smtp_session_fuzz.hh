@@ -4,7 +4,6 @@
 #include <cstdlib>
 
 extern "C" {
-#include "frontend/backend/tenant_hold.h"
 #include "proto/base/networks.h"
 #include "frontend/smtp/smtp.h"
 #include "proto/message/author.h"
@@ -20,12 +19,6 @@ extern "C" {
 }
 
 #include "tests/unit/frontend/smtp/fake_frontend.hh"
-
-/* No tenant is held. The original is compiled in one batch with settings_get, so it would bypass the scripted one. */
-err tenant_hold_apply(backend *, const account_ref *, Pb__QueueMail *)
-{
-    return OK;
-}
 
 inline void must(bool x)
 {

@@ -217,6 +217,7 @@ BANNED = [
      [r"proto/base/"]),
     (r"srs_forward\w*|dkim_message_\w+|send_limits_begin", "only frontend/mail signs, rewrites senders and applies limits: submit.h",
      [r"frontend/(mail|sign)/"]),
+    (r"send_limits_take_one|outgoing_decide", "only frontend/mail acts on a verdict: submit.h or outgoing_refusal", [r"frontend/mail/"]),
     (r"clock_gettime|gettimeofday|time", "only proto/base reads clocks: clock.h", [r"proto/base/"]),
     (r"gmtime(?:_r)?|localtime(?:_r)?|timegm|mktime|strftime|strptime", "dates belong to proto/base/calendar.h",
      [r"deploy/config/local_time\.c"]),

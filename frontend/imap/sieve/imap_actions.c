@@ -1,6 +1,5 @@
 #include "frontend/imap/sieve/imap_actions.h"
 
-#include "frontend/backend/access_check.h"
 #include "frontend/backend/copy.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
@@ -194,28 +193,19 @@ static enum err send_actions(const struct imap_actions *a, struct disposal *disp
 {
     struct imap_session *s = a->mail->s;
     const struct spooled_message *whole = NULL;
-    bool sends = result_has(a->result, SIEVE_ACTION_GENERATED);
-    bool refused = false;
-    bool allowed = true;
+    struct script_sent sent;
     if (result_has(a->result, SIEVE_ACTION_REDIRECT)) {
         whole = &a->mail->spooled;
-        sends = true;
     }
-    if (!sends && a->result->failed == NULL) {
+    TRY(script_send(s->cfg->scripts, &s->account, a->job, a->result, whole, &sent));
+    disposal->kept = disposal->kept || sent.must_keep;
+    if (sent.refusal != NULL) {
+        a->outcome->problem = arena_printf(a->host->arena, "%s, so the script has sent no mail", sent.refusal);
+        TRY_ALLOC(a->outcome->problem);
         return OK;
     }
-    if (sends) {
-        TRY(backend_access_may_submit(s->cfg->scripts->backend, &s->account, &allowed));
-    }
-    if (!allowed) {
-        disposal->kept = disposal->kept || whole != NULL;
-        a->outcome->problem = "this login may not use submission, so the script has sent no mail";
-        return OK;
-    }
-    TRY(script_send(s->cfg->scripts, &s->account, a->job, a->result, whole, &refused));
-    a->outcome->acted = a->outcome->acted || sends;
-    if (refused) {
-        disposal->kept = true;
+    a->outcome->acted = a->outcome->acted || sent.sends;
+    if (sent.must_keep) {
         a->outcome->problem = "a redirect was refused, so the message is kept";
     }
     return OK;

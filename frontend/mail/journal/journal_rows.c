@@ -1,6 +1,6 @@
 #include "frontend/mail/journal/journal_rows.h"
 
-#include "frontend/mail/submit.h"
+#include "frontend/mail/policy/outgoing.h"
 #include "frontend/mail/submit_parcel.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
@@ -56,17 +56,27 @@ static enum err copy_prefix_build(const struct journals *j, uint32_t copy, struc
     return OK;
 }
 
-static enum err copy_address(const struct journals *j, const Pb__Journal *setting, struct arena *arena,
+static enum err copy_address(const struct journals *j, const Pb__Journal *setting, uint32_t flags, struct arena *arena,
                              struct journal_row *io)
 {
     struct submit_rcpt to = {.address = setting->to, .orcpt = "", .local = true};
+    const struct outgoing_mail copy = {.cfg = j->cfg,
+                                       .arena = arena,
+                                       .kind = OUTGOING_JOURNAL,
+                                       .target = setting->account != 0 ? OUTGOING_TO_UNCOUNTED : OUTGOING_TO_SERVER,
+                                       .originator = "",
+                                       .recipient = setting->to,
+                                       .flags = flags};
+    struct account_ref payer = {.id = {0}};
+    struct outgoing_verdict verdict;
+    TRY(outgoing_decide(&copy, &payer, &verdict));
+    io->mail.hold = verdict.hold;
+    io->message.flags |= verdict.flags;
     if (setting->account != 0) {
         to.domain = (char *)(uintptr_t)mail_address_domain(setting->to);
         io->message.flags |= QUEUE_FLAG_LOCAL;
     } else {
         TRY(submit_rcpt_remote(setting->to, arena, &to));
-        io->mail.hold = arena_slice_str(arena, submit_hold_reason(j->cfg));
-        TRY_ALLOC(io->mail.hold);
     }
     return submit_parcels_fill(&to, 1, arena, &io->mail);
 }
@@ -86,7 +96,7 @@ static enum err copy_row_build(const struct journals *j, uint32_t index, struct 
     row->message.id = (char *)(uintptr_t)m.id;
     row->message.skip = m.skip;
     row->message.kind = PB__QUEUE_KIND__KIND_NOTICE;
-    row->message.flags = COPY_FLAGS | (m.flags & QUEUE_FLAG_REQUIRETLS);
+    row->message.flags = COPY_FLAGS;
     if (backend_has(j->cfg->backend, FEATURE_FORGERIES)) {
         row->message.unproven_authors = m.unproven_authors;
     }
@@ -96,7 +106,7 @@ static enum err copy_row_build(const struct journals *j, uint32_t index, struct 
     row->mail.message = &row->message;
     row->mail.lifetime_ms = j->cfg->lifetime_ms;
     TRY(copy_prefix_build(j, index, arena, &row->message.prefix));
-    TRY(copy_address(j, &copy->setting, arena, row));
+    TRY(copy_address(j, &copy->setting, m.flags, arena, row));
     *out = &row->mail;
     return OK;
 }

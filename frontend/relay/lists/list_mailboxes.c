@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "frontend/backend/folders.h"
-#include "frontend/backend/tenant_hold.h"
 #include "frontend/mail/forward_owner.h"
 #include "frontend/mail/local_count.h"
 #include "frontend/relay/lists/list_expansion.h"
@@ -243,15 +242,17 @@ static void mailbox_step_fill(struct list_expansion *x, struct mailbox_step *s, 
 static enum err mailbox_step_commit(struct list_expansion *x, struct mailbox_step *s)
 {
     Pb__QueueMail *first = s->step.submit.mails[0];
-    bool tenant_held = false;
     if (s->n_counted > 0) {
         first->account = x->submit.charged.id.v;
         first->shard = x->submit.charged.shard.v;
-        first->local_recipients = s->n_counted;
         first->message->flags &= ~QUEUE_FLAG_FORWARDED;
-        TRY(tenant_hold_find(x->backend, x->submit.charged.name, &tenant_held));
+        const enum err e = submit_add_counted(&s->step.submit, s->n_counted);
+        if (s->step.submit.refusal != NULL) {
+            return ERR_THROTTLED;
+        }
+        TRY(e);
     }
-    return tenant_held ? ERR_THROTTLED : list_step_commit(x, &s->step);
+    return list_step_commit(x, &s->step);
 }
 
 static enum err mailbox_step_run(struct list_expansion *x, struct mailbox_cursor *at)

@@ -35,7 +35,7 @@ static enum err remote_classify(const struct list_expansion *x, struct list_memb
     if (m->rcpt.owner.account == 0 && list->privacy != PB__FORWARD_PRIVACY__FORWARD_OPEN) {
         m->rcpt.owner = (struct submit_owner){list->privacy, list->owner, list->owner_shard};
     }
-    m->originator = x->submit.kind == SUBMIT_USER ? user->name : t->alias;
+    m->originator = x->submit.kind == OUTGOING_SUBMISSION ? user->name : t->alias;
     m->account = t->forwarder;
     m->shard = t->shard;
     if (user->id.v != 0) {
@@ -187,9 +187,10 @@ static enum err remote_mail_add(const struct list_expansion *x, struct list_step
                                .delivered_to = x->address,
                                .rcpts = rcpts,
                                .lists_charged = true,
-                               .relayed = first->target->relayed && x->submit.kind != SUBMIT_USER};
+                               .relayed = first->target->relayed && x->submit.kind != OUTGOING_SUBMISSION};
     mail.n_rcpts = remote_mail_take(step, batch, rcpts);
-    step->submit.kept = x->submit.kind != SUBMIT_USER && first->target->privacy == PB__FORWARD_PRIVACY__FORWARD_KEPT;
+    step->submit.kept =
+        x->submit.kind != OUTGOING_SUBMISSION && first->target->privacy == PB__FORWARD_PRIVACY__FORWARD_KEPT;
     const size_t first_row = step->submit.n_mails;
     TRY(submit_add(&step->submit, &mail));
     for (size_t i = first_row; i < step->submit.n_mails; i++) {

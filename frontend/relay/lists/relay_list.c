@@ -64,7 +64,7 @@ static enum err list_restore_session(struct list_expansion *x, const Pb__ListOri
 {
     TRY(list_origin_restore(origin, buf_slice(&x->mail.content->header), x->arena, x->content));
     if (x->submit.charged.id.v != 0) {
-        x->submit.kind = SUBMIT_USER;
+        x->submit.kind = OUTGOING_SUBMISSION;
         x->mail.login = x->mail.submitter = x->submit.submitter = x->submit.charged.name;
     } else {
         x->content->signing_domain = NULL;
@@ -122,7 +122,7 @@ static void list_describe_message(struct list_expansion *x, struct spooled_messa
                                    .unproven_authors = m->unproven_authors,
                                    .flags = m->flags};
     x->submit = (struct submit){.cfg = config->submit,
-                                .kind = SUBMIT_FORWARD,
+                                .kind = OUTGOING_FORWARD,
                                 .content = x->content,
                                 .id = m->id,
                                 .reverse_path = m->reverse_path,

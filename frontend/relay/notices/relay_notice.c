@@ -36,15 +36,20 @@ static void set_reader(const Pb__ResolvedTarget *t, struct script_delivery *out)
     out->has_sieve = t->has_sieve;
 }
 
+/* Returns the address of the user who has submitted the message, or "". */
+static const char *submitter_of_queued(const Pb__QueueMessage *m)
+{
+    if (m->submitter[0] == '\0' && (m->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REDIRECTED)) == 0) {
+        return m->originator;
+    }
+    return m->submitter;
+}
+
 /* Returns whether the target has the address of the user who submitted the message, but is another account. */
 static bool is_successor(const Pb__QueueMessage *m, const Pb__ResolvedTarget *t)
 {
-    const char *submitter = m->submitter;
-    if (submitter[0] == '\0' && (m->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REDIRECTED)) == 0) {
-        submitter = m->originator;
-    }
     return m->author != NULL && m->author->account != 0 && m->author->account != t->account &&
-           slice_ieq_str(slice_str(t->name), submitter);
+           slice_ieq_str(slice_str(t->name), submitter_of_queued(m));
 }
 
 /* An account that the directory does not know by the originator's name gets the DSN without its scripts. */
@@ -224,7 +229,8 @@ static enum err limit_to_daily(const struct relay_dsn *dsn, struct arena *arena,
     return OK;
 }
 
-/* A sender's scripts may file the DSN. A failure is told at once to a full mailbox too, in short and without them. */
+/* The sender's scripts may file the DSN. A full mailbox gets a short report of a failure, for which no script runs.
+ * The DSN contains what the submitter wrote, so a redirect of it counts as that user's mail. */
 static enum err store_dsn(const struct script_config *scripts, struct relay_dsn dsn, struct arena *arena)
 {
     Pb__QueueRef *settles[RELAY_NOTICES_MAX];
@@ -234,7 +240,9 @@ static enum err store_dsn(const struct script_config *scripts, struct relay_dsn 
         find_owner(dsn.notices[0], &d);
     } else {
         TRY(find_reader(scripts->backend, dsn.notices[0], arena, &d));
+        d.submitter = submitter_of_queued(dsn.notices[0]->message);
     }
+    d.flags |= dsn.notices[0]->message->flags & QUEUE_FLAG_REQUIRETLS; /* A script may redirect the DSN. */
     TRY(check_reader(scripts->backend, &d.account, arena, &full));
     if (dsn.for_owner) {
         d.address = dsn.to = d.account.name;
@@ -269,7 +277,7 @@ static enum err queue_dsn_from(const struct relay_config *cfg, struct relay_dsn 
         dsn.from_domain = mail_address_domain(author);
     }
     TRY(relay_dsn_write(&dsn, &text));
-    const struct submit_text t = {.kind = SUBMIT_NOTICE,
+    const struct submit_text t = {.kind = OUTGOING_NOTICE,
                                   .id = d.id,
                                   .reverse_path = "",
                                   .originator = original->originator,

@@ -34,6 +34,7 @@ static enum err addheader_put(struct sieve_call *call, struct slice field)
         TRY(sieve_mail_prepend(mail, field));
     }
     call->eval->edited = mail;
+    call->eval->owner_added_fields = call->eval->owner_added_fields || call->eval->in_owners_script;
     return OK;
 }
 

@@ -242,6 +242,10 @@ static enum err notify_run(struct sieve_call *call)
         sieve_trace(call, "no notification: the message is automatic, according to its Auto-Submitted field");
         return OK;
     }
+    if (call->eval->facts->junk) {
+        sieve_trace(call, "no notification: the message is junk");
+        return OK;
+    }
     TRY(address_notification(call, &uri, &generated));
     if (generated.n_to == 0) {
         return OK;

@@ -148,6 +148,10 @@ enum err sieve_action_add(struct sieve_call *call, const struct sieve_action *ac
     added->script = call->eval->script;
     added->line = call->line;
     added->header = call->eval->header;
+    added->by_owner = call->eval->in_owners_script;
+    if (call->eval->owner_added_fields) {
+        added->header_before_owner = call->eval->header_before_owner;
+    }
     bool is_keep = action->kind == SIEVE_ACTION_STORE && action->copy.mailbox == NULL;
     if (is_keep && call->eval->facts->occasion == SIEVE_AT_IMAP_EVENT) {
         added->header = call->eval->message->header; /* RFC 6785, 3.1 */

@@ -128,6 +128,9 @@ struct sieve_eval {
     /* The fields as editheader has left them, for a command that has an effect or `reads_header`. They are joined only
      * for these and at the end of a script, so a change does not cost a copy of the header. */
     struct slice header;
+    struct slice header_before_owner; /* The fields when the owner's script began. It is empty before that. */
+    bool in_owners_script;            /* The owner's script is running, or a script that it has included. */
+    bool owner_added_fields;
     struct sieve_mail *edited;         /* not NULL: `header` lacks the latest changes of this view */
     const struct sieve_script *script; /* the one that is running, which may be an included one */
     struct sieve_budget budget;        /* ERR_LIMIT from it can be passed on */

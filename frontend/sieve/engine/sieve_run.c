@@ -90,6 +90,10 @@ static void chain_run(struct sieve_machine *machine)
     for (uint32_t i = 0; i < job->n_scripts && machine->decision.keeps; i++) {
         struct sieve_decision before = machine->decision;
         struct slice header = machine->eval.header;
+        machine->eval.in_owners_script = job->scripts[i].location == SIEVE_PERSONAL;
+        if (machine->eval.in_owners_script) {
+            machine->eval.header_before_owner = header;
+        }
         enum err err = link_run(machine, &job->scripts[i]);
         if (err != OK) {
             sieve_eval_locate_error(machine, 1, 1, err);

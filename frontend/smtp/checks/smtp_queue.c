@@ -48,7 +48,7 @@ enum err smtp_queue_prepare(struct smtp_session *s, struct arena *scratch)
     }
     e->copies_wait = true;
     e->relays = s->cfg->relay_accept;
-    e->hold_bytes = submit_hold_reason(&s->cfg->submit).n;
+    e->hold_bytes = outgoing_relay_hold(&s->cfg->submit).n;
     return OK;
 }
 

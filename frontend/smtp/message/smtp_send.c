@@ -1,6 +1,5 @@
 #include "frontend/smtp/message/smtp_send.h"
 
-#include "frontend/backend/tenant_hold.h"
 #include "frontend/mail/queued/list_origin.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/message/smtp_sent.h"
@@ -41,7 +40,7 @@ static struct submit submit_of_envelope(const struct smtp_session *s, const stru
     const struct smtp_envelope *e = &s->envelope;
     struct submit m = {.cfg = &s->cfg->submit,
                        .arena = arena,
-                       .kind = SUBMIT_FORWARD,
+                       .kind = OUTGOING_FORWARD,
                        .content = content,
                        .id = e->id,
                        .reverse_path = e->reverse_path,
@@ -56,7 +55,7 @@ static struct submit submit_of_envelope(const struct smtp_session *s, const stru
                        .release_ms = e->options.release_ms,
                        .seal_bytes_max = (size_t)u64_minus(SMTP_TARGET_BYTES_MAX, e->bytes)};
     if (e->user != NULL) {
-        m.kind = SUBMIT_USER;
+        m.kind = OUTGOING_SUBMISSION;
         m.submitter = e->user;
         m.charged = s->account;
     }
@@ -67,7 +66,7 @@ void smtp_send_set_origin(const struct smtp_session *s, Pb__Origin *origin, Pb__
 {
     struct submit m = submit_of_envelope(s, NULL, NULL);
     if (s->authenticated) { /* the envelope has its user only if it needs the queue */
-        m.kind = SUBMIT_USER;
+        m.kind = OUTGOING_SUBMISSION;
         m.submitter = s->account.name;
     }
     submit_set_origin(&m, origin, op);
@@ -273,19 +272,17 @@ static enum err refuse_for_hold(struct smtp_envelope *e, const char *reason)
     return ERR_THROTTLED;
 }
 
-/* Copies for other customers' mailboxes cannot be held, so a held sender's message with such copies is refused. Storage
- * checks the account's hold, and this function checks the tenant's. */
+/* Copies for other customers' mailboxes cannot be held, so a held sender's message with such copies is refused. */
 static enum err commit_counted(struct smtp_session *s, struct submit *m, Pb__OpSend *op, struct upload *upload,
                                const Pb__OpSendResult **out)
 {
     const char *reason;
-    bool tenant_held;
-    TRY(tenant_hold_find(s->cfg->backend, s->account.name, &tenant_held));
-    if (tenant_held) {
-        return refuse_for_hold(&s->envelope, QUEUE_TENANT_HOLD_REASON);
+    enum err e = submit_add_counted(m, s->envelope.n_counted);
+    if (m->refusal != NULL) {
+        return refuse_for_hold(&s->envelope, m->refusal);
     }
-    m->mails[0]->local_recipients = s->envelope.n_counted;
-    const enum err e = submit_commit(m, op, upload, 0, out);
+    TRY(e);
+    e = submit_commit(m, op, upload, 0, out);
     if (e != ERR_THROTTLED) {
         return e;
     }

@@ -7,6 +7,7 @@
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/remote.h"
 #include "storage/method/read.h"
+#include "storage/queue/hold.h"
 
 static enum err describe_active(const struct store *s, struct account_id a, struct arena *arena, Pb__ScriptInfo *out)
 {
@@ -65,6 +66,7 @@ static enum err script_read_run(struct read_context *rc, const ProtobufCMessage 
     struct store s = method_store(rc);
     struct account_row row;
     struct folder_namespace names;
+    struct hold hold;
     Pb__ScriptInfo info;
     Pb__ReadScriptResult answer = PB__READ_SCRIPT_RESULT__INIT;
     TRY(account_get_live(&s, a, &row));
@@ -80,6 +82,8 @@ static enum err script_read_run(struct read_context *rc, const ProtobufCMessage 
         TRY(attach_script_piece(&s, req, &info, attach));
     }
     TRY(secret_namespace(&s, a, &names));
+    TRY(hold_get(&s, a, &hold));
+    answer.held = hold.on;
     answer.script = &info;
     answer.folder_namespace = namespace_message(names);
     return pb_pack(&answer.base, meta);

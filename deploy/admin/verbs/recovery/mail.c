@@ -66,7 +66,7 @@ static enum err letter_queue(struct verb *v, const struct letter *l, const struc
     TRY_ALLOC(typed);
     TRY(mail_address_to_ascii(&v->arena, slice_str(typed), &from));
     TRY(message_write(v, l, from, &message));
-    const struct submit_text t = {.kind = SUBMIT_NOTICE,
+    const struct submit_text t = {.kind = OUTGOING_NOTICE,
                                   .id = l->id.text,
                                   .reverse_path = "",
                                   .originator = l->about->user.name,

@@ -1,11 +1,9 @@
 #include "deploy/admin/verbs/recovery/rate.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "frontend/auth/credentials_token.h"
-#include "frontend/backend/tenant_hold.h"
-#include "frontend/mail/send_limits.h"
+#include "frontend/mail/policy/outgoing.h"
 #include "proto/base/clock.h"
 #include "proto/base/hex.h"
 #include "proto/base/piece.h"
@@ -61,21 +59,20 @@ static enum err rate_take(struct verb *v, const struct rate *rate, char *key)
 
 static enum err sending_limits_take(struct verb *v, const struct verb_user_row *user)
 {
-    struct account_ref account = {.id = user->account, .shard = user->shard};
-    struct backend *backend;
-    bool held;
-    snprintf(account.name, sizeof(account.name), "%s", user->name);
-    TRY(verb_backend(v, &backend));
-    TRY(tenant_hold_find(backend, user->name, &held));
-    enum err e = ERR_THROTTLED;
-    if (!held) {
-        e = send_limits_take_one(backend, &account);
+    struct submit_config cfg = {.backend = NULL};
+    const struct outgoing_mail link = {.cfg = &cfg,
+                                       .kind = OUTGOING_INVITATION,
+                                       .originator = user->name,
+                                       .account = user->account,
+                                       .shard = user->shard};
+    const char *refusal;
+    TRY(verb_backend(v, &cfg.backend));
+    TRY(outgoing_refusal(&link, &refusal));
+    if (refusal == NULL) {
+        return OK;
     }
-    if (e == ERR_THROTTLED) {
-        verb_code(v, "sending_limit");
-        return verb_fail(v, e, NULL, "the user's outgoing mail is held, or a sending limit is reached");
-    }
-    return e;
+    verb_code(v, "sending_limit");
+    return verb_fail(v, ERR_THROTTLED, NULL, "the user's outgoing mail is held, or a sending limit is reached");
 }
 
 /* Each customer has its own count of a recipient, so none can use up another's. */

@@ -7,8 +7,8 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "frontend/backend/settings.h"
-#include "frontend/backend/tenant_hold.h"
 #include "proto/mail/queue.h"
+#include "proto/mail/queue_forward.h"
 
 #define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)
 #define STATES_OF_MAIL (STATE(READY) | STATE(WAITING) | STATE(SENDING) | STATE(HELD))

@@ -132,10 +132,13 @@ enum err verb_queue_tenant_scope(struct verb *v, Pb__QueueScope **out)
     const Pb__Tenant *t;
     TRY(verb_require(v, FEATURE_TENANT_HOLD)); /* An older node would ignore the filter, and select all mail. */
     TRY(verb_missing(v, verb_tenant_get(v, tenant, &t), tenant, VERB_NO_TENANT));
+    struct verb_principal owner = {.role = ROLE_TENANT, .tenant_id = t->id};
     if (t->counts->domains > SENDERS_DOMAINS_MAX) {
-        return scope_new(v, &(struct verb_principal){.role = ROLE_PROVIDER}, out);
+        owner.role = ROLE_PROVIDER;
     }
-    return scope_new(v, &(struct verb_principal){.role = ROLE_TENANT, .tenant_id = t->id}, out);
+    TRY(scope_new(v, &owner, out));
+    (*out)->tenant = t->id;
+    return OK;
 }
 
 struct tenant_domain {
@@ -171,7 +174,9 @@ enum err verb_queue_tenant_narrow(struct verb *v, const Pb__QueueFilter *filter,
         if (asks_alias) {
             TRY(tenant_domain_ask(v, alias, &forwarder));
         }
-        if (sender.is_owned || (asks_alias && forwarder.is_owned)) {
+        const bool by_id = filter->senders->with_forwards &&
+                           queue_message_is_forwarded_by(io->items[i]->message, filter->senders->tenant);
+        if (sender.is_owned || (asks_alias && forwarder.is_owned) || by_id) {
             io->items[kept++] = io->items[i];
         }
     }

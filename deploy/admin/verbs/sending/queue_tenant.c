@@ -1,6 +1,6 @@
 /* Holds and releases a tenant. A setting in the directory makes frontends queue the tenant's new mail as held
- * (frontend/backend/tenant_hold.h), and queue_change.c sweeps all shards for the mail that is queued already. Repeating
- * an interrupted command completes it. */
+ * (frontend/mail/policy/outgoing.h), and queue_change.c sweeps all shards for the mail that is queued already.
+ * Repeating an interrupted command completes it. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -9,9 +9,10 @@
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/sending/queue_change.h"
-#include "frontend/backend/tenant_hold.h"
+#include "frontend/mail/policy/outgoing.h"
 #include "proto/base/clock.h"
 #include "proto/mail/queue.h"
+#include "proto/mail/queue_forward.h"
 
 static bool is_release(const struct queue_change *ch)
 {
@@ -29,7 +30,7 @@ bool verb_queue_changes_tenant(const struct queue_change *ch)
 /* Returns whether the item is incoming mail for a relayed domain. A tenant's hold does not stop such mail. */
 static bool is_relayed(const Pb__QueueItem *item)
 {
-    return tenant_hold_spares_relayed(item->message->originator, item->parcel->rcpts[0]->address);
+    return outgoing_is_relayed(item->message->originator, item->parcel->rcpts[0]->address);
 }
 
 /* A release ends only the tenant's hold, and leaves mail alone that is held for another reason. A hold also covers the
@@ -70,34 +71,17 @@ static enum err lost_domain_blocks(struct verb *v, struct shard_id shard, const 
     return OK;
 }
 
-/* Sets *out to whether the item's sender, or an address that forwards the item, belongs to a tenant on hold. */
-static enum err tenants_are_held(struct verb *v, const Pb__QueueItem *item, bool *out)
-{
-    struct backend *backend;
-    const Pb__QueueMessage *m = item->message;
-    const char *recipient = item->parcel->rcpts[0]->address;
-    *out = false;
-    TRY(verb_backend(v, &backend));
-    if ((m->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REMOTE)) == 0) {
-        TRY(tenant_hold_find(backend, m->originator, out));
-    } else if (queue_message_is_forward(m)) {
-        TRY(tenant_hold_find_forward(backend, m->originator, recipient, out));
-    }
-    if (*out) {
-        return OK;
-    }
-    return tenant_hold_find_forward(backend, queue_message_other_alias(m), recipient, out);
-}
-
 enum err verb_queue_tenant_blocks(struct verb *v, struct shard_id shard, struct queue_change *ch,
                                   const Pb__QueueItem *item, bool *out)
 {
+    struct backend *backend;
     const bool is_named = ch->filter.id[0] != '\0' || (ch->filter.senders != NULL && !ch->whole_tenant);
     *out = ch->whole_tenant && !tenant_sweep_selects(ch, item);
     if (*out || !is_release(ch) || is_named || item->state == PB__QUEUE_ITEM__STATE__NOTICE) {
         return OK;
     }
-    TRY(tenants_are_held(v, item, out));
+    TRY(verb_backend(v, &backend));
+    TRY(outgoing_queued_is_held(backend, item->message, item->parcel->rcpts[0]->address, out));
     if (!*out && !ch->whole_tenant && (item->message->flags & QUEUE_FLAG_FORWARDED) == 0 &&
         strcmp(item->held, QUEUE_TENANT_HOLD_REASON) == 0) {
         TRY(lost_domain_blocks(v, shard, ch, item, out));
