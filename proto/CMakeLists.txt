@@ -13,7 +13,7 @@ foreach(dictionary ${dictionaries})
 endforeach()
 pb_library(pb_tls DIRS proto/tls LINK pb_base pb_boringssl)
 pb_library(pb_encryption DIRS proto/encryption LINK pb_base pb_boringssl)
-pb_library(pb_rpc DIRS proto/rpc proto/rpc/links proto/rpc/transport proto/rpc/tls proto/cluster proto/mail LINK pb_base pb_schema pb_tls ${NNG_ARCHIVE})
+pb_library(pb_rpc DIRS proto/rpc proto/rpc/links proto/rpc/transport proto/rpc/tls proto/cluster proto/mail proto/settings LINK pb_base pb_message pb_schema pb_tls ${NNG_ARCHIVE})
 # These calls within libnng go through nng_patch.c, nng_dial.c and nng_tasks.c in rpc/transport. The linker reads libnng, which refers to them
 # and to the TLS engine, after pb_rpc, so they are asked for by name.
 foreach(symbol nng_stream_send nng_stream_recv nni_aio_begin nni_task_abort nni_posix_pfd_init nni_resolv_ip nni_plat_ncpu

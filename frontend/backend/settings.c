@@ -5,7 +5,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/mail/setting_kind.h"
+#include "proto/settings/setting_kind.h"
 #include "proto/message/mail_address.h"
 
 #define KEY_BYTES_MAX 512

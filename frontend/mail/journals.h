@@ -6,7 +6,7 @@
  * They fail as backend_call does, and with ERR_LIMIT when the copies would not fit. */
 #pragma once
 
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 #include "proto/schema/setting.pb-c.h"
 
 struct journal_copy {

@@ -2,7 +2,7 @@
  * block the fiber, and fail as backend_call does. */
 #pragma once
 
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 
 /* Counts the targets of one address. Another customer's alias or forward counts as one recipient. */
 struct local_count {

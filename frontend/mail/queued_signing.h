@@ -3,7 +3,7 @@
 #pragma once
 
 #include "frontend/mail/spool/spooled_message.h"
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 
 /* Whether queued_signing_finish has anything to do. Fails as settings_get does. */
 MUST_CHECK enum err queued_signing_is_due(const struct submit_config *cfg, const Pb__QueueMessage *m, bool *out);

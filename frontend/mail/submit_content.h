@@ -5,7 +5,7 @@
  * Only on a fiber. Calls that name a domain or end the message block, and fail as those of dkim.h do. */
 #pragma once
 
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 
 struct dkim_message;
 struct spooled_message;

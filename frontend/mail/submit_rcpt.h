@@ -1,7 +1,7 @@
 /* The recipients of a message, as the queue takes them. Texts lie in the arena. */
 #pragma once
 
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 
 struct journals;
 

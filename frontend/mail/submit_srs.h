@@ -1,7 +1,7 @@
 /* Where mail to one of our SRS addresses goes (frontend/sign/srs.h). Only automatic mail may be passed on that way. */
 #pragma once
 
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 
 /* The two differ only at the address of a private forward, whose bounces go to the mailbox of its owner. */
 enum submit_srs_mail { SUBMIT_SRS_BOUNCE, SUBMIT_SRS_REPLY };

@@ -1,7 +1,7 @@
 /* Sends the mail of a report, once however many frontends try. */
 #pragma once
 
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 #include "frontend/report/report.h"
 #include "frontend/report/report_address.h"
 

@@ -3,7 +3,7 @@
 
 #include "frontend/mail/local_dmarc.h"
 #include "frontend/mail/spool/spooled_message.h"
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 #include "frontend/sieve/sieve.h"
 
 /* One for a process. It is only read. */

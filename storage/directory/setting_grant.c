@@ -1,7 +1,7 @@
 #include "storage/directory/setting_grant.h"
 
 #include "proto/base/piece.h"
-#include "proto/mail/setting_kind.h"
+#include "proto/settings/setting_kind.h"
 #include "proto/message/idn.h"
 
 static struct setting_rights rights_of_caller(const struct grant_context *g, Pb__SettingKind id)

@@ -2,7 +2,7 @@
  * a domain or a user exists only as long as that owner does. */
 #pragma once
 
-#include "proto/mail/setting_kind.h"
+#include "proto/settings/setting_kind.h"
 #include "storage/directory/directory.h"
 
 #define DIR_SETTING_BUCKETS 64

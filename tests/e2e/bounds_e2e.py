@@ -54,7 +54,7 @@ CONSTANTS = {
     "members of a list": ("storage/directory/directory.h", "DIR_LIST_MEMBERS_MAX"),
     "targets of a forward that an administrator sets with `alias add`": ("storage/directory/directory.h", "DIR_TARGETS_MAX"),
     "rules of a user": ("deploy/admin/verbs/sieve/rule_script.h", "RULES_MAX"),
-    "blocked and allowed senders of a user": ("proto/mail/setting_kind.h", "SETTING_BYTES_MAX"),
+    "blocked and allowed senders of a user": ("proto/settings/setting_kind.h", "SETTING_BYTES_MAX"),
     "application passwords of a user": ("proto/mail/login.h", "APP_PASSWORDS_MAX"),
 }
 

@@ -352,6 +352,27 @@ class Creators(Case):
         self.operator.patch(f"/domains/{self.domain}", {"move": True, "tenant": tenant})
         self.assert_suspended(token, "creator_lacks_role")
 
+    def test_a_restored_user_gets_the_role_back_from_a_caller_who_could_grant_it(self):
+        token, own, user = self.created("tenant", self.tenant), self.token("user", self.ann), f"/users/{self.ann}"
+        self.provider.delete(user)
+        self.assertEqual(self.alive(token, own), [False, False])
+        self.provider.post(user + "/restore", {"to": f"anna@{self.domain}"})
+        self.assertEqual((self.alive(token, own), self.sign_in(f"anna@{self.domain}").me["role"]), ([True, True], "tenant"))
+        self.provider.delete(f"/users/anna@{self.domain}")
+        restored = self.token("domain", self.domain).post(f"/users/anna@{self.domain}/restore")
+        self.assertIn("role is not restored", restored["warnings"][0])
+        self.assertEqual((self.alive(token, own), self.sign_in(f"anna@{self.domain}").me["role"]), ([False, True], "user"))
+
+    def test_an_invitation_ends_when_its_token_no_longer_reaches_the_user(self):
+        token = self.created("provider")
+        near, far = (self.invitation(token, user) for user in (self.user_add(f"new@{self.domain}"), self.order()[2]))
+        self.appoint("tenant", self.tenant)
+        self.stranger.post("/recovery/check", near)
+        self.stranger.post("/recovery/check", far, 401)
+        self.assertIn(token.made["id"], str(self.provider.post(f"/users/{self.ann}/leave", {"dry_run": True})["warnings"]))
+        self.appoint("tenant", self.tenant, read_only=True)
+        self.stranger.post("/recovery/check", near, 401)
+
     def test_only_a_higher_role_makes_a_token_independent(self):
         tenant = self.token("tenant", self.tenant)
         for n, (role, scope, equal, higher) in enumerate((("domain", self.domain, self.token("domain", self.domain), tenant),

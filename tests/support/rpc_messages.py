@@ -78,8 +78,9 @@ def connect(host: str, port: int, identity: str) -> ssl.SSLSocket:
 
 
 class Node:
-    def __init__(self, host: str, port: int, identity: str) -> None:
-        self.caller = rpc_wire.Caller(connect(host, port, identity))
+    def __init__(self, host: str, port: int, identity: str | None) -> None:
+        """Without an identity, the connection has no TLS."""
+        self.caller = rpc_wire.Caller(connect(host, port, identity) if identity else socket.create_connection((host, port), timeout=60))
         self.close = self.caller.s.close
 
     def call(self, method: str, fields: dict, shard: int = 0, account: int = 0, front: bytes = b"", **more) -> Reply:

@@ -58,6 +58,7 @@ EDGES = {
     **layers("proto/rpc/", ["proto/base/", "proto/schema/", "proto/tls/"], "tls", "transport", "links"),
     "proto/rpc/": ["proto/base/", "proto/schema/", "proto/tls/", "proto/rpc/"],
     "proto/cluster/": ["proto/base/", "proto/schema/", "proto/cluster/"],
+    "proto/settings/": ["proto/base/", "proto/schema/", "proto/message/mail_address.h", "proto/cluster/level.h", "proto/mail/", "proto/settings/"],
     "proto/mail/": ["proto/base/", "proto/schema/", "proto/rpc/transport/frame.h", "proto/mail/"],
     # The floors of replication, from the bottom. A group knows nothing of copies and of the volume that drives it.
     "replication/log/": ["proto/base/", "replication/log/"],
@@ -137,7 +138,7 @@ EDGES = {
     "frontend/filter/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/spool/spooled_message.h", "frontend/dns/",
                          "frontend/http/", "frontend/verify/verdict.h", "frontend/filter/"],
     "frontend/report/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/verify/",
-                         "frontend/route/sts_policy.h", "frontend/mail/submit", "frontend/report/"],
+                         "frontend/route/sts_policy.h", "frontend/mail/submit", "frontend/mail/policy/", "frontend/report/"],
     "frontend/route/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/", "frontend/route/"],
     "frontend/http/": ["proto/", "frontend/net/", "frontend/dns/", "frontend/http/"],
     "frontend/s3/": ["proto/", "frontend/net/", "frontend/dns/endpoint.h", "frontend/http/", "frontend/s3/"],
@@ -161,8 +162,8 @@ EDGES = {
     READERS + "maildir/": MAILDIR + [READERS + "mail_reader.h", READERS + "maildir/"],
     **layers(VERBS, BELOW_VERBS, "context", "calls json", "directory", "access"),
     VERBS: RUNNER,
-    **layers(VERBS, RUNNER, "accounts aliases sending health webhooks", "logins sieve cluster archive journal", "tokens suspended", "users",
-             "domains recovery expunge", "tenants", "apply", "import leave", "cmd"),
+    **layers(VERBS, RUNNER, "accounts aliases sending health webhooks", "logins sieve cluster archive journal", "tokens suspended",
+             "transition", "users", "domains recovery expunge", "tenants", "apply", "import leave", "cmd"),
     # The count looks for the readers' mistakes, so it has none of their code for folders.
     MIGRATION + "count/": ["proto/", MIGRATION + "count/", READERS + "maildir/format/pattern.h", READERS + "maildir/format/octets.h",
                            READERS + "maildir/files/tree.h", READERS + "protocols/imap_client.h"],

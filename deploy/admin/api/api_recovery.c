@@ -11,6 +11,7 @@
 #include "deploy/admin/verbs/recovery/mail.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/tokens/totp.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/credentials.h"
 #include "proto/message/mail_address.h"
 
@@ -265,7 +266,12 @@ static enum err password_run(struct verb *v)
         return link_refuse(v);
     }
     TRY(e);
-    (void)!verb_recovery_prune(v, s.of.user.name); /* After a failure, the next change deletes them. */
+    /* The password is set, so these steps cannot fail the request. The links and the address count no more. */
+    if (s.link->kind == LINK_INVITATION) {
+        (void)!verb_transition_finish(
+            v, &(struct verb_transition){.kind = TRANSITION_USER_HANDOVER, .name = s.of.user.name});
+    }
+    (void)!verb_recovery_prune(v, s.of.user.name);
     const Pb__Credentials *old = s.of.user.row->credentials;
     if (old->argon2id.len + old->crypt.len > 0) {
         verb_recovery_mail_notice(v, &s.of, "changed", "");

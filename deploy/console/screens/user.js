@@ -69,12 +69,10 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
     /** @param {[{retention_ms: number}, import('./warnings.js').Warned]} answers */
     remove: ([{ retention_ms }, effect]) => formDialog({
       title: rich('common.remove_question', { name: text(address) }), submit: t('user.remove'), message: t('user.removed'), danger: true,
-      save: (values) => api.delete(route, { from_aliases: values.flag('from_aliases') || undefined }),
+      save: () => api.delete(route),
       done: () => location.replace('#/users'),
     }, h('p', {}, t('user.remove_effect')), warnings(effect),
     aliases.length > 0 && notice('warn', rich('user.remove_aliases', { aliases: texts(aliases.map((a) => a.alias)) })),
-    checkbox('from_aliases', t('user.take_off'), aliases.length > 0,
-      t('user.take_off_hint')),
     retention_ms ? muted(t('user.restorable', { duration: duration(retention_ms / 1000) })) : notice('warn', t('user.erased'))),
   };
 }

@@ -37,7 +37,7 @@ enum outgoing_restricted {
     RESTRICTED_CHECKED_AT_LOGIN, /* Submission has refused such a user, and mail that it has accepted still leaves. */
     RESTRICTED_REFUSE,
     RESTRICTED_REFUSE_LOGIN,   /* The session's network, application password or master user must allow it too. */
-    RESTRICTED_REFUSE_EDITABLE /* It is refused if the user can change its text in the console. */
+    RESTRICTED_REFUSE_EDITABLE /* It is refused if the user has written its text, or can change it in the console. */
 };
 
 enum outgoing_limits {
@@ -166,14 +166,20 @@ static enum err originator_is_disabled(const struct outgoing_mail *m, struct are
 }
 
 /* MX frontends and relays cannot read access restrictions, but the answer for a user's own address has the protocols
- * that are denied. The away reply of a user who cannot sign in is left to administrators, so it is sent. */
+ * that are denied. An administrator's away reply is sent for a user who cannot sign in to change it. */
 static enum err user_may_submit(const struct outgoing_mail *m, bool *out)
 {
     const Pb__ResolvedTarget *user;
+    const Pb__Setting *away = NULL;
     SCOPED_ARENA(arena, LOOKUP_ARENA_BYTES);
     TRY(user_resolve(m->cfg->backend, m->originator, &arena, &user));
     *out = user == NULL || (user->denied_protocols & LOGIN_SUBMISSION) == 0;
     if (*out || rule_of(m)->restricted != RESTRICTED_REFUSE_EDITABLE) {
+        return OK;
+    }
+    TRY(settings_get_of_user(m->cfg->backend, PB__SETTING_KIND__SETTING_VACATION, user->name, m->account, &arena,
+                             &away));
+    if (away != NULL && away->vacation->by_user) {
         return OK;
     }
     *out = (user->denied_protocols & LOGIN_CONSOLE) != 0;

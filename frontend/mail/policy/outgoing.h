@@ -5,7 +5,7 @@
  * queue a row waits, and against whose limits it counts. */
 #pragma once
 
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 
 /* Each kind of mail has one row, which must have all columns. outgoing.c defines their values.
  *

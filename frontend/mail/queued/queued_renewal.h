@@ -2,7 +2,7 @@
 #pragma once
 
 #include "frontend/mail/spool/spooled_message.h"
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 
 /* Appends the fields that replace `old`, our signatures of the unchanged message. `mail` is the whole changed message
  * without them. `requested` is the QueueSigning with which an MX frontend has queued the message, or NULL. Fails as

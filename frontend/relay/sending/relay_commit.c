@@ -1,6 +1,6 @@
 #include "frontend/relay/sending/relay_commit.h"
 
-#include "frontend/mail/send_limits.h"
+#include "frontend/mail/policy/send_limits.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

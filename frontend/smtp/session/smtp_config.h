@@ -6,7 +6,7 @@
 
 #include "frontend/auth/auth.h"
 #include "frontend/backend/backend.h"
-#include "frontend/mail/submit_config.h"
+#include "frontend/mail/policy/submit_config.h"
 #include "frontend/sign/dkim.h"
 #include "frontend/smtp/syntax/smtp_dot.h"
 #include "proto/base/clock.h"

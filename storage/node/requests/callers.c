@@ -3,7 +3,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
-#include "proto/mail/setting_kind.h"
+#include "proto/settings/setting_kind.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"

@@ -526,6 +526,7 @@ static enum err level_check(struct verb *v)
 static enum err import_write(struct verb *v, struct verb_import *job, struct summary *io_summary)
 {
     job->progress = (struct verb_progress){.what = "users renamed"};
+    v->declarations = (struct verb_declarations){verb_import_declares, job};
     TRY(verb_import_rename(v, job, &job->renames_done));
     if (job->renames_done) {
         job->set.no_notes = true;

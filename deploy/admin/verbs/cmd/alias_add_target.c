@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/aliases/alias_targets.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/verb.h"
 
 static enum err add_target_edit(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,
@@ -12,7 +13,8 @@ static enum err alias_add_target_run(struct verb *v)
 {
     const char *address;
     struct verb_targets old;
-    return verb_alias_targets_change(v, add_target_edit, &address, &old);
+    TRY(verb_alias_targets_change(v, add_target_edit, &address, &old));
+    return verb_transition_alias_stored(v, address, old.n);
 }
 
 VERB(alias_add_target) = {

@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/aliases/alias_targets.h"
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/verb.h"
 
 static const struct verb_param alias_remove_target_params[] = {
@@ -15,12 +16,17 @@ static const struct verb_cell alias_remove_target_fields[] = {
     {NULL},
 };
 
+struct targets_removal {
+    char *name;
+    size_t left;
+};
+
 static enum err remove_target_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made,
                                    void *user)
 {
     const struct verb_texts texts = verb_texts(v, "target");
     const struct verb_targets given = {texts.list, texts.n};
-    size_t *out_left = user;
+    struct targets_removal *removal = user;
     struct verb_targets unknown;
     TRY(verb_alias_removable(v, old));
     TRY(verb_targets_minus(v, &given, old, &unknown));
@@ -29,20 +35,19 @@ static enum err remove_target_edit(struct verb *v, const struct verb_targets *ol
                             "%s is not a target of this alias or forward", unknown.list[0]);
     }
     TRY(verb_targets_minus(v, old, &given, made));
-    *out_left = made->n;
-    return OK;
+    removal->left = made->n;
+    return made->n == 0 ? verb_transition_free_alias(v, removal->name) : OK;
 }
 
 static enum err alias_remove_target_run(struct verb *v)
 {
-    char *name;
-    size_t left = 0;
-    TRY(verb_name(v, verb_text(v, "address"), &name));
-    TRY(verb_alias_change(v, name, remove_target_edit, &left));
-    VERB_FIELDS(v, {"left", .number = left});
-    if (left == 0) {
+    struct targets_removal removal = {.left = 0};
+    TRY(verb_name(v, verb_text(v, "address"), &removal.name));
+    TRY(verb_alias_change(v, removal.name, remove_target_edit, &removal));
+    VERB_FIELDS(v, {"left", .number = removal.left});
+    if (removal.left == 0) {
         verb_say(v, "%s: no target is left, so the alias was removed", verb_text(v, "address"));
-        verb_freed_address_warn(v, name);
+        verb_freed_address_warn(v, removal.name);
     }
     return OK;
 }

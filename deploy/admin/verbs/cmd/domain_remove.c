@@ -22,7 +22,6 @@ static enum err domain_contents_remove(struct verb *v, struct verb_domain_state 
     return e;
 }
 
-/* A tenant's identities for the domain are cut before it goes, and again when the tenant can add no more. */
 static enum err domain_remove_run(struct verb *v)
 {
     struct verb_domain_state s;
@@ -30,12 +29,7 @@ static enum err domain_remove_run(struct verb *v)
     TRY(verb_precondition(v, true, verb_domain_version(&s)));
     TRY(verb_ties_check(v, s.name, VERB_NO_KEEPER));
     TRY(domain_contents_remove(v, &s));
-    if (s.hosted.tenant == 0) {
-        return verb_domain_drop(v, &s.hosted);
-    }
-    TRY(verb_ties_cut(v, s.name, VERB_NO_KEEPER));
-    TRY(verb_domain_drop(v, &s.hosted));
-    return verb_ties_cut(v, s.name, VERB_NO_KEEPER);
+    return verb_domain_drop(v, &s.hosted);
 }
 
 VERB(domain_remove) = {

@@ -12,7 +12,6 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/domains/relayed.h"
-#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/logins/masters.h"
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/tenants/owner.h"
@@ -20,13 +19,12 @@
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/leaver.h"
-#include "deploy/admin/verbs/users/remove.h"
 #include "deploy/admin/verbs/users/rename.h"
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
-#include "storage/directory/settings.h"
 
 #define USERS PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS
 #define ALIASES PB__READ_DIRECTORY_LIST__WHAT__ALIASES
@@ -70,6 +68,7 @@ struct batch {
 
 struct renaming {
     struct verb_rename names;
+    struct verb_transition transition;
     const char *old_domain; /* in `names` */
     const char *new_domain;
     bool merges;       /* the new domain was there before */
@@ -222,7 +221,12 @@ static enum err names_check(struct verb *v, struct renaming *r)
     bool limited;
     TRY(arrival_plan(v, r, &limited));
     TRY(verb_transfer_check_rename(v, &r->arrival, &r->names));
-    TRY(verb_addresses_free_guard(v, r->old_domain));
+    r->transition = (struct verb_transition){.kind = TRANSITION_DOMAIN_RENAME,
+                                             .name = r->old_domain,
+                                             .new_name = r->new_domain,
+                                             .move = r->move,
+                                             .keeps_name = r->names.keep_old};
+    TRY(verb_transition_check(v, &r->transition));
     /* A customer's rename changes no other owner's alias domain, and none comes to lead to another customer. */
     if ((verb_is_scoped(v) && !r->names.keep_old) || leaves_tenant(r)) {
         TRY(verb_ties_check(v, r->old_domain, r->arrival.to));
@@ -392,57 +396,6 @@ static enum err relayed_copy(struct verb *v, const struct renaming *r)
     return verb_relayed_list_change(v, r->new_domain, verb_set_add, &names);
 }
 
-/* A login URL or an issuer can let anybody into any account of its domain. */
-static bool opens_strangers_accounts(const struct renaming *r, Pb__SettingKind kind)
-{
-    return !r->keeps_anyone &&
-           (kind == PB__SETTING_KIND__SETTING_LOGIN_URL || kind == PB__SETTING_KIND__SETTING_DOMAIN_ISSUER);
-}
-
-/* In a merge, these settings must not spread to the users that the new domain already has. A tenant's rules must not
- * delete or copy another tenant's mail either. */
-static bool changes_strangers_accounts(const struct renaming *r, Pb__SettingKind kind)
-{
-    if (kind == PB__SETTING_KIND__SETTING_AUTOEXPUNGE || kind == PB__SETTING_KIND__SETTING_JOURNAL) {
-        return !r->keeps_anyone || leaves_tenant(r);
-    }
-    return !r->keeps_anyone && kind == PB__SETTING_KIND__SETTING_ACCESS;
-}
-
-/* Certificates are for the old domain's names. Masters follow the users, and go ahead of them only into a domain that
- * is theirs alone. */
-static bool is_copied(const struct renaming *r, const struct setting_kind *k)
-{
-    return (k->forms & SETTING_FORM_DOMAIN) != 0 && k->id != PB__SETTING_KIND__SETTING_ACME_DOMAIN &&
-           k->id != PB__SETTING_KIND__SETTING_DOMAIN_RENAME &&
-           (k->id != PB__SETTING_KIND__SETTING_DOMAIN_MASTERS || r->record.whole);
-}
-
-static enum err settings_copy(struct verb *v, const struct renaming *r)
-{
-    TRY(relayed_copy(v, r));
-    SETTING_KINDS_FOREACH (k) {
-        Pb__Setting *setting = NULL;
-        if (is_copied(r, k)) {
-            TRY(verb_setting_get(v, k->id, r->old_domain, &setting));
-        }
-        if (setting != NULL && opens_strangers_accounts(r, k->id)) {
-            verb_warn(v,
-                      "the new domain %s already has users of its own, so the %s (the setting for external "
-                      "authentication) is not copied to it from the old domain %s",
-                      r->new_domain, setting->login_url != NULL ? "login URL" : "issuer", r->old_domain);
-        } else if (setting != NULL && changes_strangers_accounts(r, k->id)) {
-            verb_warn(
-                v, "the new domain %s has other users or another owner, so the `%s` setting of %s is not copied to it",
-                r->new_domain, protobuf_c_message_descriptor_get_field(&pb__setting__descriptor, k->id)->name,
-                r->old_domain);
-        } else if (setting != NULL) {
-            TRY(verb_setting_copy(v, setting, r->new_domain));
-        }
-    }
-    return OK;
-}
-
 /* Users who have moved send with their new addresses while the others are still to come. */
 static enum err senders_copy(struct verb *v, const struct renaming *r)
 {
@@ -477,7 +430,10 @@ static enum err user_move(struct verb *v, size_t i, void *user)
     const char *name;
     TRY(verb_rename_address(v, &r->names, m->name, &name));
     TRY(verb_rename_init(v, m->name, name, &names));
+    struct verb_transition t = {
+        .kind = TRANSITION_USER_RENAME, .name = names.from, .new_name = names.to, .move = r->move, .with_domain = true};
     TRY(verb_rename_in_directory(v, &names, m->shard, m->account));
+    TRY(verb_transition_finish(v, &t));
     return account_tell(v, r, name, m);
 }
 
@@ -567,23 +523,23 @@ static enum err rename_begin(struct verb *v, struct renaming *r)
     return record_begin(v, r);
 }
 
-/* The users' grants for their former tenant's domains end, as when a domain moves. */
-static enum err owner_change_finish(struct verb *v, const struct renaming *r)
+static enum err masters_follow(struct verb *v, const struct renaming *r)
 {
-    if (leaves_tenant(r)) {
-        TRY(verb_ties_cut(v, r->new_domain, r->move.to));
-    }
-    return verb_move_warn(v, r->old_domain, r->move, r->users);
-}
-
-/* The users' journals have followed them, but end if the new domain has another tenant. */
-static enum err journals_end(struct verb *v, const struct renaming *r)
-{
-    size_t ended;
-    if (verb_require(v, FEATURE_JOURNAL) != OK) {
+    if (!verb_transition_carries(&r->transition, setting_kind_of(PB__SETTING_KIND__SETTING_DOMAIN_MASTERS))) {
         return OK;
     }
-    return verb_journal_end_users(v, r->new_domain, &ended);
+    return verb_masters_follow(v, r->old_domain, r->new_domain);
+}
+
+/* Other customers' rights for a domain that is renamed aside stay, since they mean its real owner (tenants/yield.h). */
+static enum err old_domain_remove(struct verb *v, const struct renaming *r)
+{
+    struct verb_transition removal = {.kind = TRANSITION_DOMAIN_REMOVAL, .name = r->old_domain};
+    if (!verb_renames_aside(v)) {
+        TRY(verb_transition_begin(v, &removal));
+    }
+    verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain), "");
+    return domain_set(v, r->old_domain, true);
 }
 
 /* The removal of the old domain ends the record too. */
@@ -591,8 +547,7 @@ static enum err rename_finish(struct verb *v, struct renaming *r)
 {
     if (!r->names.keep_old) {
         TRY(batches_run(v, r, ALIASES, leftover_choose, leftover_drop));
-        verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain), "");
-        return domain_set(v, r->old_domain, true);
+        return old_domain_remove(v, r);
     }
     if (r->names.of_domain == NULL) {
         return OK;
@@ -602,24 +557,27 @@ static enum err rename_finish(struct verb *v, struct renaming *r)
 
 static enum err domain_rename(struct verb *v, struct renaming *r)
 {
+    VERB_CARRYING_SETTINGS(v);
     TRY(verb_require(v, FEATURE_ACCOUNTS));
     TRY(verb_rename_check_domain(v, r->old_domain));
     TRY(other_rename_check(v, r, r->old_domain, r->new_domain));
     TRY(other_rename_check(v, r, r->new_domain, r->old_domain));
     TRY(names_check(v, r));
     TRY(anyone_decide(v, r));
+    r->transition.merges = r->names.merges = r->merges && !r->keeps_anyone;
     TRY(rename_begin(v, r));
     r->begun = true;
-    TRY(settings_copy(v, r));
+    TRY(relayed_copy(v, r));
+    TRY(verb_transition_begin(v, &r->transition));
     TRY(senders_copy(v, r));
     TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_move, r));
     TRY(batches_run(v, r, USERS, user_choose, user_move));
     TRY(verb_departures_finish(v));
     TRY(verb_rename_references(v, &r->names));
     TRY(verb_share_follow(v, r->old_domain, r->new_domain));
-    TRY(verb_masters_follow(v, r->old_domain, r->new_domain, !r->keeps_anyone));
-    TRY(owner_change_finish(v, r));
-    TRY(journals_end(v, r));
+    TRY(masters_follow(v, r));
+    TRY(verb_transition_finish(v, &r->transition));
+    TRY(verb_move_warn(v, r->old_domain, r->move, r->users));
     return rename_finish(v, r);
 }
 

@@ -2,7 +2,6 @@
 
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/leave/leave.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/users/memberships.h"
@@ -91,8 +90,7 @@ static enum err leaver_find(struct verb *v, struct verb_leave *l)
     l->user = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
     snprintf(l->user.name, sizeof(l->user.name), "%s", user->name);
     if (l->remove) {
-        TRY(verb_journal_target_guard(v, user));
-        return verb_address_free_guard(v, "address", l->user.name);
+        return verb_user_removal_check(v, "address", l->user.name);
     }
     return verb_administrator_guard(v, "address", l->user.name);
 }
@@ -102,18 +100,18 @@ static enum err leave_steps(struct verb *v, struct verb_leave *l)
 {
     const struct verb_memberships_leave lists = {
         .address_stays = !l->remove || verb_given(v, "forward"), .mailbox_stays = !l->remove, .dry_run = l->dry_run};
-    SCOPED(verb_memberships_close) struct verb_memberships *memberships = NULL;
+    SCOPED(verb_memberships_close) struct verb_memberships memberships = {.tenant = 0};
     TRY(verb_leave_check(v, l));
     TRY(verb_memberships_open(v, l->user.name, &memberships));
     verb_list(v, "aliases");
-    TRY(verb_memberships_leave(v, memberships, lists));
+    TRY(verb_memberships_leave(v, &memberships, lists));
     if (!l->dry_run) {
         TRY(verb_leave_shut_out(v, l));
     }
     verb_list(v, "teams");
     TRY(verb_leave_teams(v, l));
     verb_list(v, "rules");
-    verb_leave_rules(v, l, memberships);
+    verb_leave_rules(v, l, &memberships);
     if (l->dry_run) {
         return OK;
     }

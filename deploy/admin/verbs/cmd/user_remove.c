@@ -1,12 +1,13 @@
 #include <inttypes.h>
 
+#include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/apply/nested.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/created.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/change.h"
-#include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/memberships.h"
 #include "deploy/admin/verbs/users/properties.h"
 #include "deploy/admin/verbs/users/readers.h"
@@ -20,7 +21,7 @@ static const struct verb_param user_remove_params[] = {
     {"erase", PARAM_FLAG, PARAM_OPTION,
      "Permanently delete every account that has had this address, so that none of them can be restored."},
     {"from_aliases", PARAM_FLAG, PARAM_OPTION,
-     "Also remove the address from the targets of its tenant's aliases and forwards."},
+     "If the user is removed already, take the address off the aliases and forwards that still name it."},
     {"dry_run", PARAM_FLAG, PARAM_OPTION,
      "Change nothing. Only count the mail that would be deleted, and warn if the removal would leave a mailbox that "
      "nobody can read."},
@@ -50,18 +51,6 @@ static enum err removal_precondition(struct verb *v, const char *address)
     return verb_precondition(v, true, version);
 }
 
-/* They would count for the address's next holder. They go first, so that a run can be repeated. The document of `apply`
- * says itself what the tenant's own users may. */
-static enum err others_grants_revoke(struct verb *v, const char *address)
-{
-    const Pb__ResolvedTarget *user = NULL;
-    TRY(store_optional(verb_account_find(v, address, &user)));
-    if (user == NULL) {
-        return OK;
-    }
-    return verb_identity_revoke_all(v, address, verb_is_nested(v));
-}
-
 static enum err removal_effects_warn(struct verb *v, const char *address)
 {
     const Pb__ResolvedTarget *user = NULL;
@@ -76,10 +65,21 @@ static enum err removal_effects_warn(struct verb *v, const char *address)
     return OK;
 }
 
+static enum err membership_preview(struct verb *v, struct verb_membership *m, void *)
+{
+    bool in_view;
+    TRY(verb_in_view(v, m->alias, &in_view));
+    if (in_view) {
+        verb_say(v, "would be taken off %s%s", verb_safe(&v->arena, m->alias),
+                 m->has_others ? "" : ", which has no other target");
+    }
+    return OK;
+}
+
 static enum err removal_preview(struct verb *v, const char *address)
 {
     struct verb_user_row user;
-    SCOPED(verb_memberships_close) struct verb_memberships *aliases = NULL;
+    SCOPED(verb_memberships_close) struct verb_memberships aliases = {.tenant = 0};
     struct verb_removal r = {.erase = false};
     TRY(verb_user_row_find(v, address, &user));
     TRY(verb_removal_queued(v, user.shard, user.account, &r));
@@ -89,36 +89,45 @@ static enum err removal_preview(struct verb *v, const char *address)
                 {"deleted_bytes", .number = user.row->used_bytes});
     verb_say(v, "nothing was changed; messages that would be deleted: %" PRIu64, user.row->used_messages);
     TRY(verb_memberships_open(v, address, &aliases));
-    return verb_memberships_warn(v, aliases, (struct verb_memberships_leave){.dry_run = true});
+    TRY(verb_memberships_warn(v, &aliases, (struct verb_memberships_leave){.dry_run = true}));
+    return verb_memberships_visit(v, &aliases, membership_preview, NULL);
+}
+
+/* Takes an address that nobody has off the aliases that still name it. Returns ERR_NOTFOUND if there are none. */
+static enum err left_memberships_end(struct verb *v, const char *address)
+{
+    SCOPED(verb_memberships_close) struct verb_memberships aliases = {.tenant = 0};
+    bool unused;
+    TRY(verb_address_is_unused(v, address, &unused));
+    if (!unused) {
+        return ERR_NOTFOUND;
+    }
+    TRY(verb_memberships_open(v, address, &aliases));
+    if (aliases.found == NULL && aliases.leaving->next == NULL) {
+        return ERR_NOTFOUND;
+    }
+    return verb_transition_finish(v, &(struct verb_transition){.kind = TRANSITION_USER_REMOVAL, .name = aliases.user});
 }
 
 static enum err user_remove_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
     struct verb_removal r = {.erase = verb_given(v, "erase")};
-    size_t aliases = 0;
-    TRY(verb_address_free_guard(v, "address", address));
+    TRY(verb_user_removal_check(v, "address", address));
     TRY(removal_precondition(v, address));
     TRY(removal_effects_warn(v, address));
     if (verb_given(v, "dry_run")) {
         return removal_preview(v, address);
     }
-    TRY(others_grants_revoke(v, address));
-    if (verb_given(v, "from_aliases")) {
-        TRY(store_optional(verb_memberships_end(v, address, &aliases)));
-    }
     enum err e = verb_user_remove(v, address, &r);
-    if (e == ERR_NOTFOUND && aliases > 0) { /* the user was removed before */
-        e = OK;
+    if (e == ERR_NOTFOUND && verb_given(v, "from_aliases")) {
+        e = left_memberships_end(v, address);
     }
     TRY(e);
     VERB_FIELDS(v, {"kept", .flag = r.kept}, {"queued_recipients", .number = r.queued},
                 {"held_recipients", .number = r.held});
     if (r.kept) {
         verb_say(v, "%s is kept for storage.undelete_retention; `pillarbox ctl user restore` brings it back", address);
-    }
-    if (!verb_given(v, "from_aliases") && verb_form(v) != FORM_DATA && !verb_is_nested(v)) {
-        verb_memberships_advise(v, address);
     }
     verb_freed_address_warn(v, address);
     return OK;
@@ -127,8 +136,8 @@ static enum err user_remove_run(struct verb *v)
 VERB(user_remove) = {
     .name = "user remove",
     .group = GROUP_USERS,
-    .help = "delete an account and its mail, except for queued outgoing mail; with --erase, nothing is retained for "
-            "`user restore`; --from-aliases also removes the address from its tenant's aliases and forwards",
+    .help = "delete an account and its mail, except for queued outgoing mail, and take the user off aliases and "
+            "forwards; with --erase, nothing is retained for `user restore`",
     .params = user_remove_params,
     .fields = user_remove_fields,
     .missing = VERB_NO_USER,

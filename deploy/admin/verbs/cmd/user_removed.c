@@ -1,7 +1,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/removed.h"
+#include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
 

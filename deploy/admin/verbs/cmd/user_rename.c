@@ -2,13 +2,11 @@
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/tenants/owner.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tokens/moves.h"
-#include "deploy/admin/verbs/users/remove.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/rename.h"
-#include "deploy/admin/verbs/users/restrictions.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
 
@@ -30,6 +28,7 @@ static const struct verb_cell user_rename_fields[] = {
 
 struct user_rename_renaming {
     struct verb_rename names;
+    struct verb_transition transition; /* Its names point into `names`. */
     struct shard_id shard;
     struct account_id account;
     bool found;   /* the user, under the old name */
@@ -63,10 +62,11 @@ static enum err directory_step(struct verb *v, struct user_rename_renaming *r)
     r->account.v = user->account;
     TRY(verb_rename_init(v, user->name, r->names.to, &r->names));
     TRY(verb_rename_check_user(v, r->names.from, r->shard, r->account));
-    TRY(verb_access_move_guard(v, r->names.from, r->names.to));
+    TRY(verb_transition_check(v, &r->transition));
     struct verb_transfer arrival;
     TRY(verb_transfer_open(v, mail_address_domain(r->names.to), &arrival));
     TRY(verb_transfer_check_rename(v, &arrival, &r->names));
+    TRY(verb_transition_begin(v, &r->transition));
     e = verb_rename_in_directory(v, &r->names, r->shard, r->account);
     if (e == ERR_PERM) {
         r->refused = true;
@@ -80,20 +80,20 @@ static enum err user_rename(struct verb *v, struct user_rename_renaming *r)
     char *from;
     char *to;
     struct verb_unshared unshared;
-    struct verb_move move;
     TRY(verb_name(v, verb_text(v, "address"), &from));
     TRY(verb_name(v, verb_text(v, "new_address"), &to));
     TRY(verb_rename_init(v, from, to, &r->names));
+    r->transition = (struct verb_transition){
+        .kind = TRANSITION_USER_RENAME, .name = r->names.from, .new_name = r->names.to, .param = "address"};
     TRY(directory_step(v, r));
     r->begun = true;
-    TRY(verb_move_between(v, r->names.from, r->names.to, &move));
-    TRY(verb_move_warn(v, r->names.from, move, 1));
+    TRY(verb_move_between(v, r->names.from, r->names.to, &r->transition.move));
+    TRY(verb_move_warn(v, r->names.from, r->transition.move, 1));
     TRY(verb_departures_finish(v));
+    TRY(verb_transition_finish(v, &r->transition));
     TRY(verb_rename_references(v, &r->names));
-    if (move.from != move.to) {
-        TRY(verb_journal_end_user(v, r->names.to));
-    }
     if (!r->names.keep_old) {
+        TRY(verb_transition_free_alias(v, r->names.from));
         TRY(verb_alias_replace(v, r->names.from, &(struct verb_targets){.n = 0}, NULL));
     }
     TRY(verb_rename_in_shard(v, r->names.to, NULL, r->shard, r->account, &unshared));
@@ -125,7 +125,6 @@ static enum err user_rename_run(struct verb *v)
     if (verb_name_same(v, from, to)) {
         return verb_fail(v, ERR_INVAL, "new_address", "%s and %s are the same address", from, to);
     }
-    TRY(verb_address_free_guard(v, "address", from));
     enum err e = user_rename(v, &r);
     if (e != OK) {
         return rename_explain(v, &r, e);

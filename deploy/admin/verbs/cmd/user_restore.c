@@ -1,5 +1,5 @@
-/* The name, the settings and the forward come first, and the account last. So an account that lives has all of them,
- * and until then the command can be repeated. */
+/* The name, the settings, the forward and the memberships come first, and the account last. So an account that lives
+ * has all of them, and until then the command can be repeated. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -11,11 +11,12 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tokens/moves.h"
-#include "deploy/admin/verbs/users/restrictions.h"
-#include "deploy/admin/verbs/users/removed.h"
+#include "deploy/admin/verbs/accounts/removed.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 #include "storage/mailbox/name.h"
+#include "storage/mailbox/pb.h"
 
 #define LOCKED_TRIES 600
 #define LOCKED_PAUSE_MS 100
@@ -60,6 +61,16 @@ static enum err candidate_take(struct verb *v, struct shard_id shard, const Pb__
     return OK;
 }
 
+static struct verb_transition restore_of(const struct restoring *r)
+{
+    return (struct verb_transition){.kind = TRANSITION_USER_RESTORE,
+                                    .name = r->found->name,
+                                    .new_name = r->name,
+                                    .move = r->move,
+                                    .account = r->found->account,
+                                    .restored = pb_slice(r->found->directory)};
+}
+
 static enum err name_is_own(struct verb *v, const struct restoring *r, const char *name, bool *out)
 {
     const Pb__ResolvedTarget *owner;
@@ -80,6 +91,7 @@ static enum err name_drop(struct verb *v, const struct restoring *r)
     if (!own) {
         return OK;
     }
+    TRY(verb_transition_finish(v, &(struct verb_transition){.kind = TRANSITION_USER_REMOVAL, .name = r->name}));
     op.name = r->name;
     op.name_only = true;
     return verb_call(v, (struct shard_id){0}, (struct account_id){r->found->account}, rpc_dir_account_remove(&op));
@@ -114,7 +126,8 @@ static enum err name_give(struct verb *v, struct restoring *r)
     }
     TRY(name_put(v, r, r->name));
     r->named = true;
-    return verb_removed_directory_restore(v, r->name, r->found->name, r->found->directory);
+    struct verb_transition t = restore_of(r);
+    return verb_transition_finish(v, &t);
 }
 
 static struct account_ref owner_of(const struct restoring *r)
@@ -217,7 +230,9 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
         return ERR_NOTFOUND;
     }
     TRY(kept_owner_check(v, r));
-    TRY(verb_access_move_guard(v, old_name, r->name));
+    struct verb_transition t = restore_of(r);
+    TRY(verb_transition_check(v, &t));
+    TRY(verb_transition_begin(v, &t));
     if (!verb_is_scoped(v)) { /* a customer restores only its own */
         TRY(former_owner_revoke(v, r));
     }

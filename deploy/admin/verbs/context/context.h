@@ -40,6 +40,15 @@ enum verb_outcome {
     VERB_WARNED,    /* a check has found only what can wait */
 };
 
+/* The lists that a request can declare in full, as `apply` and an import do. */
+enum verb_declared { VERB_DECLARED_ALIASES, VERB_DECLARED_IDENTITIES };
+
+/* A transition leaves alone an alias, or a user's identities, that the request declares itself. */
+struct verb_declarations {
+    bool (*has)(struct verb *v, const void *document, enum verb_declared list, const char *name); /* May be NULL. */
+    const void *document;
+};
+
 struct verb {
     const struct verb_caller *caller;
     const char *name;         /* for notes and the audit log */
@@ -58,6 +67,8 @@ struct verb {
     const struct verb_arg *args; /* in the order in which they were given */
     size_t n_args;
     struct verb_given *given; /* one for each parameter */
+    struct verb_declarations declarations;
+    bool carries_settings; /* See VERB_CARRYING_SETTINGS. */
 
     /* The lists and the object that have been begun (result.h). */
     struct verb_shape_open open[VERB_DEPTH_MAX];
@@ -80,3 +91,8 @@ struct verb {
     enum err reported;
     enum verb_outcome outcome;
 };
+
+static inline bool verb_declares(struct verb *v, enum verb_declared list, const char *name)
+{
+    return v->declarations.has != NULL && v->declarations.has(v, v->declarations.document, list, name);
+}

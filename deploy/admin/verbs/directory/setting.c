@@ -1,3 +1,4 @@
+#include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/directory/setting.h"
 
 #include <stdio.h>
@@ -134,6 +135,9 @@ enum err verb_setting_change(struct verb *v, Pb__SettingKind kind, const char *n
             op.setting = &fresh;
         }
         TRY(edit(v, &op, user));
+        if (setting_kind_of(kind)->editor == SETTING_EDITOR_PROVIDER && verb_is_scoped(v) && !v->carries_settings) {
+            return ERR_PERM;
+        }
         const enum feature needs = (enum feature)setting_level(op.setting);
         e = verb_exchange(v, &(struct verb_exchange){.call = rpc_setting_set(&op), .needs = needs});
     }

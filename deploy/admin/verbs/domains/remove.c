@@ -1,21 +1,24 @@
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/domains/remove.h"
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/parallel.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "storage/mailbox/key.h"
 
 #define REMOVAL_PAGE 200
 
+static struct verb_transition domain_removal_of(const Pb__HostedDomain *domain)
+{
+    return (struct verb_transition){.kind = TRANSITION_DOMAIN_REMOVAL, .name = domain->name};
+}
+
 static enum err user_step(struct verb *v, size_t i, void *items)
 {
-    struct verb_removal removal = {.erase = false};
-    const char *name = ((Pb__DirectoryItem **)items)[i]->name;
-    if (verb_is_scoped(v)) { /* it may have got a role or a hold since all were checked */
-        TRY(verb_address_free_guard(v, NULL, name));
-    }
-    return store_optional(verb_user_remove(v, name, &removal));
+    struct verb_removal removal = {.with_domain = true};
+    return store_optional(verb_user_remove(v, ((Pb__DirectoryItem **)items)[i]->name, &removal));
 }
 
 static enum err alias_step(struct verb *v, size_t i, void *items)
@@ -66,15 +69,32 @@ static enum err names_remove(struct verb *v, const Pb__HostedDomain *domain, Pb_
 /* The users go first, so that their forwards are kept with them. */
 enum err verb_domain_empty(struct verb *v, const Pb__HostedDomain *domain, struct verb_progress *progress)
 {
-    TRY(verb_addresses_free_guard(v, domain->name));
+    struct verb_transition removal = domain_removal_of(domain);
+    TRY(verb_transition_check(v, &removal));
     TRY(names_remove(v, domain, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, user_step, progress));
     return names_remove(v, domain, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_step, NULL);
+}
+
+/* The rights for the domain must not end if the removal is going to fail. */
+static enum err domain_empty_check(struct verb *v, const Pb__HostedDomain *domain)
+{
+    VERB_OWN_ARENA(v);
+    const Pb__ReadDirectoryListResult *page;
+    TRY(first_page_read(v, domain, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, &page));
+    if (page->n_items == 0) {
+        TRY(first_page_read(v, domain, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, &page));
+    }
+    return page->n_items > 0 ? ERR_NONEMPTY : OK;
 }
 
 enum err verb_domain_drop(struct verb *v, const Pb__HostedDomain *domain)
 {
     Pb__DomainOwner owner = PB__DOMAIN_OWNER__INIT;
     Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
+    struct verb_transition removal = domain_removal_of(domain);
+    TRY(domain_empty_check(v, domain));
+    TRY(verb_transition_check(v, &removal));
+    TRY(verb_transition_begin(v, &removal));
     op.name = domain->name;
     op.remove = true;
     verb_audit(v, op.name, "hosted=yes", "");
@@ -83,5 +103,6 @@ enum err verb_domain_drop(struct verb *v, const Pb__HostedDomain *domain)
         op.owner = &owner;
         verb_audit_scope(v, domain->tenant_name, NULL);
     }
-    return verb_directory_call(v, rpc_domain_set(&op));
+    TRY(verb_directory_call(v, rpc_domain_set(&op)));
+    return verb_transition_finish(v, &removal);
 }

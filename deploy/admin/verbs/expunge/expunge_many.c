@@ -13,7 +13,7 @@
 #include "deploy/admin/verbs/parallel.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
-#include "deploy/admin/verbs/users/removed.h"
+#include "deploy/admin/verbs/accounts/removed.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"

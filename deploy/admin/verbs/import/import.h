@@ -155,6 +155,8 @@ uint32_t verb_import_threads(const struct verb_import *job);
 struct verb_quota verb_import_new_quota(const struct verb_import *job, const struct import_entry *e);
 /* Domains, then users, then aliases and lists. Each write is whole, so another run goes on where this one stopped. */
 MUST_CHECK enum err verb_import_apply(struct verb *v, struct verb_import *job);
+/* For struct verb_declarations. The document is the job, which declares the aliases and forwards of its file. */
+bool verb_import_declares(struct verb *v, const void *document, enum verb_declared list, const char *name);
 
 /* --- import_entry.c --- */
 

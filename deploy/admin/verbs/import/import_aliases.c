@@ -8,6 +8,7 @@
 #include "deploy/admin/verbs/directory/delimiters.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/leaver.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
@@ -324,6 +325,7 @@ static enum err alias_remove(struct verb *v, size_t i, void *user)
     op.remove = true;
     op.origin = r.origin;
     verb_progress_add(&job->progress, 1);
+    TRY(store_optional(verb_transition_free_alias(v, r.name)));
     verb_audit(v, r.name, r.targets, "");
     enum err e = verb_directory_call(v, rpc_alias_set(&op));
     return e == ERR_STALE ? OK : store_optional(e);

@@ -1,6 +1,8 @@
 /* Makes the changes of an import's plan. */
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/import/import.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/change.h"
 
 #include <inttypes.h>
@@ -15,7 +17,7 @@
 #include "deploy/admin/verbs/accounts/default_namespace.h"
 #include "deploy/admin/verbs/users/left_rights.h"
 #include "deploy/admin/verbs/accounts/quota.h"
-#include "deploy/admin/verbs/users/removed.h"
+#include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/users/restrictions.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/minmax.h"
@@ -225,8 +227,8 @@ static enum err reserved_make(struct verb *v, const struct round *r, size_t i)
     row.quota_messages = quota.messages;
     TRY(verb_import_stored_name(v, r->job, r->reserved[i].entry, &row.name));
     const bool is_restricted = r->reserved[i].entry->networks != NULL;
-    TRY(verb_removed_name_check(v, row.name,
-                                is_restricted ? PB__SETTING_KIND__SETTING_ACCESS : PB__SETTING_KIND__SETTING_NONE));
+    TRY(verb_transition_reservation_check(
+        v, row.name, is_restricted ? PB__SETTING_KIND__SETTING_ACCESS : PB__SETTING_KIND__SETTING_NONE));
     TRY(verb_quota_reserved(v, row.name, found->account, &row.quota_bytes));
     TRY(row_fill(v, r->job, &r->reserved[i], &row));
     TRY(verb_namespace_inherit(v, NULL, &row));
@@ -316,6 +318,26 @@ static enum err reserved_rights_check(struct verb *v, struct verb_import *job, s
     return OK;
 }
 
+static enum err predecessor_end(struct verb *v, struct shard_id, const Pb__RemovedAccount *removed, void *user)
+{
+    const struct verb_import *job = user;
+    const char *address;
+    TRY(import_address_fold(&v->arena, slice_str(removed->name), &address));
+    const struct import_entry *e = import_entry_find(&job->set, address);
+    if (e == NULL || (verb_import_changes(job, e->index) & CHANGE_USER_NEW) == 0) {
+        return OK;
+    }
+    return store_optional(verb_transition_take_address(v, removed->name, job->found[e->index].account.v));
+}
+
+/* Only an address that a removed account has had can have something to end. These accounts are far fewer than the users
+ * of a large import, so they are walked in place of the new users. */
+static enum err predecessors_end(struct verb *v, struct verb_import *job)
+{
+    VERB_OWN_ARENA(v);
+    return job->progress.total > 0 ? verb_removed_list(v, "", predecessor_end, job) : OK;
+}
+
 static enum err users_make(struct verb *v, struct verb_import *job)
 {
     struct arena *arena = &job->set.arena;
@@ -330,6 +352,7 @@ static enum err users_make(struct verb *v, struct verb_import *job)
         return ERR_NOMEM;
     }
     TRY(reserved_rights_check(v, job, n));
+    TRY(predecessors_end(v, job));
     for (size_t i = 0; i < job->set.n_entries; i++) {
         if ((verb_import_changes(job, i) & CHANGE_USER_NEW) != 0) {
             round_add(&r, import_entry_at(&job->set, i));
@@ -524,6 +547,16 @@ static enum err vacation_write(struct verb *v, struct verb_import *job, const st
 }
 
 /* --- stages --- */
+
+bool verb_import_declares(struct verb *v, const void *document, enum verb_declared list, const char *name)
+{
+    const struct verb_import *job = document;
+    const struct import_entry *e = NULL;
+    if (list == VERB_DECLARED_ALIASES && import_address_fold(&v->arena, slice_str(name), &name) == OK) {
+        e = import_entry_find(&job->set, name);
+    }
+    return e != NULL && e->n_targets > 0;
+}
 
 struct stage_run {
     struct verb_import *job;

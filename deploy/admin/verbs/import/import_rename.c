@@ -2,7 +2,8 @@
  *
  * Each rename leaves an alias with ORIGIN_VACATED, so no mail is refused until the address has its next use. A run that
  * is ended leaves only states that the next one finds: ids that still differ, such aliases, and accounts that know
- * themselves by their former names. */
+ * themselves by their former names. An import never changes a user's tenant, so no transition has anything to finish.
+ */
 #include "deploy/admin/verbs/import/import.h"
 
 #include "deploy/admin/verbs/access/access.h"
@@ -10,11 +11,8 @@
 #include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/users/identity.h"
-#include "deploy/admin/verbs/users/properties.h"
-#include "deploy/admin/verbs/users/remove.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/rename.h"
-#include "deploy/admin/verbs/users/restrictions.h"
 
 /* The steps after the directory's. What names the old address follows, unless the mailbox is displaced. */
 static enum err rename_finish(struct verb *v, const char *name, struct shard_id shard, struct account_id account)
@@ -41,7 +39,10 @@ static enum err holder_rename(struct verb *v, struct verb_import *job, struct ve
 {
     TRY_ALLOC(to);
     TRY(verb_rename_init(v, h->name, to, names));
-    TRY(verb_access_move_guard(v, names->from, names->to));
+    struct verb_transition t = {
+        .kind = TRANSITION_USER_RENAME, .name = names->from, .new_name = names->to, .param = "file"};
+    TRY(verb_transition_check(v, &t));
+    TRY(verb_transition_begin(v, &t));
     names->keep_old = verb_is_scoped(v); /* a customer could keep the alias, so it needs room under the limit */
     enum err e = verb_rename_in_directory(v, names, h->shard, h->account);
     TRY(verb_tenant_refusal(v, e, names->to, (struct verb_growth){.aliases = 1}));
@@ -72,7 +73,8 @@ static enum err holder_guard(struct verb *v, struct verb_import *job, struct ver
     if (user->account != h->account.v) { /* another run is ahead of this one */
         return ERR_STALE;
     }
-    TRY(verb_address_free_guard(v, "file", h->name));
+    TRY(verb_transition_check(
+        v, &(struct verb_transition){.kind = TRANSITION_USER_DISPLACEMENT, .name = h->name, .param = "file"}));
     return h->leaves ? OK : verb_import_holder_disable(v, h);
 }
 
@@ -80,17 +82,13 @@ static enum err holder_guard(struct verb *v, struct verb_import *job, struct ver
 static enum err holder_displace(struct verb *v, struct verb_import *job, struct verb_import_holder *h)
 {
     struct verb_rename names = {.vacates = true};
-    static const struct property_value none[PROPERTY_N];
-    struct property_value has[PROPERTY_N] = {{0}};
     if (!h->leaves || h->moves_to != NULL) {
         return OK;
     }
     TRY(verb_import_missing_mark(v, h));
     TRY(verb_forward_end(v, h->name, h->account));
     TRY(verb_import_holder_disable(v, h));
-    TRY(verb_properties_read(v, h->name, PROPERTY_BIT(PROPERTY_LOGIN_NAMES), has));
-    TRY(verb_properties_write(v, h->name, properties_present(has), none));
-    TRY(verb_identity_revoke_all(v, h->name, false));
+    TRY(verb_transition_begin(v, &(struct verb_transition){.kind = TRANSITION_USER_DISPLACEMENT, .name = h->name}));
     return holder_rename(v, job, h, verb_import_former_name(&v->arena, h->name, h->account), &names);
 }
 

@@ -273,6 +273,12 @@ static enum err journal_target_check(struct verb *v, const Pb__Setting *setting,
     if (!applies) {
         return OK;
     }
+    if (verb_journal_is_hidden(v, setting->journal)) {
+        verb_code(v, "provider_rule");
+        return verb_fail(v, ERR_PERM, NULL,
+                         "a rule of your provider depends on %s, so only your provider can remove this user",
+                         verb_safe(&v->arena, target->name));
+    }
     TRY(verb_in_scope(v, setting->name, &visible));
     if (visible) {
         owner = verb_safe(&v->arena, setting->name);
@@ -300,66 +306,4 @@ enum err verb_journal_target_guard(struct verb *v, const Pb__ResolvedTarget *use
         return OK;
     }
     return verb_setting_list(v, VERB_JOURNAL_KIND, journal_target_check, (void *)(uintptr_t)user);
-}
-
-/* --- a change of tenant --- */
-
-struct journal_ending {
-    const char *domain;
-    size_t ended;
-};
-
-/* ERR_EXISTS: the journal still applies, or there is none. */
-static enum err journal_end_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
-{
-    bool applies = true;
-    (void)user;
-    if (op->setting->journal != NULL) {
-        TRY(verb_journal_refresh(v, op->setting, &applies));
-    }
-    if (applies) {
-        return ERR_EXISTS;
-    }
-    verb_audit(v, op->setting->name, journal_words(v, op->setting->journal), "");
-    op->remove = true;
-    return OK;
-}
-
-static enum err journal_end(struct verb *v, const char *user, size_t *io_ended)
-{
-    const enum err e = verb_setting_change(v, VERB_JOURNAL_KIND, user, journal_end_edit, NULL);
-    if (e == ERR_EXISTS || e == ERR_NOTFOUND) {
-        return OK;
-    }
-    TRY(e);
-    verb_warn_on(v, user, "the user's journal ends with its change of owner");
-    (*io_ended)++;
-    return OK;
-}
-
-enum err verb_journal_end_user(struct verb *v, const char *user)
-{
-    size_t ended = 0;
-    if (verb_require(v, FEATURE_JOURNAL) != OK) {
-        return OK;
-    }
-    return journal_end(v, user, &ended);
-}
-
-static enum err journal_end_visit(struct verb *v, const Pb__Setting *setting, void *user)
-{
-    struct journal_ending *ending = user;
-    const struct mail_address address = mail_address_split_str(setting->name);
-    if (!mail_address_has_at(slice_str(setting->name)) || !slice_eq(address.domain, slice_str(ending->domain))) {
-        return OK;
-    }
-    return journal_end(v, setting->name, &ending->ended);
-}
-
-enum err verb_journal_end_users(struct verb *v, const char *domain, size_t *out_ended)
-{
-    struct journal_ending ending = {.domain = domain};
-    TRY(verb_setting_list(v, VERB_JOURNAL_KIND, journal_end_visit, &ending));
-    *out_ended = ending.ended;
-    return OK;
 }

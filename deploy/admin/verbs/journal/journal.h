@@ -50,8 +50,3 @@ MUST_CHECK enum err verb_journal_change(struct verb *v, const struct verb_settin
 MUST_CHECK enum err verb_journal_was_target(struct verb *v, const char *user, bool *out);
 /* Call this before a user is removed. It fails with ERR_LOCKED if the user is the target of somebody else's journal. */
 MUST_CHECK enum err verb_journal_target_guard(struct verb *v, const Pb__ResolvedTarget *user);
-
-/* These functions follow a change of tenant. They remove the journals that were set under the earlier tenant, with a
- * warning for each, so that none applies again if that tenant returns. The second one counts them in *out_ended. */
-MUST_CHECK enum err verb_journal_end_user(struct verb *v, const char *user);
-MUST_CHECK enum err verb_journal_end_users(struct verb *v, const char *domain, size_t *out_ended);

@@ -9,7 +9,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/leave/leave.h"
 #include "deploy/admin/verbs/recovery/invitation.h"
-#include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/tokens/created.h"
 #include "deploy/admin/verbs/users/leaver.h"
 #include "deploy/admin/verbs/users/readers.h"
 #include "proto/base/minmax.h"
@@ -231,5 +231,6 @@ enum err verb_leave_check(struct verb *v, struct verb_leave *l)
     stored_mail_warn(v, l);
     verb_unread_teams_warn(v, l->user.name);
     verb_invitations_end_warn(v, l->user.name);
+    verb_tokens_user_end_warn(v, l->user.name);
     return OK;
 }

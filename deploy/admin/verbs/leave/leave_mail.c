@@ -2,7 +2,6 @@
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/calls/audit_words.h"
 #include "deploy/admin/verbs/leave/leave.h"
-#include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "deploy/admin/verbs/users/team.h"
 
@@ -25,7 +24,6 @@ static enum err mailbox_remove(struct verb *v, const struct verb_leave *l, uint6
 {
     struct verb_removal r = {
         .account = l->user.id, .before_modseq = before_modseq, .keep_forward = verb_given(v, "forward")};
-    TRY(verb_identity_revoke_all(v, l->user.name, false));
     const enum err e = verb_user_remove(v, l->user.name, &r);
     if (e == ERR_LOCKED) {
         verb_code(v, "mail_queued");

@@ -53,18 +53,11 @@ enum err verb_master_revoke(struct verb *v, uint64_t master, const char *domain)
     return e;
 }
 
-enum err verb_masters_follow(struct verb *v, const char *from, const char *to, bool strangers)
+enum err verb_masters_follow(struct verb *v, const char *from, const char *to)
 {
     Pb__Setting *old;
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_DOMAIN_MASTERS, from, &old));
     if (old == NULL) {
-        return OK;
-    }
-    if (strangers) {
-        verb_warn(v,
-                  "the master users of the old domain %s are not given access to %s, because that new domain already "
-                  "has users of its own",
-                  from, to);
         return OK;
     }
     for (size_t i = 0; i < old->domain_masters->n_masters; i++) {

@@ -10,5 +10,5 @@ MUST_CHECK enum err verb_master_revoke(struct verb *v, uint64_t master, const ch
 MUST_CHECK enum err verb_master_domains(struct verb *v, uint64_t master, struct verb_texts *out);
 /* For the audit log: the master as `master add` would make it. NULL without memory. */
 const char *verb_master_words(struct verb *v, const Pb__Master *master, struct verb_texts domains);
-/* For `domain rename`. strangers: the new domain has users of its own, whom the old one's masters must not reach. */
-MUST_CHECK enum err verb_masters_follow(struct verb *v, const char *from, const char *to, bool strangers);
+/* Moves the masters of a renamed domain to the new domain, which may have masters already. */
+MUST_CHECK enum err verb_masters_follow(struct verb *v, const char *from, const char *to);

@@ -46,13 +46,14 @@ static bool link_counts(const struct verb_recovery_user *u, const Pb__RecoveryLi
 }
 
 /* Somebody who has stolen an administrator's rights must not keep the invitations made with them. ERR_AUTH. */
-static enum err maker_check(struct verb *v, const Pb__RecoveryLink *link)
+static enum err maker_check(struct verb *v, const struct verb_recovery_user *u, const Pb__RecoveryLink *link)
 {
     Pb__TokenAccount maker = PB__TOKEN_ACCOUNT__INIT;
     maker.account = link->maker_account;
     maker.shard = link->maker_shard;
     if (link->parent != 0) {
-        TRY(verb_token_parent_check(v, link->parent));
+        TRY(verb_token_parent_check(v, link->parent,
+                                    (struct verb_link_user){u->user.name, u->domain->tenant, u->role}));
     }
     if (maker.account != 0) {
         return verb_token_user_check(v, &maker, link->maker_version);
@@ -79,7 +80,7 @@ static enum err counting_take(struct verb *v, const struct verb_recovery_user *u
     r.links = arena_calloc(&v->arena, VERB_RECOVERY_LINKS_MAX + 1, sizeof(Pb__RecoveryLink *));
     TRY_ALLOC(r.links);
     for (size_t i = 0; stored != NULL && i < stored->n_links && r.n_links < VERB_RECOVERY_LINKS_MAX; i++) {
-        const enum err e = link_counts(u, stored->links[i]) ? maker_check(v, stored->links[i]) : ERR_AUTH;
+        const enum err e = link_counts(u, stored->links[i]) ? maker_check(v, u, stored->links[i]) : ERR_AUTH;
         if (e != ERR_AUTH) {
             TRY(e);
             r.links[r.n_links++] = stored->links[i];

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "deploy/admin/verbs/directory/setting_owner.h"
-#include "frontend/mail/limit_values.h"
+#include "frontend/mail/policy/limit_values.h"
 
 struct verb_limit_name {
     const char *field; /* of parameters and cells */

@@ -152,36 +152,6 @@ enum err verb_limit_defaults(struct verb *v, uint64_t out[LIMIT_KINDS])
     return OK;
 }
 
-static enum err own_limit_is_lower(struct verb *v, const struct layer *own, const char *domain, bool *out)
-{
-    struct layers above = {.n = 0};
-    uint64_t configured[LIMIT_KINDS];
-    TRY(verb_limit_defaults(v, configured));
-    TRY(layers_load(v, &(struct verb_setting_owner){domain, domain, NULL}, &above));
-    *out = false;
-    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        const uint32_t *max = value_of(own->limits.each, kind);
-        const uint32_t *inherited = each_row(&above, kind).max;
-        uint64_t usual = configured[kind];
-        if (inherited != NULL) {
-            usual = *inherited;
-        }
-        *out = *out || (max != NULL && *max != 0 && (usual == 0 || *max < usual));
-    }
-    return OK;
-}
-
-enum err verb_limit_is_restricted(struct verb *v, const Pb__ResolvedTarget *user, bool *out)
-{
-    struct layer own = {.name = NULL};
-    TRY(layer_load(v, user->name, user, &own));
-    *out = own.counts->held[0] != '\0';
-    if (*out || own.limits.each == NULL) {
-        return OK;
-    }
-    return own_limit_is_lower(v, &own, mail_address_domain(user->name), out);
-}
-
 enum err verb_tenant_hold_reason(struct verb *v, uint64_t tenant, const char **out)
 {
     Pb__Setting *setting = NULL;

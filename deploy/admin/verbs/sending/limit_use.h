@@ -24,8 +24,6 @@ MUST_CHECK enum err verb_limit_use_read(struct verb *v, const struct verb_settin
                                         struct verb_limit_use *out);
 /* The limits that apply where none is set. The caller's configuration stands for that of the frontends. */
 MUST_CHECK enum err verb_limit_defaults(struct verb *v, uint64_t out[LIMIT_KINDS]);
-/* Whether the user is held, or has a limit of its own that is lower than a new user's would be. */
-MUST_CHECK enum err verb_limit_is_restricted(struct verb *v, const Pb__ResolvedTarget *user, bool *out);
 /* Sets *out to the reason why the tenant's outgoing mail is on hold, or to "" if it is not. Only the tenant's
  * administrators and stronger roles get the provider's own words. */
 MUST_CHECK enum err verb_tenant_hold_reason(struct verb *v, uint64_t tenant, const char **out);

@@ -8,7 +8,7 @@
 #include "deploy/admin/verbs/suspended/suspended_kind.h"
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
-#include "proto/mail/setting_kind.h"
+#include "proto/settings/setting_kind.h"
 #include "storage/mailbox/key.h"
 #include "storage/mailbox/pb.h"
 

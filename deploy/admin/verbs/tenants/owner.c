@@ -6,15 +6,12 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/setting.h"
-#include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/tenants/accounts.h"
 #include "deploy/admin/verbs/tenants/claims.h"
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
-#include "frontend/backend/backend_caches.h"
 #include "proto/message/mail_address.h"
 
 enum err verb_transfer_open(struct verb *v, const char *domain, struct verb_transfer *out)
@@ -231,54 +228,29 @@ static enum err claim_absorb(struct verb *v, const struct verb_transfer *t)
     return store_optional(verb_claim_drop(v, &owner, t->domain));
 }
 
-/* A change of owner removes the domain's rules. If one of them was `never`, the rules for all users then begin to
- * apply. */
-static enum err autoexpunge_end_warn(struct verb *v, const struct verb_transfer *t)
-{
-    Pb__Setting *rules = NULL;
-    if (t->from != 0 && verb_require(v, FEATURE_AUTOEXPUNGE) == OK) {
-        TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_AUTOEXPUNGE, t->domain, &rules));
-    }
-    if (rules != NULL) {
-        verb_warn_on(
-            v, t->domain,
-            "the domain's autoexpunge rules end with its change of owner, so the rules for all users begin to apply");
-    }
-    return OK;
-}
-
-/* Changes the domain's owner, which ends its journals. Then waits until no frontend has such a journal in its cache. */
 static enum err owner_change(struct verb *v, const struct verb_transfer *t)
 {
-    const bool may_have_journals = t->exists && verb_require(v, FEATURE_JOURNAL) == OK;
-    Pb__Setting *journal = NULL;
-    size_t ended = 0;
-    if (may_have_journals) {
-        TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_JOURNAL, t->domain, &journal));
-    }
+    struct verb_transition move = {.kind = TRANSITION_DOMAIN_NEW_TENANT, .name = t->domain, .move = {t->from, t->to}};
+    TRY(verb_transition_check(v, &move));
+    TRY(verb_transition_begin(v, &move));
     TRY(owner_refusal(v, t, owner_write(v, t)));
-    if (journal != NULL) {
-        verb_warn_on(v, t->domain, "the domain's journal ends with its change of owner");
-    }
-    if (may_have_journals) {
-        TRY(verb_journal_end_users(v, t->domain, &ended));
-    }
-    if (journal != NULL || ended > 0) {
-        backend_pause(BACKEND_RESOLVED_MS);
-    }
-    return OK;
+    return verb_transition_finish(v, &move);
 }
 
-/* Identities are cut before the write, so that the new owner never has them, and again when the departure is finished.
- * A domain that has the named owner already may have it from a run that was interrupted. */
+/* Other customers may have had rights to send from the domain while it was hosted elsewhere. */
+static enum err owned_domain_add(struct verb *v, const struct verb_transfer *t)
+{
+    if (t->to != 0 && !t->pending) {
+        TRY(verb_send_rights_cut(v, t->domain, t->to));
+    }
+    return owner_refusal(v, t, owner_write(v, t));
+}
+
+/* A domain that has the named owner already may have it from a run that was interrupted. */
 enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
 {
     if (!t->exists || t->from != t->to) {
-        if (t->from != 0 || (!t->exists && t->to != 0 && !t->pending)) {
-            TRY(verb_ties_cut(v, t->domain, t->to));
-        }
-        TRY(autoexpunge_end_warn(v, t));
-        TRY(owner_change(v, t));
+        TRY(t->exists ? owner_change(v, t) : owned_domain_add(v, t));
         TRY(claim_absorb(v, t));
     }
     if (!t->exists || !t->planned) {

@@ -3,8 +3,8 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/domains/add.h"
 #include "deploy/admin/verbs/tenants/claims.h"
-#include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
+#include "deploy/admin/verbs/transition/send_rights.h"
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/zone/zone.h"
 
@@ -40,7 +40,7 @@ static enum err owner_settle(struct verb *v, const Pb__HostedDomain *d)
     if (d->tenant == 0) {
         return OK;
     }
-    TRY(verb_ties_cut(v, d->name, d->tenant));
+    TRY(verb_send_rights_cut(v, d->name, d->tenant));
     return store_optional(verb_claim_drop(v, &owner, d->name));
 }
 

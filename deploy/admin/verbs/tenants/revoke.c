@@ -2,7 +2,7 @@
 
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/parallel.h"
-#include "deploy/admin/verbs/tenants/ties.h"
+#include "deploy/admin/verbs/transition/send_rights.h"
 #include "storage/directory/departures.h"
 
 #define PAGES_MAX 100
@@ -33,7 +33,7 @@ static enum err departure_ties_cut(struct verb *v, const Pb__HostedDomain *left)
     if (now == NULL || now->tenant == left->tenant) {
         return OK;
     }
-    return verb_ties_cut(v, left->name, now->tenant);
+    return verb_send_rights_cut(v, left->name, now->tenant);
 }
 
 static enum err departure_finish(struct verb *v, const Pb__HostedDomain *left)

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/aliases/alias.h"
 #include "proto/base/scope.h"
@@ -33,8 +32,6 @@ static enum err keeper_owns(struct verb *v, const struct parting *p, const char 
     *out = d->tenant == p->keeper;
     return OK;
 }
-
-/* --- alias domains --- */
 
 static enum err alias_domain_refuse(struct verb *v, const char *alias)
 {
@@ -104,79 +101,4 @@ enum err verb_ties_check_tenant(struct verb *v, uint64_t tenant)
     Pb__ReadDomains req = PB__READ_DOMAINS__INIT;
     req.tenant = tenant;
     return verb_domains_pages(v, req, page_ties_check, &p);
-}
-
-/* --- identities --- */
-
-static enum err grant_stays(struct verb *v, const struct parting *p, const char *user, const char *grant, bool *out)
-{
-    bool user_inside;
-    bool grant_inside;
-    TRY(parting_has(v, p, user, &user_inside));
-    TRY(parting_has(v, p, grant, &grant_inside));
-    *out = true;
-    if (user_inside == grant_inside) {
-        return OK;
-    }
-    if (user_inside) {
-        return store_optional(keeper_owns(v, p, grant, out));
-    }
-    return store_optional(keeper_owns(v, p, user, out));
-}
-
-/* Takes the others out of the list. ERR_NOTFOUND: all stay. */
-static enum err grants_filter(struct verb *v, const struct parting *p, const Pb__Setting *s)
-{
-    size_t n = 0;
-    if (s->identities == NULL) {
-        return ERR_NOTFOUND;
-    }
-    for (size_t i = 0; i < s->identities->n_grants; i++) {
-        bool stays;
-        TRY(grant_stays(v, p, s->name, s->identities->grants[i], &stays));
-        if (stays) {
-            s->identities->grants[n++] = s->identities->grants[i];
-        }
-    }
-    if (n == s->identities->n_grants) {
-        return ERR_NOTFOUND;
-    }
-    s->identities->n_grants = n;
-    return OK;
-}
-
-static const char *grants_words(struct verb *v, const Pb__Identities *identities)
-{
-    if (identities == NULL) {
-        return "";
-    }
-    return verb_targets_text(v, &(struct verb_targets){identities->grants, identities->n_grants});
-}
-
-static enum err grants_cut_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
-{
-    const char *before = grants_words(v, op->setting->identities);
-    TRY(grants_filter(v, user, op->setting));
-    op->remove = op->setting->identities->n_grants == 0;
-    return verb_audit_follower(v, op->setting, before, grants_words(v, op->setting->identities));
-}
-
-static enum err grants_visit(struct verb *v, const Pb__Setting *setting, void *user)
-{
-    enum err e = grants_filter(v, user, setting);
-    if (e == OK) {
-        e = verb_setting_change(v, setting->kind, setting->name, grants_cut_edit, user);
-    }
-    if (e == OK && !verb_is_scoped(v)) {
-        verb_warn_on(
-            v, setting->name,
-            "this user has lost sender identities (addresses to send as) that were in a domain of another owner");
-    }
-    return store_optional(e);
-}
-
-enum err verb_ties_cut(struct verb *v, const char *domain, uint64_t keeper)
-{
-    struct parting p = {domain, keeper};
-    return verb_setting_list_grants(v, domain, grants_visit, &p);
 }

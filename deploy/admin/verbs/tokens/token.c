@@ -108,7 +108,18 @@ static enum err token_creator_check(struct verb *v, const Pb__TokenState *state)
     return OK;
 }
 
-enum err verb_token_parent_check(struct verb *v, uint64_t id)
+static bool token_may_change(const Pb__TokenState *state, struct verb_link_user user)
+{
+    Pb__Token rights = PB__TOKEN__INIT;
+    Pb__TokenState target = PB__TOKEN_STATE__INIT;
+    rights.role = (Pb__TokenRole)user.role;
+    rights.scope = (char *)(uintptr_t)user.address;
+    target.token = &rights;
+    target.tenant_id = user.tenant;
+    return !state->token->read_only && dir_token_covers(state, &target);
+}
+
+enum err verb_token_parent_check(struct verb *v, uint64_t id, struct verb_link_user user)
 {
     Pb__ReadTokens req = PB__READ_TOKENS__INIT;
     const Pb__ReadTokensResult *r;
@@ -119,6 +130,9 @@ enum err verb_token_parent_check(struct verb *v, uint64_t id)
     }
     const Pb__TokenState *parent = r->tokens[0];
     if (parent->mailbox != NULL && (parent->mailbox->suspended || parent->mailbox->console_denied)) {
+        return ERR_AUTH;
+    }
+    if (parent->narrowed != NULL && !token_may_change(parent->narrowed, user)) {
         return ERR_AUTH;
     }
     return token_creator_check(v, parent);

@@ -39,8 +39,15 @@ MUST_CHECK enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct
 MUST_CHECK enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state);
 /* As verb_token_user_counts, for a user who is read first. ERR_AUTH. */
 MUST_CHECK enum err verb_token_user_check(struct verb *v, const Pb__TokenAccount *user, uint64_t version);
-/* ERR_AUTH: the bearer token or the grant with this id, which is not 0, has ended or cannot be used now. */
-MUST_CHECK enum err verb_token_parent_check(struct verb *v, uint64_t id);
+/* The user whose password an invitation or a reset link sets. */
+struct verb_link_user {
+    const char *address;
+    uint64_t tenant;
+    enum verb_role role;
+};
+/* Checks the bearer token or the grant with which such a link was created. `id` is not 0. ERR_AUTH: it has ended, is
+ * suspended, or may no longer change that user. */
+MUST_CHECK enum err verb_token_parent_check(struct verb *v, uint64_t id, struct verb_link_user user);
 /* A user's first token of this kind, by the stored address. *out is NULL if there is none. */
 MUST_CHECK enum err verb_token_find_of_user(struct verb *v, Pb__TokenKind kind, const char *address,
                                             const Pb__TokenState **out);

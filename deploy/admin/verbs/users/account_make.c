@@ -1,3 +1,4 @@
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/account_make.h"
 
 #include "deploy/admin/verbs/access/audit.h"
@@ -7,7 +8,6 @@
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/users/left_rights.h"
-#include "deploy/admin/verbs/users/removed.h"
 #include "proto/message/mail_address.h"
 
 /* ERR_EXISTS: the name has an account, or what an interrupted removal has left of one. */
@@ -15,7 +15,7 @@ static enum err reservation_check(struct verb *v, const char *name, struct shard
                                   Pb__SettingKind expected)
 {
     const Pb__ReadAccountResult *row;
-    TRY(verb_removed_name_check(v, name, expected));
+    TRY(verb_transition_reservation_check(v, name, expected));
     const enum err e = verb_account_read(v, shard, account, &row);
     if (e != ERR_NOTFOUND) {
         return e == OK ? ERR_EXISTS : e;
@@ -59,6 +59,7 @@ static enum err account_create_with(struct verb *v, char *name, Pb__Credentials 
     create.quota_bytes = quota.bytes;
     create.quota_messages = quota.messages;
     TRY(name_reserve(v, &create, first.kind, &shard));
+    TRY(verb_transition_take_address(v, name, create.account));
     if (first.store != NULL) {
         TRY(first.store(v, name));
     }

@@ -5,7 +5,6 @@
 #include "deploy/admin/verbs/aliases/alias.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/directory/tenant.h"
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
@@ -192,73 +191,6 @@ enum err verb_identity_replace(struct verb *v, const char *address, const char *
         TRY(e);
     }
     return verb_identity_give(v, user->name);
-}
-
-/* --- all grants for an address --- */
-
-/* Takes them out of another user's list. ERR_NOTFOUND: it has none. */
-static enum err grants_strike(struct verb *v, const Pb__Setting *s, const char *address)
-{
-    const struct verb_texts old = grants_of(s);
-    size_t n = 0;
-    for (size_t i = 0; i < old.n; i++) {
-        if (!verb_name_same(v, old.list[i], address) || verb_name_same(v, s->name, address)) {
-            old.list[n++] = old.list[i];
-        }
-    }
-    if (n == old.n) {
-        return ERR_NOTFOUND;
-    }
-    s->identities->n_grants = n;
-    return OK;
-}
-
-static enum err grants_strike_edit(struct verb *v, Pb__OpSettingSet *op, void *address)
-{
-    struct verb_texts grants = grants_of(op->setting);
-    const char *before = verb_targets_text(v, &(struct verb_targets){grants.list, grants.n});
-    TRY(grants_strike(v, op->setting, address));
-    grants = grants_of(op->setting);
-    op->remove = grants.n == 0;
-    return verb_audit_follower(v, op->setting, before,
-                               verb_targets_text(v, &(struct verb_targets){grants.list, grants.n}));
-}
-
-struct grants_striking {
-    const char *address;
-    uint64_t spared; /* a tenant; 0: none */
-};
-
-static enum err grants_strike_one(struct verb *v, const Pb__Setting *setting, const struct grants_striking *s)
-{
-    const Pb__HostedDomain *holder;
-    TRY(grants_strike(v, setting, s->address));
-    TRY(verb_domain_owner(v, setting->name, &holder));
-    if (s->spared != 0 && holder->tenant == s->spared) {
-        return OK;
-    }
-    return verb_setting_change(v, setting->kind, setting->name, grants_strike_edit, (void *)(uintptr_t)s->address);
-}
-
-static enum err grants_strike_visit(struct verb *v, const Pb__Setting *setting, void *striking)
-{
-    return store_optional(grants_strike_one(v, setting, striking));
-}
-
-/* A provider may have given one to any user of the cluster. */
-enum err verb_identity_revoke_all(struct verb *v, const char *address, bool spare_tenant)
-{
-    struct grants_striking s = {.address = address};
-    const Pb__HostedDomain *domain;
-    if (spare_tenant) {
-        TRY(verb_domain_owner(v, address, &domain));
-        s.spared = domain->tenant;
-    }
-    enum err e = verb_setting_list_grants(v, address, grants_strike_visit, &s);
-    if (e == ERR_UNSUPPORTED) { /* an older node has no settings */
-        return OK;
-    }
-    return e;
 }
 
 /* --- one grant, for other verbs --- */

@@ -18,8 +18,6 @@ extern const struct verb_cell verb_identity_fields[];
 MUST_CHECK enum err verb_identity_give(struct verb *v, const char *user);
 /* Replaces those grants by the values of a parameter, and gives the result. Nothing is written if they are the same. */
 MUST_CHECK enum err verb_identity_replace(struct verb *v, const char *address, const char *param);
-/* Takes the grants for exactly this address from all other users, or from all but those of its tenant. */
-MUST_CHECK enum err verb_identity_revoke_all(struct verb *v, const char *address, bool spare_tenant);
 
 /* One grant of a user, whose name is as it is stored. Nothing is written if it is so already. */
 MUST_CHECK enum err verb_identity_grant(struct verb *v, const char *user, const char *address);

@@ -1,58 +1,29 @@
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/remove.h"
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/users/restrictions.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
-#include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/journal/journal.h"
-#include "deploy/admin/verbs/sending/limit_use.h"
 #include "deploy/admin/verbs/sending/queue.h"
-#include "deploy/admin/verbs/tokens/bearer.h"
-#include "deploy/admin/verbs/users/removed.h"
+#include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/users/rename.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/mail/queue.h"
 #include "storage/mailbox/key.h"
 
-enum err verb_address_free_guard(struct verb *v, const char *param, const char *address)
+static struct verb_transition removal_of(const char *address)
 {
-    const Pb__ResolvedTarget *user = NULL;
-    bool restricted = false;
-    TRY(verb_administrator_guard(v, param, address));
-    if (verb_is_scoped(v)) {
-        TRY(store_optional(verb_account_find(v, address, &user)));
-    }
-    if (user != NULL) {
-        TRY(verb_queue_tenant_guard(v, param));
-        TRY(verb_access_removal_guard(v, param, user->name));
-        TRY(store_optional(verb_limit_is_restricted(v, user, &restricted)));
-    }
-    if (!restricted) {
-        return OK;
-    }
-    verb_code(v, "sending_restricted");
-    return verb_fail(v, ERR_PERM, param,
-                     "the outgoing mail of %s is on hold or has a lowered sending limit, so only your provider can "
-                     "remove or rename this user",
-                     verb_safe(&v->arena, user->name));
+    return (struct verb_transition){.kind = TRANSITION_USER_REMOVAL, .name = address};
 }
 
-static enum err item_guard(struct verb *v, const Pb__DirectoryItem *item, void *user)
+enum err verb_user_removal_check(struct verb *v, const char *param, const char *address)
 {
-    (void)user;
-    return verb_address_free_guard(v, NULL, item->name);
-}
-
-enum err verb_addresses_free_guard(struct verb *v, const char *domain)
-{
-    if (!verb_is_scoped(v)) {
-        return OK;
-    }
-    TRY(verb_access_removal_guard(v, NULL, domain));
-    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, item_guard, NULL);
+    struct verb_transition t = removal_of(address);
+    t.param = param;
+    return verb_transition_check(v, &t);
 }
 
 static const char *account_words(struct verb *v, uint64_t account, uint64_t messages, uint64_t bytes)
@@ -104,9 +75,9 @@ static enum err queued_guard(struct verb *v, const char *address, const struct v
                         "removal once the mail has left or all nodes are upgraded");
 }
 
-/* io_directory: the forward and the settings that are kept with it; they are read if it is empty. */
+/* Removes the account, and stores with it what the directory has about the user. */
 static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct verb_removal *r,
-                            ProtobufCBinaryData *io_directory)
+                            struct verb_transition *removal)
 {
     Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
     struct shard_id shard = {t->shard};
@@ -122,10 +93,10 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     if (e != ERR_UNSUPPORTED) {
         TRY(e);
     }
-    if (io_directory->data == NULL) {
-        TRY(verb_removed_directory_save(v, t->name, io_directory));
+    if (removal->saved->len == 0) {
+        TRY(verb_transition_begin(v, removal));
     }
-    op.directory = *io_directory;
+    op.directory = (ProtobufCBinaryData){removal->saved->len, removal->saved->base};
     op.account = t->account;
     op.erase = r->erase;
     op.before_modseq = r->before_modseq;
@@ -137,7 +108,7 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
 
 /* A `user restore` between the two steps has revived the account, whose name the second one has then taken away. */
 static enum err nameless_remove(struct verb *v, const Pb__ResolvedTarget *t, struct verb_removal *r,
-                                ProtobufCBinaryData *io_directory)
+                                struct verb_transition *removal)
 {
     const Pb__ReadAccountResult *row = NULL;
     const Pb__ResolvedTarget *named = NULL;
@@ -149,32 +120,36 @@ static enum err nameless_remove(struct verb *v, const Pb__ResolvedTarget *t, str
     if (named != NULL && named->account == t->account) {
         return OK;
     }
-    return store_optional(mail_remove(v, t, r, io_directory));
+    return store_optional(mail_remove(v, t, r, removal));
 }
 
-/* The account with its mail goes first, then the name. If the second step fails, the name refuses mail, and the command
- * can be repeated. */
+/* The account with its mail goes first, then the memberships and rights that name it, and then the name. If a later
+ * step fails, the name refuses mail, and the command can be repeated. */
 static enum err user_remove(struct verb *v, const char *address, struct verb_removal *r)
 {
     const Pb__ResolvedTarget *t;
     Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
-    ProtobufCBinaryData directory = {.data = NULL};
+    SCOPED_BUF(saved, SIZE_MAX / 2);
     TRY(verb_account_find(v, address, &t));
     if (r->account.v != 0 && r->account.v != t->account) {
         return ERR_NOTFOUND;
     }
-    TRY(verb_journal_target_guard(v, t));
-    enum err e = mail_remove(v, t, r, &directory);
-    if (e == ERR_NOTFOUND) { /* only the name is left */
+    struct verb_transition removal = removal_of(t->name);
+    removal.keeps_name = r->keep_forward;
+    removal.with_domain = r->with_domain;
+    removal.saved = &saved;
+    TRY(verb_transition_check(v, &removal));
+    enum err e = mail_remove(v, t, r, &removal);
+    TRY(store_optional(e));
+    TRY(verb_transition_finish(v, &removal));
+    if (e == ERR_NOTFOUND) { /* Only the name is left. */
         op.name_only = true;
         verb_audit(v, t->name, account_words(v, t->account, 0, 0), "");
-    } else {
-        TRY(e);
     }
     op.name = t->name;
     op.keep_forward = r->keep_forward;
     TRY(verb_call(v, (struct shard_id){0}, (struct account_id){t->account}, rpc_dir_account_remove(&op)));
-    return nameless_remove(v, t, r, &directory);
+    return nameless_remove(v, t, r, &removal);
 }
 
 static enum err kept_erase(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *a, void *user)

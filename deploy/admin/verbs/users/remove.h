@@ -8,6 +8,7 @@ struct verb_removal {
     struct account_id account; /* not 0: ERR_NOTFOUND if the address is another account's */
     uint64_t before_modseq;    /* as in OpAccountRemove. This and the next need FEATURE_LEAVERS */
     bool keep_forward;         /* as in OpDirAccountRemove */
+    bool with_domain;          /* The user's domain is being removed. */
 
     /* Results. */
     bool kept;
@@ -16,12 +17,8 @@ struct verb_removal {
     size_t erased;   /* accounts that were removed earlier */
 };
 
-/* Before a removal or a rename frees a user's address. It refuses a stronger administrator. To a customer it also
- * refuses a user whose sending is restricted, since a new user with that address would not be, and all users of a held
- * tenant. */
-MUST_CHECK enum err verb_address_free_guard(struct verb *v, const char *param, const char *address);
-/* The same for all users of a domain, if the caller is a customer. Resets the arena. */
-MUST_CHECK enum err verb_addresses_free_guard(struct verb *v, const char *domain);
+/* Fails if verb_user_remove would be refused. A command calls it before its other writes. */
+MUST_CHECK enum err verb_user_removal_check(struct verb *v, const char *param, const char *address);
 
 /* Counts `queued` and `held`. */
 MUST_CHECK enum err verb_removal_queued(struct verb *v, struct shard_id shard, struct account_id account,

@@ -285,8 +285,7 @@ enum err verb_rename_with_domain(struct verb *v, const struct verb_rename *r, st
 
 /* --- what refers to it --- */
 
-/* Then other customers' references stay, since they mean whoever really has the domain (tenants/yield.h). */
-static bool renames_aside(const struct verb *v)
+bool verb_renames_aside(const struct verb *v)
 {
     return !verb_is_scoped(v) && verb_principal(v)->scope != NULL;
 }
@@ -345,10 +344,13 @@ static struct verb_targets senders_of(const Pb__Setting *s)
 }
 
 /* While the old address is an alias people go on sending with it, so it stays in the list beside the new one.
+ * A right for a whole domain does not follow a merge, because it would then cover the other domain's users.
  * ERR_NOTFOUND: nothing changes. */
-static enum err senders_renamed(struct verb *v, const struct verb_rename *r, const struct verb_targets *old,
+static enum err senders_renamed(struct verb *v, const struct verb_rename *r, const Pb__Setting *setting,
                                 struct verb_targets *out)
 {
+    const struct verb_targets listed = senders_of(setting);
+    const struct verb_targets *old = &listed;
     struct verb_targets made = {.list = arena_calloc(&v->arena, 2 * old->n + 1, sizeof(char *))};
     bool changed = false;
     TRY_ALLOC(made.list);
@@ -356,7 +358,8 @@ static enum err senders_renamed(struct verb *v, const struct verb_rename *r, con
         const char *sender;
         TRY(sender_renamed(v, r, old->list[i], &sender));
         bool stays = sender == old->list[i] || r->keep_old;
-        bool comes = sender != old->list[i] && verb_targets_find(v, old, sender) == old->n;
+        bool widens = r->merges && setting->identities != NULL && mail_address_is_whole_domain(sender);
+        bool comes = sender != old->list[i] && !widens && verb_targets_find(v, old, sender) == old->n;
         if (stays) {
             made.list[made.n++] = old->list[i];
         }
@@ -377,11 +380,12 @@ static enum err senders_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     Pb__Setting *s = op->setting;
     struct verb_targets old = senders_of(s);
     struct verb_targets made;
-    TRY(senders_renamed(v, user, &old, &made));
+    TRY(senders_renamed(v, user, s, &made));
     TRY(verb_audit_follower(v, s, verb_targets_text(v, &old), verb_targets_text(v, &made)));
     if (s->identities != NULL) {
         s->identities->grants = made.list;
         s->identities->n_grants = made.n;
+        op->remove = made.n == 0;
     } else {
         s->route->from = made.list;
         s->route->n_from = made.n;
@@ -395,7 +399,7 @@ static enum err holder_check(struct verb *v, const struct verb_rename *r, const 
     struct verb_move name;
     struct verb_move grant;
     TRY(verb_move_between(v, r->from, r->to, &name));
-    if (name.from == 0 || (name.from == name.to && !renames_aside(v))) {
+    if (name.from == 0 || (name.from == name.to && !verb_renames_aside(v))) {
         return OK;
     }
     TRY(verb_move_between(v, holder, r->to, &grant));
@@ -407,8 +411,17 @@ static enum err holder_check(struct verb *v, const struct verb_rename *r, const 
 
 static enum err setting_rewrite(struct verb *v, const Pb__Setting *setting, void *rename)
 {
+    const struct verb_rename *r = rename;
     struct verb_targets listed = senders_of(setting);
-    TRY(senders_renamed(v, rename, &listed, &listed));
+    bool in_view = false;
+    if (r->merges && setting->identities != NULL && verb_targets_find(v, &listed, r->from) < listed.n) {
+        TRY(verb_in_view(v, setting->name, &in_view));
+    }
+    if (in_view) {
+        verb_warn_on(v, setting->name, "the right to send from %s is not extended to %s, which has other users",
+                     r->from, r->to);
+    }
+    TRY(senders_renamed(v, rename, setting, &listed));
     if (setting->identities != NULL) {
         TRY(holder_check(v, rename, setting->name));
         TRY(referrer_check(v, rename, setting->name));
@@ -436,7 +449,7 @@ static enum err aliases_follow(struct verb *v, void *rename)
     if (tenant != 0) {
         return verb_tenant_referrers_visit(v, tenant, (struct verb_texts){&target, 1}, alias_follow, rename);
     }
-    if (renames_aside(v)) {
+    if (verb_renames_aside(v)) {
         const char *aside = mail_address_domain(((const struct verb_rename *)rename)->to);
         return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, aside, alias_follow, rename);
     }
@@ -445,6 +458,7 @@ static enum err aliases_follow(struct verb *v, void *rename)
 
 enum err verb_rename_senders(struct verb *v, const struct verb_rename *r)
 {
+    VERB_CARRYING_SETTINGS(v);
     void *user = (void *)(uintptr_t)r;
     TRY(verb_setting_list_grants(v, old_name(r), setting_follow, user));
     return verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user);

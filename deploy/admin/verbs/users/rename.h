@@ -11,6 +11,7 @@ struct verb_rename {
     char from[DIR_ADDRESS_BYTES_MAX + 1]; /* as stored: "user@domain", or "@domain" */
     char to[DIR_ADDRESS_BYTES_MAX + 1];
     bool keep_old;                /* the old addresses stay, as aliases */
+    bool merges;                  /* The new domain has users of its own. */
     bool vacates, replaces_alias; /* as in OpDirAccountRename */
     Pb__DomainRename *of_domain;  /* the directory's record of the rename that this is a part of; may be NULL */
 };
@@ -42,6 +43,9 @@ MUST_CHECK enum err verb_rename_in_shard(struct verb *v, const char *name, Pb__D
  * Needs FEATURE_SHARES. */
 MUST_CHECK enum err verb_rename_with_domain(struct verb *v, const struct verb_rename *r, struct shard_id shard,
                                             struct account_id account);
+/* Returns true if the server renames a pending domain aside (tenants/yield.h). Other customers' references then stay,
+ * since they mean the domain's real owner. */
+bool verb_renames_aside(const struct verb *v);
 /* The grants of users and the senders of routes follow. A grant does not follow out of its holder's tenant. */
 MUST_CHECK enum err verb_rename_senders(struct verb *v, const struct verb_rename *r);
 /* The targets of aliases follow, and those two. Resets the arena. */

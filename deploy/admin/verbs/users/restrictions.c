@@ -108,11 +108,6 @@ static struct verb_texts access_protocol_names(uint32_t protocols, char *room[AC
     return names;
 }
 
-/* A rule's protocols, as the values of the options that set them. A value that is not set is "". */
-struct access_words {
-    const char *protocols, *allow, *deny;
-};
-
 /* Returns NULL without memory. */
 static const char *access_protocol_list(struct verb *v, uint32_t protocols)
 {
@@ -123,9 +118,9 @@ static const char *access_protocol_list(struct verb *v, uint32_t protocols)
     return verb_texts_join(v, access_protocol_names(protocols, room), ",");
 }
 
-static enum err access_words_make(struct verb *v, const Pb__AccessRule *rule, struct access_words *out)
+enum err verb_access_words_make(struct verb *v, const Pb__AccessRule *rule, struct verb_access_words *out)
 {
-    struct access_words words = {"", "", ""};
+    struct verb_access_words words = {"", "", ""};
     if (rule->inherited_protocols != 0) {
         words.allow = access_protocol_list(v, access_rule_allowed(rule));
         words.deny = access_protocol_list(v, access_rule_denied(rule));
@@ -143,9 +138,9 @@ enum err verb_access_rule_rows(struct verb *v, const Pb__Setting *setting)
 {
     for (enum access_party party = 0; party < ACCESS_PARTIES && setting != NULL; party++) {
         const Pb__AccessRule *rule = access_rule_of(setting->access, party);
-        struct access_words words;
+        struct verb_access_words words;
         if (!access_rule_is_empty(rule)) {
-            TRY(access_words_make(v, rule, &words));
+            TRY(verb_access_words_make(v, rule, &words));
             VERB_ROW(v, {"name", .text = setting->name}, {"set_by", .text = party_names[party]},
                      {"protocols", .text = words.protocols}, {"networks", .text = rule->networks},
                      {"allow", .text = words.allow}, {"deny", .text = words.deny});
@@ -179,8 +174,8 @@ const Pb__AccessRule *verb_access_own_rule(const struct verb *v, const Pb__Setti
 static enum err access_own_rule_give(struct verb *v, const Pb__Setting *setting)
 {
     const Pb__AccessRule *rule = verb_access_own_rule(v, setting);
-    struct access_words words;
-    TRY(access_words_make(v, rule, &words));
+    struct verb_access_words words;
+    TRY(verb_access_words_make(v, rule, &words));
     VERB_FIELDS(v, verb_text_value("protocols", words.protocols), verb_text_value("networks", rule->networks),
                 verb_text_value("allow", words.allow), verb_text_value("deny", words.deny));
     return OK;
@@ -228,8 +223,8 @@ struct access_editing {
 
 static const char *access_rule_words(struct verb *v, enum access_party party, const Pb__AccessRule *rule)
 {
-    struct access_words words;
-    if (access_words_make(v, rule, &words) != OK) {
+    struct verb_access_words words;
+    if (verb_access_words_make(v, rule, &words) != OK) {
         return NULL;
     }
     if (access_rule_is_empty(rule)) {
@@ -362,49 +357,4 @@ enum err verb_access_networks_set(struct verb *v, const char *user, const char *
     edit.values.networks = (char *)(uintptr_t)networks;
     TRY(verb_administrator_guard(v, "file", user));
     return access_write(v, user, &editing);
-}
-
-/* --- guards --- */
-
-static enum err provider_rule_get(struct verb *v, const char *name, const Pb__AccessRule **out)
-{
-    Pb__Setting *setting;
-    TRY(verb_setting_get(v, ACCESS, name, &setting));
-    *out = access_rule_of(access_of(setting), ACCESS_PROVIDER);
-    return OK;
-}
-
-enum err verb_access_removal_guard(struct verb *v, const char *param, const char *name)
-{
-    const Pb__AccessRule *rule;
-    if (!verb_is_scoped(v)) {
-        return OK;
-    }
-    TRY(provider_rule_get(v, name, &rule));
-    const bool denies_protocols = rule->has_protocols && rule->protocols != ACCESS_PROTOCOLS_ALL;
-    if (!denies_protocols && (rule->networks[0] == '\0' || strcmp(rule->networks, ACCESS_ANY_NETWORK) == 0)) {
-        return OK;
-    }
-    verb_code(v, "access_restricted");
-    return verb_fail(v, ERR_PERM, param,
-                     "your provider has restricted the logins of %s, so only your provider can remove or rename it",
-                     verb_safe(&v->arena, name));
-}
-
-enum err verb_access_move_guard(struct verb *v, const char *from, const char *to)
-{
-    const Pb__AccessRule *before;
-    const Pb__AccessRule *after;
-    if (!verb_is_scoped(v)) {
-        return OK;
-    }
-    TRY(provider_rule_get(v, mail_address_domain(from), &before));
-    TRY(provider_rule_get(v, mail_address_domain(to), &after));
-    if (access_rule_is_empty(before) || access_rule_equal(before, after)) {
-        return OK;
-    }
-    verb_code(v, "access_restricted");
-    return verb_fail(v, ERR_PERM, NULL,
-                     "your provider restricts logins differently in the two domains, so only your provider can move %s",
-                     verb_safe(&v->arena, from));
 }

@@ -25,6 +25,13 @@ MUST_CHECK enum err verb_access_protocols_check(struct verb *v, const struct ver
 MUST_CHECK enum err verb_access_networks_check(struct verb *v, const struct verb_param *p, const char *text,
                                                uint64_t *out);
 
+/* A rule's protocols, as the values of the options that set them. A value that is not set is "". */
+struct verb_access_words {
+    const char *protocols, *allow, *deny;
+};
+
+MUST_CHECK enum err verb_access_words_make(struct verb *v, const Pb__AccessRule *rule, struct verb_access_words *out);
+
 /* Outputs a row for each party that has a rule in the setting. */
 MUST_CHECK enum err verb_access_rule_rows(struct verb *v, const Pb__Setting *setting);
 /* Outputs the restrictions that apply to the owner, as the fields of verb_access_fields. */
@@ -49,8 +56,3 @@ MUST_CHECK enum err verb_access_require(struct verb *v);
 /* Sets the networks of the caller's rule for a user, whose name need only be reserved. Call verb_access_require once
  * before. */
 MUST_CHECK enum err verb_access_networks_set(struct verb *v, const char *user, const char *networks);
-
-/* These functions fail with ERR_PERM if a customer would escape the provider's restrictions. Call the first before a
- * user or a domain is removed or renamed, and the second before a user is moved into another domain. */
-MUST_CHECK enum err verb_access_removal_guard(struct verb *v, const char *param, const char *name);
-MUST_CHECK enum err verb_access_move_guard(struct verb *v, const char *from, const char *to);

@@ -1,7 +1,7 @@
-#include "frontend/mail/send_limits.h"
+#include "frontend/mail/policy/send_limits.h"
 
 #include "frontend/backend/settings.h"
-#include "frontend/mail/limit_values.h"
+#include "frontend/mail/policy/limit_values.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"

@@ -7,6 +7,7 @@
 #include "proto/schema/setting.pb-c.h"
 
 #define SETTING_BYTES_MAX (64 * 1024)
+#define SETTING_KINDS_MAX 128
 
 /* What the name of a setting stands for. */
 enum setting_form {
@@ -48,6 +49,13 @@ struct setting_rights {
 enum setting_editor {
     SETTING_EDITOR_CUSTOMER = 1, /* Any role may, if its verb allows that role. */
     SETTING_EDITOR_PROVIDER,     /* Only providers, operators and the server itself may. */
+};
+
+/* How `apply` manages the setting. A unit test compares this with the tables of `apply`. */
+enum setting_in_apply {
+    SETTING_APPLY_LIST = 1, /* The document has a list for the kind. */
+    SETTING_APPLY_MEMBER,   /* The setting is a member of its user's or its domain's entry. */
+    SETTING_APPLY_NEVER,    /* The server or the user writes the setting, or it is not part of one tenant's state. */
 };
 
 /* What happens when the user or the domain gets another name. */
@@ -124,9 +132,11 @@ struct setting_kind {
 
     struct setting_rights frontend, mx, relay;
     enum setting_editor editor;
+    enum setting_in_apply apply;
     /* Returns true if the replacement would free the customer from a rule of the provider. It is NULL for a kind that
      * never binds the customer. */
     bool (*is_evaded)(const struct setting_replacement *r);
+    const char *evasion_code; /* The API's error code for a request that is refused for that reason. */
 
     struct { /* All zero unless `forms` has SETTING_FORM_USER. */
         enum setting_on_rename rename;

@@ -1,10 +1,12 @@
-#include "proto/mail/setting_kind.h"
+#include "proto/mail/access_rules.h"
+#include "proto/settings/setting_kind.h"
 
 #include <string.h>
 
 #include "proto/cluster/level.h"
 #include "proto/mail/login.h"
-#include "proto/mail/provider_rules.h"
+#include "proto/message/mail_address.h"
+#include "proto/settings/provider_rules.h"
 #include "proto/mail/public.h"
 #include "proto/mail/script.h"
 
@@ -30,9 +32,16 @@ static int64_t api_job_expiry_s(const Pb__Setting *setting)
     return setting->api_job->expires_s;
 }
 
+static uint8_t access_level(const Pb__Setting *setting)
+{
+    const bool has_exceptions = access_rule_of(setting->access, ACCESS_PROVIDER)->inherited_protocols != 0 ||
+                                access_rule_of(setting->access, ACCESS_CUSTOMER)->inherited_protocols != 0;
+    return has_exceptions ? LEVEL_PROTOCOL_EXCEPTIONS : LEVEL_FIRST;
+}
+
 static uint8_t claims_level(const Pb__Setting *setting)
 {
-    return strchr(setting->name, '@') != NULL ? LEVEL_PENDING_DOMAINS : LEVEL_FIRST;
+    return mail_address_has_at(slice_str(setting->name)) ? LEVEL_PENDING_DOMAINS : LEVEL_FIRST;
 }
 
 /* An older frontend would send an OAuth client's secret as a master's password. */
@@ -85,7 +94,8 @@ static uint8_t totp_level(const Pb__Setting *setting)
 #define MX(read, write) .mx = {SETTING_READ_##read, SETTING_WRITE_##write}
 #define RELAY(read, write) .relay = {SETTING_READ_##read, SETTING_WRITE_##write}
 #define EDITOR(who) .editor = SETTING_EDITOR_##who
-#define BINDS(function) .is_evaded = function
+#define APPLY(how) .apply = SETTING_APPLY_##how
+#define BINDS(function, code) .is_evaded = function, .evasion_code = code
 #define BINDS_NOBODY .is_evaded = NULL
 
 #define USER_FORM_NO_USERS 0
@@ -101,8 +111,8 @@ static uint8_t totp_level(const Pb__Setting *setting)
 
 #pragma GCC diagnostic error "-Wenum-conversion"
 
-#define SETTING(kind, words, first_level, names, bytes, count, of_frontend, of_mx, of_relay, who, binds, users,        \
-                domains, ...)                                                                                          \
+#define SETTING(kind, words, first_level, names, bytes, count, of_frontend, of_mx, of_relay, who, in_apply, binds,     \
+                users, domains, ...)                                                                                   \
     {.id = PB__SETTING_KIND__SETTING_##kind,                                                                           \
      .title = words,                                                                                                   \
      .level = first_level,                                                                                             \
@@ -115,20 +125,22 @@ static uint8_t totp_level(const Pb__Setting *setting)
      of_mx,                                                                                                            \
      of_relay,                                                                                                         \
      who,                                                                                                              \
+     in_apply,                                                                                                         \
      binds,                                                                                                            \
      __VA_ARGS__},
 const struct setting_kind setting_kinds[] = {
-#include "proto/mail/setting_kinds.def"
+#include "proto/settings/setting_kinds.def"
 };
 #undef SETTING
 
 enum setting_row {
 #define SETTING(kind, ...) SETTING_ROW_##kind,
-#include "proto/mail/setting_kinds.def"
+#include "proto/settings/setting_kinds.def"
 #undef SETTING
     SETTING_ROWS
 };
 
+static_assert(SETTING_ROWS <= SETTING_KINDS_MAX);
 const size_t setting_kinds_count = SETTING_ROWS;
 
 const struct setting_kind *setting_kind_of(Pb__SettingKind id)
@@ -137,7 +149,7 @@ const struct setting_kind *setting_kind_of(Pb__SettingKind id)
 #define SETTING(kind, ...)                                                                                             \
     case PB__SETTING_KIND__SETTING_##kind:                                                                             \
         return &setting_kinds[SETTING_ROW_##kind];
-#include "proto/mail/setting_kinds.def"
+#include "proto/settings/setting_kinds.def"
 #undef SETTING
     case PB__SETTING_KIND__SETTING_NONE:
     case _PB__SETTING_KIND_IS_INT_SIZE:

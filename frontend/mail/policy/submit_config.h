@@ -2,7 +2,7 @@
 #pragma once
 
 #include "frontend/mail/screen/screen.h"
-#include "frontend/mail/send_limits.h"
+#include "frontend/mail/policy/send_limits.h"
 
 struct dkim_signer;
 

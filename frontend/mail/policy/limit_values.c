@@ -1,4 +1,4 @@
-#include "frontend/mail/limit_values.h"
+#include "frontend/mail/policy/limit_values.h"
 
 uint32_t *limit_number(Pb__QueueLimits *limits, enum limit_kind kind)
 {

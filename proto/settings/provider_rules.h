@@ -2,7 +2,7 @@
  * are the BINDS column of setting_kinds.def. Pure. */
 #pragma once
 
-#include "proto/mail/setting_kind.h"
+#include "proto/settings/setting_kind.h"
 
 bool provider_access_is_evaded(const struct setting_replacement *r);
 bool provider_journal_is_evaded(const struct setting_replacement *r);

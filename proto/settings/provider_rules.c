@@ -1,4 +1,4 @@
-#include "proto/mail/provider_rules.h"
+#include "proto/settings/provider_rules.h"
 
 #include <string.h>
 

@@ -1,0 +1,77 @@
+#include "deploy/admin/verbs/accounts/removed.h"
+
+#include "deploy/admin/verbs/access/access.h"
+#include "deploy/admin/verbs/directory/tenant.h"
+
+/* An older node keeps none. */
+static enum err removed_page_read(struct verb *v, struct shard_id shard, const Pb__ReadRemoved *req,
+                                  const Pb__ReadRemovedResult **out)
+{
+    static const Pb__ReadRemovedResult none = PB__READ_REMOVED_RESULT__INIT;
+    enum err e = verb_call(v, shard, (struct account_id){0}, rpc_removed(req, out));
+    if (e == ERR_UNSUPPORTED) {
+        *out = &none;
+        return OK;
+    }
+    return e;
+}
+
+/* A customer has only what was removed while the domain was its own. */
+static enum err kept_is_callers(struct verb *v, const Pb__RemovedAccount *a, bool *out)
+{
+    const Pb__HostedDomain *domain;
+    if (verb_is_scoped(v) && a->tenant != verb_principal(v)->tenant_id) { /* spares a call for each of another's */
+        *out = false;
+        return OK;
+    }
+    TRY(verb_in_scope(v, a->name, out));
+    if (!*out || !verb_is_scoped(v)) {
+        return OK;
+    }
+    TRY(verb_domain_owner(v, a->name, &domain));
+    *out = verb_domain_inherits(domain, a->tenant, a->generation);
+    return OK;
+}
+
+enum err verb_removed_shard_list(struct verb *v, struct shard_id shard, const char *name, verb_removed_visit visit,
+                                 void *user)
+{
+    Pb__ReadRemoved req = PB__READ_REMOVED__INIT;
+    req.name = (char *)(uintptr_t)name;
+    do {
+        const Pb__ReadRemovedResult *page;
+        TRY(removed_page_read(v, shard, &req, &page));
+        for (size_t i = 0; i < page->n_accounts; i++) {
+            bool wanted;
+            TRY(kept_is_callers(v, page->accounts[i], &wanted));
+            if (wanted) {
+                TRY(visit(v, shard, page->accounts[i], user));
+            }
+        }
+        req.after = page->next;
+        if (name[0] == '\0') {
+            arena_reset(&v->arena);
+        }
+    } while (req.after != 0);
+    return OK;
+}
+
+enum err verb_removed_list(struct verb *v, const char *name, verb_removed_visit visit, void *user)
+{
+    uint32_t shards;
+    TRY(verb_shards(v, &shards));
+    for (uint32_t i = 1; i <= shards; i++) {
+        TRY(verb_removed_shard_list(v, (struct shard_id){i}, name, visit, user));
+    }
+    return OK;
+}
+
+enum err verb_removed_is_kept(struct verb *v, struct shard_id shard, struct account_id account, bool *out)
+{
+    const Pb__ReadRemovedResult *page;
+    Pb__ReadRemoved req = PB__READ_REMOVED__INIT;
+    req.after = account.v - 1;
+    TRY(removed_page_read(v, shard, &req, &page));
+    *out = page->n_accounts > 0 && page->accounts[0]->account == account.v;
+    return OK;
+}

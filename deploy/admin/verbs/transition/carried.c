@@ -1,0 +1,264 @@
+/* Does to the settings of a user or a domain what their descriptors say. */
+#include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/tokens/token.h"
+#include "deploy/admin/verbs/transition/rejoin.h"
+#include "deploy/admin/verbs/transition/send_rights.h"
+#include "deploy/admin/verbs/transition/steps.h"
+#include "frontend/backend/backend_caches.h"
+#include "proto/message/mail_address.h"
+#include "storage/mailbox/key.h"
+
+static bool changes_tenant(const struct verb_transition *t)
+{
+    return t->move.from != t->move.to;
+}
+
+static bool ends_here(const struct verb_transition *t, enum setting_on_new_tenant decision)
+{
+    return changes_tenant(t) && setting_ends_with_tenant(decision, t->move.from);
+}
+
+/* --- ending a setting --- */
+
+static enum err setting_end_edit(struct verb *v, Pb__OpSettingSet *op, void *)
+{
+    const ProtobufCFieldDescriptor *field =
+        protobuf_c_message_descriptor_get_field(&pb__setting__descriptor, op->setting->kind);
+    if (op->setting->version == 0) {
+        return ERR_NOTFOUND;
+    }
+    verb_audit(v, op->setting->name, arena_printf(&v->arena, "%s=yes", field->name), "");
+    op->remove = true;
+    return OK;
+}
+
+static void ended_warn(struct verb *v, const char *name, const struct setting_kind *k)
+{
+    verb_warn_on(v, name, "the change of owner ends the %s", k->title);
+}
+
+static void kept_warn(struct verb *v, const char *name, const struct setting_kind *k)
+{
+    verb_warn_on(v, name, "the domain keeps the %s of its former owner; review that setting", k->title);
+}
+
+/* Returns ERR_NOTFOUND if the user has no such setting. */
+static enum err user_setting_end(struct verb *v, const char *user, const struct setting_kind *k)
+{
+    TRY(verb_setting_change(v, k->id, user, setting_end_edit, NULL));
+    ended_warn(v, user, k);
+    return OK;
+}
+
+enum err carried_end_of_user(struct verb *v, const struct verb_transition *t)
+{
+    SETTING_KINDS_FOREACH (k) {
+        if (ends_here(t, k->user.new_tenant)) {
+            TRY(store_optional(user_setting_end(v, t->new_name, k)));
+        }
+        /* A domain's rename cuts the rights of all its users in one pass. */
+        if (changes_tenant(t) && k->user.new_tenant == SETTING_TENANT_FILTERED && !t->with_domain) {
+            TRY(verb_send_rights_confine(v, t->new_name));
+        }
+    }
+    return OK;
+}
+
+enum err carried_end_for_holder(struct verb *v, const char *user, enum setting_on_new_holder decision)
+{
+    SETTING_KINDS_FOREACH (k) {
+        if (k->user.new_holder == decision) {
+            TRY(store_optional(verb_setting_change(v, k->id, user, setting_end_edit, NULL)));
+        }
+    }
+    return OK;
+}
+
+/* --- a domain's new tenant --- */
+
+enum err carried_note(struct verb *v, struct verb_transition *t)
+{
+    SETTING_KINDS_FOREACH (k) {
+        const size_t row = (size_t)(k - setting_kinds);
+        Pb__Setting *setting = NULL;
+        if (ends_here(t, k->domain.new_tenant) ||
+            (t->move.from != 0 && k->domain.new_tenant == SETTING_TENANT_REPORTED)) {
+            TRY(verb_setting_get(v, k->id, t->name, &setting));
+        }
+        t->present[row] = setting != NULL;
+    }
+    return OK;
+}
+
+struct users_ending {
+    const char *domain;
+    bool any;
+};
+
+static enum err users_ending_visit(struct verb *v, const Pb__Setting *setting, void *user)
+{
+    struct users_ending *ending = user;
+    if (!mail_address_has_at(slice_str(setting->name)) ||
+        strcmp(mail_address_domain(setting->name), ending->domain) != 0) {
+        return OK;
+    }
+    ending->any = true;
+    return store_optional(user_setting_end(v, setting->name, setting_kind_of(setting->kind)));
+}
+
+/* At the end it waits until no frontend has an ended setting in its cache. */
+enum err carried_end_of_domain(struct verb *v, const struct verb_transition *t)
+{
+    struct users_ending ending = {.domain = t->name};
+    SETTING_KINDS_FOREACH (k) {
+        if (t->present[k - setting_kinds] && k->domain.new_tenant == SETTING_TENANT_REPORTED) {
+            kept_warn(v, t->name, k);
+        } else if (t->present[k - setting_kinds]) {
+            ended_warn(v, t->name, k);
+            ending.any = ending.any || k->frontend.read != SETTING_READ_NEVER;
+        }
+        if (ends_here(t, k->user.new_tenant)) {
+            TRY(verb_setting_list(v, k->id, users_ending_visit, &ending));
+        }
+    }
+    if (ending.any) {
+        backend_pause(BACKEND_RESOLVED_MS);
+    }
+    return OK;
+}
+
+/* --- a domain's rename --- */
+
+bool verb_transition_carries(const struct verb_transition *t, const struct setting_kind *kind)
+{
+    return kind->domain.rename == SETTING_RENAME_FOLLOWS && !ends_here(t, kind->domain.new_tenant) &&
+           (!t->merges || kind->domain.merge == SETTING_MERGE_FOLLOWS);
+}
+
+enum err carried_copy(struct verb *v, struct verb_transition *t)
+{
+    SETTING_KINDS_FOREACH (k) {
+        Pb__Setting *setting = NULL;
+        if (k->domain.rename == SETTING_RENAME_FOLLOWS) {
+            TRY(verb_setting_get(v, k->id, t->name, &setting));
+        }
+        if (setting == NULL) {
+            continue;
+        }
+        if (!verb_transition_carries(t, k)) {
+            verb_warn(v, "the new domain %s has other users or another owner, so it does not get the %s of %s",
+                      t->new_name, k->title, t->name);
+            continue;
+        }
+        TRY(verb_setting_copy(v, setting, t->new_name));
+        if (changes_tenant(t) && t->move.from != 0 && k->domain.new_tenant == SETTING_TENANT_REPORTED) {
+            kept_warn(v, t->new_name, k);
+        }
+    }
+    return OK;
+}
+
+/* --- a user's removal and restore --- */
+
+enum err carried_save(struct verb *v, const char *user, Pb__UserDirectory *io)
+{
+    struct verb_targets forward;
+    io->settings = arena_calloc(&v->arena, setting_kinds_count, sizeof(Pb__Setting *));
+    TRY_ALLOC(io->settings);
+    SETTING_KINDS_FOREACH (k) {
+        Pb__Setting *setting = NULL;
+        enum err e = OK;
+        if ((k->forms & SETTING_FORM_USER) != 0 && k->user.removal != SETTING_REMOVAL_DELETED) {
+            e = verb_setting_get(v, k->id, user, &setting);
+        }
+        if (e != ERR_UNSUPPORTED) { /* An older node has no settings. */
+            TRY(e);
+        }
+        if (setting != NULL) {
+            io->settings[io->n_settings++] = setting;
+        }
+    }
+    TRY(verb_alias_get(v, user, &forward));
+    io->forward = forward.list;
+    io->n_forward = forward.n;
+    return OK;
+}
+
+static enum err saved_setting_restore(struct verb *v, const struct verb_transition *t, Pb__Setting *setting)
+{
+    const struct setting_kind *k = setting_kind_of(setting->kind);
+    bool any_left = true;
+    if (k == NULL || !setting_has_value(setting)) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    if (k->user.restore == SETTING_RESTORE_NEVER) {
+        return OK;
+    }
+    if (ends_here(t, k->user.new_tenant)) {
+        ended_warn(v, t->new_name, k);
+        return OK;
+    }
+    if (k->user.new_tenant == SETTING_TENANT_FILTERED) { /* A domain may have got another owner since the removal. */
+        TRY(verb_send_rights_confine_saved(v, t->new_name, setting, &any_left));
+    }
+    const enum err e = any_left ? verb_setting_copy(v, setting, t->new_name) : OK;
+    if (e == ERR_EXISTS && k->user.restore == SETTING_RESTORE_IF_FREE) {
+        verb_warn_on(v, t->new_name, "the user's %s are not restored, because another user now has one of them",
+                     k->title);
+        return OK;
+    }
+    return e;
+}
+
+/* The copy that the forward kept must go to the restored user, and not to the old address's new holder. */
+static enum err saved_forward_restore(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved)
+{
+    struct verb_targets forward = {.n = 0};
+    for (size_t i = 0; i < saved->n_forward; i++) {
+        const char *target;
+        TRY(verb_rejoin_readdress(v, t, saved->forward[i], &target));
+        TRY(verb_targets_add(v, &forward, target));
+    }
+    return verb_alias_replace(v, t->new_name, &forward, NULL);
+}
+
+enum err carried_restore(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved)
+{
+    for (size_t i = 0; i < saved->n_settings; i++) {
+        TRY(saved_setting_restore(v, t, saved->settings[i]));
+    }
+    return saved_forward_restore(v, t, saved);
+}
+
+/* --- a name that is only reserved --- */
+
+static enum err left_tokens_check(struct verb *v, const char *name)
+{
+    for (Pb__TokenKind kind = PB__TOKEN_KIND__TOKEN_BEARER; kind <= PB__TOKEN_KIND__TOKEN_GRANT; kind++) {
+        const Pb__TokenState *token = NULL;
+        TRY(verb_token_find_of_user(v, kind, name, &token));
+        if (token != NULL) {
+            return ERR_EXISTS;
+        }
+    }
+    return OK;
+}
+
+enum err verb_transition_reservation_check(struct verb *v, const char *name, Pb__SettingKind expected)
+{
+    Pb__UserDirectory d = PB__USER_DIRECTORY__INIT;
+    TRY(carried_save(v, name, &d));
+    if (d.n_forward > 0) {
+        return ERR_EXISTS;
+    }
+    for (size_t i = 0; i < d.n_settings; i++) {
+        /* An import reserves the name together with its id. */
+        if (d.settings[i]->import_id == NULL && d.settings[i]->kind != expected) {
+            return ERR_EXISTS;
+        }
+    }
+    return left_tokens_check(v, name);
+}

@@ -1,0 +1,405 @@
+#!/usr/bin/env python3
+"""Every kind of setting through every transition, as every role, and what ends with an address."""
+# Covers: proto/settings deploy/admin/verbs/transition deploy/admin/verbs/apply
+
+import concurrent.futures
+import contextlib
+import itertools
+import json
+import pathlib
+import re
+import urllib.parse
+
+import api
+import case
+import pillarbox
+import rpc_messages
+
+PASSWORD = "four white envelopes"
+ROLES = ("operator", "provider", "tenant", "domain", "user")
+CUSTOMERS = ROLES[2:]
+DAY_MS = 86400 * 1000
+LOOSE = {"each": {"messages_hour": {"value": 0}}}
+
+# For each kind a value that binds no customer, and the transitions that end it. The field of `Setting` is found by its number.
+USER_KINDS = {
+    "ACCESS": ({"customer": {"networks": "127.0.0.0/8"}}, ""),
+    "JOURNAL": ({"to": "vault@far.test"}, "tenant"),
+    "LIMITS": (LOOSE, ""),
+    "IDENTITIES": (lambda c: {"grants": ["@" + c.one]}, "tenant"),
+    "SENDERS": ({"blocked": ["@far.test"]}, ""),
+    "VACATION": ({"text": "Away."}, ""),
+    "HAS_SCRIPTS": ({"set_ms": 1}, ""),
+    "LOGIN_NAMES": (lambda c: {"names": ["login-" + c.name]}, "displacement"),
+    "IMPORT_ID": (lambda c: {"text": "first-holder-of-" + c.name}, ""),
+    "LEAVER": ({"returned": 1}, ""),
+    "TOTP": ({"pending": b"x" * 20}, ""),
+    "DISPLAY_NAME": ({"text": "Ann"}, ""),
+    "RECOVERY": ({"confirmed": {"address": "ann@far.test"}}, "handover"),
+    "TEAM": ({"made": 1}, ""),
+    "JOURNAL_TARGET": ({}, ""),
+    "AUTOEXPUNGE": ({"rules": [{"mailbox": "News", "age_ms": 90 * DAY_MS}]}, ""),
+    "SUSPENDED": ({}, ""),
+}
+DOMAIN_KINDS = {
+    "ACCESS": ({"customer": {"networks": "127.0.0.0/8"}}, "merge"),
+    "JOURNAL": ({"to": "vault@far.test"}, "merge tenant"),
+    "LIMITS": (LOOSE, "merge"),
+    "SHARING": ({"anyone_max": 100}, "merge"),
+    "SIEVE_GLOBAL": ({}, "merge"),
+    "AUTOEXPUNGE": ({"rules": [{"mailbox": "News", "age_ms": 90 * DAY_MS}]}, "merge tenant"),
+    "DKIM": ({}, ""),
+    "QUOTA": ({"bytes": 1 << 30}, ""),
+    "NAMESPACE": ({"dot_separator": 1}, ""),
+    "INCOMING": ({"dmarc": 2}, "merge"),
+    "RECIPIENTS": ({}, ""),
+    "ANYONE_OWNERS": ({}, ""),
+    "LOGIN_URL": ({"url": "http://127.0.0.1:9/login"}, "merge"),
+    "DOMAIN_ISSUER": ({"name": "none"}, "merge"),
+    "DOMAIN_MASTERS": ({"masters": [7]}, "merge tenant"),
+    "ACME_DOMAIN": ({}, "rename merge"),
+    "DOMAIN_RENAME": (None, "rename merge"),  # Only a rename writes it.
+}
+# For each kind that can bind the customer, a value that does, and the code of the refusal.
+RULES = {
+    "ACCESS": ({"provider": {"networks": "127.0.0.0/8"}}, "access_restricted"),
+    "JOURNAL": ({"to": "vault@far.test", "by_provider": 1}, "provider_rule"),
+    "LIMITS": ({"each": {"messages_hour": {"value": 1}}}, "sending_restricted"),
+    "SHARING": ({"anyone_max": 0}, "provider_rule"),
+    "SIEVE_GLOBAL": ({"scripts": [{"name": "before", "text": b"keep;"}]}, "provider_rule"),
+}
+FIELD_OF = {kind: next(name for name, (_, n) in rpc_messages.FIELDS["Setting"].items() if n == number)
+            for kind, number in rpc_messages.SETTING_KINDS.items() if number != 0}
+
+
+def surviving(kinds, *transitions):
+    return {kind for kind, (value, ends) in kinds.items() if value is not None and not set(transitions) & set(ends.split())}
+
+
+class Customer:
+    """A tenant with the domains `one`, `two` and `empty`, and the users ann and boss in the first and bob in the second."""
+
+    numbers = itertools.count()
+
+    def __init__(self, suite):
+        self.suite, self.operator, self.name = suite, suite.operator, f"t{next(self.numbers)}"
+        self.operator.put(f"/tenants/{self.name}", {})
+        self.one, self.two, self.empty = (f"{word}.{self.name}.test" for word in ("one", "two", "empty"))
+        for domain in self.one, self.two, self.empty:
+            self.operator.put(f"/domains/{domain}", {"tenant": self.name, "pending": False, "no_dkim": True})
+        with suite.node() as node:
+            self.id = node.call("domains", {"name": self.one}).fields["domains"]["tenant"]
+        self.ann, self.boss, self.bob = self.add(f"ann@{self.one}"), self.add(f"boss@{self.one}"), self.add(f"bob@{self.two}")
+
+    def add(self, user):
+        self.operator.put(f"/users/{user}", {"password": PASSWORD})
+        return user
+
+    def client(self, role):
+        if role == "operator":
+            return self.operator
+        rights = {"provider": ["--domain-moves", "yes"], "tenant": ["--scope", self.name], "domain": ["--scope", self.one], "user": ["--scope", self.boss]}
+        made = self.suite.server.ctl("token", "add", f"{role}-{next(self.numbers)}", "--role", role, *rights[role], "--json")
+        return self.suite.api.client(json.loads(made.stdout)["token"])
+
+    def store(self, name, values):
+        """Some kinds are written only by the server, and the commands of others wait for caches. So this calls storage."""
+        with self.suite.node() as node:
+            for kind, value in values.items():
+                if kind == "JOURNAL":
+                    value = {**value, "tenant": self.id}
+                setting = {"kind": rpc_messages.SETTING_KINDS[kind], "name": name, FIELD_OF[kind]: value(self) if callable(value) else value}
+                assert node.call("setting_set", {"setting": setting}).status == "OK", (name, kind)
+
+    def store_all(self, name, kinds):
+        self.store(name, {kind: value for kind, (value, _) in kinds.items() if value is not None})
+
+    def stored(self, name, kinds):
+        with self.suite.node() as node:
+            return {kind for kind in kinds if node.call("settings", {"kind": rpc_messages.SETTING_KINDS[kind], "name": name, "unproven": 1}).meta}
+
+    def targets(self, alias):
+        answer = self.operator.call("GET", f"/aliases/{alias}")
+        return sorted(answer.json["targets"]) if answer.status == 200 else None
+
+    def grants(self, user):
+        return sorted(self.operator.get(f"/users/{user}/identities")["grants"])
+
+
+class Transitions(api.ApiCase):
+    split = True
+    api_settings = {"api.url": "https://console.example.test"}
+
+    def node(self):
+        url = urllib.parse.urlsplit(self.server.rpc)
+        return contextlib.closing(rpc_messages.Node(url.hostname, url.port, None))
+
+    def request(self, client, method, path, body=None):
+        """Returns the status and the error code, after the job if the request becomes one."""
+        answer = client.call(method, path, body)
+        if answer.status != 202:
+            return answer.status, (answer.json or {}).get("code")
+        job = client.job_end(answer.json)
+        return job["status"], job.get("problem", {}).get("code")
+
+    def each(self, run, cases):
+        """The cases run side by side, because a change of tenant waits for the frontends' caches."""
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            for one, result in [(one, pool.submit(run, *one)) for one in cases]:
+                with self.subTest(one):
+                    result.result()
+
+
+class Settings(Transitions):
+    def test_the_tables_have_every_kind(self):
+        rows = dict(re.findall(r"(?ms)^SETTING\((\w+),(.*?)\n$", pathlib.Path(pillarbox.ROOT, "proto/settings/setting_kinds.def").read_text() + "\n"))
+        self.assertEqual(set(rows), set(FIELD_OF))
+        for table, column in (USER_KINDS, r"\bUSERS\("), (DOMAIN_KINDS, r"\bDOMAINS\("), (RULES, r"\bBINDS\("):
+            self.assertEqual(set(table), {kind for kind, row in rows.items() if re.search(column, row)})
+
+    def user_transition(self, transition, role):
+        c = Customer(self)
+        client, other = c.client(role), Customer(self) if "tenant" in transition else c
+        c.store_all(c.ann, USER_KINDS)
+        new = f"anna@{other.one}"
+        if transition.startswith("restore"):
+            c.operator.delete(f"/users/{c.ann}")
+            self.assertEqual(c.stored(c.ann, USER_KINDS), set())
+            account = int(next(row["account"] for row in c.operator.items("/removed-users") if row["user"] == c.ann))
+            status, _ = self.request(client, "POST", f"/users/{c.ann}/restore", {"to": new, "account": account})
+        elif transition.startswith("rename"):
+            status, _ = self.request(client, "POST", f"/users/{c.ann}/rename", {"to": new, "no_alias": True, **({"move": True} if other is not c else {})})
+        else:
+            status, _ = self.request(client, "DELETE", f"/users/{c.ann}")
+        allowed = role in (ROLES[:2] if other is not c else ROLES[:4])
+        self.assertEqual(status < 300, allowed, status)
+        expected = surviving(USER_KINDS, *transition.split()) if allowed and transition != "removal" else set()
+        self.assertEqual(c.stored(new, USER_KINDS), expected)
+        if allowed or transition.startswith("restore"):
+            self.assertEqual(c.stored(c.add(c.ann), USER_KINDS), set(), "the address's new holder has inherited a setting")
+        else:
+            self.assertEqual(c.stored(c.ann, USER_KINDS), surviving(USER_KINDS))
+
+    def test_a_users_settings_in_each_transition_as_each_role(self):
+        self.each(self.user_transition, itertools.product(("rename", "rename tenant", "removal", "restore", "restore tenant"), ROLES))
+
+    def test_a_users_settings_when_an_import_displaces_the_mailbox(self):
+        c = Customer(self)
+        c.store_all(c.ann, USER_KINDS)
+        self.server.ctl("account", "import", "--update", "--disable-missing", "--force", "--format", "jsonl", "-",
+                        stdin=json.dumps({"address": c.ann, "id": "second-holder-of-the-address", "password": "{PLAIN}another phrase"}) + "\n")
+        former, = (row["user"] for row in c.operator.items(f"/users?domain={c.one}") if "former" in row["user"])
+        self.assertEqual(c.stored(former, USER_KINDS), surviving(USER_KINDS, "displacement"))
+        self.assertEqual(c.stored(c.ann, USER_KINDS), {"IMPORT_ID"})
+
+    def test_a_users_settings_when_an_invitation_hands_the_mailbox_over(self):
+        c = Customer(self)
+        c.store_all(c.ann, {kind: row for kind, row in USER_KINDS.items() if kind != "TEAM"})
+        link = c.operator.post(f"/users/{c.ann}/invitation", {})["url"].split("=")[-1]
+        self.api.client(headers={"X-Pillarbox-Console": "1"}).post("/recovery/password", {"link": link, "password": "a later secret phrase"}, (200, 204))
+        self.assertEqual(c.stored(c.ann, USER_KINDS) | {"SUSPENDED"}, surviving(USER_KINDS, "handover") - {"TEAM"})
+
+    def domain_transition(self, transition, role):
+        c = Customer(self)
+        client, other = c.client(role), Customer(self) if "tenant" in transition else c
+        c.store_all(c.one, DOMAIN_KINDS)
+        c.store_all(c.ann, USER_KINDS)
+        move = {"move": True} if other is not c else {}
+        new = {"rename": other.empty, "merge": other.two, "tenant": c.one, "removal": c.one}[transition.split()[0]]
+        if transition == "tenant":
+            status, _ = self.request(client, "PATCH", f"/domains/{c.one}", {"tenant": other.name, **move})
+        elif transition == "removal":
+            status, _ = self.request(client, "DELETE", f"/domains/{c.one}?recursive=true")
+        else:
+            status, _ = self.request(client, "POST", f"/domains/{c.one}/rename", {"to": new, "no_alias": True, **move})
+        allowed = role in (ROLES[:2] if other is not c else ROLES[:3])
+        self.assertEqual(status < 300, allowed, status)
+        if not allowed:
+            self.assertEqual((c.stored(c.one, DOMAIN_KINDS), c.stored(c.ann, USER_KINDS)), (surviving(DOMAIN_KINDS), surviving(USER_KINDS)))
+        elif transition == "removal":
+            c.operator.put(f"/domains/{c.one}", {"tenant": c.name, "pending": False, "no_dkim": True})
+            self.assertEqual((c.stored(c.one, DOMAIN_KINDS), c.stored(c.add(c.ann), USER_KINDS)), (set(), set()))
+        else:
+            self.assertEqual(c.stored(new, DOMAIN_KINDS), surviving(DOMAIN_KINDS, *transition.split()))
+            # The right to send from the whole domain stays with that domain, and does not follow into one with other users.
+            rights = set() if transition.startswith("merge") else {"IDENTITIES"}
+            self.assertEqual(c.stored(f"ann@{new}", USER_KINDS), surviving(USER_KINDS, *transition.split()) - {"IDENTITIES"} | rights)
+
+    def test_a_domains_settings_in_each_transition_as_each_role(self):
+        self.each(self.domain_transition, itertools.product(("rename", "merge", "tenant", "rename tenant", "merge tenant", "removal"), ROLES))
+
+    def rule_binds(self, kind, owner):
+        c = Customer(self)
+        value, code = RULES[kind]
+        name = getattr(c, owner)
+        c.store(name, {kind: value})
+        gone = c.add(f"gone@{c.one}")
+        c.operator.delete(f"/users/{gone}")
+        evasions = [("POST", f"/users/{c.ann}/rename", {"to": f"ann@{c.two}"}), ("POST", f"/domains/{c.one}/rename", {"to": c.two}),
+                    ("POST", f"/domains/{c.one}/rename", {"to": c.empty, "no_alias": True}), ("DELETE", f"/domains/{c.one}?recursive=true")]
+        if owner == "ann":
+            evasions += [("DELETE", f"/users/{c.ann}"), ("POST", f"/users/{c.ann}/rename", {"to": f"anna@{c.one}"}),
+                         ("POST", f"/users/{c.ann}/leave", {"remove": True}),
+                         ("POST", "/apply?prune=true", {"tenant": c.name, "users": [{"user": c.boss}, {"user": c.bob}]})]
+        else:
+            evasions += [("POST", f"/users/{gone}/restore", {"to": f"gone@{c.two}"})]
+        for role in CUSTOMERS:
+            client = c.client(role)
+            for evasion in evasions:
+                status, said = self.request(client, *evasion)
+                self.assertEqual((status, said) if role == "tenant" else status in (403, 404), (403, code) if role == "tenant" else True, (role, evasion))
+        self.assertEqual(c.stored(name, [kind]), {kind})
+        if owner == "one":  # The same rule applies in both domains, and so nothing is evaded.
+            c.store(c.two, {kind: value})
+            self.assertEqual(self.request(c.client("tenant"), *evasions[0])[0], 200)
+            c.operator.delete(f"/users/{c.boss}")
+            c.operator.delete(f"/aliases/{c.ann}")
+            self.assertEqual(self.request(c.client("tenant"), "DELETE", f"/domains/{c.one}"), (403, code))
+        self.assertEqual(self.request(c.client("provider"), "DELETE", f"/domains/{c.one}?recursive=true")[0], 204)
+
+    def test_no_customer_evades_a_rule_of_the_provider(self):
+        self.each(self.rule_binds, [(kind, owner) for kind in RULES for owner, table in (("ann", USER_KINDS), ("one", DOMAIN_KINDS)) if kind in table])
+
+
+class References(Transitions):
+    def setUp(self):
+        c = self.c = Customer(self)
+        self.board, self.own, self.staff = f"board@{c.one}", f"a.smith@{c.one}", f"staff@{c.two}"
+        for alias, targets in (self.own, [c.ann]), (self.board, [c.boss, c.ann]), (self.staff, [c.bob, self.own]):
+            c.operator.put(f"/aliases/{alias}", {"targets": targets})
+        c.operator.put(f"/users/{c.bob}/forward", {"targets": [c.ann], "keep_copy": True})
+        c.operator.put(f"/users/{c.boss}/identities", {"grants": [c.ann, self.own, self.board]})
+        self.before = self.references()
+
+    def references(self):
+        return [self.c.targets(alias) for alias in (self.own, self.board, self.staff, self.c.bob)] + [self.c.grants(self.c.boss)]
+
+    def assert_ended(self):
+        self.assertEqual(self.references(), [None, [self.c.boss], [self.c.bob], None, [self.board]])
+
+    def test_a_removal_ends_memberships_and_rights_in_all_domains_and_a_restore_returns_them(self):
+        c, admin = self.c, self.c.client("domain")
+        admin.delete(f"/users/{c.ann}")
+        self.assert_ended()
+        admin.post(f"/users/{c.ann}/restore")
+        self.assertEqual(self.references(), self.before)
+
+    def test_a_restore_under_another_address_gives_the_new_holder_nothing(self):
+        c, anna = self.c, f"anna@{self.c.one}"
+        c.operator.delete(f"/users/{c.ann}")
+        c.add(c.ann)
+        self.assert_ended()
+        c.operator.post(f"/users/{c.ann}/restore", {"to": anna})
+        self.assertEqual(self.references(), [[anna], [anna, c.boss], [self.own, c.bob], [anna, c.bob], [self.own, anna, self.board]])
+
+    def test_a_restore_does_not_join_an_alias_that_has_another_use_now(self):
+        c = self.c
+        c.operator.delete(f"/users/{c.ann}")
+        for alias in self.own, self.board:
+            c.operator.put(f"/aliases/{alias}", {"targets": [c.bob]})
+        c.operator.post(f"/users/{c.bob}/rename", {"to": f"rob@{c.two}"})
+        warnings = " ".join(c.operator.post(f"/users/{c.ann}/restore")["warnings"])
+        self.assertRegex(warnings, f"{self.own}.*{self.board}")
+        rob = f"rob@{c.two}"
+        self.assertEqual([c.targets(alias) for alias in (self.own, self.board, self.staff, rob)], [[rob], [rob], [c.ann, rob], [c.ann, rob]])
+        self.assertEqual(c.grants(c.boss), [c.ann, self.board])
+
+    def test_a_user_who_moves_to_another_tenant_leaves_lists_and_rights_behind(self):
+        c, other = self.c, Customer(self)
+        moved = f"anna@{other.one}"
+        c.operator.put(f"/users/{c.ann}/identities", {"grants": [c.boss, "@" + c.two]})
+        warnings = " ".join(c.operator.post(f"/users/{c.ann}/rename", {"to": moved, "move": True, "no_alias": True})["warnings"])
+        self.assertIn(c.boss + " @" + c.two, warnings)
+        self.assertEqual((c.grants(moved), self.references()), ([], [[moved], [c.boss], [c.bob], None, [self.own, self.board]]))
+
+    def test_rights_and_memberships_end_with_their_alias(self):
+        c = self.c
+        c.operator.delete(f"/aliases/{self.own}")
+        for target in c.ann, c.boss:
+            c.operator.delete(f"/aliases/{self.board}/targets/{target}")
+        self.assertEqual((c.targets(self.staff), c.grants(c.boss)), ([c.bob], [c.ann]))
+
+    def test_rights_end_with_a_domain_that_has_no_tenant_but_not_if_it_stays(self):
+        domain = f"plain.{self.c.name}.test"
+        self.operator.put(f"/domains/{domain}", {"no_dkim": True})
+        user = self.c.add(f"{self.c.name}@{pillarbox.DOMAIN}")
+        self.c.add(f"info@{domain}")
+        self.operator.put(f"/users/{user}/identities", {"grants": ["@" + domain, "@far.test"]})
+        self.operator.delete(f"/domains/{domain}", 409)
+        self.assertEqual(self.c.grants(user), ["@far.test", "@" + domain])
+        self.operator.delete(f"/domains/{domain}?recursive=true")
+        self.assertEqual(self.c.grants(user), ["@far.test"])
+
+    def test_a_list_keeps_the_members_of_a_domain_that_leaves_but_a_new_holder_does_not_inherit_them(self):
+        c = self.c
+        c.operator.put(f"/aliases/{self.staff}", {"targets": [c.bob, c.ann, c.boss]})
+        c.operator.delete(f"/domains/{c.one}?recursive=true")
+        self.assertEqual(c.targets(self.staff), [c.ann, c.bob, c.boss])
+        c.operator.put(f"/domains/{c.one}", {"tenant": c.name, "pending": False, "no_dkim": True})
+        c.add(c.ann)
+        self.assertEqual(c.targets(self.staff), [c.bob, c.boss])
+        self.server.ctl("account", "import", "--format", "jsonl", "-", stdin=json.dumps({"address": c.boss, "password": "{PLAIN}" + PASSWORD}) + "\n")
+        self.assertEqual(c.targets(self.staff), [c.bob])
+
+    def test_what_was_prepared_for_a_new_user_stays_and_is_reported(self):
+        c, new = self.c, f"new@{self.c.one}"
+        c.operator.put(f"/aliases/{self.board}", {"targets": [c.boss, new]})
+        c.operator.put(f"/users/{c.boss}/identities", {"grants": [new]})
+        warnings = " ".join(c.operator.put(f"/users/{new}", {"password": PASSWORD})["warnings"])
+        self.assertRegex(warnings, f"{self.board} had this address.*{c.boss} had the right")
+        self.assertEqual((c.targets(self.board), c.grants(c.boss)), ([c.boss, new], [new]))
+
+    def test_apply_ends_what_the_document_does_not_declare(self):
+        c = self.c
+        document = {"tenant": c.name, "users": [{"user": c.boss}, {"user": c.bob}], "aliases": [{"alias": self.board, "targets": [c.boss, c.ann]}]}
+        c.client("tenant").post("/apply?prune=true", document)
+        self.assertEqual(self.references(), [None, [c.ann, c.boss], None, None, [self.board]])
+
+
+class Applied(Transitions):
+    def apply(self, document, *options):
+        return self.server.ctl("apply", "-", "--write", *options, stdin=json.dumps(document)).stdout
+
+    def test_apply_sets_changes_and_prunes_every_kind_that_an_operator_can_set(self):
+        c = Customer(self)
+        lists = {
+            "autoexpunge": [{"name": c.one, "trash": "30d"}], "journals": [{"name": c.ann, "to": "vault@far.test"}],
+            "access": [{"name": c.one, "protocols": "imap,submission"}, {"name": c.ann, "deny": "imap"}],
+            "customer_access": [{"name": c.ann, "networks": "192.0.2.0/24"}],
+            "sending_limits": [{"name": c.ann, "messages_hour": 5}], "total_limits": [{"name": c.one, "messages_day": 500}],
+            "login_names": [{"name": c.ann, "login_names": [f"ann-{c.name}"]}], "senders": [{"name": c.ann, "blocked": ["@far.test"]}],
+            "vacations": [{"name": c.ann, "enabled": True, "text": "Away."}], "sharing": [{"name": c.one, "max": 0}],
+            "namespaces": [{"name": c.one, "prefix": "INBOX.", "separator": "."}],
+            "login_urls": [{"name": c.two, "url": "http://127.0.0.1:9/login", "token": "a-secret-token"}],
+            "relay_lists": [{"name": c.two, "addresses": [f"z@{c.two}", f"a@{c.two}"]}],
+            "scripts_before": [{"domain": c.one, "text": "keep;"}], "scripts_after": [{"domain": c.one, "text": "stop;"}],
+            "brands": [{"tenant": c.name, "name": "Acme Mail"}]}
+        document = {"tenant": c.name, **lists}
+        said = self.apply(document)
+        self.assertIn("17 new, 0 changed", said)
+        self.assertNotIn("a-secret-token", said)
+        self.assertIn("nothing is to be done", self.apply(document, "--prune"))
+        access = c.operator.get(f"/users/{c.ann}/access")
+        self.assertEqual((access["allowed_protocols"], access["allowed_networks"]), (["submission"], ["192.0.2.0/24"]))
+        state = c.operator.get(f"/tenants/{c.name}/state")
+        self.assertEqual(set(lists) - set(state), {"senders", "vacations", "login_urls", "relay_lists", "brands"})
+        self.assertIn("nothing is to be done", self.apply(state, "--prune"))
+
+        tenant = c.client("tenant")
+        own = tenant.get(f"/tenants/{c.name}/state")
+        self.assertEqual((set(lists) & set(own), [entry["name"] for entry in own["access"]]), ({"autoexpunge", "journals", "access", "namespaces"}, [c.ann]))
+        tenant.post("/apply?prune=true", {"tenant": c.name, "sending_limits": []}, 403)
+        tenant.post("/apply?prune=true", {"tenant": c.name, "access": []})
+        access = c.operator.get(f"/users/{c.ann}/access")
+        self.assertEqual((access["allowed_protocols"], access["allowed_networks"]), (["submission"], []))
+
+        self.apply({"tenant": c.name, "access": [{"name": c.ann, "deny": None, "allow": "pop3"}], "sending_limits": [{"name": c.ann, "messages_hour": None, "messages_day": 9}]})
+        self.assertEqual(c.operator.get(f"/users/{c.ann}/access")["allowed_protocols"], ["imap", "pop3", "submission"])
+        self.assertEqual(c.operator.get(f"/tenants/{c.name}/state")["sending_limits"], [{"name": c.ann, "messages_day": 9}])
+        self.assertIn("16 removed", self.apply({"tenant": c.name, **{name: [] for name in lists}}, "--prune"))
+        left = c.stored(c.ann, USER_KINDS) | c.stored(c.one, DOMAIN_KINDS) | c.stored(c.two, DOMAIN_KINDS)
+        self.assertEqual(left, {"ACCESS"}, "restrictions that were removed stay as an empty setting")
+
+
+if __name__ == "__main__":
+    case.main()
