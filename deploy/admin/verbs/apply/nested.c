@@ -187,6 +187,7 @@ enum err verb_nested_run(struct verb *v, const struct verb_nested *n, struct ver
     enum err e = verb_open(&inner, &caller, n->name);
     if (e == OK) {
         inner.backend = v->backend;
+        inner.declarations = n->declarations;
         e = nested_execute(&c, &inner);
         inner.backend = NULL;
     }

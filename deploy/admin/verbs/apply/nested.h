@@ -13,6 +13,7 @@ struct verb_nested {
     bool dry;            /* it is stopped at its first write, and its warnings are dropped */
     struct buf *result;  /* gets the result as JSON; may be NULL */
     const char *name;    /* of the command, in the audit log */
+    struct verb_declarations declarations;
 };
 
 struct verb_nested_end {

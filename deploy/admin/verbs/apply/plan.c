@@ -49,7 +49,7 @@ static enum err wanted_step_add(struct verb_plan *p, enum state_kind kind, const
     *s = (struct apply_step){kind,          STEP_ADD, name, wanted, json_object_get(p->present.entries[kind], name),
                              json_object(), false};
     TRY(differences_add(wanted, s->present, s->members));
-    json_object_del(s->members, verb_state_kinds[kind].key);
+    json_object_del(s->members, verb_state_def(kind)->key);
     if (json_object_get(s->present, "no_dkim") != NULL && json_object_get(wanted, "no_dkim") == NULL &&
         json_object_set_new(s->members, "no_dkim", json_false()) != 0) {
         return ERR_NOMEM;
@@ -130,7 +130,7 @@ static bool is_settled_before(struct verb *v, const struct verb_plan *p, const s
     }
     if (verb_state_is_setting(s->kind)) {
         const char *target = json_string_value(json_object_get(s->wanted, "to"));
-        return e == ERR_NOTFOUND && (is_yet_to_come(v, p, verb_state_owner_kind(s->name), s->name) ||
+        return e == ERR_NOTFOUND && (is_yet_to_come(v, p, verb_state_owner_kind(s->kind, s->name), s->name) ||
                                      is_yet_to_come(v, p, STATE_USER, target));
     }
     if (s->kind == STATE_ALIAS && e == ERR_LIMIT) { /* verb_plan_check_lists checks that */
@@ -157,7 +157,7 @@ static enum err step_try(struct verb *v, const struct verb_plan *p, const struct
     if (waits) {
         json_object_del(known, "alias_of");
     }
-    enum err e = verb_step_run(v, s, known, true, out);
+    enum err e = verb_step_run(v, p, s, known, true, out);
     if (is_settled_before(v, p, s, e)) {
         e = OK;
         waits = true;
@@ -188,7 +188,7 @@ static void same_members_drop(struct verb *v, const struct verb_plan *p, struct 
     json_object_foreach_safe(s->members, next, member, value)
     {
         struct verb_nested_end end;
-        const struct verb_param *param = verb_member_find(verb_state_kinds[s->kind].set, member);
+        const struct verb_param *param = verb_member_find(verb_state_def(s->kind)->set, member);
         SCOPED(verb_json_unref) json_t *one = json_pack("{sO}", member, value);
         if (may_be_password_guess(v, p, s, member)) {
             continue;

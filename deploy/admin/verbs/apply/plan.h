@@ -45,8 +45,8 @@ bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const cha
 /* "add", "change" or "remove". */
 const char *verb_step_action(const struct apply_step *s);
 /* Runs the step's verb with these of its members. */
-MUST_CHECK enum err verb_step_run(struct verb *v, const struct apply_step *s, json_t *members, bool dry,
-                                  struct verb_nested_end *out);
+MUST_CHECK enum err verb_step_run(struct verb *v, const struct verb_plan *p, const struct apply_step *s,
+                                  json_t *members, bool dry, struct verb_nested_end *out);
 /* member may be empty. */
 enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, const char *member, const char *why);
 /* For a thread whose step has failed. Only the first failure of a plan is reported and returned. */

@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/config/config.h"
 #include "proto/message/mail_address.h"
+#include "proto/settings/setting_kind.h"
 
 /* --- names --- */
 
@@ -14,7 +15,7 @@
 static enum err second_order_fail(struct verb *v, const struct verb_plan *p, const struct apply_step *s)
 {
     struct verb_nested_end end;
-    enum err e = verb_step_run(v, s, s->members, !p->writes, &end);
+    enum err e = verb_step_run(v, p, s, s->members, !p->writes, &end);
     if (e == ERR_EXISTS) {
         verb_code(v, end.code);
         return verb_step_fail(v, s, e, "", end.why);
@@ -67,13 +68,26 @@ static enum err wanted_domain_check(struct verb *v, const struct verb_plan *p, c
     return OK;
 }
 
-/* NULL: there is none. */
+static bool is_kind_of_owner(const struct apply_step *s)
+{
+    const unsigned forms = setting_kind_of(verb_state_def(s->kind)->setting)->forms;
+    return (forms &
+            (verb_state_owner_kind(s->kind, s->name) == STATE_USER ? SETTING_FORM_USER : SETTING_FORM_DOMAIN)) != 0;
+}
+
+/* Returns why the entry cannot have its name, or NULL if it can. */
 static const char *address_conflict(const struct verb_plan *p, const struct apply_step *s)
 {
     const bool user = verb_plan_leaves(p, STATE_USER, s->name);
     const json_t *present_alias = json_object_get(p->present.entries[STATE_ALIAS], s->name);
+    if (verb_state_is_setting(s->kind) && verb_state_owner_kind(s->kind, s->name) == STATE_TENANT) {
+        return strcmp(s->name, verb_state_tenant(&p->wanted)) != 0 ? "this is not the document's tenant" : NULL;
+    }
     if (!verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(s->name))) {
         return "the address is not allowed, because its domain is not one of this tenant's";
+    }
+    if (verb_state_is_setting(s->kind) && !is_kind_of_owner(s)) {
+        return "this list cannot have an entry with such a name; it has only users, or only domains";
     }
     if (s->kind == STATE_USER && s->present == NULL && present_alias != NULL && !verb_state_is_forward(present_alias) &&
         verb_plan_leaves(p, STATE_ALIAS, s->name)) {
@@ -105,7 +119,7 @@ static enum err unlisted_check(struct verb *v, const struct verb_plan *p, enum s
             return verb_fail(
                 v, ERR_NONEMPTY, NULL,
                 "the domain of %s would be pruned (removed), but it is still needed, because that %s would remain",
-                verb_safe(&v->arena, name), verb_state_kinds[kind].name);
+                verb_safe(&v->arena, name), verb_state_def(kind)->name);
         }
     }
     return OK;

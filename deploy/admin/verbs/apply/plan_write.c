@@ -25,8 +25,7 @@ static const struct plan_stage {
 } plan_stages[] = {
     {STATE_TENANT, SETS, PART_ALL, 1},
     {STATE_IDENTITY, REMOVALS, PART_ALL, 1},
-    {STATE_AUTOEXPUNGE, REMOVALS, PART_ALL, 1},
-    {STATE_JOURNAL, REMOVALS, PART_ALL, 1},
+    {STATE_SETTINGS, REMOVALS, PART_ALL, 1},
     {STATE_DOMAIN, SETS, PART_EARLY, 2},
     {STATE_USER, 1 << STEP_CHANGE, PART_EARLY, 1},
     {STATE_USER, 1 << STEP_ADD, PART_EARLY, 1},
@@ -40,8 +39,7 @@ static const struct plan_stage {
     {STATE_USER, 1 << STEP_ADD, PART_ALL, 1},
     {STATE_ALIAS, SETS, PART_ALL, 1},
     {STATE_IDENTITY, SETS, PART_ALL, 1},
-    {STATE_AUTOEXPUNGE, SETS, PART_ALL, 1},
-    {STATE_JOURNAL, SETS, PART_ALL, 1},
+    {STATE_SETTINGS, SETS, PART_ALL, 2}, /* A login name may be free only after another user's step. */
 };
 
 struct stage_round {
@@ -120,7 +118,8 @@ static bool is_too_early(struct verb *v, const struct stage_round *r, const stru
 
 static bool is_due(const struct stage_round *r, const struct apply_step *s)
 {
-    return s->kind == r->stage->kind && (r->stage->actions & 1U << s->action) != 0 && !s->done;
+    const enum state_kind kind = verb_state_is_setting(s->kind) ? STATE_SETTINGS : s->kind;
+    return kind == r->stage->kind && (r->stage->actions & 1U << s->action) != 0 && !s->done;
 }
 
 /* Another step may lower a quota, or make or free what this one names. */
@@ -133,13 +132,13 @@ static bool may_work_later(enum err e)
 static enum err step_attempt(struct verb *v, struct verb_plan *p, struct apply_step *s, bool tried_again)
 {
     struct verb_nested_end end;
-    enum err e = verb_step_run(v, s, s->members, false, &end);
+    enum err e = verb_step_run(v, p, s, s->members, false, &end);
     if (e == OK) {
         s->done = true;
         verb_progress_add(&p->progress, 1);
         return OK;
     }
-    if (tried_again && may_work_later(e)) {
+    if (tried_again && (may_work_later(e) || (e == ERR_EXISTS && verb_state_is_setting(s->kind)))) {
         return OK;
     }
     return verb_step_report(v, p, s, e, &end);

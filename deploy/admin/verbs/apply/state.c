@@ -2,9 +2,12 @@
 #include "deploy/admin/verbs/apply/state.h"
 
 #include "deploy/admin/account_files/import.h"
+#include "deploy/admin/verbs/apply/state_settings.h"
+#include "deploy/admin/verbs/context/role.h"
 #include "proto/base/bom.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "proto/settings/setting_kind.h"
 
 extern VERB(tenant_set);
 extern VERB(domain_set);
@@ -14,24 +17,19 @@ extern VERB(user_remove);
 extern VERB(alias_add);
 extern VERB(alias_remove);
 extern VERB(identity_set);
-extern VERB(autoexpunge_set);
-extern VERB(autoexpunge_remove);
-extern VERB(journal_set);
-extern VERB(journal_remove);
 
-const struct state_kind_def verb_state_kinds[STATE_KINDS] = {
+static const struct state_kind_def state_objects[STATE_SETTINGS] = {
     [STATE_TENANT] = {"tenant", NULL, "tenant", &verbs_tenant_set, NULL},
     [STATE_DOMAIN] = {"domain", "domains", "domain", &verbs_domain_set, &verbs_domain_remove},
     [STATE_USER] = {"user", "users", "user", &verbs_user_set, &verbs_user_remove},
     [STATE_ALIAS] = {"alias", "aliases", "alias", &verbs_alias_add, &verbs_alias_remove},
-    [STATE_IDENTITY] = {"identity", "identities", "user", &verbs_identity_set, &verbs_identity_set},
-    [STATE_AUTOEXPUNGE] = {"autoexpunge", "autoexpunge", "name", &verbs_autoexpunge_set, &verbs_autoexpunge_remove},
-    [STATE_JOURNAL] = {"journal", "journals", "name", &verbs_journal_set, &verbs_journal_remove},
+    [STATE_IDENTITY] = {"identity", "identities", "user", &verbs_identity_set, &verbs_identity_set,
+                        PB__SETTING_KIND__SETTING_IDENTITIES},
 };
 
-void verb_json_unref(json_t **value)
+const struct state_kind_def *verb_state_def(enum state_kind kind)
 {
-    json_decref(*value);
+    return verb_state_is_setting(kind) ? verb_state_setting_def(kind) : &state_objects[kind];
 }
 
 void verb_state_fini(struct verb_state *s)
@@ -56,8 +54,11 @@ bool verb_state_is_only_name(enum state_kind kind, const json_t *present)
     return kind == STATE_USER && json_object_size(present) == 1;
 }
 
-enum state_kind verb_state_owner_kind(const char *name)
+enum state_kind verb_state_owner_kind(enum state_kind kind, const char *name)
 {
+    if (setting_kind_has(verb_state_def(kind)->setting, SETTING_OF_TENANT)) {
+        return STATE_TENANT;
+    }
     if (mail_address_has_at(slice_str(name))) {
         return STATE_USER;
     }
@@ -66,12 +67,12 @@ enum state_kind verb_state_owner_kind(const char *name)
 
 enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name, const char **out)
 {
+    if (verb_state_is_setting(kind)) {
+        kind = verb_state_owner_kind(kind, name);
+    }
     if (kind == STATE_TENANT) {
         *out = name;
         return OK;
-    }
-    if (verb_state_is_setting(kind)) {
-        kind = verb_state_owner_kind(name);
     }
     if (kind != STATE_DOMAIN) {
         return import_address_fold(&v->arena, slice_str(name), out);
@@ -85,7 +86,7 @@ enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name,
 
 static enum err document_entry_take(struct verb *v, enum state_kind kind, size_t i, json_t *entry, json_t *entries)
 {
-    const struct state_kind_def *k = &verb_state_kinds[kind];
+    const struct state_kind_def *k = verb_state_def(kind);
     const char *name = json_string_value(json_object_get(entry, k->key));
     const char *folded;
     arena_reset(&v->arena);
@@ -105,13 +106,16 @@ static enum err document_entry_take(struct verb *v, enum state_kind kind, size_t
 /* Takes the list out of the document. */
 static enum err document_list_take(struct verb *v, enum state_kind kind, json_t *document, struct verb_state *io)
 {
-    const char *member = verb_state_kinds[kind].list;
+    const char *member = verb_state_def(kind)->list;
     const json_t *list = json_object_get(document, member);
     if (list == NULL) {
         return OK;
     }
     if (!json_is_array(list)) {
         return verb_fail(v, ERR_INVAL, NULL, "`%s` must be a list", member);
+    }
+    if (verb_state_is_setting(kind) && !verb_has_role(v, verb_state_def(kind)->role)) {
+        return verb_fail(v, ERR_PERM, NULL, "your role cannot manage `%s`; remove that list from the document", member);
     }
     io->entries[kind] = json_object();
     for (size_t i = 0; i < json_array_size(list); i++) {

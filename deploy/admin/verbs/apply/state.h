@@ -3,6 +3,9 @@
 #pragma once
 
 #include "deploy/admin/verbs/apply/nested.h"
+#include "proto/schema/setting.pb-c.h"
+
+#define STATE_SETTING_LISTS 16
 
 enum state_kind {
     STATE_TENANT,
@@ -10,9 +13,8 @@ enum state_kind {
     STATE_USER,
     STATE_ALIAS,
     STATE_IDENTITY,
-    STATE_AUTOEXPUNGE,
-    STATE_JOURNAL,
-    STATE_KINDS
+    STATE_SETTINGS, /* The first of the kinds in state_settings.c. */
+    STATE_KINDS = STATE_SETTINGS + STATE_SETTING_LISTS
 };
 
 struct state_kind_def {
@@ -21,9 +23,19 @@ struct state_kind_def {
     const char *key;  /* the member that names an entry */
     const struct verb_def *set;
     const struct verb_def *remove;
+
+    /* Only the kinds from STATE_SETTINGS on have the following. The members are JSON objects, and may be NULL. */
+    Pb__SettingKind setting;
+    const char *set_members;    /* `set` gets these members in addition to the entry's. */
+    const char *remove_members; /* `remove` gets these members. */
+    const char *together;       /* If one of these members changes, `set` gets them all. "|" separates them. */
+    enum verb_role role;        /* A weaker role can neither read nor change the list. */
+    bool unlisted;              /* `tenant state` leaves the list out. */
+    /* Sets the entry's members from the stored setting. Returns ERR_NOTFOUND if the setting makes no entry. */
+    enum err (*describe)(struct verb *v, const struct state_kind_def *k, const Pb__Setting *setting, json_t *io);
 };
 
-extern const struct state_kind_def verb_state_kinds[STATE_KINDS];
+const struct state_kind_def *verb_state_def(enum state_kind kind);
 
 /* It begins zeroed. */
 struct verb_state {
@@ -35,14 +47,14 @@ void verb_state_fini(struct verb_state *s);
 /* For SCOPED. */
 void verb_json_unref(json_t **value);
 
-/* Returns true if the entries of this kind are settings, each of which is named after a user or a domain. */
+/* Returns true if the entries of this kind are settings, each of which is named after its owner. */
 static inline bool verb_state_is_setting(enum state_kind kind)
 {
-    return kind == STATE_AUTOEXPUNGE || kind == STATE_JOURNAL;
+    return kind >= STATE_SETTINGS;
 }
 
-/* Returns STATE_USER or STATE_DOMAIN, depending on whom a setting with this name belongs to. */
-enum state_kind verb_state_owner_kind(const char *name);
+/* Returns STATE_USER, STATE_DOMAIN or STATE_TENANT, depending on whom a setting with this name belongs to. */
+enum state_kind verb_state_owner_kind(enum state_kind kind, const char *name);
 /* A name of that kind as `entries` have it, in the arena. ERR_INVAL. */
 MUST_CHECK enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name, const char **out);
 /* Only the document's outline is checked. Reports its failure. */
@@ -51,8 +63,15 @@ MUST_CHECK enum err verb_state_parse(struct verb *v, struct slice text, struct v
 const char *verb_state_tenant(const struct verb_state *s);
 
 /* Reads what the cluster has, without passwords; of a tenant that does not exist, empty lists. Users' forwards are
- * among the aliases. Resets the arena. */
-MUST_CHECK enum err verb_state_read(struct verb *v, const char *tenant, struct verb_state *io);
+ * among the aliases. Of the settings that `tenant state` leaves out, it reads those whose lists `wanted` has. `wanted`
+ * may be NULL. Resets the arena. */
+MUST_CHECK enum err verb_state_read(struct verb *v, const char *tenant, const struct verb_state *wanted,
+                                    struct verb_state *io);
+/* Adds the members that the verb `show` returns and the kind's `set` accepts to the entry. */
+MUST_CHECK enum err verb_state_shown(struct verb *v, const struct state_kind_def *k, const struct verb_def *show,
+                                     const char *name, json_t *io);
+/* Returns NULL without memory. A text that is not UTF-8, which an earlier release may have stored, is left out. */
+json_t *verb_state_texts(char *const *texts, size_t n);
 bool verb_state_is_forward(const json_t *alias);
 /* A user whose making or removal was cut short has only its name. */
 bool verb_state_is_only_name(enum state_kind kind, const json_t *present);

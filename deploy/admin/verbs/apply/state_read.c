@@ -2,17 +2,18 @@
 #include "deploy/admin/account_files/export.h"
 #include "deploy/admin/verbs/apply/state.h"
 
+#include <inttypes.h>
+
 #include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/accounts/batch.h"
 #include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/domains/state.h"
-#include "deploy/admin/verbs/json/binding.h"
-#include "deploy/admin/verbs/expunge/autoexpunge.h"
-#include "deploy/admin/verbs/journal/journal.h"
 #include "proto/base/scope.h"
+#include "proto/settings/setting_kind.h"
+#include "storage/mailbox/key.h"
 
-#define SHOWN_BYTES_MAX (1024 * 1024)
 #define ACCOUNTS_BYTES_MAX ((size_t)1 << 30)
 
 extern VERB(tenant_show);
@@ -29,49 +30,14 @@ static enum err present_add(struct verb *v, struct verb_state *s, enum state_kin
     return OK;
 }
 
-/* NULL without memory. An earlier release may have stored a text that is not UTF-8, which is left out. */
-static json_t *array_of_texts(char *const *texts, size_t n)
-{
-    json_t *array = json_array();
-    for (size_t i = 0; i < n; i++) {
-        json_array_append_new(array, json_string(texts[i]));
-    }
-    return array;
-}
-
 /* --- the tenant and its domains: what their verbs show, as far as it can be set --- */
-
-static bool is_settable(const struct verb_def *set, const char *member)
-{
-    const size_t n = strlen(member);
-    for (const struct verb_param *p = set->params; p->name != NULL; p++) {
-        const char *name = verb_member_name(p);
-        if (strncmp(name, member, n) == 0 && (name[n] == '\0' || name[n] == '.')) {
-            return true;
-        }
-    }
-    return false;
-}
 
 static enum err shown_add(struct verb *v, struct verb_state *s, enum state_kind kind, const struct verb_def *show,
                           const char *name)
 {
-    const struct state_kind_def *k = &verb_state_kinds[kind];
-    struct verb_nested_end end;
-    const char *member;
-    json_t *value;
-    void *next;
-    SCOPED_BUF(text, SHOWN_BYTES_MAX);
-    TRY(verb_nested_run(v, &(struct verb_nested){.def = show, .subject = name, .result = &text, .name = v->name},
-                        &end));
-    json_t *entry = json_loadb((const char *)buf_slice(&text).p, text.len, 0, NULL);
-    json_object_foreach_safe(entry, next, member, value)
-    {
-        if (strcmp(member, k->key) != 0 && !is_settable(k->set, member)) {
-            json_object_del(entry, member);
-        }
-    }
-    return present_add(v, s, kind, name, entry);
+    SCOPED(verb_json_unref) json_t *entry = json_object();
+    TRY(verb_state_shown(v, verb_state_def(kind), show, name, entry));
+    return present_add(v, s, kind, name, json_incref(entry));
 }
 
 /* A domain that awaits its keys has `no_dkim`, so the state does not ask for them, and a document without it does.
@@ -179,7 +145,8 @@ static enum err present_alias_add(struct verb *v, const Pb__DirectoryItem *item,
     if (verb_targets_domain(&(struct verb_targets){item->targets, item->n_targets}) != NULL) {
         return OK;
     }
-    json_t *entry = json_pack("{ssso}", "alias", item->name, "targets", array_of_texts(item->targets, item->n_targets));
+    json_t *entry =
+        json_pack("{ssso}", "alias", item->name, "targets", verb_state_texts(item->targets, item->n_targets));
     if (item->account != 0 && json_object_set_new(entry, "forward", json_true()) != 0) {
         json_decref(entry);
         return ERR_NOMEM;
@@ -201,97 +168,78 @@ static enum err present_identity_add(struct verb *v, const Pb__Setting *setting,
         return OK;
     }
     return present_add(v, s, STATE_IDENTITY, name,
-                       json_pack("{ssso}", "user", setting->name, "grants", array_of_texts(grants.list, grants.n)));
+                       json_pack("{ssso}", "user", setting->name, "grants", verb_state_texts(grants.list, grants.n)));
 }
 
-/* --- autoexpunge and journals --- */
+/* --- settings --- */
 
-static enum err present_rule_note(struct verb *v, const Pb__AutoexpungeRule *rule, json_t *entry)
-{
-    const char *age = verb_autoexpunge_age_words(v, rule->age_ms);
-    int failed;
-    TRY_ALLOC(age);
-    if (rule->mailbox[0] == '\0') {
-        failed = json_object_set_new(entry, verb_autoexpunge_folder_kind(rule), json_string(age));
-    } else {
-        failed = json_array_append_new(json_object_get(entry, "mailboxes"), json_pack("s++", rule->mailbox, "=", age));
-    }
-    if (failed != 0) {
-        return ERR_NOMEM;
-    }
-    return OK;
-}
+struct settings_reading {
+    enum state_kind kind;
+    struct verb_state *state;
+};
 
-static enum err present_rules_add(struct verb *v, const Pb__Setting *setting, const char *name, struct verb_state *s)
+static enum err setting_entry_add(struct verb *v, const Pb__Setting *setting, void *user)
 {
-    SCOPED(verb_json_unref)
-    json_t *entry = json_pack("{sssnsns[]}", "name", setting->name, "trash", "junk", "mailboxes");
+    const struct settings_reading *r = user;
+    const struct state_kind_def *k = verb_state_def(r->kind);
+    const bool of_tenant = setting_kind_has(k->setting, SETTING_OF_TENANT);
+    const char *name = of_tenant ? verb_state_tenant(r->state) : setting->name;
+    SCOPED(verb_json_unref) json_t *entry = json_pack("{ss}", k->key, name);
     TRY_ALLOC(entry);
-    for (size_t i = 0; i < setting->autoexpunge->n_rules; i++) {
-        TRY(present_rule_note(v, setting->autoexpunge->rules[i], entry));
+    const enum err e = k->describe(v, k, setting, entry);
+    if (e != OK) {
+        return store_optional(e);
     }
-    return present_add(v, s, STATE_AUTOEXPUNGE, name, json_incref(entry));
+    TRY(verb_state_fold(v, r->kind, name, &name));
+    return json_object_set_nocheck(r->state->entries[r->kind], name, entry) == 0 ? OK : ERR_NOMEM;
 }
 
-static enum err present_journal_add(struct verb *v, const Pb__Setting *setting, const char *name, struct verb_state *s)
+/* Appends the stored name of each user or domain. */
+static void owner_names_add(const struct verb_state *s, enum state_kind owner, struct verb_texts *io)
 {
-    const Pb__Journal *journal = setting->journal;
-    bool applies;
-    TRY(verb_journal_refresh(v, setting, &applies));
-    if (!applies) {
-        return OK;
+    const char *folded;
+    json_t *entry;
+    json_object_foreach(s->entries[owner], folded, entry)
+    {
+        io->list[io->n++] = (char *)(uintptr_t)json_string_value(json_object_get(entry, verb_state_def(owner)->key));
     }
-    return present_add(v, s, STATE_JOURNAL, name,
-                       json_pack("{sssssb}", "name", setting->name, "to", journal->to, "junk", journal->junk));
 }
 
-static enum err present_setting_add(struct verb *v, const Pb__Setting *setting, void *user)
+static enum err list_read(struct verb *v, uint64_t tenant, enum state_kind kind, struct verb_state *io)
 {
-    struct verb_state *s = user;
-    const enum state_kind owner = verb_state_owner_kind(setting->name);
-    const char *name;
-    TRY(verb_state_fold(v, owner, setting->name, &name));
-    if (json_object_get(s->entries[owner], name) == NULL) {
-        return OK;
+    const struct setting_kind *setting = setting_kind_of(verb_state_def(kind)->setting);
+    const size_t most = json_object_size(io->entries[STATE_USER]) + json_object_size(io->entries[STATE_DOMAIN]) + 1;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    struct verb_texts names = {arena_calloc(&arena, most, sizeof(char *)), 0};
+    char *tenant_id = arena_printf(&arena, "%" PRIu64, tenant);
+    TRY_ALLOC(names.list);
+    TRY_ALLOC(tenant_id);
+    if ((setting->traits & SETTING_OF_TENANT) != 0) {
+        names.list[names.n++] = tenant_id;
     }
-    if (setting->kind == VERB_JOURNAL_KIND) {
-        return present_journal_add(v, setting, name, s);
+    if ((setting->forms & SETTING_FORM_DOMAIN) != 0) {
+        owner_names_add(io, STATE_DOMAIN, &names);
     }
-    return present_rules_add(v, setting, name, s);
+    if ((setting->forms & SETTING_FORM_USER) != 0) {
+        owner_names_add(io, STATE_USER, &names);
+    }
+    return verb_setting_list_named(v, setting->id, names, setting_entry_add, &(struct settings_reading){kind, io});
 }
 
-static const Pb__SettingKind present_setting_kinds[] = {VERB_AUTOEXPUNGE_KIND, VERB_JOURNAL_KIND};
-
-#define PRESENT_SETTING_KINDS (sizeof(present_setting_kinds) / sizeof(present_setting_kinds[0]))
-
-static enum err present_domain_settings_add(struct verb *v, const Pb__HostedDomain *domain, void *state)
+static enum err settings_lists_read(struct verb *v, uint64_t tenant, const struct verb_state *wanted,
+                                    struct verb_state *io)
 {
-    arena_reset(&v->arena);
-    for (size_t i = 0; i < PRESENT_SETTING_KINDS; i++) {
-        Pb__Setting *setting;
-        TRY(verb_setting_get(v, present_setting_kinds[i], domain->name, &setting));
-        if (setting != NULL) {
-            TRY(present_setting_add(v, setting, state));
+    for (enum state_kind kind = STATE_SETTINGS; kind < STATE_KINDS; kind++) {
+        const struct state_kind_def *k = verb_state_def(kind);
+        if (verb_has_role(v, k->role) && (!k->unlisted || (wanted != NULL && wanted->entries[kind] != NULL))) {
+            arena_reset(&v->arena);
+            TRY(list_read(v, tenant, kind, io));
         }
     }
     return OK;
 }
 
-static enum err present_settings_read(struct verb *v, uint64_t tenant, struct verb_state *s)
-{
-    const enum err e = verb_require(v, FEATURE_AUTOEXPUNGE);
-    if (e == ERR_UNSUPPORTED) {
-        return OK;
-    }
-    TRY(e);
-    TRY(verb_tenant_domains_visit(v, tenant, present_domain_settings_add, s));
-    for (size_t i = 0; i < PRESENT_SETTING_KINDS; i++) {
-        TRY(verb_users_settings_visit(v, tenant, present_setting_kinds[i], present_setting_add, s));
-    }
-    return OK;
-}
-
-enum err verb_state_read(struct verb *v, const char *tenant, struct verb_state *io)
+enum err verb_state_read(struct verb *v, const char *tenant, const struct verb_state *wanted, struct verb_state *io)
 {
     const Pb__Tenant *found;
     for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
@@ -308,5 +256,5 @@ enum err verb_state_read(struct verb *v, const char *tenant, struct verb_state *
     TRY(present_users_read(v, id, io));
     TRY(verb_tenant_visit(v, id, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, present_alias_add, io));
     TRY(verb_users_settings_visit(v, id, PB__SETTING_KIND__SETTING_IDENTITIES, present_identity_add, io));
-    return present_settings_read(v, id, io);
+    return settings_lists_read(v, id, wanted, io);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "deploy/admin/verbs/json/binding.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 /* Users set their own forwards, so those are never pruned. */
@@ -30,7 +31,7 @@ const char *verb_step_action(const struct apply_step *s)
 /* The verb also gets the members that it cannot do without, whether they differ or not. */
 static enum err step_members_complete(const struct apply_step *s, json_t *io)
 {
-    for (const struct verb_param *p = verb_state_kinds[s->kind].set->params; p->name != NULL; p++) {
+    for (const struct verb_param *p = verb_state_def(s->kind)->set->params; p->name != NULL; p++) {
         json_t *value = json_object_get(s->wanted, verb_member_name(p));
         const bool needed = p->type == PARAM_FLAG || (p->use & (PARAM_REQUIRED | PARAM_IS_SUBJECT)) == PARAM_REQUIRED;
         if (needed && value != NULL && json_object_set(io, verb_member_name(p), value) != 0) {
@@ -40,15 +41,63 @@ static enum err step_members_complete(const struct apply_step *s, json_t *io)
     return OK;
 }
 
+/* A member that the document omits keeps its present value. */
+static enum err members_together_add(const struct apply_step *s, const char *together, json_t *io)
+{
+    bool any = false;
+    for (struct slice rest = slice_str(together); rest.n > 0 && !any;) {
+        const struct slice member = piece_take(&rest, '|');
+        any = json_object_getn(io, (const char *)member.p, member.n) != NULL;
+    }
+    for (struct slice rest = slice_str(together); rest.n > 0 && any;) {
+        const struct slice member = piece_take(&rest, '|');
+        json_t *value = json_object_getn(s->wanted, (const char *)member.p, member.n);
+        if (value == NULL) {
+            value = json_object_getn(s->present, (const char *)member.p, member.n);
+        }
+        if (value != NULL && json_object_setn(io, (const char *)member.p, member.n, value) != 0) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
+static enum err kind_members_add(const struct apply_step *s, json_t *io)
+{
+    const struct state_kind_def *k = verb_state_def(s->kind);
+    const char *fixed = s->wanted != NULL ? k->set_members : k->remove_members;
+    if (s->wanted != NULL && k->together != NULL) {
+        TRY(members_together_add(s, k->together, io));
+    }
+    if (fixed != NULL && json_object_update_new(io, json_loads(fixed, 0, NULL)) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* The plan itself sets or removes the entry. */
+static bool plan_declares(struct verb *v, const void *plan, enum verb_declared list, const char *name)
+{
+    const struct verb_plan *p = plan;
+    const enum state_kind kind = list == VERB_DECLARED_ALIASES ? STATE_ALIAS : STATE_IDENTITY;
+    if (verb_state_fold(v, kind, name, &name) != OK) {
+        return false;
+    }
+    const json_t *present = json_object_get(p->present.entries[kind], name);
+    return json_object_get(p->wanted.entries[kind], name) != NULL ||
+           (present != NULL && verb_plan_prunes(p, kind, name, present));
+}
+
 /* A new domain must not be taken from somebody who has got it since the plan was made. */
-enum err verb_step_run(struct verb *v, const struct apply_step *s, json_t *members, bool dry,
+enum err verb_step_run(struct verb *v, const struct verb_plan *p, const struct apply_step *s, json_t *members, bool dry,
                        struct verb_nested_end *out)
 {
-    const struct state_kind_def *k = &verb_state_kinds[s->kind];
+    const struct state_kind_def *k = verb_state_def(s->kind);
     SCOPED(verb_json_unref) json_t *all = json_copy(members);
     char name[64];
     snprintf(name, sizeof(name), "%s %s %s", v->name, k->name, verb_step_action(s));
-    struct verb_nested n = {k->set, s->name, all, s->kind == STATE_DOMAIN && s->present == NULL, dry, NULL, name};
+    struct verb_nested n = {k->set, s->name, all,  s->kind == STATE_DOMAIN && s->present == NULL,
+                            dry,    NULL,    name, {plan_declares, p}};
     *out = (struct verb_nested_end){.why = "out of memory"};
     TRY_ALLOC(all);
     if (s->present != NULL) { /* in its stored spelling */
@@ -58,12 +107,13 @@ enum err verb_step_run(struct verb *v, const struct apply_step *s, json_t *membe
         n.def = k->remove;
     }
     TRY(step_members_complete(s, all));
+    TRY(kind_members_add(s, all));
     return verb_nested_run(v, &n, out);
 }
 
 enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, const char *member, const char *why)
 {
-    return verb_fail(v, e, NULL, "%s %s: %s%.*s%s", verb_state_kinds[s->kind].name, verb_safe(&v->arena, s->name),
+    return verb_fail(v, e, NULL, "%s %s: %s%.*s%s", verb_state_def(s->kind)->name, verb_safe(&v->arena, s->name),
                      verb_safe(&v->arena, member), 2 * (member[0] != '\0'), ": ", verb_safe(&v->arena, why));
 }
 

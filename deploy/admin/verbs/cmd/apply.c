@@ -22,7 +22,9 @@ static const struct verb_param apply_params[] = {
 
 static const struct verb_cell change_cells[] = {
     {"action", CELL_TEXT, "Type of change: add, change or remove."},
-    {"kind", CELL_TEXT, "Type of the affected entry: tenant, domain, user, alias, identity, autoexpunge or journal."},
+    {"kind", CELL_TEXT,
+     "Type of the affected entry: tenant, domain, user, alias, identity, or a kind of setting such as access or "
+     "journal."},
     {"name", CELL_TEXT, "Name of the affected tenant, domain, user, alias or identity."},
     {"member", CELL_TEXT,
      "Name of the JSON member that changes. Each changed member of an entry is listed separately."},
@@ -67,8 +69,8 @@ static const char *value_text(struct verb *v, const json_t *value)
 static json_t *without_secrets(const struct apply_step *s)
 {
     json_t *members = json_copy(s->members);
-    for (const struct verb_param *p = verb_state_kinds[s->kind].set->params; p->name != NULL; p++) {
-        if (p->type == PARAM_SECRET) {
+    for (const struct verb_param *p = verb_state_def(s->kind)->set->params; p->name != NULL; p++) {
+        if (p->type == PARAM_SECRET || p->type == PARAM_INPUT) {
             json_object_del(members, verb_member_name(p));
         }
     }
@@ -78,7 +80,7 @@ static json_t *without_secrets(const struct apply_step *s)
 static void change_give(struct verb *v, const struct apply_step *s, const char *member, const char *before,
                         const char *after)
 {
-    const char *kind = verb_state_kinds[s->kind].name;
+    const char *kind = verb_state_def(s->kind)->name;
     const char *name = verb_safe(&v->arena, s->name);
     if ((verb_form(v) & FORMS_TEXT) == 0) {
         VERB_ROW(v, {"action", .text = verb_step_action(s)}, {"kind", .text = kind}, {"name", .text = s->name},
@@ -170,7 +172,7 @@ static enum err apply_run(struct verb *v)
     size_t counts[STEP_REMOVE + 1] = {0};
     TRY(document_take(v, &plan.wanted));
     TRY(verb_require(v, FEATURE_TENANTS));
-    TRY(verb_state_read(v, verb_state_tenant(&plan.wanted), &plan.present));
+    TRY(verb_state_read(v, verb_state_tenant(&plan.wanted), &plan.wanted, &plan.present));
     TRY(verb_plan_make(v, &plan));
     difference_give(v, &plan, counts);
     if (writes) {

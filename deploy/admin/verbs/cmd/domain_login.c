@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/settings.h"
+#include "storage/mailbox/pb.h"
 
 #define LOGIN_URL PB__SETTING_KIND__SETTING_LOGIN_URL
 
@@ -47,12 +48,21 @@ static const char *login_url_state(struct verb *v, const Pb__LoginUrl *url)
     return arena_printf(&v->arena, "url=%s", url->url);
 }
 
-/* ERR_EXISTS: it is off already. */
+static bool login_url_same(const Pb__LoginUrl *a, const Pb__LoginUrl *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return strcmp(a->url, b->url) == 0 && strcmp(a->token, b->token) == 0 &&
+           slice_eq(pb_slice(a->authorities), pb_slice(b->authorities));
+}
+
+/* Returns ERR_EXISTS if nothing changes. */
 static enum err login_url_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     struct login_change *c = user;
     c->had_url = op->setting->login_url != NULL;
-    if (!c->had_url && c->wanted == NULL) {
+    if (login_url_same(op->setting->login_url, c->wanted)) {
         return ERR_EXISTS;
     }
     verb_audit(v, op->setting->name, login_url_state(v, op->setting->login_url), login_url_state(v, c->wanted));

@@ -166,6 +166,13 @@ static enum err relaying_change(struct verb *v, struct relaying *r)
 {
     enum verb_relayed how = r->action->how;
     TRY(verb_require(v, FEATURE_RECIPIENTS));
+    if (how == VERB_RELAYED_LISTED && how == r->old && r->action->edit == verb_relayed_replace) {
+        struct verb_set stored;
+        TRY(verb_relayed_list(v, r->domain, &stored));
+        if (verb_set_same(&stored, &r->names)) {
+            return OK;
+        }
+    }
     if (how != VERB_RELAYED_LISTED && how != r->old) {
         TRY(domain_write(v, r));
     }

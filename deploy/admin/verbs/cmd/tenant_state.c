@@ -28,10 +28,10 @@ static enum err entries_append(struct buf *out, enum state_kind kind, json_t *en
     const char *between = "";
     const char *name;
     json_t *entry;
-    if (verb_state_is_setting(kind) && json_object_size(entries) == 0) { /* An older release would refuse the member. */
+    if (verb_state_is_setting(kind) && json_object_size(entries) == 0) {
         return OK;
     }
-    TRY(buf_printf(out, ",\n \"%s\": [", verb_state_kinds[kind].list));
+    TRY(buf_printf(out, ",\n \"%s\": [", verb_state_def(kind)->list));
     json_object_foreach(entries, name, entry)
     {
         json_object_del(entry, "tenant");
@@ -48,7 +48,7 @@ static enum err tenant_state_run(struct verb *v)
 {
     SCOPED(verb_state_fini) struct verb_state state = {.entries = {NULL}};
     SCOPED_BUF(text, DOCUMENT_BYTES_MAX);
-    TRY(verb_state_read(v, verb_text(v, "tenant"), &state));
+    TRY(verb_state_read(v, verb_text(v, "tenant"), NULL, &state));
     const json_t *tenant = json_object_get(state.entries[STATE_TENANT], verb_text(v, "tenant"));
     if (tenant == NULL) {
         return ERR_NOTFOUND;
