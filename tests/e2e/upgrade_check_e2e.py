@@ -189,6 +189,28 @@ class OneProcess(LastRelease):
         steps = self.check("review", "--data", server.data)
         self.assertEqual((steps["unmarked_teams"], steps["import_ids"]), (["old@a.example"], ["a.example"]))
 
+    def test_what_the_last_release_has_left_is_reported_and_a_new_holder_does_not_inherit_it(self):
+        server = self.reporting({"storage.undelete_retention": "1 h"})
+        for name in "ab":
+            server.ctl("tenant", "set", name)
+            server.ctl("domain", "set", f"{name}.example", "--tenant", name, "--no-dkim")
+        alex, ben, boss = (server.add_user(f"{name}@a.example") for name in ("alex", "ben", "boss"))
+        server.ctl("alias", "add", "board@a.example", alex, "boss+board@a.example", "far@far.test")
+        server.ctl("alias", "add", "sales@a.example", boss)
+        server.ctl("identity", "add", ben, boss, "@far.test")
+        server.ctl("identity", "add", boss, "sales@a.example", "board@a.example")
+        server.ctl("user", "remove", alex)
+        server.ctl("alias", "remove", "sales@a.example")
+        server.ctl("user", "rename", ben, "ben@b.example")
+        steps = self.check("review", "--data", server.data)
+        self.assertEqual((steps["left_memberships"], steps["left_send_rights"]),
+                         ([f"{alex} in board@a.example"], [f"ben@b.example as {boss}", f"{boss} as sales@a.example"]))
+        server.kill9()
+        server.program = pillarbox.binary()
+        server.restart()
+        self.assertIn("taken off board@a.example", server.ctl("user", "add", alex, stdin="four white envelopes\n").stderr)
+        self.assertNotIn(alex, server.ctl("alias", "show", "board@a.example").stdout)
+
     def test_a_stopped_server_and_bad_input(self):
         server = self.reporting({})
         server.kill9()

@@ -294,6 +294,12 @@ const struct upgrade_step upgrade_steps[] = {
      "These tokens do not record a creator, as is normal for those from ctl. They will keep working, whoever leaves.",
      "Remove those that you do not recognise. After the upgrade, `pillarbox ctl token detach ID` marks one as "
      "independent."},
+    {"left_memberships", false, SITE_DIRECTORY, steps_left_memberships,
+     "These aliases and forwards name an address that nobody has. A later user with that address would get their mail.",
+     "Unless you have prepared them for a new user, run `pillarbox ctl user remove ADDRESS --from-aliases`."},
+    {"left_send_rights", false, SITE_DIRECTORY, steps_left_send_rights,
+     "These users may send from another owner's domain, or from an address that nobody has. They will keep that right.",
+     "Unless you have given the right on purpose, run `pillarbox ctl identity remove USER ADDRESS`."},
     {"tenant_domains", false, SITE_DIRECTORY, steps_tenants,
      "A tenant's new domain will be pending until it is proven, and a domain will change its tenant only on request. "
      "Existing domains stay proven.",

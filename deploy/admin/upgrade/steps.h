@@ -28,3 +28,8 @@ MUST_CHECK enum err steps_domains_with_short_ids(struct site *s, struct site_nam
 MUST_CHECK enum err steps_tenants(struct site *s, struct site_names *affected);
 /* A customer is a tenant that has domains, or a domain without a tenant. */
 MUST_CHECK enum err steps_has_several_customers(struct site *s, bool *out);
+
+/* --- steps_references.c --- */
+
+MUST_CHECK enum err steps_left_memberships(struct site *s, struct site_names *affected);
+MUST_CHECK enum err steps_left_send_rights(struct site *s, struct site_names *affected);
