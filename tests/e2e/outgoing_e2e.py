@@ -44,6 +44,7 @@ notify_customer      words  held   held     none        held    -
 notify_junk          none   none   none     none        none    -
 reject               words  held   held     plain       held    tls
 away                 words  held   held     none        held    tls
+own_away             words  held   held     none        held    tls
 leaver_away          plain  held   held     plain       held    tls
 disabled_away        plain  held   held     plain       held    tls
 invitation           plain  none   none     plain       none    -
@@ -236,6 +237,12 @@ class Cell:
         self.api.put(f"/users/{self.user}/vacation", {"enabled": True, "text": text})
         yield
         then()
+        self.arrive(self.user, sender=self.target)
+
+    def own_away(self):
+        self.test.api.token("user", self.user).put(f"/users/{self.user}/vacation", {"enabled": True, "text": WORDS})
+        yield
+        self.api.patch(f"/users/{self.user}", {"disabled": True})
         self.arrive(self.user, sender=self.target)
 
     def leaver_away(self):

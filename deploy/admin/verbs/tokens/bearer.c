@@ -104,3 +104,11 @@ enum err verb_password_confirm(struct verb *v, const char *param, const char *ad
     }
     return verb_report(v, e, address);
 }
+
+bool verb_bearer_is_user(const struct verb *v, const char *user)
+{
+    const struct verb_principal *caller = verb_principal(v);
+    const struct verb_bearer *bearer = caller->token;
+    return (caller->role == ROLE_USER && strcmp(caller->scope, user) == 0) ||
+           (bearer != NULL && bearer->person != NULL && strcmp(bearer->person, user) == 0);
+}

@@ -21,6 +21,8 @@ const Pb__Token *verb_bearer_token(const struct verb *v);
 /* False for a token without the right `domain_moves`. The directory's entry must then compare the owners too, since
  * another request may come between a check and the write. */
 bool verb_may_move(const struct verb *v);
+/* Returns true if the caller is this user: it has a token for the mailbox, or a session or token of that person. */
+bool verb_bearer_is_user(const struct verb *v, const char *user);
 /* Returns whether this token has that right. */
 bool verb_token_may_move(const Pb__Token *t);
 

@@ -6,6 +6,7 @@
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/setting.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 #include "frontend/sieve_host/script_vacation.h"
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
@@ -105,7 +106,18 @@ static const char *vacation_words(struct verb *v, const Pb__Vacation *x)
                         x->from_s, x->until_s, strlen(x->subject) + strlen(x->text));
 }
 
-/* ERR_EXISTS: nothing changes. */
+/* The user's words remain as long as the text, or a subject that is not empty, is the one that the user has written. */
+static bool vacation_is_by_user(struct verb *v, const char *user, const Pb__Vacation *old, const Pb__Vacation *made)
+{
+    const bool same_subject = strcmp(old->subject, made->subject) == 0;
+    const bool same_text = strcmp(old->text, made->text) == 0;
+    if (verb_bearer_is_user(v, user) && (!same_subject || !same_text)) {
+        return true;
+    }
+    return old->by_user && (same_text || (same_subject && made->subject[0] != '\0'));
+}
+
+/* Returns ERR_EXISTS if nothing changes. */
 static enum err vacation_setting_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     const struct vacation_change *ch = user;
@@ -116,7 +128,11 @@ static enum err vacation_setting_edit(struct verb *v, Pb__OpSettingSet *op, void
         return ERR_EXISTS;
     }
     op->remove = vacation_same(made, NULL);
-    op->setting->vacation = (Pb__Vacation *)(uintptr_t)made;
+    if (!op->remove) {
+        op->setting->vacation = arena_dup(&v->arena, made, sizeof(*made));
+        TRY_ALLOC(op->setting->vacation);
+        op->setting->vacation->by_user = vacation_is_by_user(v, op->setting->name, vacation_or_empty(old), made);
+    }
     verb_audit(v, op->setting->name, vacation_words(v, old), vacation_words(v, made));
     return OK;
 }
