@@ -224,12 +224,13 @@ class Pressed(Undeleting):
         for i in range(20):
             self.expunge(c, self.append(c, mail.dense(i, 1 << 20, "kept")))
         self.assertEqual(len(self.listed(user)), 20)
-        refused, stored = False, 0
+        refused, made_room, stored = False, False, 0
         deadline = time.monotonic() + 2 * DEADLINE_S
-        while stored < 55 or not refused:
+        while stored < 55 or not made_room:
             self.assertLess(time.monotonic(), deadline, f"{stored} stored, {len(self.listed(user))} kept\n{self.server.ctl('status').stdout}")
             if c.append("INBOX", "", None, mail.dense(stored, 1 << 20, "new"))[0] == "OK":
                 stored += 1
+                made_room = refused
             else:
                 refused = True
                 time.sleep(0.2)
