@@ -267,11 +267,10 @@ class LocalMail(Tenants):
                   "outer@a.test": ["second@a.test", stays], stays: [gone], "theirs@b.test": [gone, stays]}
         for alias, targets in before.items():
             self.server.ctl("alias", "add", "--forward", alias, *targets)
-        hint = self.server.ctl("user", "remove", gone).stderr
-        self.assertEqual([alias for alias in before if alias in hint], ["all@a2.test", "second@a.test", stays])
+        said = self.server.ctl("user", "remove", gone).stdout
+        self.assertEqual([alias for alias in before if alias in said], ["all@a2.test", "second@a.test", "outer@a.test", stays])
         self.incoming("x@far.test", ["theirs@b.test"], "passed")
         self.assertEqual([[e["account"] for e in who.items("/trace?subject=theirs@b.test") if e["event"] == "skipped"] for who in (self.provider, self.b)], [[gone], []])
-        self.operator.delete(f"/users/{gone}?from_aliases=true")
         after = {row["alias"]: row["targets"] for row in self.ask("alias", "list") if row["alias"] in before}
         self.assertEqual(after, {"all@a2.test": [own, stays], "outer@a.test": [stays], "theirs@b.test": [gone, stays]})
         self.a.delete("/users/outer@a.test?from_aliases=true", want=404)

@@ -250,7 +250,7 @@ class Customers(api.ApiCase, Case):
         self.send("before", self.ann)
         self.assertEqual(len(self.copies()), 1)
         warnings = self.server.ctl("domain", "set", self.domain, "--move", "--tenant", f"next-{self.tenant}").stderr
-        self.assertRegex(warnings, "(?s)the domain's journal ends.*the user's journal ends")
+        self.assertRegex(warnings, f"(?s) {self.domain}: the change of owner ends the journal.*{self.ann}: the change of owner ends the journal")
         self.send("after", self.ann)
         self.assertEqual((len(self.copies()), self.ask("journal", "show", self.ann)["to"]), (1, ""))
         self.server.ctl("domain", "set", self.domain, "--move", "--tenant", self.tenant)
@@ -261,7 +261,7 @@ class Customers(api.ApiCase, Case):
         self.server.ctl("journal", "set", self.ann, "--to", self.sink)
         self.server.ctl("tenant", "set", f"next-{self.tenant}")
         self.provider.put(f"/domains/next-{self.domain}", {"tenant": f"next-{self.tenant}", "pending": False, "no_dkim": True})
-        self.assertIn("the user's journal ends", self.server.ctl("user", "rename", self.ann, moved, "--no-alias", "--move").stderr)
+        self.assertIn("the change of owner ends the journal", self.server.ctl("user", "rename", self.ann, moved, "--no-alias", "--move").stderr)
         self.server.ctl("user", "rename", moved, self.ann, "--no-alias", "--move")
         self.assertEqual(self.ask("journal", "show", self.ann)["to"], "")
 
@@ -269,7 +269,7 @@ class Customers(api.ApiCase, Case):
         self.server.ctl("journal", "set", self.ann, "--to", self.sink)
         self.server.ctl("tenant", "set", f"next-{self.tenant}")
         self.provider.put(f"/domains/next-{self.domain}", {"tenant": f"next-{self.tenant}", "pending": False, "no_dkim": True})
-        self.assertIn("the user's journal ends", self.server.ctl("domain", "rename", self.domain, f"next-{self.domain}", "--move").stderr)
+        self.assertIn("the change of owner ends the journal", self.server.ctl("domain", "rename", self.domain, f"next-{self.domain}", "--move").stderr)
 
     def test_a_target_that_gets_another_tenant_receives_nothing(self):
         domain, _, (target, *_) = self.journaled_customer()
@@ -286,7 +286,7 @@ class Customers(api.ApiCase, Case):
         self.provider.put(f"/domains/{merged}", {"tenant": self.tenant, "pending": False, "no_dkim": True})
         self.people("resident", 1, merged)
         self.assertEqual(self.ask("journal", "show", renamed)["to"], self.sink)
-        self.assertIn("`journal` setting", self.server.ctl("domain", "rename", renamed, merged).stderr)
+        self.assertIn("does not get the journal", self.server.ctl("domain", "rename", renamed, merged).stderr)
         self.assertEqual(self.ask("journal", "show", merged)["to"], "")
 
     def test_apply_and_tenant_state_carry_journals(self):

@@ -171,7 +171,7 @@ class Masters(Ways):
         self.ctl("domain", "rename", "one.test", "two.test")
         self.assertEqual(domains(), ["two.test"])
         self.assertTrue(self.enters("imap", "reseller", MASTER, "fay@two.test"))
-        self.assertIn("are not given access to other.test", self.server.ctl("domain", "rename", "two.test", "other.test").stderr)
+        self.assertIn("does not get the master users of two.test", self.server.ctl("domain", "rename", "two.test", "other.test").stderr)
         self.assertFalse(self.enters("imap", "reseller", MASTER, stranger))
         self.ctl("master", "remove", "reseller")
         self.master("reseller", "--domains", "gone.test")

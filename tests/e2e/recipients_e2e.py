@@ -360,6 +360,7 @@ class Delimiters(SendingCase):
         self.assertEqual(re.findall(r"(j\S+)@", self.ctl("alias show staff@example.test")), ["jan-ole", "jan-ole-x"])
         self.new_user("jan")
         self.assertIn(f"mail for {longer} goes to jan ", self.ctl(f"user remove {longer}"))
+        self.ctl(f"alias add staff@example.test jan-ole-x@example.test {longer}")
         self.assertIn("taken off staff@", self.ctl(f"user remove {longer} --from-aliases"))
         self.assertNotIn("goes to", self.ctl(f"user rename {self.new_user('jan-erik')} jan-ake@example.test"))
         self.assertIn("goes to jan ", self.ctl("alias remove jan-erik@example.test"))

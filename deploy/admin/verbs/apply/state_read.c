@@ -194,36 +194,39 @@ static enum err setting_entry_add(struct verb *v, const Pb__Setting *setting, vo
     return json_object_set_nocheck(r->state->entries[r->kind], name, entry) == 0 ? OK : ERR_NOMEM;
 }
 
-/* Appends the stored name of each user or domain. */
-static void owner_names_add(const struct verb_state *s, enum state_kind owner, struct verb_texts *io)
+/* Reads the settings of all users, or of all domains. */
+static enum err owners_settings_read(struct verb *v, enum state_kind owner, struct settings_reading *r)
 {
+    json_t *owners = r->state->entries[owner];
     const char *folded;
     json_t *entry;
-    json_object_foreach(s->entries[owner], folded, entry)
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    struct verb_texts names = {arena_calloc(&arena, json_object_size(owners) + 1, sizeof(char *)), 0};
+    TRY_ALLOC(names.list);
+    json_object_foreach(owners, folded, entry)
     {
-        io->list[io->n++] = (char *)(uintptr_t)json_string_value(json_object_get(entry, verb_state_def(owner)->key));
+        names.list[names.n++] =
+            (char *)(uintptr_t)json_string_value(json_object_get(entry, verb_state_def(owner)->key));
     }
+    return verb_setting_list_named(v, verb_state_def(r->kind)->setting, names, setting_entry_add, r);
 }
 
 static enum err list_read(struct verb *v, uint64_t tenant, enum state_kind kind, struct verb_state *io)
 {
     const struct setting_kind *setting = setting_kind_of(verb_state_def(kind)->setting);
-    const size_t most = json_object_size(io->entries[STATE_USER]) + json_object_size(io->entries[STATE_DOMAIN]) + 1;
-    SCOPED_ARENA(arena, SIZE_MAX / 2);
-    struct verb_texts names = {arena_calloc(&arena, most, sizeof(char *)), 0};
-    char *tenant_id = arena_printf(&arena, "%" PRIu64, tenant);
-    TRY_ALLOC(names.list);
-    TRY_ALLOC(tenant_id);
+    struct settings_reading r = {kind, io};
     if ((setting->traits & SETTING_OF_TENANT) != 0) {
-        names.list[names.n++] = tenant_id;
+        char *id = arena_printf(&v->arena, "%" PRIu64, tenant);
+        TRY_ALLOC(id);
+        TRY(verb_setting_list_named(v, setting->id, (struct verb_texts){&id, 1}, setting_entry_add, &r));
     }
     if ((setting->forms & SETTING_FORM_DOMAIN) != 0) {
-        owner_names_add(io, STATE_DOMAIN, &names);
+        TRY(owners_settings_read(v, STATE_DOMAIN, &r));
     }
     if ((setting->forms & SETTING_FORM_USER) != 0) {
-        owner_names_add(io, STATE_USER, &names);
+        TRY(owners_settings_read(v, STATE_USER, &r));
     }
-    return verb_setting_list_named(v, setting->id, names, setting_entry_add, &(struct settings_reading){kind, io});
+    return OK;
 }
 
 static enum err settings_lists_read(struct verb *v, uint64_t tenant, const struct verb_state *wanted,

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 
 #include "deploy/admin/verbs/access/scope.h"
+#include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/apply/nested.h"
 #include "deploy/admin/verbs/context/resource.h"
@@ -93,7 +94,14 @@ static enum err removal_preview(struct verb *v, const char *address)
     return verb_memberships_visit(v, &aliases, membership_preview, NULL);
 }
 
-/* Takes an address that nobody has off the aliases that still name it. Returns ERR_NOTFOUND if there are none. */
+static enum err removed_account_note(struct verb *, struct shard_id, const Pb__RemovedAccount *, void *found)
+{
+    *(bool *)found = true;
+    return OK;
+}
+
+/* Takes an address that nobody has off the aliases that still name it. Returns ERR_NOTFOUND if there are none, and no
+ * removed account has had the address. */
 static enum err left_memberships_end(struct verb *v, const char *address)
 {
     SCOPED(verb_memberships_close) struct verb_memberships aliases = {.tenant = 0};
@@ -104,7 +112,9 @@ static enum err left_memberships_end(struct verb *v, const char *address)
     }
     TRY(verb_memberships_open(v, address, &aliases));
     if (aliases.found == NULL && aliases.leaving->next == NULL) {
-        return ERR_NOTFOUND;
+        bool removed = false;
+        TRY(verb_removed_list(v, aliases.user, removed_account_note, &removed));
+        return removed ? OK : ERR_NOTFOUND;
     }
     return verb_transition_finish(v, &(struct verb_transition){.kind = TRANSITION_USER_REMOVAL, .name = aliases.user});
 }
