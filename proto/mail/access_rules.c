@@ -29,12 +29,18 @@ bool access_rule_equal(const Pb__AccessRule *a, const Pb__AccessRule *b)
 
 uint32_t access_rule_allowed(const Pb__AccessRule *rule)
 {
-    return rule->has_protocols ? rule->protocols & ~rule->inherited_protocols : 0;
+    if (rule->has_protocols) {
+        return rule->protocols & ~rule->inherited_protocols;
+    }
+    return 0;
 }
 
 uint32_t access_rule_denied(const Pb__AccessRule *rule)
 {
-    return rule->has_protocols ? ACCESS_PROTOCOLS_ALL & ~rule->protocols : 0;
+    if (rule->has_protocols) {
+        return ACCESS_PROTOCOLS_ALL & ~rule->protocols;
+    }
+    return 0;
 }
 
 struct access_rules access_rules_combine(const Pb__Access *user, const Pb__Access *domain)

@@ -32,7 +32,10 @@ const char *queue_message_other_alias(const Pb__QueueMessage *m)
     if (strcmp(m->forwarder, "*") != 0) {
         return m->forwarder;
     }
-    return m->n_forwarding_tenants == 0 ? m->named : "";
+    if (m->n_forwarding_tenants == 0) {
+        return m->named;
+    }
+    return "";
 }
 
 bool queue_message_is_forwarded_by(const Pb__QueueMessage *m, uint64_t tenant)

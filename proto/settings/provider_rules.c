@@ -65,8 +65,14 @@ static bool limits_rise(const Pb__LimitValues *now, const Pb__LimitValues *const
 bool provider_limits_are_evaded(const struct setting_replacement *r)
 {
     static const Pb__SendLimits none = PB__SEND_LIMITS__INIT;
-    const Pb__SendLimits *domain = r->domain != NULL ? r->domain->limits : &none;
-    const Pb__SendLimits *cluster = r->cluster != NULL ? r->cluster->limits : &none;
+    const Pb__SendLimits *domain = &none;
+    if (r->domain != NULL) {
+        domain = r->domain->limits;
+    }
+    const Pb__SendLimits *cluster = &none;
+    if (r->cluster != NULL) {
+        cluster = r->cluster->limits;
+    }
     const Pb__LimitValues *each[] = {domain->each, cluster->each, r->limits};
     const Pb__LimitValues *total[] = {domain->total};
     return limits_rise(r->now->limits->each, each, 3) || limits_rise(r->now->limits->total, total, 1);

@@ -1,3 +1,4 @@
+#include "proto/base/minmax.h"
 #include "proto/mail/access_rules.h"
 #include "proto/settings/setting_kind.h"
 
@@ -36,24 +37,36 @@ static uint8_t access_level(const Pb__Setting *setting)
 {
     const bool has_exceptions = access_rule_of(setting->access, ACCESS_PROVIDER)->inherited_protocols != 0 ||
                                 access_rule_of(setting->access, ACCESS_CUSTOMER)->inherited_protocols != 0;
-    return has_exceptions ? LEVEL_PROTOCOL_EXCEPTIONS : LEVEL_FIRST;
+    if (has_exceptions) {
+        return LEVEL_PROTOCOL_EXCEPTIONS;
+    }
+    return LEVEL_FIRST;
 }
 
 static uint8_t claims_level(const Pb__Setting *setting)
 {
-    return mail_address_has_at(slice_str(setting->name)) ? LEVEL_PENDING_DOMAINS : LEVEL_FIRST;
+    if (mail_address_has_at(slice_str(setting->name))) {
+        return LEVEL_PENDING_DOMAINS;
+    }
+    return LEVEL_FIRST;
 }
 
 /* An older frontend would send an OAuth client's secret as a master's password. */
 static uint8_t source_level(const Pb__Setting *setting)
 {
     const Pb__Source *s = setting->source;
-    return s != NULL && (s->login_format[0] != '\0' || s->token_url[0] != '\0') ? LEVEL_SOURCE_LOGINS : LEVEL_FIRST;
+    if (s != NULL && (s->login_format[0] != '\0' || s->token_url[0] != '\0')) {
+        return LEVEL_SOURCE_LOGINS;
+    }
+    return LEVEL_FIRST;
 }
 
 static uint8_t recovery_level(const Pb__Setting *setting)
 {
-    return setting->recovery != NULL && setting->recovery->invitation != NULL ? LEVEL_INVITATIONS : LEVEL_FIRST;
+    if (setting->recovery != NULL && setting->recovery->invitation != NULL) {
+        return LEVEL_INVITATIONS;
+    }
+    return LEVEL_FIRST;
 }
 
 static uint8_t route_level(const Pb__Setting *setting)
@@ -62,18 +75,27 @@ static uint8_t route_level(const Pb__Setting *setting)
     if (r != NULL && (r->kinds != 0 || r->n_source_helos > 0)) {
         return LEVEL_OUTGOING_SPAM;
     }
-    return r != NULL && r->dkim[0] != '\0' ? LEVEL_ROUTE_DKIM : LEVEL_FIRST;
+    if (r != NULL && r->dkim[0] != '\0') {
+        return LEVEL_ROUTE_DKIM;
+    }
+    return LEVEL_FIRST;
 }
 
 static uint8_t limits_level(const Pb__Setting *setting)
 {
     const Pb__SendLimits *l = setting->limits;
-    return l != NULL && l->each != NULL && l->each->spam_hour != NULL ? LEVEL_OUTGOING_SPAM : LEVEL_FIRST;
+    if (l != NULL && l->each != NULL && l->each->spam_hour != NULL) {
+        return LEVEL_OUTGOING_SPAM;
+    }
+    return LEVEL_FIRST;
 }
 
 static uint8_t totp_level(const Pb__Setting *setting)
 {
-    return setting->totp != NULL && setting->totp->n_recovery_codes > 0 ? LEVEL_SECOND_FACTOR : LEVEL_FIRST;
+    if (setting->totp != NULL && setting->totp->n_recovery_codes > 0) {
+        return LEVEL_SECOND_FACTOR;
+    }
+    return LEVEL_FIRST;
 }
 
 /* --- the table --- */
@@ -204,9 +226,10 @@ uint8_t setting_level(const Pb__Setting *setting)
         if (setting == NULL || (setting->kind != k->id && !setting_has_field(setting, k->id))) {
             continue;
         }
-        const uint8_t of_value = k->value_level != NULL ? k->value_level(setting) : LEVEL_FIRST;
-        level = k->level > level ? k->level : level;
-        level = of_value > level ? of_value : level;
+        level = (uint8_t)u32_max(level, k->level);
+        if (k->value_level != NULL) {
+            level = (uint8_t)u32_max(level, k->value_level(setting));
+        }
     }
     return level;
 }

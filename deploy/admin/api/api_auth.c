@@ -180,7 +180,10 @@ static void creator_refusal_note(const struct verb *v, struct slice secret, stru
     if (v->code == NULL) {
         return;
     }
-    id->refusal = strcmp(v->code, VERB_TOKEN_RESTRICTED) == 0 ? API_TOKEN_RESTRICTED : API_TOKEN_SUSPENDED;
+    id->refusal = API_TOKEN_SUSPENDED;
+    if (strcmp(v->code, VERB_TOKEN_RESTRICTED) == 0) {
+        id->refusal = API_TOKEN_RESTRICTED;
+    }
     snprintf(token, sizeof(token), "%016" PRIx64, token_secret_id(secret));
     metric_inc(&metric_token_suspended);
     log_info("api.token_suspended", "a token was refused because of its creator", LOG_STR("id", token),

@@ -156,7 +156,10 @@ static enum err token_outcome(struct verb *v, const Pb__TokenState *grant, Pb__T
     if (grant != NULL && creator->restricted) {
         *out = "bound by its creator's access restrictions";
     } else {
-        *out = state.narrowed != NULL ? "narrowed" : NULL;
+        *out = NULL;
+        if (state.narrowed != NULL) {
+            *out = "narrowed";
+        }
     }
     return OK;
 }

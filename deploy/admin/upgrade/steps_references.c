@@ -53,7 +53,10 @@ static enum err is_nobodys(struct verb *v, const struct reference_search *search
         return OK;
     }
     TRY(verb_resolve(v, address, &r));
-    return r->name_bytes == 0 ? verb_address_is_unused(v, address, out) : OK;
+    if (r->name_bytes == 0) {
+        return verb_address_is_unused(v, address, out);
+    }
+    return OK;
 }
 
 static enum err alias_targets_check(struct verb *v, const Pb__DirectoryItem *alias, void *user)

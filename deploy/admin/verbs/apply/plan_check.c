@@ -81,7 +81,10 @@ static const char *address_conflict(const struct verb_plan *p, const struct appl
     const bool user = verb_plan_leaves(p, STATE_USER, s->name);
     const json_t *present_alias = json_object_get(p->present.entries[STATE_ALIAS], s->name);
     if (verb_state_is_setting(s->kind) && verb_state_owner_kind(s->kind, s->name) == STATE_TENANT) {
-        return strcmp(s->name, verb_state_tenant(&p->wanted)) != 0 ? "this is not the document's tenant" : NULL;
+        if (strcmp(s->name, verb_state_tenant(&p->wanted)) != 0) {
+            return "this is not the document's tenant";
+        }
+        return NULL;
     }
     if (!verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(s->name))) {
         return "the address is not allowed, because its domain is not one of this tenant's";

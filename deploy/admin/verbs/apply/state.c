@@ -29,7 +29,10 @@ static const struct state_kind_def state_objects[STATE_SETTINGS] = {
 
 const struct state_kind_def *verb_state_def(enum state_kind kind)
 {
-    return verb_state_is_setting(kind) ? verb_state_setting_def(kind) : &state_objects[kind];
+    if (verb_state_is_setting(kind)) {
+        return verb_state_setting_def(kind);
+    }
+    return &state_objects[kind];
 }
 
 void verb_state_fini(struct verb_state *s)

@@ -183,7 +183,10 @@ static enum err setting_entry_add(struct verb *v, const Pb__Setting *setting, vo
     const struct settings_reading *r = user;
     const struct state_kind_def *k = verb_state_def(r->kind);
     const bool of_tenant = setting_kind_has(k->setting, SETTING_OF_TENANT);
-    const char *name = of_tenant ? verb_state_tenant(r->state) : setting->name;
+    const char *name = setting->name;
+    if (of_tenant) {
+        name = verb_state_tenant(r->state);
+    }
     SCOPED(verb_json_unref) json_t *entry = json_pack("{ss}", k->key, name);
     TRY_ALLOC(entry);
     const enum err e = k->describe(v, k, setting, entry);
@@ -191,7 +194,10 @@ static enum err setting_entry_add(struct verb *v, const Pb__Setting *setting, vo
         return store_optional(e);
     }
     TRY(verb_state_fold(v, r->kind, name, &name));
-    return json_object_set_nocheck(r->state->entries[r->kind], name, entry) == 0 ? OK : ERR_NOMEM;
+    if (json_object_set_nocheck(r->state->entries[r->kind], name, entry) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 /* Reads the settings of all users, or of all domains. */

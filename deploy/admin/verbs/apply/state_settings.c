@@ -33,7 +33,10 @@ extern VERB(vacation_show);
 /* Takes `members`, which is NULL if there was no memory for it. */
 static enum err members_add(json_t *io, json_t *members)
 {
-    return json_object_update_new(io, members) == 0 ? OK : ERR_NOMEM;
+    if (json_object_update_new(io, members) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 /* --- from a setting to its entry --- */
@@ -75,7 +78,10 @@ static enum err journal_describe(struct verb *v, const struct state_kind_def *, 
 
 static const char *text_or_null(const char *text)
 {
-    return text[0] != '\0' ? text : NULL;
+    if (text[0] != '\0') {
+        return text;
+    }
+    return NULL;
 }
 
 static enum err access_rule_describe(struct verb *v, const Pb__AccessRule *rule, json_t *io)

@@ -79,7 +79,10 @@ static enum err kind_members_add(const struct apply_step *s, json_t *io)
 static bool plan_declares(struct verb *v, const void *plan, enum verb_declared list, const char *name)
 {
     const struct verb_plan *p = plan;
-    const enum state_kind kind = list == VERB_DECLARED_ALIASES ? STATE_ALIAS : STATE_IDENTITY;
+    enum state_kind kind = STATE_IDENTITY;
+    if (list == VERB_DECLARED_ALIASES) {
+        kind = STATE_ALIAS;
+    }
     if (verb_state_fold(v, kind, name, &name) != OK) {
         return false;
     }

@@ -36,7 +36,10 @@ static enum err remove_target_edit(struct verb *v, const struct verb_targets *ol
     }
     TRY(verb_targets_minus(v, old, &given, made));
     removal->left = made->n;
-    return made->n == 0 ? verb_transition_free_alias(v, removal->name) : OK;
+    if (made->n == 0) {
+        return verb_transition_free_alias(v, removal->name);
+    }
+    return OK;
 }
 
 static enum err alias_remove_target_run(struct verb *v)

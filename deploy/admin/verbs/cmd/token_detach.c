@@ -37,7 +37,10 @@ static enum err token_detach_run(struct verb *v)
     }
     TRY(detach_check(v, state));
     op.detach = state->token->id;
-    op.maker = own != NULL ? own->id : 0;
+    op.maker = 0;
+    if (own != NULL) {
+        op.maker = own->id;
+    }
     verb_token_audit_states(v, verb_token_login(&v->arena, state->token), state->token, "independent=no",
                             "independent=yes");
     return verb_directory_call(v, rpc_token_set(&op));

@@ -38,7 +38,10 @@ static const char *suspension_name(Pb__TokenSuspension suspension)
         [PB__TOKEN_SUSPENSION__TOKEN_CREATOR_DISTRUSTED] = "account_secured",
         [PB__TOKEN_SUSPENSION__TOKEN_CREATOR_DISABLED] = "creator_disabled",
     };
-    return (size_t)suspension < sizeof(names) / sizeof(names[0]) ? names[suspension] : NULL;
+    if ((size_t)suspension < sizeof(names) / sizeof(names[0])) {
+        return names[suspension];
+    }
+    return NULL;
 }
 
 static const char *token_state_name(const Pb__TokenState *state, Pb__TokenSuspension suspension)
@@ -47,9 +50,15 @@ static const char *token_state_name(const Pb__TokenState *state, Pb__TokenSuspen
         return "suspended";
     }
     if (state->token->maker_account == 0) {
-        return state->token->independent ? "independent" : "unknown_creator";
+        if (state->token->independent) {
+            return "independent";
+        }
+        return "unknown_creator";
     }
-    return state->narrowed != NULL ? "narrowed" : "active";
+    if (state->narrowed != NULL) {
+        return "narrowed";
+    }
+    return "active";
 }
 
 /* A customer does not learn the addresses of the provider's staff. The list must work while a creator's shard is down,
@@ -65,7 +74,10 @@ static enum err token_creator_values(struct verb *v, const Pb__TokenState *state
     out[0] = verb_text_value("creator", visible ? state->creator->address : NULL);
     out[1] = verb_text_value("state", known ? token_state_name(state, suspension) : NULL);
     out[2] = verb_text_value("reason", suspension_name(suspension));
-    out[2].hidden = out[2].none ? FORM_LINES : 0;
+    out[2].hidden = 0;
+    if (out[2].none) {
+        out[2].hidden = FORM_LINES;
+    }
     return OK;
 }
 

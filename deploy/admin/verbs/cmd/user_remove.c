@@ -114,7 +114,10 @@ static enum err left_memberships_end(struct verb *v, const char *address)
     if (aliases.found == NULL && aliases.leaving->next == NULL) {
         bool removed = false;
         TRY(verb_removed_list(v, aliases.user, removed_account_note, &removed));
-        return removed ? OK : ERR_NOTFOUND;
+        if (removed) {
+            return OK;
+        }
+        return ERR_NOTFOUND;
     }
     return verb_transition_finish(v, &(struct verb_transition){.kind = TRANSITION_USER_REMOVAL, .name = aliases.user});
 }

@@ -84,7 +84,10 @@ static enum err domain_empty_check(struct verb *v, const Pb__HostedDomain *domai
     if (page->n_items == 0) {
         TRY(first_page_read(v, domain, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, &page));
     }
-    return page->n_items > 0 ? ERR_NONEMPTY : OK;
+    if (page->n_items > 0) {
+        return ERR_NONEMPTY;
+    }
+    return OK;
 }
 
 enum err verb_domain_drop(struct verb *v, const Pb__HostedDomain *domain)

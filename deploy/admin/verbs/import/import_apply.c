@@ -335,7 +335,10 @@ static enum err predecessor_end(struct verb *v, struct shard_id, const Pb__Remov
 static enum err predecessors_end(struct verb *v, struct verb_import *job)
 {
     VERB_OWN_ARENA(v);
-    return job->progress.total > 0 ? verb_removed_list(v, "", predecessor_end, job) : OK;
+    if (job->progress.total > 0) {
+        return verb_removed_list(v, "", predecessor_end, job);
+    }
+    return OK;
 }
 
 static enum err users_make(struct verb *v, struct verb_import *job)

@@ -54,7 +54,10 @@ static const char *const junk_causes[] = {
 const char *verb_trace_via(const Pb__TraceEvent *event)
 {
     const char *first = event->named[0] != '\0' ? event->named : event->forwarder;
-    return event->masked || event->journal || first[0] == '*' || first[0] == '@' ? "" : first;
+    if (event->masked || event->journal || first[0] == '*' || first[0] == '@') {
+        return "";
+    }
+    return first;
 }
 
 const char *verb_trace_other_from(const Pb__TraceEvent *event)

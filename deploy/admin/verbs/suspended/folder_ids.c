@@ -36,7 +36,10 @@ uint64_t verb_folder_id_of(const struct verb_folder_ids *folders, const char *na
 {
     const struct verb_folder_id key = {.name = name};
     const struct verb_folder_id *found = bsearch(&key, folders->list, folders->n, sizeof(key), folder_id_compare);
-    return found != NULL ? found->id : 0;
+    if (found != NULL) {
+        return found->id;
+    }
+    return 0;
 }
 
 const char *verb_folder_name_of(const struct verb_folder_ids *folders, uint64_t id)

@@ -68,7 +68,10 @@ enum err suspended_locate(struct verb *v, Pb__AccountPointer *account, const cha
     req.accounts = &account;
     req.n_accounts = 1;
     TRY(verb_directory_call(v, rpc_locate(&req, &found)));
-    *out = found->n_accounts == 1 && found->accounts[0]->shard != 0 ? found->accounts[0]->address : NULL;
+    *out = NULL;
+    if (found->n_accounts == 1 && found->accounts[0]->shard != 0) {
+        *out = found->accounts[0]->address;
+    }
     return OK;
 }
 
@@ -95,7 +98,10 @@ static enum err suspended_copy_without(struct verb *v, Pb__OpSettingSet *op, con
                                        bool *out_found)
 {
     const Pb__Suspended *old = op->setting->suspended;
-    const size_t n = old != NULL ? old->n_items : 0;
+    size_t n = 0;
+    if (old != NULL) {
+        n = old->n_items;
+    }
     Pb__Suspended *made = arena_alloc(&v->arena, sizeof(*made));
     TRY_ALLOC(made);
     pb__suspended__init(made);

@@ -11,7 +11,10 @@ static enum err colleague_find(struct verb *v, const Pb__ResolvedTarget *owner, 
     if (e != ERR_NOTFOUND && e != ERR_INVAL) {
         TRY(e);
     }
-    *out = e == OK && user->tenant == owner->tenant ? user->account : 0;
+    *out = 0;
+    if (e == OK && user->tenant == owner->tenant) {
+        *out = user->account;
+    }
     return OK;
 }
 
@@ -48,7 +51,10 @@ static enum err target_address_find(struct verb *v, const Pb__ResolvedTarget *ow
     if (address != NULL) {
         TRY(colleague_find(v, owner, address, &holder));
     }
-    *out = holder == target->account ? address : NULL;
+    *out = NULL;
+    if (holder == target->account) {
+        *out = address;
+    }
     return OK;
 }
 

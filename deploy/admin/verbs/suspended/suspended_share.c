@@ -56,7 +56,10 @@ static enum err share_item_fill(struct verb *v, const struct granted *g, Pb__Sus
     TRY_ALLOC(io->rights);
     for (size_t i = 0; i < n; i++) {
         const uint32_t rights = folder_rights_of(rows[i], io->guest->account);
-        const uint64_t id = rights != 0 ? verb_folder_id_of(&g->owner.folders, rows[i]->name) : 0;
+        uint64_t id = 0;
+        if (rights != 0) {
+            id = verb_folder_id_of(&g->owner.folders, rows[i]->name);
+        }
         if (rows[i]->name[0] == '\0') {
             io->root_rights = rights;
         } else if (id != 0) {
@@ -153,7 +156,10 @@ static uint32_t share_item_rights(const Pb__SuspendedItem *item, uint64_t folder
             return item->rights[i];
         }
     }
-    return item->all_folders ? item->root_rights : 0;
+    if (item->all_folders) {
+        return item->root_rights;
+    }
+    return 0;
 }
 
 /* The rights for new folders can be set only together with those of all folders, so the exceptions follow. */

@@ -83,7 +83,10 @@ static bool created_is_in_use(const struct verb *v, const Pb__TokenState *state)
 static const char *token_title(struct verb *v, const Pb__Token *t)
 {
     const char *title = arena_printf(&v->arena, "%s (%016" PRIx64 ")", t->name, t->id);
-    return title != NULL ? title : t->name;
+    if (title != NULL) {
+        return title;
+    }
+    return t->name;
 }
 
 static void suspension_warn(struct verb *v, const char *user, const Pb__Token *t)

@@ -52,7 +52,10 @@ static enum err kept_token_restore(struct verb *v, const char *user, uint64_t te
         return ERR_PERM;
     }
     op.add = &t;
-    op.maker = own != NULL ? own->id : 0;
+    op.maker = 0;
+    if (own != NULL) {
+        op.maker = own->id;
+    }
     op.restores = true;
     verb_token_audit(v, verb_token_login(&v->arena, &t), NULL, &t);
     const enum err e = verb_directory_call(v, rpc_token_set(&op));

@@ -40,7 +40,10 @@ static const Pb__ReadReplicaResult *latest_replica_read(const struct cluster_vie
 /* Returns the account of the session's user, or of the token's creator. NULL: the token belongs to no person. */
 static const Pb__TokenAccount *token_person(const Pb__TokenState *state)
 {
-    return state->creator != NULL ? state->creator->account : state->mailbox;
+    if (state->creator != NULL) {
+        return state->creator->account;
+    }
+    return state->mailbox;
 }
 
 /* Only the person's shard knows whether the person is disabled, or has a new password, which ends a session. */

@@ -81,7 +81,10 @@ static enum err token_get(struct verb *v, Pb__TokenKind kind, uint64_t id, const
 
 enum err verb_token_suspension(struct verb *v, const Pb__TokenState *state, Pb__TokenSuspension *out)
 {
-    const Pb__TokenAccount *creator = state->creator != NULL ? state->creator->account : NULL;
+    const Pb__TokenAccount *creator = NULL;
+    if (state->creator != NULL) {
+        creator = state->creator->account;
+    }
     const Pb__ReadAccountResult *row = NULL;
     if (creator == NULL || state->suspension != PB__TOKEN_SUSPENSION__TOKEN_NOT_SUSPENDED) {
         *out = state->suspension;
@@ -92,7 +95,10 @@ enum err verb_token_suspension(struct verb *v, const Pb__TokenState *state, Pb__
     if (row == NULL) {
         *out = PB__TOKEN_SUSPENSION__TOKEN_CREATOR_REMOVED;
     } else {
-        *out = row->disabled ? PB__TOKEN_SUSPENSION__TOKEN_CREATOR_DISABLED : PB__TOKEN_SUSPENSION__TOKEN_NOT_SUSPENDED;
+        *out = PB__TOKEN_SUSPENSION__TOKEN_NOT_SUSPENDED;
+        if (row->disabled) {
+            *out = PB__TOKEN_SUSPENSION__TOKEN_CREATOR_DISABLED;
+        }
     }
     return OK;
 }

@@ -72,7 +72,10 @@ static enum err evaded_kind_find(struct verb *v, enum setting_form form, const c
 /* A domain's administrator may not learn of every kind, such as a journal. */
 static const char *rule_title(const struct verb *v, const struct setting_kind *k)
 {
-    return verb_has_role(v, ROLE_TENANT) ? k->title : "rules";
+    if (verb_has_role(v, ROLE_TENANT)) {
+        return k->title;
+    }
+    return "rules";
 }
 
 static enum err guard_own_rules(struct verb *v, const char *param, enum setting_form form, const char *name,

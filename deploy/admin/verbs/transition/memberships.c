@@ -62,7 +62,10 @@ static enum err is_taken(struct verb *v, const char *address, bool *out)
 static enum err address_in(struct verb *v, const char *address, const char *domain, const char **out)
 {
     *out = arena_printf(&v->arena, "%.*s@%s", (int)mail_address_split_str(address).local.n, address, domain);
-    return *out == NULL ? ERR_NOMEM : OK;
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 /* Sets *out to whether the domain is an alias domain that leads to the address by the address's local part. */
@@ -224,8 +227,14 @@ enum err verb_membership_read(struct verb *v, const struct verb_memberships *s, 
     if (!mail_address_is_whole_domain(alias)) {
         TRY(store_optional(verb_account_find(v, alias, &forwarder)));
         TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_LEAVER, alias, &leaver));
-        m.forwarder = forwarder != NULL ? forwarder->account : 0;
-        m.kind = m.has_others ? MEMBERSHIP_LIST : MEMBERSHIP_OWN;
+        m.forwarder = 0;
+        if (forwarder != NULL) {
+            m.forwarder = forwarder->account;
+        }
+        m.kind = MEMBERSHIP_OWN;
+        if (m.has_others) {
+            m.kind = MEMBERSHIP_LIST;
+        }
         if (forwarder != NULL || leaver != NULL) {
             m.kind = MEMBERSHIP_FORWARD;
         }

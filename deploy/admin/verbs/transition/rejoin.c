@@ -192,7 +192,10 @@ static enum err alias_follow_rename(struct verb *v, const char *alias, const cha
     if (moved) {
         TRY(verb_resolve(v, targets.list[0], &r));
     }
-    *out = r != NULL && r->n_aliases > 0 && verb_name_same(v, r->aliases[0], targets.list[0]) ? r->aliases[0] : alias;
+    *out = alias;
+    if (r != NULL && r->n_aliases > 0 && verb_name_same(v, r->aliases[0], targets.list[0])) {
+        *out = r->aliases[0];
+    }
     return OK;
 }
 
@@ -210,7 +213,10 @@ static enum err ended_alias_find(struct verb *v, const struct verb_transition *t
     }
     TRY(verb_domain_owner(v, *out, &domain));
     const uint64_t generation = strcmp(*out, m->alias) == 0 ? m->generation : domain->generation;
-    return user == NULL && verb_domain_inherits(domain, t->move.from, generation) ? OK : ERR_NOTFOUND;
+    if (user == NULL && verb_domain_inherits(domain, t->move.from, generation)) {
+        return OK;
+    }
+    return ERR_NOTFOUND;
 }
 
 /* --- memberships --- */
@@ -248,7 +254,10 @@ static enum err same_alias_check(struct verb *v, const Pb__EndedMembership *m, c
         }
         all_gone = all_gone && gone;
     }
-    return all_gone && (m->n_others > 0 || now->n == 0) ? OK : ERR_NOTFOUND;
+    if (all_gone && (m->n_others > 0 || now->n == 0)) {
+        return OK;
+    }
+    return ERR_NOTFOUND;
 }
 
 static enum err alias_room_check(struct verb *v, uint64_t tenant)
@@ -258,7 +267,10 @@ static enum err alias_room_check(struct verb *v, uint64_t tenant)
         return OK;
     }
     TRY(verb_tenant_by_id(v, tenant, &t));
-    return t->limits->aliases != 0 && t->counts->aliases >= t->limits->aliases ? ERR_LIMIT : OK;
+    if (t->limits->aliases != 0 && t->counts->aliases >= t->limits->aliases) {
+        return ERR_LIMIT;
+    }
+    return OK;
 }
 
 static enum err rejoin_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)

@@ -105,7 +105,10 @@ enum err verb_send_rights_visit(struct verb *v, const char *address, verb_send_h
 {
     const enum err e =
         verb_setting_list_grants(v, address, holders_walk_visit, &(struct holders_walk){address, visit, user});
-    return e == ERR_UNSUPPORTED ? OK : e; /* An older node has no settings. */
+    if (e == ERR_UNSUPPORTED) { /* An older node has no settings. */
+        return OK;
+    }
+    return e;
 }
 
 static enum err right_end(struct verb *v, const char *holder, const char *address, void *)
@@ -143,7 +146,10 @@ enum err verb_send_rights_return(struct verb *v, const char *holder, const char 
     char *ascii; /* Rights are stored with the domain as DNS spells it. */
     TRY(mail_address_to_ascii(&v->arena, slice_str(address), &ascii));
     const enum err e = verb_setting_change(v, IDENTITIES, holder, right_add_edit, ascii);
-    return e == ERR_EXISTS ? OK : e;
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
 }
 
 /* --- a domain --- */
@@ -190,7 +196,10 @@ enum err verb_send_rights_cut(struct verb *v, const char *domain, uint64_t keepe
 {
     struct rights_filter f = {.stays = stays_with_keeper, .name = domain, .keeper = keeper};
     const enum err e = verb_setting_list_grants(v, domain, rights_cut_visit, &f);
-    return e == ERR_UNSUPPORTED ? OK : e; /* An older node has no settings. */
+    if (e == ERR_UNSUPPORTED) { /* An older node has no settings. */
+        return OK;
+    }
+    return e;
 }
 
 /* --- one user --- */

@@ -106,7 +106,10 @@ static enum err user_removal_check(struct verb *v, struct verb_transition *t)
     const Pb__ResolvedTarget *user = NULL;
     TRY(user_leaving_check(v, t));
     TRY(store_optional(verb_account_find(v, t->name, &user)));
-    return user != NULL ? verb_journal_target_guard(v, user) : OK;
+    if (user != NULL) {
+        return verb_journal_target_guard(v, user);
+    }
+    return OK;
 }
 
 static enum err references_record(struct verb *v, const struct verb_transition *t, struct arena *arena,
@@ -150,7 +153,10 @@ static enum err user_removal_finish(struct verb *v, struct verb_transition *t)
     }
     TRY(verb_send_rights_end(v, t->name));
     TRY(goes_on_elsewhere(v, t, &elsewhere));
-    return elsewhere ? OK : memberships_end(v, t);
+    if (elsewhere) {
+        return OK;
+    }
+    return memberships_end(v, t);
 }
 
 static enum err saved_unpack(struct verb *v, struct slice packed, const Pb__UserDirectory **out)
@@ -196,7 +202,10 @@ static enum err alias_removal_begin(struct verb *v, struct verb_transition *t)
     }
     TRY(verb_send_rights_end(v, t->name));
     TRY(goes_on_elsewhere(v, t, &elsewhere));
-    return elsewhere ? OK : memberships_end(v, t);
+    if (elsewhere) {
+        return OK;
+    }
+    return memberships_end(v, t);
 }
 
 struct predecessor_search {
@@ -261,12 +270,18 @@ static enum err user_arrival_begin(struct verb *v, struct verb_transition *t)
 {
     bool unused;
     TRY(verb_address_is_unused(v, t->new_name, &unused));
-    return unused ? verb_transition_take_address(v, t->new_name, 0) : OK;
+    if (unused) {
+        return verb_transition_take_address(v, t->new_name, 0);
+    }
+    return OK;
 }
 
 static enum err user_restore_begin(struct verb *v, struct verb_transition *t)
 {
-    return verb_name_same(v, t->name, t->new_name) ? OK : user_arrival_begin(v, t);
+    if (verb_name_same(v, t->name, t->new_name)) {
+        return OK;
+    }
+    return user_arrival_begin(v, t);
 }
 
 /* --- domains --- */
@@ -354,7 +369,10 @@ static enum err transition_step_run(struct verb *v, struct verb_transition *t, t
 {
     VERB_OWN_ARENA(v);
     VERB_CARRYING_SETTINGS(v);
-    return step != NULL ? step(v, t) : OK;
+    if (step != NULL) {
+        return step(v, t);
+    }
+    return OK;
 }
 
 enum err verb_transition_check(struct verb *v, struct verb_transition *t)
@@ -390,5 +408,8 @@ enum err verb_transition_alias_stored(struct verb *v, const char *address, size_
         return OK;
     }
     TRY(store_optional(verb_account_find(v, address, &forwarder)));
-    return forwarder == NULL ? verb_transition_take_address(v, address, 0) : OK;
+    if (forwarder == NULL) {
+        return verb_transition_take_address(v, address, 0);
+    }
+    return OK;
 }

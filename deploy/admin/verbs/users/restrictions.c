@@ -252,7 +252,10 @@ static void access_exceptions_apply(const struct verb_access_edit *edit, const c
     if (!io->has_protocols) {
         io->has_protocols = true;
         io->protocols = ACCESS_PROTOCOLS_ALL;
-        io->inherited_protocols = mail_address_has_at(slice_str(name)) ? ACCESS_PROTOCOLS_ALL : 0;
+        io->inherited_protocols = 0;
+        if (mail_address_has_at(slice_str(name))) {
+            io->inherited_protocols = ACCESS_PROTOCOLS_ALL;
+        }
     }
     io->protocols = (io->protocols | edit->allow) & ~edit->deny;
     io->inherited_protocols &= ~(edit->allow | edit->deny);
