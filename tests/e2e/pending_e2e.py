@@ -30,6 +30,7 @@ STRANGER = "stranger@outside.test"
 class Pending(api.ApiCase):
     """`real` is the server that a domain's MX record names. It has the same port as our own port 25, at another address."""
     interval = "200 ms"
+    more_settings = {}
 
     @classmethod
     def setUpClass(cls):
@@ -39,7 +40,7 @@ class Pending(api.ApiCase):
         cls.real = Remote(host="127.0.1.1", port=cls.port)
         cls.addClassCleanup(cls.real.close)
         cls.settings = {**cls.dns.settings(), "relay.enabled": "true", "relay.port": cls.port, "smtp.listen": f"127.0.0.1:{cls.port}",
-                        "dns.proof_interval": cls.interval, "dns.timeout": "30 s", "limits.user_failed_percent": "0"}
+                        "dns.proof_interval": cls.interval, "dns.timeout": "30 s", "limits.user_failed_percent": "0", **cls.more_settings}
         super().setUpClass()
         cls.server.ports["smtp"] = cls.port
 

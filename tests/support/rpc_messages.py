@@ -4,7 +4,7 @@ import pathlib
 import re
 import socket
 import ssl
-from typing import NamedTuple
+from typing import Iterator, NamedTuple
 
 import pillarbox
 import rpc_wire
@@ -43,16 +43,23 @@ def take_varint(octets: bytes) -> tuple[int, bytes]:
     return sum((octet & 127) << 7 * at for at, octet in enumerate(octets[:n])), octets[n:]
 
 
-def unpack(message: str, octets: bytes) -> dict:
-    """Of a repeated field only the first element."""
-    names, found = {number: (name, kind) for name, (kind, number) in FIELDS[message].items()}, {}
+def fields_in(message: str, octets: bytes) -> Iterator[tuple[str, int | bytes]]:
+    """Yields each field's name and value, once for each element of a repeated field. Nested messages stay packed."""
+    names = {number: name for name, (_, number) in FIELDS[message].items()}
     while octets:
         tag, octets = take_varint(octets)
         value, octets = take_varint(octets) if tag & 7 in (0, 2) else ({1: 8, 5: 4}[tag & 7], octets)
         if tag & 7 != 0:
             value, octets = octets[:value], octets[value:]
-        name, kind = names[tag >> 3]
-        found.setdefault(name, unpack(kind, value) if kind in FIELDS and tag & 7 == 2 else value)
+        yield names[tag >> 3], value
+
+
+def unpack(message: str, octets: bytes) -> dict:
+    """Of a repeated field only the first element."""
+    found = {}
+    for name, value in fields_in(message, octets):
+        kind = FIELDS[message][name][0]
+        found.setdefault(name, unpack(kind, value) if kind in FIELDS and isinstance(value, bytes) else value)
     return found
 
 
