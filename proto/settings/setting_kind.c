@@ -1,10 +1,10 @@
-#include "proto/base/minmax.h"
-#include "proto/mail/access_rules.h"
 #include "proto/settings/setting_kind.h"
 
 #include <string.h>
 
+#include "proto/base/minmax.h"
 #include "proto/cluster/level.h"
+#include "proto/mail/access_rules.h"
 #include "proto/mail/login.h"
 #include "proto/message/mail_address.h"
 #include "proto/settings/provider_rules.h"
@@ -26,6 +26,11 @@ static int64_t srs_sender_expiry_s(const Pb__Setting *setting)
 static int64_t link_rate_expiry_s(const Pb__Setting *setting)
 {
     return setting->link_rate->until_s;
+}
+
+static int64_t alias_mark_expiry_s(const Pb__Setting *setting)
+{
+    return setting->alias_mark->expires_s;
 }
 
 static int64_t api_job_expiry_s(const Pb__Setting *setting)

@@ -105,7 +105,7 @@ enum setting_trait {
     SETTING_WATCHED = 1 << 0,          /* The kind can also be listed in the order of its versions. */
     SETTING_NEEDS_LEADER = 1 << 1,     /* Its absence refuses mail, so frontends do not believe a lagging replica. */
     SETTING_NEEDS_PROOF = 1 << 2,      /* A pending domain's setting is hidden unless the request has `unproven`. */
-    SETTING_UNAUDITED = 1 << 3,        /* Its writes are too frequent for the audit log. */
+    SETTING_UNAUDITED = 1 << 3,        /* Its writes are bookkeeping, and stay out of the audit log. */
     SETTING_INDEXES_LOGINS = 1 << 4,   /* Its values are in the index of login names. */
     SETTING_INDEXES_GRANTS = 1 << 5,   /* Its values are in the index of referrers. */
     SETTING_OF_TENANT = 1 << 6,        /* Its name is a tenant's id, and it is deleted with that tenant. */

@@ -618,8 +618,7 @@ class Short(Sequences):
 
 class Long(Sequences):
     def test_longer_random_operations_leave_the_rights_that_the_model_has(self):
-        # The seeds 1, 2, 4 and 8 fail at this length: a restore returns rights whose other end has changed since the removal.
-        self.run_seeds((3, 5, 6, 7, *range(9, 21)), rounds=3, steps=22)
+        self.run_seeds(range(1, 21), rounds=3, steps=22)
 
 
 if __name__ == "__main__":

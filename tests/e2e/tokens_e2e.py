@@ -363,6 +363,17 @@ class Creators(Case):
         self.assertIn("role is not restored", restored["warnings"][0])
         self.assertEqual((self.alive(token, own), self.sign_in(f"anna@{self.domain}").me["role"]), ([False, True], "user"))
 
+    def test_a_restore_does_not_revive_a_token_whose_creator_was_secured_meanwhile(self):
+        user = self.user_add(f"cy@{self.domain}")
+        token = self.created("tenant", self.tenant)
+        made = self.api.client(token.post("/tokens", {"name": "for-cy", "role": "user", "scope": user})["token"])
+        for secured in False, True:
+            self.provider.delete(f"/users/{user}")
+            if secured:
+                self.provider.post(f"/users/{self.ann}/secure", {"password": "a later secret phrase"})
+            self.provider.post(f"/users/{user}/restore")
+            self.assertEqual(self.alive(made), [not secured])
+
     def test_an_invitation_ends_when_its_token_no_longer_reaches_the_user(self):
         token = self.created("provider")
         near, far = (self.invitation(token, user) for user in (self.user_add(f"new@{self.domain}"), self.order()[2]))

@@ -295,6 +295,7 @@ class References(Transitions):
     def test_a_restore_does_not_join_an_alias_that_has_another_use_now(self):
         c = self.c
         c.operator.delete(f"/users/{c.ann}")
+        c.operator.delete(f"/aliases/{self.board}")
         for alias in self.own, self.board:
             c.operator.put(f"/aliases/{alias}", {"targets": [c.bob]})
         c.operator.post(f"/users/{c.bob}/rename", {"to": f"rob@{c.two}"})
@@ -302,7 +303,69 @@ class References(Transitions):
         self.assertRegex(warnings, f"{self.own}.*{self.board}")
         rob = f"rob@{c.two}"
         self.assertEqual([c.targets(alias) for alias in (self.own, self.board, self.staff, rob)], [[rob], [rob], [c.ann, rob], [c.ann, rob]])
-        self.assertEqual(c.grants(c.boss), [c.ann, self.board])
+        self.assertEqual(c.grants(c.boss), [c.ann])
+
+    def test_a_list_returns_with_its_members_in_any_order_and_after_a_rename(self):
+        c, sales, everyone = self.c, f"sales@{self.c.two}", f"all@{self.c.two}"
+        for alias, targets in (sales, [c.ann, c.boss]), (everyone, [sales, c.bob]), ("@" + c.two, [c.ann, c.boss]):
+            c.operator.put(f"/aliases/{alias}", {"targets": targets})
+        c.operator.put(f"/users/{c.bob}/identities", {"grants": [sales]})
+        for order in (c.ann, c.boss), (c.boss, c.ann):
+            for user in c.ann, c.boss:
+                c.operator.delete(f"/users/{user}")
+            self.assertEqual((c.targets(sales), c.targets(everyone), c.grants(c.bob)), (None, [c.bob], []))
+            for user in order:
+                c.operator.post(f"/users/{user}/restore")
+            self.assertEqual([c.targets(sales), c.targets("@" + c.two), c.targets(everyone), c.grants(c.bob)], [[c.ann, c.boss]] * 2 + [[c.bob, sales], [sales]])
+        c.operator.delete(f"/users/{c.ann}")
+        c.operator.post(f"/domains/{c.two}/rename", {"to": c.empty, "no_alias": True})
+        c.operator.post(f"/users/{c.ann}/restore")
+        self.assertEqual(c.targets(f"sales@{c.empty}"), [c.ann, c.boss])
+
+    def test_a_restored_forward_and_right_follow_their_colleague_and_skip_a_new_holder(self):
+        c, chief = self.c, f"chief@{self.c.one}"
+        c.operator.put(f"/users/{c.bob}/forward", {"targets": [f"ann+bob@{c.one}", c.boss], "keep_copy": True})
+        c.operator.put(f"/users/{c.bob}/identities", {"grants": [c.ann, c.boss]})
+        for user in c.bob, c.ann:
+            c.operator.delete(f"/users/{user}")
+        c.add(c.ann)
+        c.operator.post(f"/users/{c.boss}/rename", {"to": chief, "no_alias": True})
+        self.assertIn("has a new holder", c.operator.post(f"/users/{c.bob}/restore")["warnings"][-1])
+        self.assertEqual((c.targets(c.bob), c.grants(c.bob)), ([c.bob, chief], [chief]))
+
+    def test_a_restore_does_not_revive_the_forward_of_a_secured_colleague(self):
+        c = self.c
+        c.operator.delete(f"/users/{c.ann}")
+        c.operator.post(f"/users/{c.bob}/secure", {"password": "a later secret phrase"})
+        c.operator.post(f"/users/{c.ann}/restore")
+        self.assertIsNone(c.targets(c.bob))
+
+    def test_a_right_ends_in_every_spelling(self):
+        c = self.c
+        c.operator.patch(f"/domains/{c.empty}", {"alias_of": c.one})
+        spellings = [f"ann+x@{c.one}", f"ann@{c.empty}"]
+        c.operator.put(f"/users/{c.bob}/identities", {"grants": [*spellings, c.boss]})
+        c.operator.delete(f"/users/{c.ann}")
+        self.assertEqual(c.grants(c.bob), [c.boss])
+        c.operator.post(f"/users/{c.ann}/restore")
+        self.assertEqual(c.grants(c.bob), [*spellings, c.boss])
+
+    def test_a_colleagues_redirect_is_suspended_for_a_new_holder(self):
+        c = self.c
+        self.server.ctl("sieve", "put", c.boss, "--name", "mine", "--activate", "--no-wait", stdin=f'redirect "{c.ann}";')
+        c.operator.delete(f"/users/{c.ann}")
+        self.assertEqual(c.operator.items(f"/users/{c.boss}/suspended"), [])
+        c.add(c.ann)
+        self.assertEqual([(item["name"], item["reason"]) for item in c.operator.items(f"/users/{c.boss}/suspended")], [("mine", "new_recipient")])
+        self.assertEqual([script["active"] for script in c.operator.items(f"/users/{c.boss}/scripts")], [False])
+
+    def test_an_administrator_cannot_divert_a_stronger_ones_mail(self):
+        c, weaker = self.c, self.c.client("domain")
+        self.server.ctl("admin", "set", c.boss, "--role", "tenant", "--scope", c.name)
+        for method, path, body in (("PUT", f"/users/{c.boss}/forward", {"targets": [c.ann]}), ("PUT", f"/aliases/{c.boss}", {"targets": [c.ann], "forward": True}),
+                                   ("PUT", f"/users/{c.boss}/scripts/x", {"text": "keep;"}), ("POST", f"/users/{c.boss}/suspended/1/confirm", None)):
+            self.assertEqual(self.request(weaker, method, path, body), (403, "stronger_administrator"), path)
+        c.client("user").put(f"/users/{c.boss}/forward", {"targets": [c.ann]})
 
     def test_a_user_who_moves_to_another_tenant_leaves_lists_and_rights_behind(self):
         c, other = self.c, Customer(self)
@@ -384,6 +447,8 @@ class Applied(Transitions):
         state = c.operator.get(f"/tenants/{c.name}/state")
         self.assertEqual(set(lists) - set(state), {"senders", "vacations", "login_urls", "relay_lists", "brands"})
         self.assertIn("nothing is to be done", self.apply(state, "--prune"))
+        without_ann = {**state, "users": [user for user in state["users"] if user["user"] != c.ann]}
+        self.assertIn(f"remove user {c.ann}", self.server.ctl("apply", "-", "--prune", stdin=json.dumps(without_ann)).stdout)
 
         tenant = c.client("tenant")
         own = tenant.get(f"/tenants/{c.name}/state")

@@ -5,7 +5,6 @@
 #include "deploy/admin/upgrade/steps.h"
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/list.h"
-#include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/transition/memberships.h"
@@ -46,17 +45,12 @@ static bool name_is_known(const struct reference_search *search, const char *nam
 static enum err is_nobodys(struct verb *v, const struct reference_search *search, const char *address, bool *out)
 {
     VERB_OWN_ARENA(v);
-    const Pb__ReadResolveResult *r;
     *out = false;
     if (mail_address_is_whole_domain(address) || name_is_known(search, address) ||
         !name_is_known(search, mail_address_domain(address))) {
         return OK;
     }
-    TRY(verb_resolve(v, address, &r));
-    if (r->name_bytes == 0) {
-        return verb_address_is_unused(v, address, out);
-    }
-    return OK;
+    return verb_address_is_nobodys(v, address, out);
 }
 
 static enum err alias_targets_check(struct verb *v, const Pb__DirectoryItem *alias, void *user)

@@ -10,6 +10,13 @@ import { folderNames } from './scripts.js';
 
 /** @typedef {{id: string, kind: string, name: string | null, targets: string[], folders: string[], rights: string | null, reason: string}} Item */
 
+/** @param {Item[]} items */
+function reason(items) {
+  const has = (/** @type {string} */ name) => items.some((item) => item.reason === name);
+  if (has('new_holder')) return t('suspended.new_holder');
+  return has('secured') ? t('suspended.secured') : t('suspended.new_recipient');
+}
+
 /** @type {HTMLElement | undefined} */
 let hint;
 
@@ -67,6 +74,6 @@ function itemLine(address, item, changed) {
 /** @param {string} address @param {Item[]} items @param {() => unknown} changed */
 export function suspendedCard(address, items, changed) {
   return items.length > 0 && card({ title: t('suspended.title') },
-    notice('warn', items.some((item) => item.reason === 'new_holder') ? t('suspended.new_holder') : t('suspended.secured'), ' ', t('suspended.advice')),
+    notice('warn', reason(items), ' ', t('suspended.advice')),
     h('div', {}, items.map((item) => itemLine(address, item, changed))));
 }

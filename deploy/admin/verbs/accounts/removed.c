@@ -75,3 +75,15 @@ enum err verb_removed_is_kept(struct verb *v, struct shard_id shard, struct acco
     *out = page->n_accounts > 0 && page->accounts[0]->account == account.v;
     return OK;
 }
+
+static enum err removed_note(struct verb *, struct shard_id, const Pb__RemovedAccount *, void *found)
+{
+    *(bool *)found = true;
+    return OK;
+}
+
+enum err verb_removed_had_name(struct verb *v, const char *name, bool *out)
+{
+    *out = false;
+    return verb_removed_list(v, name, removed_note, out);
+}

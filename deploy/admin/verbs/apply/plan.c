@@ -3,6 +3,7 @@
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/json/binding.h"
 #include "deploy/admin/verbs/parallel.h"
+#include "deploy/admin/verbs/tokens/created.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
@@ -75,13 +76,26 @@ static enum err prune_step_add(struct verb_plan *p, enum state_kind kind, const 
     return OK;
 }
 
+/* Whoever takes a user or a domain out of an exported state need not find its settings too. */
+static bool is_setting_of_pruned(const struct verb_plan *p, enum state_kind kind, const char *name)
+{
+    if (!verb_state_is_setting(kind)) {
+        return false;
+    }
+    const enum state_kind owner = verb_state_owner_kind(kind, name);
+    const json_t *present = json_object_get(p->present.entries[owner], name);
+    return present != NULL && verb_plan_prunes(p, owner, name, present);
+}
+
 static enum err kind_steps_add(struct verb_plan *p, enum state_kind kind)
 {
     const char *name;
     json_t *entry;
     json_object_foreach(p->wanted.entries[kind], name, entry)
     {
-        TRY(wanted_step_add(p, kind, name, entry));
+        if (!is_setting_of_pruned(p, kind, name)) {
+            TRY(wanted_step_add(p, kind, name, entry));
+        }
     }
     json_object_foreach(p->present.entries[kind], name, entry)
     {
@@ -221,6 +235,10 @@ static enum err step_check(struct verb *v, size_t i, void *user)
     if (s->action == STEP_CHANGE && json_object_size(s->members) > 1 &&
         !json_is_false(json_object_get(s->members, "no_dkim"))) {
         same_members_drop(v, p, s);
+    }
+    const bool disables = s->action == STEP_CHANGE && json_is_true(json_object_get(s->members, "disabled"));
+    if (!p->writes && s->kind == STATE_USER && (s->action == STEP_REMOVE || disables)) { /* A real run's verbs warn. */
+        verb_tokens_user_end_warn(v, json_string_value(json_object_get(s->present, "user")));
     }
     verb_progress_add(&p->progress, 1);
     return OK;

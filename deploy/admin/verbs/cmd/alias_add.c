@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/aliases/alias_targets.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/verb.h"
 #include "storage/directory/directory.h"
@@ -18,6 +19,7 @@ static enum err alias_add_run(struct verb *v)
 {
     const char *address;
     struct verb_targets old;
+    TRY(verb_diversion_guard(v, "address"));
     TRY(verb_alias_targets_change(v, alias_add_edit, &address, &old));
     TRY(verb_transition_alias_stored(v, address, old.n));
     const char *replaced = verb_targets_text(v, &old);

@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/aliases/alias_targets.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/verb.h"
 
@@ -13,6 +14,7 @@ static enum err alias_add_target_run(struct verb *v)
 {
     const char *address;
     struct verb_targets old;
+    TRY(verb_diversion_guard(v, "address"));
     TRY(verb_alias_targets_change(v, add_target_edit, &address, &old));
     return verb_transition_alias_stored(v, address, old.n);
 }

@@ -19,6 +19,7 @@
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
+#include "deploy/admin/verbs/transition/alias_mark.h"
 #include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/leaver.h"
 #include "deploy/admin/verbs/users/rename.h"
@@ -475,6 +476,7 @@ static enum err alias_move(struct verb *v, const Pb__DirectoryItem *item, void *
     }
     TRY(alias_copy(v, r, item, &t));
     TRY(verb_leaver_mark_copy(v, item->name, t.name));
+    TRY(verb_alias_mark_move(v, item->name, t.name));
     r->aliases++;
     if (mail_address_is_whole_domain(item->name)) {
         return OK;

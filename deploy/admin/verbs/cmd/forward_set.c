@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 
 #define FORWARD_TARGETS_MAX 20
 
@@ -71,6 +72,7 @@ static enum err forward_set_edit(struct verb *v, const struct verb_targets *old,
 static enum err forward_set_run(struct verb *v)
 {
     const Pb__ResolvedTarget *account;
+    TRY(verb_diversion_guard(v, "address"));
     TRY(verb_account_find(v, verb_text(v, "address"), &account));
     struct forward_change ch = {.user = account->name};
     TRY(verb_alias_change_of(v, account->name, account->account, forward_set_edit, &ch));

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/sieve/rules.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 
 static const struct verb_param rule_activate_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
@@ -33,6 +34,7 @@ static enum err rule_activate_edit(struct verb_sieve *s, struct verb_rules *io)
 
 static enum err rule_activate_run(struct verb *v)
 {
+    TRY(verb_diversion_guard(v, "address"));
     return verb_rules_change(v, rule_activate_edit);
 }
 

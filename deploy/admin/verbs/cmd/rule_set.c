@@ -3,6 +3,7 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/sieve/rules.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/config/config.h"
 #include "frontend/backend/dot_levels.h"
 #include "frontend/backend/share_name.h"
@@ -181,6 +182,7 @@ static enum err rule_set_edit(struct verb_sieve *s, struct verb_rules *io)
 
 static enum err rule_set_run(struct verb *v)
 {
+    TRY(verb_diversion_guard(v, "address"));
     return verb_rules_change(v, rule_set_edit);
 }
 

@@ -1,4 +1,5 @@
 #include "deploy/admin/verbs/sieve/sieve.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
@@ -16,6 +17,7 @@ static enum err sieve_activate_run(struct verb *v)
     struct verb_scripts all;
     const char *name;
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
+    TRY(verb_diversion_guard(v, "owner"));
     TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
     if (s.global) {
         return verb_sieve_fail(

@@ -1,5 +1,6 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/sieve/sieve.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/base/scope.h"
 
@@ -127,6 +128,7 @@ static enum err sieve_put_run(struct verb *v)
     struct verb_scripts all;
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
     SCOPED(verb_script_file_fini) struct verb_script_file file = verb_script_file_make();
+    TRY(verb_diversion_guard(v, "owner"));
     TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
     TRY(verb_script_file_read(v, "file", &file));
     TRY(verb_scripts_list(&s, &all));

@@ -111,7 +111,7 @@ static enum err leave_steps(struct verb *v, struct verb_leave *l)
     verb_list(v, "teams");
     TRY(verb_leave_teams(v, l));
     verb_list(v, "rules");
-    verb_leave_rules(v, l, &memberships);
+    verb_leave_rules(v, &memberships);
     if (l->dry_run) {
         return OK;
     }

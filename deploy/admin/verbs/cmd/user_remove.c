@@ -94,12 +94,6 @@ static enum err removal_preview(struct verb *v, const char *address)
     return verb_memberships_visit(v, &aliases, membership_preview, NULL);
 }
 
-static enum err removed_account_note(struct verb *, struct shard_id, const Pb__RemovedAccount *, void *found)
-{
-    *(bool *)found = true;
-    return OK;
-}
-
 /* Takes an address that nobody has off the aliases that still name it. Returns ERR_NOTFOUND if there are none, and no
  * removed account has had the address. */
 static enum err left_memberships_end(struct verb *v, const char *address)
@@ -113,7 +107,7 @@ static enum err left_memberships_end(struct verb *v, const char *address)
     TRY(verb_memberships_open(v, address, &aliases));
     if (aliases.found == NULL && aliases.leaving->next == NULL) {
         bool removed = false;
-        TRY(verb_removed_list(v, aliases.user, removed_account_note, &removed));
+        TRY(verb_removed_had_name(v, aliases.user, &removed));
         if (removed) {
             return OK;
         }

@@ -62,6 +62,7 @@ static enum err directory_step(struct verb *v, struct user_rename_renaming *r)
     r->account.v = user->account;
     TRY(verb_rename_init(v, user->name, r->names.to, &r->names));
     TRY(verb_rename_check_user(v, r->names.from, r->shard, r->account));
+    r->transition.account = r->account.v;
     TRY(verb_transition_check(v, &r->transition));
     struct verb_transfer arrival;
     TRY(verb_transfer_open(v, mail_address_domain(r->names.to), &arrival));

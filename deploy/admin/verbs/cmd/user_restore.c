@@ -13,6 +13,7 @@
 #include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/transition/transition.h"
+#include "deploy/admin/verbs/users/leaver.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 #include "storage/mailbox/name.h"
@@ -249,7 +250,13 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
 /* Its rights have come back with it. The domain may have dropped its pointer meanwhile. */
 static void shares_restore(struct verb *v, const struct restoring *r)
 {
-    const struct account_ref owner = owner_of(r);
+    struct account_ref owner = owner_of(r);
+    const enum err e = verb_leavers_unshare(v, &owner);
+    if (e != OK && e != ERR_UNSUPPORTED) {
+        verb_warn_on(v, r->name,
+                     "could not check whether the user still shares folders with people who have left; review "
+                     "`pillarbox ctl share list`");
+    }
     if (verb_share_announce(v, &owner) != OK) {
         verb_warn_on(v, r->name,
                      "could not update the domain's list of shared folders, so other users may not see the folders "

@@ -1,10 +1,10 @@
-#include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/directory/setting.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "deploy/admin/verbs/context/own_arena.h"
+#include "deploy/admin/verbs/context/role.h"
 #include "proto/base/compare.h"
 #include "proto/base/minmax.h"
 #include "storage/directory/settings.h"

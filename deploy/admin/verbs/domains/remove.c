@@ -1,9 +1,10 @@
-#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/domains/remove.h"
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/parallel.h"
+#include "deploy/admin/verbs/tokens/created.h"
 #include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/remove.h"
 #include "storage/mailbox/key.h"
@@ -18,7 +19,9 @@ static struct verb_transition domain_removal_of(const Pb__HostedDomain *domain)
 static enum err user_step(struct verb *v, size_t i, void *items)
 {
     struct verb_removal removal = {.with_domain = true};
-    return store_optional(verb_user_remove(v, ((Pb__DirectoryItem **)items)[i]->name, &removal));
+    const char *name = ((Pb__DirectoryItem **)items)[i]->name;
+    verb_tokens_role_end_warn(v, name);
+    return store_optional(verb_user_remove(v, name, &removal));
 }
 
 static enum err alias_step(struct verb *v, size_t i, void *items)

@@ -327,7 +327,7 @@ static enum err predecessor_end(struct verb *v, struct shard_id, const Pb__Remov
     if (e == NULL || (verb_import_changes(job, e->index) & CHANGE_USER_NEW) == 0) {
         return OK;
     }
-    return store_optional(verb_transition_take_address(v, removed->name, job->found[e->index].account.v));
+    return store_optional(verb_transition_take_address(v, removed->name, VERB_FUTURE_ACCOUNT));
 }
 
 /* Only an address that a removed account has had can have something to end. These accounts are far fewer than the users

@@ -39,8 +39,11 @@ static enum err holder_rename(struct verb *v, struct verb_import *job, struct ve
 {
     TRY_ALLOC(to);
     TRY(verb_rename_init(v, h->name, to, names));
-    struct verb_transition t = {
-        .kind = TRANSITION_USER_RENAME, .name = names->from, .new_name = names->to, .param = "file"};
+    struct verb_transition t = {.kind = TRANSITION_USER_RENAME,
+                                .name = names->from,
+                                .new_name = names->to,
+                                .param = "file",
+                                .account = h->account.v};
     TRY(verb_transition_check(v, &t));
     TRY(verb_transition_begin(v, &t));
     names->keep_old = verb_is_scoped(v); /* a customer could keep the alias, so it needs room under the limit */

@@ -30,7 +30,7 @@ MUST_CHECK enum err verb_leave_teams(struct verb *v, const struct verb_leave *l)
 
 /* leave_rules.c: gives a row for each rule or script of a colleague that redirects mail to the user. */
 extern const struct verb_cell verb_leave_rule_cells[];
-void verb_leave_rules(struct verb *v, const struct verb_leave *l, const struct verb_memberships *own);
+void verb_leave_rules(struct verb *v, const struct verb_memberships *own);
 
 /* leave_mail.c: copies the folders and removes the mailbox, as far as either is asked for. */
 MUST_CHECK enum err verb_leave_mail(struct verb *v, struct verb_leave *l);

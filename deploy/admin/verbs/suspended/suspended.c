@@ -34,7 +34,8 @@ const struct verb_cell verb_suspended_cells[] = {
     {"rights", CELL_TEXT, "All rights that the guest had on any of the folders, written as the letters of RFC 4314.",
      .before = "\trights="},
     {"reason", CELL_TEXT,
-     "Why the item is suspended: `secured` after `user secure`, or `new_holder` after an invitation was used.",
+     "Why the item is suspended: `secured` after `user secure`, `new_holder` after an invitation was used, or "
+     "`new_recipient` if an address to which the script redirects has a new holder.",
      .before = "\treason="},
     {"since", CELL_TIME, "Time at which the item was suspended.", .before = "\tsince="},
     {NULL},
@@ -58,20 +59,6 @@ enum err suspended_folder_names(struct verb *v, const struct suspended_owner *ow
         }
     }
     *out = (struct verb_texts){list, n};
-    return OK;
-}
-
-enum err suspended_locate(struct verb *v, Pb__AccountPointer *account, const char **out)
-{
-    Pb__ReadLocate req = PB__READ_LOCATE__INIT;
-    const Pb__ReadLocateResult *found;
-    req.accounts = &account;
-    req.n_accounts = 1;
-    TRY(verb_directory_call(v, rpc_locate(&req, &found)));
-    *out = NULL;
-    if (found->n_accounts == 1 && found->accounts[0]->shard != 0) {
-        *out = found->accounts[0]->address;
-    }
     return OK;
 }
 
@@ -216,6 +203,14 @@ static enum err suspended_find(struct verb *v, struct suspended_owner *out_owner
     return ERR_NOTFOUND;
 }
 
+static const char *reason_name(Pb__SuspendedItem__Reason reason)
+{
+    if (reason == PB__SUSPENDED_ITEM__REASON__NEW_RECIPIENT) {
+        return "new_recipient";
+    }
+    return reason == SUSPENDED_NEW_HOLDER ? "new_holder" : "secured";
+}
+
 static enum err suspended_row(struct verb *v, struct suspended_owner *owner, const Pb__SuspendedItem *item)
 {
     const struct suspended_kind *kind = suspended_kinds[item->kind];
@@ -232,8 +227,7 @@ static enum err suspended_row(struct verb *v, struct suspended_owner *owner, con
              {"folders", .texts = view.folders.list, .n = view.folders.n,
               .shown = view.folders.n == 1 && view.folders.list[0][0] == '\0' ? "(all)" : NULL},
              {"rights", .text = view.rights != 0 ? rights_format(view.rights, false, letters) : NULL},
-             {"reason", .text = item->reason == SUSPENDED_NEW_HOLDER ? "new_holder" : "secured"},
-             {"since", .seconds = item->since_s});
+             {"reason", .text = reason_name(item->reason)}, {"since", .seconds = item->since_s});
     return OK;
 }
 

@@ -1,22 +1,7 @@
-/* A suspended forward. A target that is a user of the same tenant is stored with that user's id. Other targets are kept
- * as text, so that nothing is revealed about another customer's addresses. */
+/* A suspended forward. Its targets are pinned, so that it never reaches the new holder of an address. */
+#include "deploy/admin/verbs/aliases/colleague.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/suspended/suspended_kind.h"
-
-/* *out is 0 unless a user of the owner's tenant has the address. */
-static enum err colleague_find(struct verb *v, const Pb__ResolvedTarget *owner, const char *address, uint64_t *out)
-{
-    const Pb__ResolvedTarget *user;
-    const enum err e = verb_account_find(v, address, &user);
-    if (e != ERR_NOTFOUND && e != ERR_INVAL) {
-        TRY(e);
-    }
-    *out = 0;
-    if (e == OK && user->tenant == owner->tenant) {
-        *out = user->account;
-    }
-    return OK;
-}
 
 enum err verb_suspended_forward_add(struct verb *v, const struct account_ref *user, Pb__SuspendedItem__Reason reason,
                                     const struct verb_forward *forward)
@@ -29,33 +14,12 @@ enum err verb_suspended_forward_add(struct verb *v, const struct account_ref *us
     TRY_ALLOC(item.targets);
     TRY(verb_account_find(v, user->name, &owner));
     for (size_t i = 0; i < forward->targets.n; i++) {
-        pb__account_pointer__init(&targets[i]);
-        targets[i].address = forward->targets.list[i];
-        TRY(colleague_find(v, owner, targets[i].address, &targets[i].account));
+        TRY(verb_colleague_pin(v, owner->tenant, forward->targets.list[i], &targets[i]));
         item.targets[item.n_targets++] = &targets[i];
     }
     item.kind = PB__SUSPENDED_ITEM__KIND__FORWARD;
     item.keep_copy = forward->keep_copy;
     return suspended_record(v, user, reason, &item);
-}
-
-/* *out is NULL if the target's user is gone, or if another user has got the address since the suspension. */
-static enum err target_address_find(struct verb *v, const Pb__ResolvedTarget *owner, Pb__AccountPointer *target,
-                                    const char **out)
-{
-    const char *address = target->address;
-    uint64_t holder = 0;
-    if (target->account != 0) {
-        TRY(suspended_locate(v, target, &address));
-    }
-    if (address != NULL) {
-        TRY(colleague_find(v, owner, address, &holder));
-    }
-    *out = NULL;
-    if (holder == target->account) {
-        *out = address;
-    }
-    return OK;
 }
 
 static enum err forward_describe(struct verb *v, struct suspended_owner *owner, const Pb__SuspendedItem *item,
@@ -65,7 +29,7 @@ static enum err forward_describe(struct verb *v, struct suspended_owner *owner, 
     TRY(verb_account_find(v, owner->account.name, &user));
     for (size_t i = 0; i < item->n_targets; i++) {
         const char *address;
-        TRY(target_address_find(v, user, item->targets[i], &address));
+        TRY(verb_colleague_find(v, user->tenant, item->targets[i], &address));
         if (address != NULL) {
             TRY(verb_targets_add(v, &io->targets, address));
         }

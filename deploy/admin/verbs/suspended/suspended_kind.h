@@ -38,5 +38,3 @@ MUST_CHECK enum err suspended_record(struct verb *v, const struct account_ref *u
 /* Returns the names of the item's folders that still exist. An empty name comes first if `with_empty` is set. */
 MUST_CHECK enum err suspended_folder_names(struct verb *v, const struct suspended_owner *owner,
                                            const Pb__SuspendedItem *item, bool with_empty, struct verb_texts *out);
-/* Finds the present address of the account. *out is NULL if the account no longer exists. */
-MUST_CHECK enum err suspended_locate(struct verb *v, Pb__AccountPointer *account, const char **out);

@@ -2,6 +2,7 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/accounts/share.h"
+#include "deploy/admin/verbs/aliases/colleague.h"
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/suspended/suspended_kind.h"
 
@@ -135,7 +136,7 @@ static enum err share_item_describe(struct verb *v, struct suspended_owner *owne
     }
     io->name = GRANTEE_ANYONE_NAME;
     if (item->guest->account != GRANTEE_ANYONE) {
-        TRY(suspended_locate(v, item->guest, &io->name));
+        TRY(verb_account_locate(v, item->guest, &io->name));
     }
     if (item->guest->account != GRANTEE_ANYONE && io->name != NULL) {
         TRY(verb_in_view(v, io->name, &seen));

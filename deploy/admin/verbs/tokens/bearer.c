@@ -1,9 +1,11 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 
+#include "deploy/admin/verbs/context/param.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/token.h"
 #include "proto/base/networks.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/token_state.h"
 
 #define WHY_BYTES_MAX 1024
@@ -111,4 +113,12 @@ bool verb_bearer_is_user(const struct verb *v, const char *user)
     const struct verb_bearer *bearer = caller->token;
     return (caller->role == ROLE_USER && strcmp(caller->scope, user) == 0) ||
            (bearer != NULL && bearer->person != NULL && strcmp(bearer->person, user) == 0);
+}
+
+enum err verb_diversion_guard(struct verb *v, const char *param)
+{
+    if (verb_principal(v)->role == ROLE_USER || !mail_address_has_at(slice_str(verb_text(v, param)))) {
+        return OK;
+    }
+    return verb_administrator_guard(v, param, verb_text(v, param));
 }

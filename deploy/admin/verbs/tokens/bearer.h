@@ -30,6 +30,9 @@ bool verb_token_may_move(const Pb__Token *t);
  * roles. */
 bool verb_bearer_includes(const struct verb *v, const Pb__TokenState *other);
 
+/* Fails as verb_administrator_guard does before a change that passes on the mail of the user whose address is in
+ * `param`. It passes for the user's own token, and for a name that is no address. */
+MUST_CHECK enum err verb_diversion_guard(struct verb *v, const char *param);
 /* Whoever can set a mailbox's password gets the role that it was granted. So this must pass before a user is changed.
  * ERR_PERM, which it reports: the user is an administrator with rights that the caller lacks. It passes if there is no
  * such user. It costs two calls, but none for ctl. param may be NULL. */

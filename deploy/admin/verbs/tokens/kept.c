@@ -1,9 +1,53 @@
 #include "deploy/admin/verbs/tokens/kept.h"
 
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "storage/directory/tokens.h"
+#include "storage/mailbox/key.h"
 
 #define KEPT_TOKENS_MAX (DIR_USER_TOKENS_MAX + 1)
+
+/* Sets `generation` to the version of the account's credentials, or to 0 if the account is gone. */
+static enum err creator_version_read(struct verb *v, Pb__AccountPointer *io)
+{
+    const Pb__ReadAccountResult *row = NULL;
+    TRY(store_optional(verb_account_read(v, (struct shard_id){io->shard}, (struct account_id){io->account}, &row)));
+    io->generation = 0;
+    if (row != NULL) {
+        io->generation = row->version;
+    }
+    return OK;
+}
+
+static enum err creator_keep(struct verb *v, const Pb__TokenState *state, const char *user, Pb__UserDirectory *io)
+{
+    const Pb__TokenCreator *creator = state->creator;
+    if (state->token->kind != PB__TOKEN_KIND__TOKEN_BEARER || creator == NULL || creator->account == NULL ||
+        strcmp(creator->address, user) == 0) {
+        return OK;
+    }
+    Pb__AccountPointer *kept = arena_alloc(&v->arena, sizeof(*kept));
+    TRY_ALLOC(kept);
+    pb__account_pointer__init(kept);
+    kept->account = creator->account->account;
+    kept->shard = creator->account->shard;
+    io->creators[io->n_creators++] = kept;
+    return creator_version_read(v, kept);
+}
+
+/* `user secure` and a handover suspend the creator's tokens, but cannot reach those of a removed user. Both change the
+ * creator's credentials, so any such change suspends the token when it is restored. */
+static enum err kept_token_distrust(struct verb *v, const Pb__UserDirectory *kept, Pb__Token *io)
+{
+    for (size_t i = 0; i < kept->n_creators && io->kind == PB__TOKEN_KIND__TOKEN_BEARER; i++) {
+        Pb__AccountPointer now = *kept->creators[i];
+        if (now.account == io->maker_account) {
+            TRY(creator_version_read(v, &now));
+            io->distrusted = io->distrusted || now.generation != kept->creators[i]->generation;
+        }
+    }
+    return OK;
+}
 
 /* A page omits the digests, so each token is read again by its id. */
 static enum err tokens_of_kind_keep(struct verb *v, Pb__TokenKind kind, const char *user, Pb__UserDirectory *io)
@@ -20,6 +64,7 @@ static enum err tokens_of_kind_keep(struct verb *v, Pb__TokenKind kind, const ch
         TRY(verb_tokens_read(v, &req, &one));
         if (one->n_tokens > 0) {
             io->tokens[io->n_tokens++] = one->tokens[0]->token;
+            TRY(creator_keep(v, one->tokens[0], user, io));
         }
     }
     return OK;
@@ -33,7 +78,9 @@ enum err verb_tokens_keep(struct verb *v, const char *user, Pb__UserDirectory *i
     }
     TRY(e);
     io->tokens = arena_calloc(&v->arena, KEPT_TOKENS_MAX, sizeof(Pb__Token *));
+    io->creators = arena_calloc(&v->arena, KEPT_TOKENS_MAX, sizeof(Pb__AccountPointer *));
     TRY_ALLOC(io->tokens);
+    TRY_ALLOC(io->creators);
     TRY(tokens_of_kind_keep(v, PB__TOKEN_KIND__TOKEN_GRANT, user, io));
     return tokens_of_kind_keep(v, PB__TOKEN_KIND__TOKEN_BEARER, user, io);
 }
@@ -77,6 +124,7 @@ enum err verb_tokens_restore(struct verb *v, const char *user, const Pb__UserDir
         return OK;
     }
     for (size_t i = 0; i < kept->n_tokens; i++) {
+        TRY(kept_token_distrust(v, kept, kept->tokens[i]));
         const enum err e = kept_token_restore(v, user, domain->tenant, *kept->tokens[i]);
         if (e != ERR_PERM && e != ERR_INVAL && e != ERR_NOTFOUND && e != ERR_LIMIT) {
             TRY(e);

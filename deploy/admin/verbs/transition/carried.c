@@ -1,6 +1,8 @@
 /* Does to the settings of a user or a domain what their descriptors say. */
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/aliases/colleague.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/tokens/token.h"
@@ -187,7 +189,90 @@ enum err carried_save(struct verb *v, const char *user, Pb__UserDirectory *io)
     return OK;
 }
 
-static enum err saved_setting_restore(struct verb *v, const struct verb_transition *t, Pb__Setting *setting)
+static enum err addresses_pin(struct verb *v, struct verb_targets addresses, Pb__UserDirectory *io)
+{
+    for (size_t i = 0; i < addresses.n; i++) {
+        Pb__AccountPointer *pin = arena_alloc(&v->arena, sizeof(*pin));
+        const Pb__HostedDomain *domain = NULL;
+        bool unused = true;
+        TRY_ALLOC(pin);
+        TRY(store_optional(verb_domain_owner(v, addresses.list[i], &domain)));
+        if (domain == NULL || domain->tenant != io->tenant || mail_address_is_whole_domain(addresses.list[i])) {
+            continue;
+        }
+        TRY(verb_colleague_pin(v, io->tenant, addresses.list[i], pin));
+        if (pin->account == 0) {
+            TRY(verb_address_is_nobodys(v, pin->address, &unused));
+        }
+        if (pin->account != 0 || !unused) {
+            io->pins[io->n_pins++] = pin;
+        }
+    }
+    return OK;
+}
+
+enum err carried_pin(struct verb *v, Pb__UserDirectory *io)
+{
+    struct verb_targets rights = {.n = 0};
+    for (size_t i = 0; i < io->n_settings; i++) {
+        if (setting_kind_has(io->settings[i]->kind, SETTING_INDEXES_GRANTS)) {
+            rights = (struct verb_targets){io->settings[i]->identities->grants, io->settings[i]->identities->n_grants};
+        }
+    }
+    io->pins = arena_calloc(&v->arena, io->n_forward + rights.n + 1, sizeof(Pb__AccountPointer *));
+    TRY_ALLOC(io->pins);
+    TRY(addresses_pin(v, (struct verb_targets){io->forward, io->n_forward}, io));
+    return addresses_pin(v, rights, io);
+}
+
+/* Sets *out to what the pin means today, or to NULL. The address of a colleague who is removed too stays as long as
+ * nobody has it, because that colleague may be the next to be restored. */
+static enum err pinned_address_find(struct verb *v, const Pb__UserDirectory *saved, const Pb__AccountPointer *pin,
+                                    const char **out)
+{
+    bool unused;
+    bool kept = false;
+    TRY(verb_colleague_find(v, saved->tenant, pin, out));
+    TRY(verb_address_is_nobodys(v, pin->address, &unused));
+    if (*out == NULL && unused && pin->account != 0) {
+        TRY(verb_removed_is_kept(v, (struct shard_id){pin->shard}, (struct account_id){pin->account}, &kept));
+    }
+    if (kept) {
+        *out = pin->address;
+    } else if (pin->account == 0 && unused) {
+        *out = NULL;
+    }
+    return OK;
+}
+
+/* Replaces the saved addresses by today's, and drops those that are gone or have another holder. */
+static enum err addresses_update(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved,
+                                 struct verb_targets *io)
+{
+    struct verb_targets made = {.n = 0};
+    for (size_t i = 0; i < io->n; i++) {
+        const char *address;
+        TRY(verb_rejoin_readdress(v, t, io->list[i], &address));
+        for (size_t k = 0; k < saved->n_pins && address == io->list[i]; k++) {
+            if (saved->pins[k]->account != t->account && strcmp(saved->pins[k]->address, address) == 0) {
+                TRY(pinned_address_find(v, saved, saved->pins[k], &address));
+            }
+        }
+        if (address != NULL) {
+            TRY(verb_targets_add(v, &made, address));
+        } else {
+            verb_warn_on(
+                v, t->new_name,
+                "%s is left out of the user's forward and sender identities, because it is gone or has a new holder",
+                verb_safe(&v->arena, io->list[i]));
+        }
+    }
+    *io = made;
+    return OK;
+}
+
+static enum err saved_setting_restore(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved,
+                                      Pb__Setting *setting)
 {
     const struct setting_kind *k = setting_kind_of(setting->kind);
     bool any_left = true;
@@ -202,6 +287,10 @@ static enum err saved_setting_restore(struct verb *v, const struct verb_transiti
         return OK;
     }
     if (k->user.new_tenant == SETTING_TENANT_FILTERED) { /* A domain may have got another owner since the removal. */
+        struct verb_targets rights = {setting->identities->grants, setting->identities->n_grants};
+        TRY(addresses_update(v, t, saved, &rights));
+        setting->identities->grants = rights.list;
+        setting->identities->n_grants = rights.n;
         TRY(verb_send_rights_confine_saved(v, t->new_name, setting, &any_left));
     }
     const enum err e = any_left ? verb_setting_copy(v, setting, t->new_name) : OK;
@@ -216,11 +305,10 @@ static enum err saved_setting_restore(struct verb *v, const struct verb_transiti
 /* The copy that the forward kept must go to the restored user, and not to the old address's new holder. */
 static enum err saved_forward_restore(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved)
 {
-    struct verb_targets forward = {.n = 0};
-    for (size_t i = 0; i < saved->n_forward; i++) {
-        const char *target;
-        TRY(verb_rejoin_readdress(v, t, saved->forward[i], &target));
-        TRY(verb_targets_add(v, &forward, target));
+    struct verb_targets forward = {saved->forward, saved->n_forward};
+    TRY(addresses_update(v, t, saved, &forward));
+    if (forward.n == 1 && verb_name_same(v, forward.list[0], t->new_name)) { /* It would only keep a copy. */
+        forward.n = 0;
     }
     return verb_alias_replace(v, t->new_name, &forward, NULL);
 }
@@ -228,7 +316,7 @@ static enum err saved_forward_restore(struct verb *v, const struct verb_transiti
 enum err carried_restore(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved)
 {
     for (size_t i = 0; i < saved->n_settings; i++) {
-        TRY(saved_setting_restore(v, t, saved->settings[i]));
+        TRY(saved_setting_restore(v, t, saved, saved->settings[i]));
     }
     return saved_forward_restore(v, t, saved);
 }

@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/transition/send_rights.h"
+#include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/referrer_search.h"
@@ -16,18 +17,43 @@
 
 void verb_memberships_close(struct verb_memberships *s)
 {
+    hmap_fini(&s->leaving_index);
+    hmap_fini(&s->found_index);
     arena_fini(&s->names);
 }
 
-static enum err name_push(struct verb_memberships *s, const struct verb_name_list **io_list, const char *text)
+static enum err name_push(struct verb_memberships *s, const struct verb_name_list **io_list, struct hmap *index,
+                          const char *text, uint64_t hash)
 {
-    const struct verb_name_list name = {*io_list, arena_strdup(&s->names, text)};
-    const struct verb_name_list *copy = arena_dup(&s->names, &name, sizeof(name));
+    const struct verb_name_list name = {.next = *io_list, .text = arena_strdup(&s->names, text)};
+    struct verb_name_list *copy = arena_dup(&s->names, &name, sizeof(name));
     if (name.text == NULL || copy == NULL) {
         return ERR_NOMEM;
     }
     *io_list = copy;
-    return OK;
+    return hmap_insert(index, &copy->node, hash);
+}
+
+static bool index_has(const struct hmap *index, const char *text, uint64_t hash)
+{
+    for (struct hmap_node *n = hmap_first(index, hash); n != NULL; n = hmap_next(n)) {
+        if (strcmp(HMAP_ENTRY(n, struct verb_name_list, node)->text, text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The address is as it is stored, so its local part is folded. */
+static uint64_t local_part_hash(const char *address)
+{
+    const struct slice local = mail_address_split_str(address).local;
+    return hash_table_key(local.p, local.n);
+}
+
+static enum err leaving_push(struct verb_memberships *s, const char *address)
+{
+    return name_push(s, &s->leaving, &s->leaving_index, address, local_part_hash(address));
 }
 
 /* --- which targets stand for an address --- */
@@ -117,11 +143,24 @@ enum err verb_target_stands_for(struct verb *v, const struct detail_delimiters *
     return OK;
 }
 
+/* Only an address whose local part is the target's, or the target's up to a delimiter, can be meant. */
 enum err verb_memberships_is_own(struct verb *v, const struct verb_memberships *s, const char *target, bool *out)
 {
+    struct dir_name name;
+    SCOPED_ARENA(scratch, SCRATCH_BYTES);
     *out = false;
-    for (const struct verb_name_list *n = s->leaving; n != NULL && !*out; n = n->next) {
-        TRY(verb_target_stands_for(v, &s->delimiters, target, n->text, out));
+    if (dir_name_parse(&scratch, slice_str(target), &name) != OK) {
+        return OK;
+    }
+    for (size_t end = name.local.n; end > 0 && !*out; end--) {
+        if (end < name.local.n && !detail_delimiters_have(&s->delimiters, name.local.p[end])) {
+            continue;
+        }
+        struct hmap_node *n = hmap_first(&s->leaving_index, hash_table_key(name.local.p, end));
+        for (; n != NULL && !*out; n = hmap_next(n)) {
+            TRY(verb_target_stands_for(v, &s->delimiters, target, HMAP_ENTRY(n, struct verb_name_list, node)->text,
+                                       out));
+        }
     }
     return OK;
 }
@@ -141,6 +180,17 @@ enum err verb_address_is_unused(struct verb *v, const char *address, bool *out)
     return OK;
 }
 
+enum err verb_address_is_nobodys(struct verb *v, const char *address, bool *out)
+{
+    const Pb__ReadResolveResult *r;
+    TRY(verb_resolve(v, address, &r));
+    if (r->name_bytes > 0) {
+        *out = false;
+        return OK;
+    }
+    return verb_address_is_unused(v, address, out);
+}
+
 /* --- the search --- */
 
 /* The user's own forward goes and comes back with the account. */
@@ -148,12 +198,14 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, void
 {
     struct verb_memberships *s = user;
     const Pb__HostedDomain *domain;
+    const uint64_t hash = hash_table_key(alias->name, strlen(alias->name));
     bool names_one = false;
+    if (index_has(&s->leaving_index, alias->name, local_part_hash(alias->name)) ||
+        index_has(&s->found_index, alias->name, hash)) {
+        return OK;
+    }
     for (size_t i = 0; i < alias->n_targets && !names_one; i++) {
         TRY(verb_memberships_is_own(v, s, alias->targets[i], &names_one));
-    }
-    for (const struct verb_name_list *n = s->leaving; n != NULL && names_one; n = n->next) {
-        names_one = strcmp(n->text, alias->name) != 0;
     }
     if (!names_one || verb_declares(v, VERB_DECLARED_ALIASES, alias->name)) {
         return OK;
@@ -162,29 +214,28 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, void
     if (domain->tenant != s->tenant) {
         return OK;
     }
-    return name_push(s, &s->found, alias->name);
+    return name_push(s, &s->found, &s->found_index, alias->name, hash);
 }
 
-/* Returns no addresses if they are too many for one request. The search then visits all aliases. */
-static struct verb_texts leaving_list(const struct verb_memberships *s, char *room[DIR_REFERRER_SEARCH_MAX])
-{
-    const struct verb_name_list *name = s->leaving;
-    size_t n = 0;
-    for (; name != NULL && n < DIR_REFERRER_SEARCH_MAX; name = name->next) {
-        room[n++] = (char *)(uintptr_t)name->text;
-    }
-    return (struct verb_texts){room, name == NULL ? n : 0};
-}
-
+/* The tenant's other domains count too, even for the administrator of one domain. */
 static enum err search_run(struct verb *v, struct verb_memberships *s)
 {
     char *room[DIR_REFERRER_SEARCH_MAX];
-    const struct verb_texts leaving = leaving_list(s, room);
     s->found = NULL;
-    if (s->tenant != 0) { /* The tenant's other domains count too, even for the administrator of one domain. */
-        return verb_tenant_referrers_visit(v, s->tenant, leaving, alias_check, s);
+    hmap_fini(&s->found_index);
+    hmap_init(&s->found_index);
+    for (const struct verb_name_list *name = s->leaving; name != NULL;) {
+        struct verb_texts part = {room, 0};
+        for (; name != NULL && part.n < DIR_REFERRER_SEARCH_MAX; name = name->next) {
+            room[part.n++] = (char *)(uintptr_t)name->text;
+        }
+        if (s->tenant != 0) {
+            TRY(verb_tenant_referrers_visit(v, s->tenant, part, alias_check, s));
+        } else {
+            TRY(verb_view_referrers_visit(v, part, alias_check, s));
+        }
     }
-    return verb_view_referrers_visit(v, leaving, alias_check, s);
+    return OK;
 }
 
 static enum err search_begin(struct verb *v, const char *address, struct verb_memberships *s)
@@ -196,7 +247,7 @@ static enum err search_begin(struct verb *v, const char *address, struct verb_me
     TRY(verb_domain_owner(v, name, &domain));
     s->tenant = domain->tenant;
     TRY(verb_delimiters(v, &s->delimiters));
-    TRY(name_push(s, &s->leaving, name));
+    TRY(leaving_push(s, name));
     s->user = s->leaving->text;
     return OK;
 }
@@ -279,7 +330,7 @@ enum err verb_memberships_open(struct verb *v, const char *address, struct verb_
             struct verb_membership m;
             TRY(verb_membership_read(v, io, alias->text, &m));
             if (m.kind == MEMBERSHIP_OWN) {
-                TRY(name_push(io, &io->leaving, alias->text));
+                TRY(leaving_push(io, alias->text));
             }
         }
     }

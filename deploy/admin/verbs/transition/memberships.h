@@ -5,9 +5,11 @@
 
 #include "deploy/admin/verbs/aliases/targets.h"
 #include "deploy/admin/verbs/verb.h"
+#include "proto/base/hmap.h"
 #include "proto/message/detail.h"
 
 struct verb_name_list {
+    struct hmap_node node;
     const struct verb_name_list *next;
     const char *text;
 };
@@ -21,6 +23,8 @@ struct verb_memberships {
     const struct verb_name_list *leaving;
     /* The other aliases with a target that stands for one of those addresses. */
     const struct verb_name_list *found;
+    struct hmap leaving_index; /* The entries of `leaving`, by their local parts. */
+    struct hmap found_index;   /* The entries of `found`, by their addresses. */
 };
 
 /* Finds the aliases, and changes nothing. `io` begins zeroed, and must be closed after a failure too. */
@@ -37,6 +41,8 @@ MUST_CHECK enum err verb_target_stands_for(struct verb *v, const struct detail_d
 /* Sets *out to whether the address is in a hosted domain and is nobody's, although a catch-all or a shorter name may
  * get its mail. It does not reset the arena. */
 MUST_CHECK enum err verb_address_is_unused(struct verb *v, const char *address, bool *out);
+/* Does the same, but an address that is a user's or an alias's with a detail counts as theirs. */
+MUST_CHECK enum err verb_address_is_nobodys(struct verb *v, const char *address, bool *out);
 
 enum verb_membership_kind { MEMBERSHIP_OWN, MEMBERSHIP_LIST, MEMBERSHIP_FORWARD, MEMBERSHIP_CATCH_ALL };
 

@@ -2,15 +2,17 @@
 
 #include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/aliases/alias.h"
+#include "deploy/admin/verbs/aliases/colleague.h"
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/delimiters.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/transition/alias_mark.h"
 #include "deploy/admin/verbs/transition/send_rights.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
 
 #define TARGETS_MAX 8 /* The number of the user's own targets that are recorded for one alias. */
-#define OTHERS_MAX 3
+#define RENAMES_MAX 8 /* A restore follows an alias through this many renames of its domain. */
 #define FIELD_BYTES 4 /* A field of a message takes at most this much beside its value. */
 
 /* --- the record --- */
@@ -71,9 +73,7 @@ static enum err targets_record(struct verb *v, struct recording *r, const struct
                                Pb__EndedMembership *io)
 {
     io->targets = arena_calloc(r->arena, TARGETS_MAX, sizeof(char *));
-    io->others = arena_calloc(r->arena, OTHERS_MAX, sizeof(char *));
     TRY_ALLOC(io->targets);
-    TRY_ALLOC(io->others);
     for (size_t i = 0; i < m->targets.n; i++) {
         const char *target = m->targets.list[i];
         bool own;
@@ -82,8 +82,6 @@ static enum err targets_record(struct verb *v, struct recording *r, const struct
             TRY(text_keep(r, target, &io->targets[io->n_targets++]));
         } else if (!own && m->forwarder != 0 && verb_name_same(v, target, m->alias)) {
             io->keeps_copy = true;
-        } else if (!own && io->n_others < OTHERS_MAX) {
-            TRY(text_keep(r, target, &io->others[io->n_others++]));
         }
     }
     return OK;
@@ -100,6 +98,8 @@ static enum err membership_record(struct verb *v, struct verb_membership *m, voi
     ended->generation = domain->generation;
     ended->forwarder = m->forwarder;
     TRY(text_keep(r, m->alias, &ended->alias));
+    ended->had_others = m->has_others;
+    TRY(verb_alias_mark_take(v, m->alias, m->forwarder, m->has_others || m->forwarder != 0, &ended->mark));
     TRY(targets_record(v, r, m, ended));
     TRY(recording_add(r, &r->memberships, &ended->base));
     if (m->kind != MEMBERSHIP_OWN) {
@@ -155,68 +155,28 @@ enum err verb_rejoin_readdress(struct verb *v, const struct verb_transition *t, 
     return OK;
 }
 
-static enum err leads_only_to(struct verb *v, const char *address, uint64_t account, bool *out)
+static enum err reaches_account(struct verb *v, const char *address, uint64_t account, bool *out)
 {
     const Pb__ReadResolveResult *r;
     TRY(verb_resolve(v, address, &r));
-    *out = r->n_targets == 1 && r->targets[0]->account == account;
+    *out = false;
+    for (size_t i = 0; i < r->n_targets && r->name_bytes > 0; i++) {
+        *out = *out || r->targets[i]->account == account;
+    }
     return OK;
 }
 
 /* Returns ERR_NOTFOUND if the account does not exist any more. */
-static enum err account_address(struct verb *v, uint64_t account, const char *former, const char **out)
+static enum err account_address(struct verb *v, uint64_t account, char *former, const char **out)
 {
-    Pb__ReadLocate req = PB__READ_LOCATE__INIT;
     Pb__AccountPointer pointer = PB__ACCOUNT_POINTER__INIT;
-    const Pb__ReadLocateResult *located;
     pointer.account = account;
-    pointer.address = (char *)(uintptr_t)former;
-    req.accounts = (Pb__AccountPointer *[]){&pointer};
-    req.n_accounts = 1;
-    TRY(verb_directory_call(v, rpc_locate(&req, &located)));
-    if (located->n_accounts != 1 || located->accounts[0]->shard == 0) {
+    pointer.address = former;
+    TRY(verb_account_locate(v, &pointer, out));
+    if (*out == NULL) {
         return ERR_NOTFOUND;
     }
-    *out = located->accounts[0]->address;
     return OK;
-}
-
-/* A domain's rename leaves an alias that leads to the same local part in the new domain. This function follows it. */
-static enum err alias_follow_rename(struct verb *v, const char *alias, const char **out)
-{
-    struct verb_targets targets;
-    TRY(verb_alias_get(v, alias, &targets));
-    const bool moved = targets.n == 1 && !mail_address_is_whole_domain(alias) &&
-                       slice_eq(mail_address_split_str(targets.list[0]).local, mail_address_split_str(alias).local);
-    const Pb__ReadResolveResult *r = NULL;
-    if (moved) {
-        TRY(verb_resolve(v, targets.list[0], &r));
-    }
-    *out = alias;
-    if (r != NULL && r->n_aliases > 0 && verb_name_same(v, r->aliases[0], targets.list[0])) {
-        *out = r->aliases[0];
-    }
-    return OK;
-}
-
-/* Finds the alias's present address. Returns ERR_NOTFOUND if it has passed to another user or another owner. */
-static enum err ended_alias_find(struct verb *v, const struct verb_transition *t, const Pb__EndedMembership *m,
-                                 const char **out)
-{
-    const Pb__ResolvedTarget *user = NULL;
-    const Pb__HostedDomain *domain;
-    if (m->forwarder != 0) {
-        TRY(account_address(v, m->forwarder, m->alias, out));
-    } else {
-        TRY(alias_follow_rename(v, m->alias, out));
-        TRY(store_optional(verb_account_find(v, *out, &user)));
-    }
-    TRY(verb_domain_owner(v, *out, &domain));
-    const uint64_t generation = strcmp(*out, m->alias) == 0 ? m->generation : domain->generation;
-    if (user == NULL && verb_domain_inherits(domain, t->move.from, generation)) {
-        return OK;
-    }
-    return ERR_NOTFOUND;
 }
 
 /* --- memberships --- */
@@ -224,40 +184,43 @@ static enum err ended_alias_find(struct verb *v, const struct verb_transition *t
 struct rejoining {
     const struct verb_transition *transition;
     const Pb__EndedMembership *ended;
-    const char *alias;
+    const char *alias;         /* The alias's present address. */
+    const Pb__AliasMark *mark; /* Its present mark, or NULL. */
 };
 
-/* Sets *out_named if the alias still names the former member, perhaps under a new address, and *out_gone if the
- * member's address has ceased to exist. */
-static enum err other_member_find(struct verb *v, const struct verb_targets *now, const char *member, bool *out_named,
-                                  bool *out_gone)
+/* Returns ERR_NOTFOUND if the alias's address has passed to another user or another owner. */
+static enum err ended_alias_find(struct verb *v, struct rejoining *io)
 {
-    const Pb__ReadResolveResult *r;
-    TRY(verb_resolve(v, member, &r));
-    *out_named = verb_targets_find(v, now, member) < now->n ||
-                 (r->n_targets == 1 && verb_targets_find(v, now, r->targets[0]->name) < now->n);
-    *out_gone = r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER;
+    const Pb__EndedMembership *m = io->ended;
+    const Pb__ResolvedTarget *user = NULL;
+    const Pb__HostedDomain *domain;
+    io->alias = m->alias;
+    TRY(verb_alias_mark_get(v, io->alias, m->forwarder, &io->mark));
+    for (int i = 0; i < RENAMES_MAX && io->mark != NULL && io->mark->id == m->mark && io->mark->moved_to[0] != '\0';
+         i++) {
+        io->alias = io->mark->moved_to;
+        TRY(verb_alias_mark_get(v, io->alias, 0, &io->mark));
+    }
+    if (m->forwarder != 0) {
+        TRY(account_address(v, m->forwarder, m->alias, &io->alias));
+    } else if (!mail_address_is_whole_domain(io->alias)) {
+        TRY(store_optional(verb_account_find(v, io->alias, &user)));
+    }
+    TRY(verb_domain_owner(v, io->alias, &domain));
+    const uint64_t generation = strcmp(io->alias, m->alias) == 0 ? m->generation : domain->generation;
+    if (user != NULL || !verb_domain_inherits(domain, io->transition->move.from, generation)) {
+        return ERR_NOTFOUND;
+    }
     return OK;
 }
 
-/* An administrator may have removed the alias since, or have used its address for other people. The alias counts as the
- * same one if it has one of the recorded members, or if they are all gone. Returns ERR_NOTFOUND otherwise. */
-static enum err same_alias_check(struct verb *v, const Pb__EndedMembership *m, const struct verb_targets *now)
+/* An administrator may have removed the alias since, or have given its address another use. */
+static bool is_same_alias(const struct rejoining *r, bool exists)
 {
-    bool all_gone = true;
-    for (size_t i = 0; i < m->n_others; i++) {
-        bool named;
-        bool gone;
-        TRY(other_member_find(v, now, m->others[i], &named, &gone));
-        if (named) {
-            return OK;
-        }
-        all_gone = all_gone && gone;
+    if (r->ended->mark == 0) {
+        return exists == (r->ended->had_others != 0);
     }
-    if (all_gone && (m->n_others > 0 || now->n == 0)) {
-        return OK;
-    }
-    return ERR_NOTFOUND;
+    return r->mark != NULL && r->mark->id == r->ended->mark && exists != (r->mark->emptied != 0);
 }
 
 static enum err alias_room_check(struct verb *v, uint64_t tenant)
@@ -273,6 +236,7 @@ static enum err alias_room_check(struct verb *v, uint64_t tenant)
     return OK;
 }
 
+/* If the alias named the user by an own alias that has not returned, it gets the user's address instead. */
 static enum err rejoin_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
 {
     const struct rejoining *r = user;
@@ -280,15 +244,17 @@ static enum err rejoin_edit(struct verb *v, const struct verb_targets *old, stru
     TRY(verb_targets_add_all(v, made, old));
     for (size_t i = 0; i < r->ended->n_targets; i++) {
         const char *target;
-        bool own;
+        bool reaches;
         TRY(verb_rejoin_readdress(v, t, r->ended->targets[i], &target));
-        TRY(leads_only_to(v, target, t->account, &own));
-        TRY(verb_targets_add(v, made, own ? target : t->new_name));
+        TRY(reaches_account(v, target, t->account, &reaches));
+        TRY(verb_targets_add(v, made, reaches ? target : t->new_name));
     }
     if (made->n == old->n) { /* An earlier run has returned the targets. */
         return OK;
     }
-    TRY(same_alias_check(v, r->ended, old));
+    if (!is_same_alias(r, old->n > 0)) {
+        return ERR_NOTFOUND;
+    }
     if (old->n == 0 && r->ended->keeps_copy) {
         return verb_targets_add(v, made, r->alias);
     }
@@ -298,15 +264,22 @@ static enum err rejoin_edit(struct verb *v, const struct verb_targets *old, stru
     return OK;
 }
 
+static enum err alias_rejoin(struct verb *v, struct rejoining *r)
+{
+    TRY(ended_alias_find(v, r));
+    TRY(verb_alias_follow(v, r->alias, rejoin_edit, r));
+    if (r->mark == NULL || r->mark->id != r->ended->mark) {
+        return OK;
+    }
+    return verb_alias_mark_emptied(v, r->alias, r->ended->forwarder, false);
+}
+
 static enum err membership_return(struct verb *v, const struct verb_transition *t, const Pb__EndedMembership *m)
 {
     VERB_OWN_ARENA(v);
     struct rejoining r = {.transition = t, .ended = m};
     bool in_view;
-    enum err e = ended_alias_find(v, t, m, &r.alias);
-    if (e == OK) {
-        e = verb_alias_follow(v, r.alias, rejoin_edit, &r);
-    }
+    const enum err e = alias_rejoin(v, &r);
     if (e != OK && e != ERR_NOTFOUND && e != ERR_LIMIT) {
         return e;
     }
@@ -317,7 +290,7 @@ static enum err membership_return(struct verb *v, const struct verb_transition *
         verb_warn_on(v, t->new_name, "the user is not added to %s again, because that would exceed a limit",
                      verb_safe(&v->arena, m->alias));
     } else if (in_view) {
-        verb_warn_on(v, t->new_name, "the user is not added to %s again, because that address has changed its use",
+        verb_warn_on(v, t->new_name, "the user is not added to %s again, because it was removed or has another use now",
                      verb_safe(&v->arena, m->alias));
     }
     return OK;
@@ -336,11 +309,27 @@ static enum err right_return(struct verb *v, const struct verb_transition *t, co
     TRY(account_address(v, g->account, g->holder, &holder));
     TRY(verb_domain_owner(v, holder, &domain));
     TRY(verb_rejoin_readdress(v, t, g->address, &address));
-    TRY(leads_only_to(v, address, t->account, &own));
+    TRY(reaches_account(v, address, t->account, &own));
     if (!own || domain->tenant != g->tenant) {
         return ERR_NOTFOUND;
     }
     return verb_send_rights_return(v, holder, address);
+}
+
+static enum err right_return_or_warn(struct verb *v, const struct verb_transition *t, const Pb__EndedGrant *g)
+{
+    bool in_view = false;
+    const enum err e = right_return(v, t, g);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    TRY(verb_in_view(v, g->holder, &in_view));
+    if (in_view) {
+        verb_warn_on(v, g->holder,
+                     "the right to send from %s is not restored, because that user or that address has changed",
+                     verb_safe(&v->arena, g->address));
+    }
+    return OK;
 }
 
 /* The own aliases return from the innermost to the outermost, and before the lists that name them. */
@@ -353,7 +342,7 @@ enum err verb_rejoin(struct verb *v, const struct verb_transition *t, const Pb__
         TRY(membership_return(v, t, saved->memberships[i - 1]));
     }
     for (size_t i = 0; i < saved->n_grants; i++) {
-        TRY(store_optional(right_return(v, t, saved->grants[i])));
+        TRY(right_return_or_warn(v, t, saved->grants[i]));
     }
     if (saved->incomplete) {
         verb_warn_on(v, t->new_name,

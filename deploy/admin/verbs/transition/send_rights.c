@@ -3,7 +3,9 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/aliases/targets.h"
+#include "deploy/admin/verbs/directory/delimiters.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/transition/memberships.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
 
@@ -14,6 +16,7 @@ struct rights_filter {
     enum err (*stays)(struct verb *v, const struct rights_filter *f, const char *holder, const char *grant, bool *out);
     const char *name; /* The address or the domain whose rights end. */
     uint64_t keeper;
+    struct detail_delimiters delimiters;
     struct verb_targets ended; /* The rights that the last pass has taken out. */
 };
 
@@ -82,7 +85,15 @@ struct holders_walk {
 static enum err names_other_address(struct verb *v, const struct rights_filter *f, const char *, const char *grant,
                                     bool *out)
 {
-    *out = !verb_name_same(v, grant, f->name);
+    bool meant;
+    TRY(verb_target_stands_for(v, &f->delimiters, grant, f->name, &meant));
+    *out = !meant;
+    return OK;
+}
+
+static enum err is_other_right(struct verb *, const struct rights_filter *f, const char *, const char *grant, bool *out)
+{
+    *out = strcmp(grant, f->name) != 0;
     return OK;
 }
 
@@ -93,11 +104,12 @@ static enum err holders_walk_visit(struct verb *v, const Pb__Setting *setting, v
     if (verb_name_same(v, setting->name, w->address) || verb_declares(v, VERB_DECLARED_IDENTITIES, setting->name)) {
         return OK;
     }
-    const enum err e = rights_filter_run(v, &f, setting);
-    if (e != OK) {
-        return store_optional(e);
+    TRY(verb_delimiters(v, &f.delimiters));
+    TRY(store_optional(rights_filter_run(v, &f, setting)));
+    for (size_t i = 0; i < f.ended.n; i++) {
+        TRY(w->visit(v, setting->name, f.ended.list[i], w->user));
     }
-    return w->visit(v, setting->name, w->address, w->user);
+    return OK;
 }
 
 /* A provider may have given the right to any user of the cluster. */
@@ -113,7 +125,7 @@ enum err verb_send_rights_visit(struct verb *v, const char *address, verb_send_h
 
 static enum err right_end(struct verb *v, const char *holder, const char *address, void *)
 {
-    struct rights_filter f = {.stays = names_other_address, .name = address};
+    struct rights_filter f = {.stays = is_other_right, .name = address};
     return store_optional(verb_setting_change(v, IDENTITIES, holder, rights_filter_edit, &f));
 }
 

@@ -7,8 +7,8 @@
 /* Stands for the future owner of a domain that is removed. */
 #define VERB_NO_KEEPER UINT64_MAX
 
-/* Visits each other user who may send from exactly this address. Users whose rights the request itself declares are
- * left out. */
+/* Visits each right of another user that stands for the address, also with a detail or in an alias domain. The visit
+ * gets the right as it is stored. Users whose rights the request itself declares are left out. */
 typedef enum err (*verb_send_holder_visit)(struct verb *v, const char *holder, const char *address, void *user);
 MUST_CHECK enum err verb_send_rights_visit(struct verb *v, const char *address, verb_send_holder_visit visit,
                                            void *user);

@@ -27,5 +27,7 @@ MUST_CHECK enum err carried_end_of_domain(struct verb *v, const struct verb_tran
 MUST_CHECK enum err carried_end_for_holder(struct verb *v, const char *user, enum setting_on_new_holder decision);
 /* Reads the user's forward and the settings that a removal saves, into the arena. It does not reset the arena. */
 MUST_CHECK enum err carried_save(struct verb *v, const char *user, Pb__UserDirectory *io);
+/* Records whom the addresses in the saved forward and identities mean. It does not reset the arena. */
+MUST_CHECK enum err carried_pin(struct verb *v, Pb__UserDirectory *io);
 /* Gives the restored user the saved settings and the forward. It does not reset the arena. */
 MUST_CHECK enum err carried_restore(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved);

@@ -1,4 +1,3 @@
-#include "deploy/admin/verbs/tokens/kept.h"
 #include "deploy/admin/verbs/transition/transition.h"
 
 #include "deploy/admin/verbs/access/scope.h"
@@ -7,6 +6,9 @@
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/journal/journal.h"
+#include "deploy/admin/verbs/tokens/kept.h"
+#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/transition/redirects.h"
 #include "deploy/admin/verbs/transition/rejoin.h"
 #include "deploy/admin/verbs/transition/send_rights.h"
 #include "deploy/admin/verbs/transition/steps.h"
@@ -29,6 +31,9 @@ static enum err membership_end_visit(struct verb *v, struct verb_membership *m, 
         return OK;
     }
     TRY(verb_membership_end(v, m));
+    if (!m->has_others && t->kind == TRANSITION_USER_REMOVAL) {
+        TRY(verb_alias_mark_emptied(v, alias, m->forwarder, true));
+    }
     TRY(verb_in_view(v, alias, &in_view));
     if (!in_view) {
         return OK;
@@ -118,11 +123,10 @@ static enum err references_record(struct verb *v, const struct verb_transition *
     VERB_OWN_ARENA(v);
     SCOPED_MEMBERSHIPS(s);
     bool elsewhere;
-    TRY(goes_on_elsewhere(v, t, &elsewhere));
-    io->ends_memberships = !elsewhere;
     if (t->with_domain) {
         return OK;
     }
+    TRY(goes_on_elsewhere(v, t, &elsewhere));
     s.user = t->name;
     if (!elsewhere) {
         TRY(verb_memberships_open(v, t->name, &s));
@@ -140,7 +144,11 @@ static enum err user_removal_begin(struct verb *v, struct verb_transition *t)
     d.tenant = domain->tenant;
     d.generation = domain->generation;
     TRY(carried_save(v, t->name, &d));
+    TRY(carried_pin(v, &d));
     TRY(verb_tokens_keep(v, t->name, &d));
+    if (pb__user_directory__get_packed_size(&d) > RESTORABLE_DIRECTORY_BYTES_MAX) { /* The settings matter more. */
+        d.n_pins = 0;
+    }
     TRY(references_record(v, t, &record, &d));
     return pb_pack(&d.base, t->saved);
 }
@@ -155,6 +163,9 @@ static enum err user_removal_finish(struct verb *v, struct verb_transition *t)
     TRY(goes_on_elsewhere(v, t, &elsewhere));
     if (elsewhere) {
         return OK;
+    }
+    if (t->account != 0) {
+        TRY(verb_left_address_put(v, t->name, t->account));
     }
     return memberships_end(v, t);
 }
@@ -171,9 +182,9 @@ static enum err user_restore_finish(struct verb *v, struct verb_transition *t)
 {
     const Pb__UserDirectory *saved;
     TRY(saved_unpack(v, t->restored, &saved));
+    TRY(verb_rejoin(v, t, saved));
     TRY(carried_restore(v, t, saved));
-    TRY(verb_tokens_restore(v, t->new_name, saved));
-    return verb_rejoin(v, t, saved);
+    return verb_tokens_restore(v, t->new_name, saved);
 }
 
 static enum err user_displacement_begin(struct verb *v, struct verb_transition *t)
@@ -193,6 +204,7 @@ static enum err alias_removal_begin(struct verb *v, struct verb_transition *t)
 {
     const Pb__ResolvedTarget *forwarder = NULL;
     bool elsewhere;
+    TRY(verb_alias_mark_end(v, t->name));
     if (mail_address_is_whole_domain(t->name)) {
         return OK;
     }
@@ -206,21 +218,6 @@ static enum err alias_removal_begin(struct verb *v, struct verb_transition *t)
         return OK;
     }
     return memberships_end(v, t);
-}
-
-struct predecessor_search {
-    uint64_t account;
-    bool found;
-};
-
-/* The removal of this account has left its memberships behind, or was interrupted while the name was still its own. */
-static enum err predecessor_visit(struct verb *v, struct shard_id, const Pb__RemovedAccount *a, void *user)
-{
-    struct predecessor_search *s = user;
-    const Pb__UserDirectory *saved;
-    TRY(saved_unpack(v, pb_slice(a->directory), &saved));
-    s->found = s->found || !saved->ends_memberships || a->account == s->account;
-    return OK;
 }
 
 static enum err inherited_membership_warn(struct verb *v, struct verb_membership *m, void *)
@@ -245,17 +242,42 @@ static enum err inherited_right_warn(struct verb *v, const char *holder, const c
     return OK;
 }
 
+static enum err right_note(struct verb *, const char *, const char *, void *found)
+{
+    *(bool *)found = true;
+    return OK;
+}
+
+/* Scripts are their users' own texts, so the removal of the address's earlier user has not changed them. */
+static enum err inherited_redirects_suspend(struct verb *v, const struct verb_transition *t,
+                                            const struct verb_memberships *s)
+{
+    uint64_t former;
+    TRY(verb_left_address_get(v, s->user, &former));
+    if (former == 0 || former == t->account) {
+        return OK;
+    }
+    TRY(verb_redirects_suspend(v, s));
+    return verb_left_address_end(v, s->user);
+}
+
 /* What names a free address was either prepared for its new holder, or left by an earlier one. It is ended only if a
- * removed account shows that it was left. */
+ * removed account shows that there was an earlier one. That question goes to every shard, so it is asked last. */
 static enum err new_holder_begin(struct verb *v, struct verb_transition *t)
 {
     SCOPED_MEMBERSHIPS(s);
-    struct predecessor_search predecessor = {.account = t->account};
+    bool was_held;
     TRY(verb_memberships_open(v, t->name, &s));
-    if (s.found != NULL || s.leaving->next != NULL) {
-        TRY(verb_removed_list(v, s.user, predecessor_visit, &predecessor));
+    if (t->account != 0) {
+        TRY(inherited_redirects_suspend(v, t, &s));
     }
-    if (predecessor.found) {
+    bool is_named = s.found != NULL || s.leaving->next != NULL;
+    TRY(verb_send_rights_visit(v, t->name, right_note, &is_named));
+    if (!is_named) {
+        return OK;
+    }
+    TRY(verb_removed_had_name(v, s.user, &was_held));
+    if (was_held) {
         return references_end(v, t);
     }
     if (t->account == 0) {
@@ -271,7 +293,7 @@ static enum err user_arrival_begin(struct verb *v, struct verb_transition *t)
     bool unused;
     TRY(verb_address_is_unused(v, t->new_name, &unused));
     if (unused) {
-        return verb_transition_take_address(v, t->new_name, 0);
+        return verb_transition_take_address(v, t->new_name, t->account);
     }
     return OK;
 }
@@ -404,7 +426,11 @@ enum err verb_transition_take_address(struct verb *v, const char *address, uint6
 enum err verb_transition_alias_stored(struct verb *v, const char *address, size_t old_targets)
 {
     const Pb__ResolvedTarget *forwarder = NULL;
-    if (old_targets > 0 || mail_address_is_whole_domain(address)) {
+    if (old_targets > 0) {
+        return OK;
+    }
+    TRY(verb_alias_mark_end(v, address));
+    if (mail_address_is_whole_domain(address)) {
         return OK;
     }
     TRY(store_optional(verb_account_find(v, address, &forwarder)));

@@ -26,7 +26,8 @@ struct verb_transition {
     const char *new_name;  /* Only renames and restores have a new name. */
     const char *param;     /* The parameter that a refusal names. It may be NULL. */
     struct verb_move move; /* The tenants before and after. */
-    uint64_t account;      /* The user of a restore, or of a new holder whose name is reserved. */
+    uint64_t
+        account; /* The user who is removed, restored or renamed, or who is the new holder. It is 0 for an alias. */
 
     bool keeps_name;  /* The old address or domain stays, as an alias. */
     bool merges;      /* The new domain has users of its own. */
@@ -46,9 +47,12 @@ MUST_CHECK enum err verb_transition_begin(struct verb *v, struct verb_transition
  * rename before the aliases follow, and a restore before the account comes back. */
 MUST_CHECK enum err verb_transition_finish(struct verb *v, struct verb_transition *t);
 
+/* Stands for a user who has no account yet. */
+#define VERB_FUTURE_ACCOUNT UINT64_MAX
+
 /* Runs `begin` of an alias's removal. Nothing happens if the alias is a user's forward. */
 MUST_CHECK enum err verb_transition_free_alias(struct verb *v, const char *address);
-/* Runs `begin` of a new holder. `account` is 0 unless a new user has reserved the name. */
+/* Runs `begin` of a new holder. `account` is 0 if that is an alias. */
 MUST_CHECK enum err verb_transition_take_address(struct verb *v, const char *address, uint64_t account);
 /* Does the same for an alias that has just been stored, unless it had targets before or is a user's forward. */
 MUST_CHECK enum err verb_transition_alias_stored(struct verb *v, const char *address, size_t old_targets);

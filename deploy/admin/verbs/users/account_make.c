@@ -1,4 +1,3 @@
-#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/account_make.h"
 
 #include "deploy/admin/verbs/access/audit.h"
@@ -7,6 +6,7 @@
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/left_rights.h"
 #include "proto/message/mail_address.h"
 

@@ -71,3 +71,25 @@ enum err verb_leaver_mark_copy(struct verb *v, const char *from, const char *to)
     }
     return verb_setting_copy(v, stored, to);
 }
+
+enum err verb_leavers_unshare(struct verb *v, struct account_ref *owner)
+{
+    struct share_right *rights;
+    struct verb_targets guests = {.n = 0};
+    size_t n;
+    TRY(shares_get(v->backend, owner, NULL, &v->arena, &rights, &n));
+    for (size_t i = 0; i < n; i++) {
+        if (mail_address_has_at(slice_str(rights[i].identifier))) {
+            TRY(verb_targets_add(v, &guests, rights[i].identifier));
+        }
+    }
+    for (size_t i = 0; i < guests.n; i++) {
+        Pb__Setting *mark;
+        TRY(verb_setting_get(v, KIND, guests.list[i], &mark));
+        if (mark != NULL && !mark->leaver->returned) {
+            TRY(verb_share_set(v, owner,
+                               &(struct share_change){.folder = "", .subtree = true, .identifier = guests.list[i]}));
+        }
+    }
+    return OK;
+}

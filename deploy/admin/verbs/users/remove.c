@@ -1,4 +1,3 @@
-#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/remove.h"
 
 #include <inttypes.h>
@@ -8,6 +7,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/accounts/removed.h"
+#include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/rename.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -137,6 +137,7 @@ static enum err user_remove(struct verb *v, const char *address, struct verb_rem
     struct verb_transition removal = removal_of(t->name);
     removal.keeps_name = r->keep_forward;
     removal.with_domain = r->with_domain;
+    removal.account = t->account;
     removal.saved = &saved;
     TRY(verb_transition_check(v, &removal));
     enum err e = mail_remove(v, t, r, &removal);

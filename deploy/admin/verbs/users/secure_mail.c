@@ -2,6 +2,7 @@
 #include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/sieve/sieve_running.h"
+#include "deploy/admin/verbs/transition/alias_mark.h"
 #include "deploy/admin/verbs/users/secure.h"
 #include "deploy/admin/verbs/users/team.h"
 #include "deploy/admin/verbs/users/vacation.h"
@@ -17,7 +18,11 @@ static enum err secure_forward(struct verb *v, struct verb_secure *s)
     if (s->first_pass) {
         VERB_FIELDS(v, {"forward", .texts = forward.targets.list, .n = forward.targets.n});
     }
-    if (s->dry_run || forward.targets.n == 0) {
+    if (s->dry_run) {
+        return OK;
+    }
+    TRY(verb_forward_mark_end(v, s->user.name, s->user.id));
+    if (forward.targets.n == 0) {
         return OK;
     }
     TRY(verb_suspended_forward_add(v, &s->user, s->reason, &forward));
