@@ -156,5 +156,4 @@
 #define LEVEL_TOKEN_CREATORS 12  /* A token has no more access than the person who created it. */
 #define LEVEL_SUSPENSIONS 12  /* A mailbox's forward, scripts and shares can be suspended until they are confirmed. */
 #define LEVEL_ENDED_GRANTS 12 /* Memberships and rights to send end with their address, and a restore returns them. */
-#define LEVEL_OUTGOING_POLICY 12 /* Holds and access restrictions apply to every path by which a user's mail leaves.   \
-                                  */
+#define LEVEL_OUTGOING_POLICY 12 /* Holds and restrictions apply to every path by which a user's mail leaves. */

@@ -216,6 +216,7 @@ class World:
         account = self.touched = self.account(lambda a: a.disabled or self.chance(30))
         self.request("domain", [account], "PATCH", f"/users/{account.address}", {"disabled": not account.disabled})
         account.disabled = not account.disabled
+        account.has_returned = account.has_returned or not account.disabled
 
     @operation(1)
     def secure(self):
@@ -298,6 +299,7 @@ class World:
         target = self.pick([h for h in self.colleagues(account) if account not in self.model.reached(h)] + [OUTSIDE])
         self.request("user", [account], "PUT", f"/users/{account.address}/forward", {"targets": [target.address], "keep_copy": True})
         self.model.replace(account, TARGET, {target})
+        account.has_left = account.has_left and not account.has_returned
 
     @operation(5)
     def set_identities(self):

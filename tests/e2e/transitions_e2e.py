@@ -340,6 +340,16 @@ class References(Transitions):
         c.operator.post(f"/users/{c.ann}/restore")
         self.assertIsNone(c.targets(c.bob))
 
+    def test_a_right_on_a_removed_colleague_returns_only_if_their_domain_was_removed(self):
+        c = self.c
+        for whole_domain in True, False:
+            for path in [f"/domains/{c.one}?recursive=true"] if whole_domain else [f"/users/{c.boss}", f"/users/{c.ann}"]:
+                c.operator.delete(path)
+            c.operator.put(f"/domains/{c.one}", {"tenant": c.name, "pending": False, "no_dkim": True})
+            for user in c.boss, c.ann:
+                c.operator.post(f"/users/{user}/restore")
+            self.assertEqual(c.grants(c.boss), [c.ann] if whole_domain else [])
+
     def test_a_right_ends_in_every_spelling(self):
         c = self.c
         c.operator.patch(f"/domains/{c.empty}", {"alias_of": c.one})

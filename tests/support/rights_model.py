@@ -62,6 +62,8 @@ class Account(Holder):
     id: int = 0
     team: bool = False
     disabled: bool = False
+    has_left: bool = False  # The forward passes on only personal mail, until it is changed after the user has returned.
+    has_returned: bool = False
     held: bool = False
     password: str | None = None
     app_passwords: dict = fresh(dict)
@@ -141,9 +143,12 @@ class Model:
 
     def reached(self, holder):
         """Returns everything that mail for the holder passes. Each forward keeps a copy."""
+        def passes_on(source):
+            return not isinstance(source, Account) or not source.has_left or self.members(holder) == {source}
+
         found = {holder}
         for _ in self.holders:
-            found |= {link.to for link in self.links if link.kind == TARGET and link.source in found}
+            found |= {link.to for link in self.links if link.kind == TARGET and link.source in found and passes_on(link.source)}
         return found
 
     def personal(self, account):
@@ -313,7 +318,7 @@ class Model:
 
     def leave(self, account):
         self.shut_out(account, None)
-        account.disabled, account.role = True, None
+        account.disabled, account.role, account.has_left, account.has_returned = True, None, True, False
         self.leave_lists(account)
         teams = {link.source for link in self.links if link[1:] == (SHARES, account) and link.source.team}
         self.unlink(lambda link: link[1:] == (SHARES, account) or (link[:2] == (account, SENDS) and link.to in teams))

@@ -201,6 +201,7 @@ static enum err addresses_pin(struct verb *v, struct verb_targets addresses, Pb_
             continue;
         }
         TRY(verb_colleague_pin(v, io->tenant, addresses.list[i], pin));
+        pin->generation = domain->generation;
         if (pin->account == 0) {
             TRY(verb_address_is_nobodys(v, pin->address, &unused));
         }
@@ -225,8 +226,9 @@ enum err carried_pin(struct verb *v, Pb__UserDirectory *io)
     return addresses_pin(v, rights, io);
 }
 
-/* Sets *out to what the pin means today, or to NULL. The address of a colleague who is removed too stays as long as
- * nobody has it, because that colleague may be the next to be restored. */
+/* Sets *out to what the pin means today, or to NULL. If a whole domain was removed and has been added again, the
+ * address of a removed colleague stays as long as nobody has it, because that colleague may be the next to be restored.
+ */
 static enum err pinned_address_find(struct verb *v, const Pb__UserDirectory *saved, const Pb__AccountPointer *pin,
                                     const char **out)
 {
@@ -234,7 +236,11 @@ static enum err pinned_address_find(struct verb *v, const Pb__UserDirectory *sav
     bool kept = false;
     TRY(verb_colleague_find(v, saved->tenant, pin, out));
     TRY(verb_address_is_nobodys(v, pin->address, &unused));
+    const Pb__HostedDomain *domain = NULL;
     if (*out == NULL && unused && pin->account != 0) {
+        TRY(verb_domain_owner(v, pin->address, &domain));
+    }
+    if (domain != NULL && domain->generation != pin->generation) {
         TRY(verb_removed_is_kept(v, (struct shard_id){pin->shard}, (struct account_id){pin->account}, &kept));
     }
     if (kept) {
