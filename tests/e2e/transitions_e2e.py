@@ -468,7 +468,8 @@ class Applied(Transitions):
         access = c.operator.get(f"/users/{c.ann}/access")
         self.assertEqual((access["allowed_protocols"], access["allowed_networks"]), (["submission"], []))
 
-        self.apply({"tenant": c.name, "access": [{"name": c.ann, "deny": None, "allow": "pop3"}], "sending_limits": [{"name": c.ann, "messages_hour": None, "messages_day": 9}]})
+        self.apply({"tenant": c.name, "access": [{"name": c.ann, "deny": None, "allow": "pop3"}],
+                    "sending_limits": [{"name": c.ann, "messages_hour": None, "messages_day": 9}]})
         self.assertEqual(c.operator.get(f"/users/{c.ann}/access")["allowed_protocols"], ["imap", "pop3", "submission"])
         self.assertEqual(c.operator.get(f"/tenants/{c.name}/state")["sending_limits"], [{"name": c.ann, "messages_day": 9}])
         self.assertIn("16 removed", self.apply({"tenant": c.name, **{name: [] for name in lists}}, "--prune"))

@@ -7,7 +7,7 @@
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/tokens/moves.h"
-#include "deploy/admin/verbs/transition/memberships.h"
+#include "deploy/admin/verbs/transition/address_use.h"
 #include "proto/base/compare.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"

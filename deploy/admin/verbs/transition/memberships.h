@@ -4,9 +4,8 @@
 #pragma once
 
 #include "deploy/admin/verbs/aliases/targets.h"
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/transition/address_use.h"
 #include "proto/base/hmap.h"
-#include "proto/message/detail.h"
 
 struct verb_name_list {
     struct hmap_node node;
@@ -33,16 +32,6 @@ void verb_memberships_close(struct verb_memberships *s);
 /* Sets *out to whether the target stands for the user or an own alias. It does not reset the arena. */
 MUST_CHECK enum err verb_memberships_is_own(struct verb *v, const struct verb_memberships *s, const char *target,
                                             bool *out);
-/* Sets *out to whether the target stands for the address: it is that address, perhaps with a detail or in an alias
- * domain. It does not reset the arena. */
-MUST_CHECK enum err verb_target_stands_for(struct verb *v, const struct detail_delimiters *delimiters,
-                                           const char *target, const char *address, bool *out);
-
-/* Sets *out to whether the address is in a hosted domain and is nobody's, although a catch-all or a shorter name may
- * get its mail. It does not reset the arena. */
-MUST_CHECK enum err verb_address_is_unused(struct verb *v, const char *address, bool *out);
-/* Does the same, but an address that is a user's or an alias's with a detail counts as theirs. */
-MUST_CHECK enum err verb_address_is_nobodys(struct verb *v, const char *address, bool *out);
 
 enum verb_membership_kind { MEMBERSHIP_OWN, MEMBERSHIP_LIST, MEMBERSHIP_FORWARD, MEMBERSHIP_CATCH_ALL };
 

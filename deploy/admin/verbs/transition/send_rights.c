@@ -5,7 +5,7 @@
 #include "deploy/admin/verbs/aliases/targets.h"
 #include "deploy/admin/verbs/directory/delimiters.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/transition/memberships.h"
+#include "deploy/admin/verbs/transition/address_use.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
 
