@@ -350,6 +350,14 @@ class References(Transitions):
                 c.operator.post(f"/users/{user}/restore")
             self.assertEqual(c.grants(c.boss), [c.ann] if whole_domain else [])
 
+    def test_a_restore_does_not_add_to_a_forward_that_was_replaced(self):
+        c = self.c
+        c.operator.put(f"/users/{c.bob}/forward", {"targets": [c.ann, c.boss]})
+        c.operator.delete(f"/users/{c.ann}")
+        c.operator.put(f"/users/{c.bob}/forward", {"targets": ["bob@far.test"], "keep_copy": False})
+        c.operator.post(f"/users/{c.ann}/restore")
+        self.assertEqual(c.targets(c.bob), ["bob@far.test"])
+
     def test_a_right_ends_in_every_spelling(self):
         c = self.c
         c.operator.patch(f"/domains/{c.empty}", {"alias_of": c.one})

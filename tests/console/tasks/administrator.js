@@ -164,7 +164,7 @@ export const long = {
     await world.put('/aliases/info@care.example', { targets: ['desk@care.example'] });
     await tab.reload();
     await tab.press('Remove');
-    await tab.sees('will receive their mail: info@care.example');
+    await tab.sees('Restoring the user undoes this: info@care.example');
     await tab.submit('Remove user');
     await tab.sees('No users yet');
     assert.deepEqual((await world.get('/aliases?domain=care.example')).items, []);

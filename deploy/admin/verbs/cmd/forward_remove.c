@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
+#include "deploy/admin/verbs/transition/alias_mark.h"
 
 static const struct verb_param forward_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},
@@ -20,7 +21,8 @@ static enum err forward_remove_run(struct verb *v)
 {
     const Pb__ResolvedTarget *account;
     TRY(verb_account_find(v, verb_text(v, "address"), &account));
-    return verb_alias_change_of(v, account->name, account->account, forward_remove_edit, account->name);
+    TRY(verb_alias_change_of(v, account->name, account->account, forward_remove_edit, account->name));
+    return verb_forward_mark_end(v, account->name, (struct account_id){account->account});
 }
 
 VERB(forward_remove) = {

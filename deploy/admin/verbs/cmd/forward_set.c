@@ -2,6 +2,7 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/transition/alias_mark.h"
 
 #define FORWARD_TARGETS_MAX 20
 
@@ -76,6 +77,7 @@ static enum err forward_set_run(struct verb *v)
     TRY(verb_account_find(v, verb_text(v, "address"), &account));
     struct forward_change ch = {.user = account->name};
     TRY(verb_alias_change_of(v, account->name, account->account, forward_set_edit, &ch));
+    TRY(verb_forward_mark_end(v, account->name, (struct account_id){account->account}));
     verb_forward_give(v, &ch.made);
     return OK;
 }

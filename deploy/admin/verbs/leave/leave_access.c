@@ -4,7 +4,6 @@
 #include "deploy/admin/verbs/leave/leave.h"
 #include "deploy/admin/verbs/recovery/secure.h"
 #include "deploy/admin/verbs/tokens/token.h"
-#include "deploy/admin/verbs/transition/alias_mark.h"
 #include "deploy/admin/verbs/users/change.h"
 #include "deploy/admin/verbs/users/identity.h"
 #include "deploy/admin/verbs/users/leaver.h"
@@ -76,7 +75,6 @@ static enum err settings_put(struct verb *v, struct verb_secure *s, const struct
     if (e != ERR_UNSUPPORTED) {
         TRY(e);
     }
-    TRY(verb_forward_mark_end(v, s->user.name, s->user.id));
     return forward_put(v, nested);
 }
 

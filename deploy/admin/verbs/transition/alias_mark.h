@@ -15,7 +15,7 @@ MUST_CHECK enum err verb_alias_mark_get(struct verb *v, const char *alias, uint6
 /* Records whether the alias is missing because removals have taken its last target. */
 MUST_CHECK enum err verb_alias_mark_emptied(struct verb *v, const char *alias, uint64_t forwarder, bool emptied);
 MUST_CHECK enum err verb_alias_mark_end(struct verb *v, const char *alias);
-/* Call it when a user's forward is ended or replaced on the user's behalf, so that no restore adds a target to it. */
+/* Call it when a user's forward is ended or replaced on purpose, so that no restore adds a target to it. */
 MUST_CHECK enum err verb_forward_mark_end(struct verb *v, const char *user, struct account_id account);
 /* Lets the mark follow its alias into a renamed domain. */
 MUST_CHECK enum err verb_alias_mark_move(struct verb *v, const char *from, const char *to);
