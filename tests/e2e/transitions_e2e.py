@@ -302,7 +302,7 @@ class References(Transitions):
         warnings = " ".join(c.operator.post(f"/users/{c.ann}/restore")["warnings"])
         self.assertRegex(warnings, f"{self.own}.*{self.board}")
         rob = f"rob@{c.two}"
-        self.assertEqual([c.targets(alias) for alias in (self.own, self.board, self.staff, rob)], [[rob], [rob], [c.ann, rob], [c.ann, rob]])
+        self.assertEqual([c.targets(alias) for alias in (self.own, self.board, self.staff, rob)], [[rob], [rob], [rob], [c.ann, rob]])
         self.assertEqual(c.grants(c.boss), [c.ann])
 
     def test_a_list_returns_with_its_members_in_any_order_and_after_a_rename(self):

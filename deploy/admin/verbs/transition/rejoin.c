@@ -236,23 +236,27 @@ static enum err alias_room_check(struct verb *v, uint64_t tenant)
     return OK;
 }
 
-/* If the alias named the user by an own alias that has not returned, it gets the user's address instead. */
+/* A target that was an own alias returns only if that alias leads to the user again. */
 static enum err rejoin_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
 {
     const struct rejoining *r = user;
     const struct verb_transition *t = r->transition;
+    bool any = false;
     TRY(verb_targets_add_all(v, made, old));
     for (size_t i = 0; i < r->ended->n_targets; i++) {
         const char *target;
         bool reaches;
         TRY(verb_rejoin_readdress(v, t, r->ended->targets[i], &target));
         TRY(reaches_account(v, target, t->account, &reaches));
-        TRY(verb_targets_add(v, made, reaches ? target : t->new_name));
+        if (reaches) {
+            TRY(verb_targets_add(v, made, target));
+            any = true;
+        }
     }
-    if (made->n == old->n) { /* An earlier run has returned the targets. */
+    if (any && made->n == old->n) { /* An earlier run has returned the targets. */
         return OK;
     }
-    if (!is_same_alias(r, old->n > 0)) {
+    if (!any || !is_same_alias(r, old->n > 0)) {
         return ERR_NOTFOUND;
     }
     if (old->n == 0 && r->ended->keeps_copy) {
@@ -290,7 +294,8 @@ static enum err membership_return(struct verb *v, const struct verb_transition *
         verb_warn_on(v, t->new_name, "the user is not added to %s again, because that would exceed a limit",
                      verb_safe(&v->arena, m->alias));
     } else if (in_view) {
-        verb_warn_on(v, t->new_name, "the user is not added to %s again, because it was removed or has another use now",
+        verb_warn_on(v, t->new_name,
+                     "the user is not added to %s again, because an alias was removed or has another use now",
                      verb_safe(&v->arena, m->alias));
     }
     return OK;
