@@ -46,7 +46,7 @@ static enum err document_plan(struct verb *v)
     for (size_t i = 0; i < plan.n_steps; i++) {
         SCOPED_ARENA(arena, 1024 * 1024);
         struct verb_binding b = {};
-        b.def = verb_state_kinds[plan.steps[i].kind].set;
+        b.def = verb_state_def(plan.steps[i].kind)->set;
         b.arena = &arena;
         ASSERT(verb_bind_json(&b, plan.steps[i].members) != ERR_INVAL || b.problem != nullptr);
     }
