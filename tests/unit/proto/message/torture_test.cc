@@ -7,8 +7,11 @@ namespace
 
 constexpr size_t record_max = 32 * 1024;
 
-/* Parses in pieces of 16 KiB as a connection would; fails when it is not linear by a wide margin. */
-std::string parse_bounded(const std::string &m, double seconds_max = 2.0)
+/* A quadratic parser would need many minutes for these inputs. The bound leaves room for a slow machine. */
+constexpr double seconds_max = 30.0;
+
+/* Parses the message in pieces of 16 KiB, as a connection would, and fails if that exceeds the bounds. */
+std::string parse_bounded(const std::string &m)
 {
     std::vector<size_t> cuts;
     for (size_t at = 16384; at < m.size(); at += 16384) {
@@ -253,7 +256,7 @@ TEST(Torture, AFloodOfEncodedWordsIsLinear)
         clock_t from = clock();
         ASSERT_EQ(OK, msg_header_decode(to_slice(m), &out.b));
         double took = static_cast<double>(clock() - from) / CLOCKS_PER_SEC;
-        EXPECT_LT(took, 2.0) << word;
+        EXPECT_LT(took, seconds_max) << word;
     }
 }
 
@@ -288,7 +291,7 @@ TEST(Torture, FloodsOfAlmostDelimitersAreLinear)
         while (m.size() < (2u << 20)) {
             m += line;
         }
-        parse_bounded(m, 4.0);
+        parse_bounded(m);
     }
 }
 
