@@ -144,7 +144,7 @@ class Panel(Answers):
         self.ctl("domain", "login", "two.test", "--off")
         self.assertEqual([self.answer("fay@two.test", password) for password in ("pw-fay", "right")], ["ok", "AUTHENTICATIONFAILED"])
         self.ctl("domain", "login", "two.test", *self.options, stdin="t0ken\n")
-        self.assertIn("the login URL (the setting for external authentication) is not copied", self.server.ctl("domain", "rename", "two.test", "third.test").stderr)
+        self.assertIn("does not get the login URL of two.test", self.server.ctl("domain", "rename", "two.test", "third.test").stderr)
         self.assertEqual(self.answer(stranger, "right"), "AUTHENTICATIONFAILED")
 
 

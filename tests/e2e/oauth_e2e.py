@@ -388,7 +388,7 @@ class Domains(Tokens):
         self.assertEqual(verdict(self.new_user("new@" + self.domain("gone.test"))), "refused")
         self.ctl("domain", "rename", "one.test", "two.test")
         self.assertEqual(verdict("ann@two.test"), "ok")
-        self.assertIn("the issuer (the setting for external authentication) is not copied", self.server.ctl("domain", "rename", "two.test", "other.test").stderr)
+        self.assertIn("does not get the OAuth issuer of two.test", self.server.ctl("domain", "rename", "two.test", "other.test").stderr)
         self.assertEqual(verdict(stranger), "refused")
 
 
