@@ -82,6 +82,7 @@ class NewOwner(SendingCase):
         self.server.ctl("alias", "add", "team@example.test", user, "member@far.test")
         self.assertRegex(self.send(self.smtp(), "team@example.test"), "^250")
         self.replace(user)
+        self.server.ctl("alias", "add", "team@example.test", user, "member@far.test")
         self.assertRegex(self.send(self.smtp(), "team@example.test"), "^250")
         self.stored(user, 1)
 
@@ -90,6 +91,7 @@ class NewOwner(SendingCase):
         self.server.ctl("alias", "add", alias, user)
         self.assertRegex(self.send(self.lmtp(), alias), "^250")
         self.replace(user)
+        self.server.ctl("alias", "add", alias, user)
         self.assertRegex(transact(self.submission(user), alias, [user], make_message(alias)), "^250")
 
     def test_a_foreign_author_costs_no_call_to_the_directory(self) -> None:
@@ -112,6 +114,7 @@ class NewOwner(SendingCase):
         self.server.ctl("sieve", "put", source, "--name", "main", "--activate", "--no-wait", stdin='redirect "target@example.test";')
         target = self.cached("target")
         self.replace(target)
+        self.server.ctl("sieve", "put", source, "--name", "new", "--activate", "--no-wait", stdin=f'redirect "{target}";')
         self.assertRegex(self.send(self.lmtp(), source), "^250")
         eventually(lambda: re.search(r"used_messages\s+1\b", self.server.ctl("user", "show", target).stdout), "the redirected message")
 
