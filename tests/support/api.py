@@ -204,8 +204,14 @@ class Api:
         finally:
             c.close()
 
+    def has_logged_its_start(self) -> bool:
+        """The threads that answer requests start before the main thread logs `api.ready`."""
+        is_quiet = {**self.server.settings, **self.settings}.get("log_level") in ("warn", "error")
+        return is_quiet or "api.ready" in self.log()[self.process.log_start:]
+
     def wait_ready(self):
-        eventually(lambda: self.is_ready() or not self.process.alive(), lambda: f"the API to be ready\n{self.log()[-8000:]}")
+        eventually(lambda: (self.is_ready() and self.has_logged_its_start()) or not self.process.alive(),
+                   lambda: f"the API to be ready\n{self.log()[-8000:]}")
         if not self.process.alive():
             raise pillarbox.ServerError(f"the API has not become ready\n{self.log()[-8000:]}")
         return self
