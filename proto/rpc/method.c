@@ -57,6 +57,13 @@
 #define KEEPS_TABLES METHOD_TRAIT_KEEPS_TABLES
 #define KEEPS_ANSWERS METHOD_TRAIT_KEEPS_ANSWERS
 #define BULK METHOD_TRAIT_BULK
+#define FOR_NODE METHOD_TRAIT_FOR_NODE
+#define NEW_MAIL METHOD_TRAIT_NEW_MAIL
+#define EXPUNGES METHOD_TRAIT_EXPUNGES
+#define MESSAGES_ONLY METHOD_TRAIT_MESSAGES_ONLY
+#define SEARCHES METHOD_TRAIT_SEARCHES
+#define RETURNS_MAIL METHOD_TRAIT_RETURNS_MAIL
+#define PACED METHOD_TRAIT_PACED
 
 #define METHOD_ROW_WRITE(NAME, name, number, req, rep, callers, feature, traits)                                       \
     [number] = {METHOD_##NAME, #name, true, callers, traits, &pb__op_##name##__descriptor, rep},

@@ -24,7 +24,7 @@ enum method_caller {
     METHOD_CALLER_RELAY = 1 << 5,
 };
 
-/* Properties that let storage handle a method specially. Omitting a trait is safe, but may cost time or space. */
+/* Properties by which storage decides how to handle a method. Consider each of them for a new method. */
 enum method_trait {
     /* It concerns nodes and shards instead of mail, so a shard accepts it while a backup is restored into it. */
     METHOD_TRAIT_DURING_RESTORE = 1 << 0,
@@ -36,6 +36,20 @@ enum method_trait {
     METHOD_TRAIT_KEEPS_ANSWERS = 1 << 3,
     /* The write can access up to a thousand messages, so it may have to read many pages from disk. */
     METHOD_TRAIT_BULK = 1 << 4,
+    /* The read is answered by the node that its request names in the field `node`, instead of by a shard. */
+    METHOD_TRAIT_FOR_NODE = 1 << 5,
+    /* The write brings a new message or a part of one, whose compressed form is checked before it is proposed. */
+    METHOD_TRAIT_NEW_MAIL = 1 << 6,
+    /* The write can expunge messages, which are then kept for `undelete`. */
+    METHOD_TRAIT_EXPUNGES = 1 << 7,
+    /* The write changes nothing but messages, so its event can tell sessions that only one mailbox has changed. */
+    METHOD_TRAIT_MESSAGES_ONLY = 1 << 8,
+    /* The read examines many messages. Accounts take turns, and its time counts towards a busy account's limit. */
+    METHOD_TRAIT_SEARCHES = 1 << 9,
+    /* The read returns messages, whose bytes count towards a busy account's limit. */
+    METHOD_TRAIT_RETURNS_MAIL = 1 << 10,
+    /* The write comes from a mail program, and counts towards a busy account's limit. */
+    METHOD_TRAIT_PACED = 1 << 11,
 };
 
 struct ProtobufCMessageDescriptor;

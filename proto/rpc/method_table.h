@@ -33,7 +33,7 @@
     X(DIR_ACCOUNT_RESTORE, dir_account_restore, 15, OpDirAccountRestore, NONE, API, ACCOUNTS, KEEPS_TABLES)            \
     X(ACCOUNT_CREATE, account_create, 16, OpAccountCreate, NONE, API, NONE, 0)                                         \
     X(ACCOUNT_CREATE_MANY, account_create_many, 17, OpAccountCreateMany, NONE, API, NONE, 0)                           \
-    X(ACCOUNT_REMOVE, account_remove, 18, OpAccountRemove, NONE, API, NONE, 0)                                         \
+    X(ACCOUNT_REMOVE, account_remove, 18, OpAccountRemove, NONE, API, NONE, EXPUNGES)                                  \
     X(CREDENTIALS_SET, credentials_set, 19, OpCredentialsSet, NONE, FRONTEND | API, NONE, 0)                           \
     X(QUOTA_SET, quota_set, 20, OpQuotaSet, NONE, API, NONE, 0)                                                        \
     X(ACCOUNT_DISABLE, account_disable, 21, OpAccountDisable, NONE, API, LOGINS, 0)                                    \
@@ -50,7 +50,7 @@
     X(GRACE_SET, grace_set, 47, OpGraceSet, NONE, OPERATOR, NONE, 0)                                                   \
     X(MAILBOX_CREATE, mailbox_create, 32, OpMailboxCreate, RESULT(mailbox_create, OpMailboxCreateResult),              \
       FRONTEND | API | MX | RELAY, NONE, 0)                                                                            \
-    X(MAILBOX_DELETE, mailbox_delete, 33, OpMailboxDelete, NONE, FRONTEND, NONE, BULK)                                 \
+    X(MAILBOX_DELETE, mailbox_delete, 33, OpMailboxDelete, NONE, FRONTEND, NONE, BULK | EXPUNGES)                      \
     X(MAILBOX_RENAME, mailbox_rename, 34, OpMailboxRename, NONE, FRONTEND | API, NONE, 0)                              \
     X(MAILBOX_SUBSCRIBE, mailbox_subscribe, 35, OpMailboxSubscribe, NONE, FRONTEND | API, NONE, MINOR)                 \
     X(RECENT_CLAIM, recent_claim, 36, OpRecentClaim, RESULT(recent_claim, OpRecentClaimResult), FRONTEND, NONE, 0)     \
@@ -60,20 +60,23 @@
       FRONTEND | API, SHARES, 0)                                                                                       \
     X(REMOTE_SET, remote_set, 40, OpRemoteSet, RESULT(remote_set, OpRemoteSetResult), API, MIGRATION, 0)               \
     X(IMPORT_FOLDER, import_folder, 41, OpImportFolder, RESULT(import_folder, OpImportFolderResult), OPERATOR,         \
-      MIGRATION, MINOR)                                                                                                \
+      MIGRATION, MINOR | EXPUNGES)                                                                                     \
     X(IMPORT_MESSAGE, import_message, 42, OpImportMessage, RESULT(import_message, OpImportMessageResult), OPERATOR,    \
-      MIGRATION, MINOR)                                                                                                \
+      MIGRATION, MINOR | NEW_MAIL)                                                                                     \
     X(IMPORT_CHANGE, import_change, 43, OpImportChange, RESULT(import_change, OpImportChangeResult), OPERATOR,         \
       MIGRATION, MINOR)                                                                                                \
     X(NAMESPACE_SET, namespace_set, 44, OpNamespaceSet, NONE, API, NAMESPACES, 0)                                      \
     X(APP_PASSWORD_SET, app_password_set, 45, OpAppPasswordSet, NONE, API, APP_PASSWORDS, 0)                           \
     X(IMPORT_FILES, import_files, 46, OpImportFiles, NONE, OPERATOR, LATE_FILES, MINOR)                                \
-    X(DELIVER, deliver, 48, OpDeliver, RESULT(deliver, OpDeliverResult), FRONTEND | MX | RELAY, NONE, 0)               \
-    X(APPEND, append, 49, OpAppend, RESULT(append, OpAppendResult), FRONTEND, NONE, MINOR)                             \
-    X(STORE, store, 50, OpStore, RESULT(store, OpStoreResult), FRONTEND, NONE, BULK)                                   \
-    X(EXPUNGE, expunge, 51, OpExpunge, RESULT(expunge, OpExpungeResult), FRONTEND | API, NONE, BULK)                   \
-    X(COPY, copy, 52, OpCopy, RESULT(copy, OpCopyResult), FRONTEND, NONE, BULK)                                        \
-    X(MOVE, move, 53, OpMove, RESULT(copy, OpCopyResult), FRONTEND, NONE, BULK)                                        \
+    X(DELIVER, deliver, 48, OpDeliver, RESULT(deliver, OpDeliverResult), FRONTEND | MX | RELAY, NONE,                  \
+      NEW_MAIL | MESSAGES_ONLY)                                                                                        \
+    X(APPEND, append, 49, OpAppend, RESULT(append, OpAppendResult), FRONTEND, NONE,                                    \
+      MINOR | NEW_MAIL | EXPUNGES | MESSAGES_ONLY | PACED)                                                             \
+    X(STORE, store, 50, OpStore, RESULT(store, OpStoreResult), FRONTEND, NONE, BULK | MESSAGES_ONLY | PACED)           \
+    X(EXPUNGE, expunge, 51, OpExpunge, RESULT(expunge, OpExpungeResult), FRONTEND | API, NONE,                         \
+      BULK | EXPUNGES | MESSAGES_ONLY | PACED)                                                                         \
+    X(COPY, copy, 52, OpCopy, RESULT(copy, OpCopyResult), FRONTEND, NONE, BULK | MESSAGES_ONLY | PACED)                \
+    X(MOVE, move, 53, OpMove, RESULT(copy, OpCopyResult), FRONTEND, NONE, BULK | PACED)                                \
     X(HANDOFF_DONE, handoff_done, 54, OpHandoffDone, NONE, OPERATOR, NONE, 0)                                          \
     X(HANDOFF_RELEASE, handoff_release, 55, OpHandoffRelease, NONE, OPERATOR, NONE, 0)                                 \
     X(TENANT_SET, tenant_set, 56, OpTenantSet, NONE, API, TENANTS, KEEPS_TABLES)                                       \
@@ -85,9 +88,9 @@
       KEEPS_TABLES)                                                                                                    \
     X(STAGE_BEGIN, stage_begin, 64, OpStageBegin, RESULT(stage_begin, OpStageBeginResult), FRONTEND | MX | RELAY,      \
       NONE, MINOR)                                                                                                     \
-    X(STAGE_CHUNK, stage_chunk, 65, OpStageChunk, NONE, FRONTEND | MX | RELAY, NONE, MINOR)                            \
+    X(STAGE_CHUNK, stage_chunk, 65, OpStageChunk, NONE, FRONTEND | MX | RELAY, NONE, MINOR | NEW_MAIL)                 \
     X(STAGE_ABORT, stage_abort, 66, OpStageAbort, NONE, FRONTEND | MX | RELAY, NONE, 0)                                \
-    X(PURGE, purge, 67, OpPurge, NONE, OPERATOR, NONE, KEEPS_TABLES | KEEPS_ANSWERS | BULK)                            \
+    X(PURGE, purge, 67, OpPurge, NONE, OPERATOR, NONE, KEEPS_TABLES | KEEPS_ANSWERS | BULK | EXPUNGES)                 \
     X(SUMMARIZE, summarize, 68, OpSummarize, NONE, OPERATOR, NONE, 0)                                                  \
     X(ACCOUNT_FORWARD, account_forward, 69, OpAccountForward, NONE, OPERATOR, NONE, 0)                                 \
     X(ALIAS_STAGE, alias_stage, 71, OpAliasStage, RESULT(alias_stage, OpAliasStageResult), API, LARGE_LISTS,           \
@@ -100,7 +103,7 @@
       FRONTEND | API_SOME, CROSS_COPY, 0)                                                                              \
     X(CROSS_COPY_START, cross_copy_start, 75, OpCrossCopyStart, NONE, FRONTEND | API_SOME, CROSS_COPY, 0)              \
     X(CROSS_COPY_FINISH, cross_copy_finish, 76, OpCrossCopyFinish, RESULT(cross_copy_end, OpCrossCopyEndResult),       \
-      OPERATOR, NONE, 0)                                                                                               \
+      OPERATOR, NONE, EXPUNGES)                                                                                        \
     X(COPY_END, copy_end, 77, OpCopyEnd, RESULT(copy, OpCopyResult), FRONTEND, ATOMIC_COPY, BULK)                      \
     X(UNDELETE, undelete, 80, OpUndelete, RESULT(undelete, OpUndeleteResult), API, KEPT, 0)                            \
     X(KEPT_DROP, kept_drop, 81, OpKeptDrop, NONE, OPERATOR, NONE, 0)                                                   \
@@ -128,7 +131,7 @@
     X(WEBHOOK_REPORT, webhook_report, 110, OpWebhookReport, NONE, API, WEBHOOKS, MINOR | KEEPS_TABLES | KEEPS_ANSWERS) \
     X(WEBHOOK_SEND, webhook_send, 111, OpWebhookSend, RESULT(webhook_send, OpWebhookSendResult), API, WEBHOOKS,        \
       KEEPS_TABLES)                                                                                                    \
-    X(SEND, send, 112, OpSend, RESULT(send, OpSendResult), FRONTEND | API_SOME | MX | RELAY, QUEUE, 0)                 \
+    X(SEND, send, 112, OpSend, RESULT(send, OpSendResult), FRONTEND | API_SOME | MX | RELAY, QUEUE, NEW_MAIL)          \
     X(QUEUE_BEGIN, queue_begin, 113, OpQueueBegin, RESULT(queue_begin, OpQueueBeginResult), OPERATOR, NONE, 0)         \
     X(QUEUE_REPORT, queue_report, 114, OpQueueReport, RESULT(queue_report, OpQueueReportResult), FRONTEND | RELAY,     \
       QUEUE, 0)                                                                                                        \
@@ -146,7 +149,8 @@
     X(AUDIT_DROP, audit_drop, 122, OpAuditDrop, NONE, OPERATOR, NONE, KEEPS_TABLES | KEEPS_ANSWERS)                    \
     X(TRACE_ADD, trace_add, 123, OpTraceAdd, NONE, FRONTEND | MX, TRACE, KEEPS_TABLES | KEEPS_ANSWERS)                 \
     X(RESTORE, restore, 124, OpRestore, RESULT(restore, OpRestoreResult), OPERATOR, RESTORE, DURING_RESTORE | MINOR)   \
-    X(LATE_MAIL, late_mail, 125, OpLateMail, RESULT(late_mail, OpLateMailResult), OPERATOR, FAILOVER, MINOR)           \
+    X(LATE_MAIL, late_mail, 125, OpLateMail, RESULT(late_mail, OpLateMailResult), OPERATOR, FAILOVER,                  \
+      MINOR | NEW_MAIL)                                                                                                \
     X(UIDS_SKIP, uids_skip, 126, OpUidsSkip, RESULT(uids_skip, OpUidsSkipResult), OPERATOR, NONE, 0)
 
 #define METHOD_READ_LIST(X)                                                                                            \
@@ -178,8 +182,8 @@
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult, FRONTEND | API | MX | RELAY, NONE, 0)             \
     X(LOGIN, login, 146, ReadLogin, ReadLoginResult, FRONTEND | API, NONE, 0)                                          \
     X(REMOVED, removed, 147, ReadRemoved, ReadRemovedResult, API, NONE, 0)                                             \
-    X(INDEX_STATUS, index_status, 148, ReadIndexStatus, ReadIndexStatusResult, API, NONE, 0)                           \
-    X(INDEX_BUILD, index_build, 149, ReadIndexBuild, ReadIndexBuildResult, OPERATOR, NONE, 0)                          \
+    X(INDEX_STATUS, index_status, 148, ReadIndexStatus, ReadIndexStatusResult, API, NONE, FOR_NODE)                    \
+    X(INDEX_BUILD, index_build, 149, ReadIndexBuild, ReadIndexBuildResult, OPERATOR, NONE, FOR_NODE)                   \
     X(MOVES, moves, 150, ReadMoves, ReadMovesResult, API, NONE, 0)                                                     \
     X(SCRIPT_LIST, script_list, 151, ReadScriptList, ReadScriptListResult, FRONTEND | API, NONE, 0)                    \
     X(SCRIPT, script, 152, ReadScript, ReadScriptResult, FRONTEND | API | MX | RELAY, NONE, 0)                         \
@@ -191,10 +195,10 @@
     X(SELECT, select, 160, ReadSelect, ReadSelectResult, FRONTEND, NONE, 0)                                            \
     X(SYNC, sync, 161, ReadSync, ReadSyncResult, FRONTEND, NONE, 0)                                                    \
     X(VANISHED, vanished, 162, ReadVanished, ReadVanishedResult, FRONTEND, NONE, 0)                                    \
-    X(FETCH, fetch, 163, ReadFetch, ReadFetchResult, FRONTEND | API_SOME, NONE, 0)                                     \
-    X(BODY, body, 164, ReadBody, ReadBodyResult, FRONTEND, NONE, 0)                                                    \
-    X(SEARCH, search, 165, ReadSearch, ReadSearchResult, FRONTEND | RELAY, NONE, 0)                                    \
-    X(SORT_KEYS, sort_keys, 166, ReadSortKeys, ReadSortKeysResult, FRONTEND, SORT, 0)                                  \
+    X(FETCH, fetch, 163, ReadFetch, ReadFetchResult, FRONTEND | API_SOME, NONE, RETURNS_MAIL)                          \
+    X(BODY, body, 164, ReadBody, ReadBodyResult, FRONTEND, NONE, RETURNS_MAIL)                                         \
+    X(SEARCH, search, 165, ReadSearch, ReadSearchResult, FRONTEND | RELAY, NONE, SEARCHES)                             \
+    X(SORT_KEYS, sort_keys, 166, ReadSortKeys, ReadSortKeysResult, FRONTEND, SORT, SEARCHES)                           \
     X(DIGESTS, digests, 169, ReadDigests, ReadDigestsResult, API, LEAVERS, 0)                                          \
     X(KEPT, kept, 170, ReadKept, ReadKeptResult, API, NONE, 0)                                                         \
     X(CROSS_COPY, cross_copy, 171, ReadCrossCopy, ReadCrossCopyResult, FRONTEND | API, CROSS_COPY, 0)                  \
@@ -208,7 +212,7 @@
     X(WEBHOOK_DELIVERIES, webhook_deliveries, 181, ReadWebhookDeliveries, ReadWebhookDeliveriesResult, API, WEBHOOKS,  \
       0)                                                                                                               \
     X(TOKENS, tokens, 182, ReadTokens, ReadTokensResult, API, TOKENS, 0)                                               \
-    X(REPLICA, replica, 183, ReadReplica, ReadReplicaResult, API, NONE, 0)                                             \
+    X(REPLICA, replica, 183, ReadReplica, ReadReplicaResult, API, NONE, FOR_NODE)                                      \
     X(SESSIONS, sessions, 184, ReadSessions, ReadSessionsResult, FRONTEND, NONE, 0)                                    \
     X(SESSION_LIST, session_list, 185, ReadSessionList, ReadSessionListResult, API, NONE, 0)                           \
     X(SESSION_KICK, session_kick, 186, ReadSessionKick, ReadSessionKickResult, API, NONE, 0)                           \
@@ -218,23 +222,23 @@
     X(STATUS, status, 192, ReadStatus, ReadStatusResult, API, NONE, 0)                                                 \
     X(LOAD_REPORT, load_report, 194, ReadLoadReport, ReadLoadReportResult, OPERATOR, NONE, DURING_RESTORE)             \
     X(BALANCE, balance, 195, ReadBalance, ReadBalanceResult, API, PLANS, DURING_RESTORE)                               \
-    X(SCRUB, scrub, 196, ReadScrub, ReadScrubResult, API_SOME, NONE, 0)                                                \
+    X(SCRUB, scrub, 196, ReadScrub, ReadScrubResult, API_SOME, NONE, FOR_NODE)                                         \
     X(DAMAGE_NAMES, damage_names, 197, ReadDamageNames, ReadDamageNamesResult, API, NONE, 0)                           \
     X(AUDIT, audit, 198, ReadAudit, ReadAuditResult, API, AUDIT, 0)                                                    \
-    X(HISTORY, history, 199, ReadHistory, ReadHistoryResult, API, NONE, 0)                                             \
+    X(HISTORY, history, 199, ReadHistory, ReadHistoryResult, API, NONE, FOR_NODE)                                      \
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult, OPERATOR, NONE, 0)                          \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult, OPERATOR, NONE, 0)                              \
     X(BACKUP_FOLLOWER_LOG, backup_follower_log, 217, ReadBackupFollowerLog, ReadBackupFollowerLogResult, OPERATOR,     \
-      NONE, 0)                                                                                                         \
+      NONE, FOR_NODE)                                                                                                  \
     X(BACKUP_EFFECTS, backup_effects, 218, ReadBackupEffects, ReadBackupEffectsResult, OPERATOR, NONE, 0)              \
-    X(BACKUP_TRANSFER, backup_transfer, 219, ReadBackupTransfer, ReadBackupTransferResult, OPERATOR, NONE, 0)          \
-    X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult, OPERATOR, NONE, 0)                          \
+    X(BACKUP_TRANSFER, backup_transfer, 219, ReadBackupTransfer, ReadBackupTransferResult, OPERATOR, NONE, FOR_NODE)   \
+    X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult, OPERATOR, NONE, FOR_NODE)                   \
     X(FAILOVER, failover, 203, ReadFailover, ReadFailoverResult, OPERATOR, FAILOVER, DURING_RESTORE)                   \
     X(PROCESS_REPORT, process_report, 204, ReadProcessReport, ReadProcessReportResult, FRONTEND | API | MX | RELAY,    \
       NONE, 0)                                                                                                         \
-    X(HEALTH, health, 205, ReadHealth, ReadHealthResult, API, NONE, 0)                                                 \
+    X(HEALTH, health, 205, ReadHealth, ReadHealthResult, API, NONE, FOR_NODE)                                          \
     X(ORIGIN, origin, 206, ReadOrigin, ReadOriginResult, OPERATOR, OWNERSHIP, DURING_RESTORE)                          \
-    X(QUEUE_RELAYS, queue_relays, 207, ReadQueueRelays, ReadQueueRelaysResult, API, NONE, 0)                           \
+    X(QUEUE_RELAYS, queue_relays, 207, ReadQueueRelays, ReadQueueRelaysResult, API, NONE, FOR_NODE)                    \
     X(QUEUE_TAKE, queue_take, 208, ReadQueueTake, ReadQueueTakeResult, FRONTEND | RELAY, NONE, 0)                      \
     X(LIST_MEMBERS, list_members, 220, ReadListMembers, ReadListMembersResult, FRONTEND | API | RELAY, NONE, 0)        \
     X(LIST_PROGRESS, list_progress, 221, ReadListProgress, ReadListProgressResult, FRONTEND | RELAY, NONE, 0)          \

@@ -60,17 +60,11 @@ static enum err check_chunk(const Pb__OpStageChunk *chunk, struct slice attachme
     return check_blob(attachment, chunk->raw_bytes);
 }
 
-/* OpArriveEmail is not among them: what a shard has stored moves as it is, even if it is damaged. */
-static bool brings_new_mail(unsigned method)
-{
-    return method == METHOD_DELIVER || method == METHOD_APPEND || method == METHOD_SEND ||
-           method == METHOD_IMPORT_MESSAGE || method == METHOD_LATE_MAIL || method == METHOD_STAGE_CHUNK;
-}
-
+/* ARRIVE_EMAIL is not checked, because a message that a shard has stored must move even if it is damaged. */
 enum err storage_packed_check(unsigned method, struct slice request, struct slice attachment)
 {
     ProtobufCMessage *m;
-    if (!brings_new_mail(method) || storage_op_level(method, request) < LEVEL_PACKED) {
+    if (!method_has(method, METHOD_TRAIT_NEW_MAIL) || storage_op_level(method, request) < LEVEL_PACKED) {
         return OK;
     }
     SCOPED_ARENA(arena, OP_ARENA_BYTES);
@@ -87,7 +81,9 @@ enum err storage_packed_check(unsigned method, struct slice request, struct slic
         return check_mail(OP_MAIL_REQUEST((const Pb__OpLateMail *)op), attachment);
     case METHOD_SEND:
         return check_mail(OP_MAIL_REQUEST((const Pb__OpSend *)op), attachment);
-    default:
+    case METHOD_STAGE_CHUNK:
         return check_chunk(op, attachment);
+    default:
+        return ERR_UNSUPPORTED; /* Mail that cannot be checked is not stored. */
     }
 }

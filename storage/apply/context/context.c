@@ -344,13 +344,11 @@ enum err op_dedupe_find(struct op_context *ox, const struct op_account *owner, u
 
 /* --- the end --- */
 
-/* Only operations that change messages and nothing else are described, if they keep to one mailbox of the account. */
+/* Describes the change if the operation changes only messages, and only in one mailbox of the account. */
 static struct rpc_change change_of(const struct op_context *ox, const struct op_mailbox *m)
 {
-    unsigned method = ox->head.method;
-    bool plain = method == METHOD_STORE || method == METHOD_EXPUNGE || method == METHOD_APPEND ||
-                 method == METHOD_DELIVER || method == METHOD_COPY;
-    plain = plain && m->row.created_modseq != m->account->modseq; /* an outcome has made the mailbox */
+    bool plain = method_has(ox->head.method, METHOD_TRAIT_MESSAGES_ONLY);
+    plain = plain && m->row.created_modseq != m->account->modseq; /* A delivery can create its mailbox. */
     for (const struct op_mailbox *other = ox->mailboxes; other != NULL && plain; other = other->next) {
         plain = other == m || other->account != m->account || !other->dirty;
     }

@@ -19,24 +19,17 @@ void pace_queue_init(struct pace_queue *q, const struct busy_limits *limits)
 /* Returns BUSY_WORKS for a request that is never delayed. */
 static enum busy_work work_of(const struct rpc_head *request)
 {
-    switch (request->method) {
-    case METHOD_SEARCH:
-    case METHOD_SORT_KEYS:
+    if (method_has(request->method, METHOD_TRAIT_SEARCHES)) {
         return BUSY_SEARCH;
-    case METHOD_FETCH:
-    case METHOD_BODY:
-        return BUSY_READ;
-    case METHOD_STAGE_CHUNK:
-        return request->for_append ? BUSY_WRITE : BUSY_WORKS;
-    case METHOD_APPEND:
-    case METHOD_STORE:
-    case METHOD_EXPUNGE:
-    case METHOD_COPY:
-    case METHOD_MOVE:
-        return BUSY_WRITE;
-    default:
-        return BUSY_WORKS;
     }
+    if (method_has(request->method, METHOD_TRAIT_RETURNS_MAIL)) {
+        return BUSY_READ;
+    }
+    if (method_has(request->method, METHOD_TRAIT_PACED) ||
+        (request->method == METHOD_STAGE_CHUNK && request->for_append)) {
+        return BUSY_WRITE;
+    }
+    return BUSY_WORKS;
 }
 
 static uint64_t arrival_ms(const struct rpc_request *r)

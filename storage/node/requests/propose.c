@@ -115,16 +115,16 @@ static enum err check_bytes(const struct proposer *p, const struct rpc_request *
 #define RESULT_FIELD_HANDED_OFF 2
 #define RESULT_FIELD_PENDING_ID 5
 
-/* Whether what an operation expunges can be brought back (deploy/docs/adr/0007). Not above the disk watermark. */
+/* Whether the messages that an operation expunges are kept for `undelete` (deploy/docs/adr/0007). They are not kept
+ * while the disk is above its watermark. */
 static bool keeps_expunged(const struct proposer *p, unsigned method, struct slice op)
 {
     struct volume_stats v;
-    const unsigned level = node_table_level(p->cluster->table);
-    bool expunges = method == METHOD_EXPUNGE || method == METHOD_MAILBOX_DELETE || method == METHOD_PURGE ||
-                    method == METHOD_ACCOUNT_REMOVE || method == METHOD_IMPORT_FOLDER ||
-                    (method == METHOD_CROSS_COPY_FINISH && level >= LEVEL_KEEP_MOVED) ||
-                    (method == METHOD_APPEND && pb_has_field(op, APPEND_FIELD_REPLACE_UID));
-    if (!expunges || p->node->undelete_retention_ms == 0 || level < LEVEL_KEEP) {
+    if (!method_has(method, METHOD_TRAIT_EXPUNGES) || p->node->undelete_retention_ms == 0 ||
+        node_table_level(p->cluster->table) < (method == METHOD_CROSS_COPY_FINISH ? LEVEL_KEEP_MOVED : LEVEL_KEEP)) {
+        return false;
+    }
+    if (method == METHOD_APPEND && !pb_has_field(op, APPEND_FIELD_REPLACE_UID)) {
         return false;
     }
     volume_stats(p->node->volume, &v);

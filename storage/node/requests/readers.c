@@ -91,12 +91,6 @@ struct reader_thread {
     struct archive_reader archive;
 };
 
-/* Reads of many messages, which take turns by account and leave readers to the others. */
-static bool is_search(const struct rpc_request *r)
-{
-    return r->head.method == METHOD_SEARCH || r->head.method == METHOD_SORT_KEYS;
-}
-
 /* The methods that use the full-text index borrow it. */
 static enum err method_run(struct reader_thread *rd, const struct rpc_request *r, struct read_context *rc)
 {
@@ -316,13 +310,13 @@ static void *reader_take(void *owner)
     return r;
 }
 
-/* NULL: it waits in the common queue. */
+/* Returns the queue in which accounts take turns with such requests, or NULL if the request waits in the common one. */
 static struct account_queue *account_queue_for(struct readers *p, const struct rpc_request *r)
 {
     if (r->head.method == METHOD_STAGE_CHUNK) {
         return &p->chunks;
     }
-    return is_search(r) ? &p->searches : NULL;
+    return method_has(r->head.method, METHOD_TRAIT_SEARCHES) ? &p->searches : NULL;
 }
 
 /* This reader looks for work by itself. What it may not take now, an idle one may. */
@@ -345,7 +339,7 @@ static void reader_run(void *owner, void *memory, void *work)
     const struct account_id account = r->head.account; /* the request goes with its answer */
     struct account_queue *queue = account_queue_for(p, r);
     metric_add(&metric_queue, -1);
-    if (r->head.method == METHOD_FETCH || r->head.method == METHOD_BODY) {
+    if (method_has(r->head.method, METHOD_TRAIT_RETURNS_MAIL)) {
         spare_buffers_take(&p->spare_buffers, &rd->attach);
     }
     reader_handle(rd, r);

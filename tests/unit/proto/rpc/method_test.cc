@@ -67,6 +67,22 @@ TEST(Method, WritesAndReadsKeepToTheirRanges)
     }
 }
 
+/* Storage reads the field through the descriptor, so the compiler cannot check it. */
+TEST(Method, ARequestForANodeHasAFieldThatNamesTheNode)
+{
+    unsigned checked = 0;
+    for (unsigned n = 0; n <= METHOD_MAX; n++) {
+        if (method_has(n, METHOD_TRAIT_FOR_NODE)) {
+            const auto *field = protobuf_c_message_descriptor_get_field_by_name(method_info(n)->request, "node");
+            ASSERT_NE(nullptr, field) << method_info(n)->name;
+            EXPECT_EQ(PROTOBUF_C_TYPE_UINT64, field->type) << method_info(n)->name;
+            EXPECT_NE(PROTOBUF_C_LABEL_REPEATED, field->label) << method_info(n)->name;
+            checked++;
+        }
+    }
+    EXPECT_GT(checked, 0u);
+}
+
 TEST(Method, NumbersThatNobodyHasGiveNull)
 {
     EXPECT_EQ(nullptr, method_info(0));
