@@ -81,3 +81,35 @@ bool access_rules_allow(const struct access_rules *rules, uint32_t protocol, con
     return client == NULL || (access_list_has(rules->networks[ACCESS_PROVIDER], client) &&
                               access_list_has(rules->networks[ACCESS_CUSTOMER], client));
 }
+
+/* Two networks either nest or are disjoint. So if the lists have any address in common, they also have the address with
+ * which one of their networks is written. */
+static bool access_lists_overlap(const struct networks *lists, size_t n)
+{
+    for (const struct networks *list = lists; list < lists + n; list++) {
+        for (size_t i = 0; i < list->n; i++) {
+            size_t matches = 0;
+            while (matches < n && networks_have(&lists[matches], &list->list[i].address)) {
+                matches++;
+            }
+            if (matches == n) {
+                return true;
+            }
+        }
+    }
+    return n == 0;
+}
+
+bool access_rules_allow_somewhere(const struct access_rules *rules, uint32_t protocol, const char *networks)
+{
+    const char *const texts[] = {rules->networks[ACCESS_PROVIDER], rules->networks[ACCESS_CUSTOMER], networks};
+    struct networks lists[ACCESS_PARTIES + 1];
+    size_t n = 0;
+    SCOPED_BUF(why, ACCESS_WHY_BYTES_MAX);
+    for (size_t i = 0; i < ACCESS_PARTIES + 1; i++) {
+        if (texts[i] != NULL && texts[i][0] != '\0' && networks_parse(texts[i], &lists[n++], &why) != OK) {
+            return false;
+        }
+    }
+    return access_rules_allow(rules, protocol, NULL) && access_lists_overlap(lists, n);
+}

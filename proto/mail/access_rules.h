@@ -30,3 +30,6 @@ struct access_rules access_rules_combine(const Pb__Access *user, const Pb__Acces
 bool access_rules_have_networks(const struct access_rules *rules);
 /* Without a client, only the protocol is checked. A list that cannot be parsed allows no address. */
 bool access_rules_allow(const struct access_rules *rules, uint32_t protocol, const struct network_address *client);
+/* Returns whether the rules allow the protocol from at least one address in `networks`. An empty list has every
+ * address. */
+bool access_rules_allow_somewhere(const struct access_rules *rules, uint32_t protocol, const char *networks);

@@ -30,6 +30,22 @@ enum err dir_access_rules(const struct store *s, const char *user, struct arena 
     return OK;
 }
 
+enum err dir_access_answer(const struct store *s, const Pb__AccessQuestion *q, protobuf_c_boolean *out)
+{
+    struct network_address client;
+    struct access_rules rules;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    if (strlen(q->user) > DIR_ADDRESS_BYTES_MAX || (q->client.len != 0 && q->client.len != sizeof(client.b))) {
+        return ERR_INVAL;
+    }
+    if (q->client.len != 0) {
+        memcpy(client.b, q->client.data, sizeof(client.b));
+    }
+    TRY(dir_access_rules(s, q->user, &arena, &rules));
+    *out = access_rules_allow(&rules, q->protocol, q->client.len != 0 ? &client : NULL);
+    return OK;
+}
+
 enum err dir_access_summary(const struct store *s, const char *user, uint32_t *out_denied_protocols,
                             bool *out_has_networks)
 {

@@ -18,6 +18,17 @@ enum err dir_token_creators_count(const struct store *s, bool *out)
     return OK;
 }
 
+struct dir_token_person dir_token_person(const Pb__TokenState *state)
+{
+    if (state->creator != NULL) {
+        return (struct dir_token_person){state->creator->account, state->creator->address};
+    }
+    if (state->user != NULL && state->token->maker_account == state->user->account) {
+        return (struct dir_token_person){state->user, state->token->scope};
+    }
+    return (struct dir_token_person){state->mailbox, state->token->mailbox};
+}
+
 /* --- the rights that a token and a grant have in common --- */
 
 /* Appends each network of `inner` that lies within `outer`, with a comma before it. */

@@ -24,5 +24,15 @@ static inline const Pb__TokenState *dir_token_effective(const Pb__TokenState *st
     return state->narrowed != NULL ? state->narrowed : state;
 }
 
+/* The person whose access restrictions bind a token. `account` is NULL if there is no such person. */
+struct dir_token_person {
+    const Pb__TokenAccount *account;
+    const char *address;
+};
+
+/* Returns the token's creator, or else the user who has signed in. If an administrator has signed in as a user, the
+ * person is the administrator. */
+struct dir_token_person dir_token_person(const Pb__TokenState *state);
+
 /* Sets *out to whether the cluster's level limits tokens to their creators' rights. */
 MUST_CHECK enum err dir_token_creators_count(const struct store *s, bool *out);

@@ -197,6 +197,11 @@ class WithoutMajority(members_e2e.NodesCase):
                    "wrong secret": {"Authorization": "Bearer " + secret[:-2] + "ab"[secret[-2] == "a"] + secret[-1]},
                    "removed": token(name="removed"), "signed out": self.session(a, {"link": link("operator")}),
                    **{name: self.administrator(a, operator, name) for name in ("reset", "disabled", "demoted")}}
+        for name, networks, callers in ("near", "127.0.0.0/8", admitted), ("far", "192.0.2.0/24", refused):
+            callers[name] = self.administrator(a, operator, name)
+            made = a.client(None, callers[name]).post("/tokens", {"name": name, "role": "operator"})
+            callers[name + "'s token"] = {"Authorization": "Bearer " + made["token"]}
+            operator.put(f"/users/{name}@example.test/access", {"networks": networks})
         operator.delete("/tokens/" + next(t["id"] for t in operator.items("/tokens") if t["name"] == "removed"))
         a.client(None, refused["signed out"]).post("/logout")
         operator.patch("/users/reset@example.test", {"password": "another " + self.PASSWORD})
@@ -205,7 +210,7 @@ class WithoutMajority(members_e2e.NodesCase):
         refused["user"] = self.session(a, {"address": "demoted@example.test", "password": self.PASSWORD})
         refused["expired"] = token(expires="6s")
         expires = a.client(None, refused["expired"]).get("/me")["expires"]
-        self.spread(operator, "ann", "reset", "disabled")
+        self.spread(operator, "ann", "reset", "disabled", "near", "far")
 
         # One node hangs and one is gone. The API has been calling the one that hangs.
         hung, gone, survivor = self.nodes

@@ -316,6 +316,18 @@ class Creators(Case):
         made = self.token("domain", by=wide).made
         self.assertEqual((made["networks"], made["expires"]), (["127.0.0.1"], office.made["expires"]))
 
+    def test_an_invitation_works_while_its_creator_may_use_some_network(self):
+        access, token = f"/users/{self.ann}/access", self.created("tenant", self.tenant)
+        makers = self.sign_in(self.ann), token, self.token("tenant", by=token, networks=["127.0.0.1", "192.0.2.64/26"])
+        invitations = [self.invitation(by, self.user_add(f"new{n}@{self.domain}")) for n, by in enumerate(makers)]
+        for providers, customers, statuses in (("192.0.2.0/24", "", [200, 200, 200]),
+                                               ("192.0.2.0/24", "198.51.100.0/24", [401, 401, 401]),
+                                               ("192.0.2.0/24", "198.51.100.0/24,192.0.2.7", [200, 200, 401]),
+                                               ("192.0.2.70", "::/0", [200, 200, 200])):
+            self.operator.put(access, {"networks": providers})
+            self.operator.put(access, {"networks": customers, "customer": True})
+            self.assertEqual([self.stranger.call("POST", "/recovery/check", i).status for i in invitations], statuses, (providers, customers))
+
     def test_a_lower_role_narrows_the_token(self):
         other = self.order()
         token = self.created("operator")
@@ -420,6 +432,16 @@ class Creators(Case):
             self.appoint("tenant", self.tenant)
             answer = self.provider.call("DELETE", path)
             self.assertEqual((answer.status, answer.headers["X-Pillarbox-Affected-Tokens"]), (204, token.made["id"]))
+
+    def test_apply_and_the_removal_of_a_domain_name_the_tokens(self):
+        token = self.created("provider")
+        for users in [], [{"user": self.ann, "disabled": True}]:
+            plan = self.provider.post("/apply?dry_run=true&prune=true", {"tenant": self.tenant, "domains": [{"domain": self.domain}], "users": users})
+            self.assertIn(f"the token some ({token.made['id']})", str(plan["warnings"]))
+        self.assertEqual(self.alive(token), [True])
+        answer = self.provider.call("DELETE", f"/domains/{self.domain}?recursive=true")
+        self.assertEqual((answer.status, answer.headers["X-Pillarbox-Affected-Tokens"]), (204, token.made["id"]))
+        self.assert_suspended(token, "creator_removed")
 
 
 class Elsewhere(Case):

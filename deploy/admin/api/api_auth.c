@@ -14,12 +14,14 @@
 #include "proto/base/metrics.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "storage/directory/token_creator.h"
 
 #define ARENA_BYTES (64 * 1024)
 #define WHY_BYTES_MAX 1024
 
 METRIC_COUNTER(metric_token_suspended, "pillarbox_api_token_suspended_total",
-               "Number of API requests that were refused because the token's creator no longer has that access.");
+               "Number of API requests that were refused because the token is suspended, or its creator may not sign "
+               "in from the client's network.");
 
 struct api_auth {
     struct api_passwords *passwords;
@@ -30,7 +32,7 @@ struct api_auth {
 static enum err api_auth_start(struct api_auth *a, const struct config *c, struct backend *backend, struct buf *why)
 {
     arena_init(&a->arena, ARENA_BYTES);
-    metric_register(&metric_token_suspended); /* so that the alert rule sees the first refusal */
+    metric_register(&metric_token_suspended); /* The alert rule needs a 0 to notice the first refusal. */
     TRY(console_url(c, &a->arena, &a->console_url));
     return api_passwords_open(c, backend, &a->passwords, why);
 }
@@ -134,7 +136,7 @@ enum err api_identity_take(struct api_identity *id, const Pb__TokenState *given)
     TRY_ALLOC(login);
     id->login = login;
     id->bearer.token = state->token;
-    id->bearer.person = state->creator != NULL ? state->creator->address : state->token->mailbox;
+    id->bearer.person = dir_token_person(state).address;
     id->principal = (struct verb_principal){.role = verb_token_role(state->token),
                                             .scope = text_or_null(state->token->scope),
                                             .tenant = text_or_null(state->tenant),
@@ -173,7 +175,7 @@ static enum err secret_verify(struct verb *v, const struct api_auth_request *r, 
     return verb_token_verify(v, kind, secret, r->client_address, out);
 }
 
-/* Tells the client and the operator if a token was refused because of its creator. */
+/* If the token was refused because of its creator, this chooses the problem for the answer and logs the refusal. */
 static void creator_refusal_note(const struct verb *v, struct slice secret, struct api_identity *id)
 {
     char token[17];

@@ -1,26 +1,9 @@
 /* ReadAccess: whether logins are allowed, or whose restrictions have changed. ERR_LIMIT, ERR_INVAL. */
-#include "proto/base/scope.h"
 #include "storage/directory/access_settings.h"
 #include "storage/directory/settings.h"
 #include "storage/method/read.h"
 
 #define ACCESS_NAMES_MAX 500
-
-static enum err access_answer(const struct store *s, const Pb__AccessQuestion *q, protobuf_c_boolean *out)
-{
-    struct network_address client;
-    struct access_rules rules;
-    SCOPED_ARENA(arena, SIZE_MAX / 2);
-    if (strlen(q->user) > DIR_ADDRESS_BYTES_MAX || (q->client.len != 0 && q->client.len != sizeof(client.b))) {
-        return ERR_INVAL;
-    }
-    if (q->client.len != 0) {
-        memcpy(client.b, q->client.data, sizeof(client.b));
-    }
-    TRY(dir_access_rules(s, q->user, &arena, &rules));
-    *out = access_rules_allow(&rules, q->protocol, q->client.len != 0 ? &client : NULL);
-    return OK;
-}
 
 /* A caller that is far behind, or that has a version from before a restore, must check all its sessions. */
 static enum err access_list_changes(const struct read_context *rc, const struct store *s, uint64_t after_version,
@@ -61,7 +44,7 @@ static enum err access_run(struct read_context *rc, const ProtobufCMessage *requ
     answer.allowed = allowed;
     answer.changed = changed;
     for (; answer.n_allowed < req->n_questions; answer.n_allowed++) {
-        TRY(access_answer(&s, req->questions[answer.n_allowed], &allowed[answer.n_allowed]));
+        TRY(dir_access_answer(&s, req->questions[answer.n_allowed], &allowed[answer.n_allowed]));
     }
     if (req->n_questions == 0) {
         TRY(dir_setting_count(&s, PB__SETTING_KIND__SETTING_ACCESS, &count));

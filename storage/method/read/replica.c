@@ -1,6 +1,7 @@
 /* ReadReplica: an operator's token, or an account, as this node's replica has it. */
 #include "proto/schema/replica.pb-c.h"
 #include "storage/apply/restoring.h"
+#include "storage/directory/access_settings.h"
 #include "storage/directory/token_creator.h"
 #include "storage/method/account_answer.h"
 
@@ -23,6 +24,19 @@ static enum err operator_token_get(struct read_context *rc, uint64_t id, Pb__Tok
     return OK;
 }
 
+static enum err token_client_check(const struct store *s, const Pb__ReadReplica *req, Pb__ReadReplicaResult *io)
+{
+    const struct dir_token_person person = dir_token_person(io->token);
+    Pb__AccessQuestion question = PB__ACCESS_QUESTION__INIT;
+    if (person.account == NULL) {
+        return OK;
+    }
+    question.user = (char *)(uintptr_t)person.address;
+    question.protocol = LOGIN_CONSOLE;
+    question.client = req->client;
+    return dir_access_answer(s, &question, &io->client_allowed);
+}
+
 static enum err replica_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                             struct buf *attach)
 {
@@ -41,6 +55,9 @@ static enum err replica_run(struct read_context *rc, const ProtobufCMessage *req
     }
     if (e != ERR_MOVED) {
         TRY(store_optional(e));
+    }
+    if (answer.token != NULL) {
+        TRY(token_client_check(&s, req, &answer));
     }
     answer.applied = rc->applied;
     return pb_pack(&answer.base, meta);

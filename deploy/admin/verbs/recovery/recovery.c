@@ -45,7 +45,8 @@ static bool link_counts(const struct verb_recovery_user *u, const Pb__RecoveryLi
            link->version >= u64_max(c->since, u64_max(c->password_since, c->disabled_since));
 }
 
-/* Somebody who has stolen an administrator's rights must not keep the invitations made with them. ERR_AUTH. */
+/* A link works only while its creator could create it again. Otherwise an intruder would keep the invitations that were
+ * created with stolen rights. ERR_AUTH. */
 static enum err maker_check(struct verb *v, const struct verb_recovery_user *u, const Pb__RecoveryLink *link)
 {
     Pb__TokenAccount maker = PB__TOKEN_ACCOUNT__INIT;

@@ -107,12 +107,21 @@ enum err verb_password_confirm(struct verb *v, const char *param, const char *ad
     return verb_report(v, e, address);
 }
 
+const char *verb_bearer_person(const struct verb *v)
+{
+    const struct verb_bearer *bearer = verb_principal(v)->token;
+    if (bearer == NULL || bearer->person == NULL || bearer->person[0] == '\0') {
+        return NULL;
+    }
+    return bearer->person;
+}
+
 bool verb_bearer_is_user(const struct verb *v, const char *user)
 {
     const struct verb_principal *caller = verb_principal(v);
-    const struct verb_bearer *bearer = caller->token;
+    const char *person = verb_bearer_person(v);
     return (caller->role == ROLE_USER && strcmp(caller->scope, user) == 0) ||
-           (bearer != NULL && bearer->person != NULL && strcmp(bearer->person, user) == 0);
+           (person != NULL && strcmp(person, user) == 0);
 }
 
 enum err verb_diversion_guard(struct verb *v, const char *param)

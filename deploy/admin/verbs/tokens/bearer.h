@@ -21,17 +21,20 @@ const Pb__Token *verb_bearer_token(const struct verb *v);
 /* False for a token without the right `domain_moves`. The directory's entry must then compare the owners too, since
  * another request may come between a check and the write. */
 bool verb_may_move(const struct verb *v);
+/* Returns the address of the person whose session or token is calling, or NULL for ctl and independent tokens. */
+const char *verb_bearer_person(const struct verb *v);
 /* Returns true if the caller is this user: it has a token for the mailbox, or a session or token of that person. */
 bool verb_bearer_is_user(const struct verb *v, const char *user);
-/* Returns whether this token has that right. */
+/* Returns whether the token has the right `domain_moves`. */
 bool verb_token_may_move(const Pb__Token *t);
 
-/* Returns whether the caller has every right of this token or grant. Networks and lifetime count only between equal
- * roles. */
+/* Returns whether the caller has every right of this token or grant. Networks and lifetime are compared only if both
+ * have the same role. */
 bool verb_bearer_includes(const struct verb *v, const Pb__TokenState *other);
 
-/* Fails as verb_administrator_guard does before a change that passes on the mail of the user whose address is in
- * `param`. It passes for the user's own token, and for a name that is no address. */
+/* Call this before a change that could divert a user's mail, such as a forward or a script. It applies
+ * verb_administrator_guard to the address in `param`, unless the caller has the role `user` or `param` is no address.
+ */
 MUST_CHECK enum err verb_diversion_guard(struct verb *v, const char *param);
 /* Whoever can set a mailbox's password gets the role that it was granted. So this must pass before a user is changed.
  * ERR_PERM, which it reports: the user is an administrator with rights that the caller lacks. It passes if there is no

@@ -3,6 +3,7 @@
 #include "deploy/admin/verbs/calls/map_facts.h"
 #include "proto/schema/replica.pb-c.h"
 #include "storage/directory/token_creator.h"
+#include "storage/mailbox/pb.h"
 
 struct cluster_view {
     struct verb *verb;
@@ -15,7 +16,7 @@ static bool lacks_leader(const struct cluster_view *c, uint32_t shard)
     return shard < c->map->n_leaders && c->map->leaders[shard] == 0;
 }
 
-/* The answer of the replica that has applied most. NULL: no node that answers has a replica. */
+/* Returns the answer of the most up-to-date replica, or NULL if no node that answers has a replica. */
 static const Pb__ReadReplicaResult *latest_replica_read(const struct cluster_view *c, uint32_t shard,
                                                         Pb__ReadReplica *req)
 {
@@ -37,25 +38,20 @@ static const Pb__ReadReplicaResult *latest_replica_read(const struct cluster_vie
     return latest;
 }
 
-/* Returns the account of the session's user, or of the token's creator. NULL: the token belongs to no person. */
-static const Pb__TokenAccount *token_person(const Pb__TokenState *state)
+/* An older node does not answer the access question, so it cannot verify the token of a person with restrictions. */
+static bool person_is_shut_out(const Pb__ReadReplicaResult *directory)
 {
-    if (state->creator != NULL) {
-        return state->creator->account;
-    }
-    return state->mailbox;
+    const Pb__TokenAccount *person = dir_token_person(directory->token).account;
+    return person != NULL && (person->suspended || (person->restricted && !directory->client_allowed));
 }
 
 /* Only the person's shard knows whether the person is disabled, or has a new password, which ends a session. */
 static bool person_ends_token(const struct cluster_view *c, const Pb__TokenState *state)
 {
-    const Pb__TokenAccount *person = token_person(state);
+    const Pb__TokenAccount *person = dir_token_person(state).account;
     Pb__ReadReplica req = PB__READ_REPLICA__INIT;
     if (person == NULL) {
         return false;
-    }
-    if (person->suspended || person->console_denied) {
-        return true;
     }
     req.account = person->account;
     const Pb__ReadReplicaResult *r = latest_replica_read(c, person->shard, &req);
@@ -67,7 +63,7 @@ static bool person_ends_token(const struct cluster_view *c, const Pb__TokenState
 
 static bool leaders_can_verify(const struct cluster_view *c, const Pb__TokenState *state)
 {
-    const Pb__TokenAccount *person = token_person(state);
+    const Pb__TokenAccount *person = dir_token_person(state).account;
     return !lacks_leader(c, 0) && (person == NULL || !lacks_leader(c, person->shard));
 }
 
@@ -76,7 +72,9 @@ enum err verb_token_verify_leaderless(struct verb *v, Pb__TokenKind kind, struct
 {
     struct cluster_view c = {.verb = v};
     Pb__ReadReplica req = PB__READ_REPLICA__INIT;
+    const struct network_address address = verb_access_client(client);
     req.token = token_secret_id(secret);
+    req.client = pb_bytes(slice_make(address.b, sizeof(address.b)));
     if (req.token == 0 || verb_map(v, &c.map) != OK || verb_backend(v, &c.backend) != OK) {
         return ERR_UNAVAILABLE;
     }
@@ -86,7 +84,7 @@ enum err verb_token_verify_leaderless(struct verb *v, Pb__TokenKind kind, struct
     }
     const Pb__TokenState *state = dir_token_effective(r->token);
     if (!verb_token_matches(r->token->token, kind, secret, client) || !verb_token_allows_client(state->token, client) ||
-        verb_token_role(state->token) != ROLE_OPERATOR || leaders_can_verify(&c, state) ||
+        verb_token_role(state->token) != ROLE_OPERATOR || leaders_can_verify(&c, state) || person_is_shut_out(r) ||
         person_ends_token(&c, state)) {
         return ERR_UNAVAILABLE;
     }

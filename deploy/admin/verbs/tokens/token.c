@@ -5,12 +5,13 @@
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
+#include "deploy/admin/verbs/users/restrictions.h"
 #include "frontend/backend/access_check.h"
-#include "proto/base/networks.h"
 #include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/mail/login.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/token_creator.h"
 #include "storage/mailbox/pb.h"
 
@@ -125,6 +126,21 @@ static bool token_may_change(const Pb__TokenState *state, struct verb_link_user 
     return !state->token->read_only && dir_token_covers(state, &target);
 }
 
+/* ERR_AUTH: the person's access restrictions leave no address from which the token or grant can be used. */
+static enum err token_somewhere_check(struct verb *v, const Pb__TokenState *state)
+{
+    const struct dir_token_person person = dir_token_person(state);
+    struct access_rules rules;
+    if (person.account == NULL || !person.account->restricted) {
+        return OK;
+    }
+    TRY(verb_access_rules_read(v, person.address, mail_address_domain(person.address), &rules));
+    if (!access_rules_allow_somewhere(&rules, LOGIN_CONSOLE, dir_token_effective(state)->token->networks)) {
+        return ERR_AUTH;
+    }
+    return OK;
+}
+
 enum err verb_token_parent_check(struct verb *v, uint64_t id, struct verb_link_user user)
 {
     Pb__ReadTokens req = PB__READ_TOKENS__INIT;
@@ -135,13 +151,21 @@ enum err verb_token_parent_check(struct verb *v, uint64_t id, struct verb_link_u
         return ERR_AUTH;
     }
     const Pb__TokenState *parent = r->tokens[0];
-    if (parent->mailbox != NULL && (parent->mailbox->suspended || parent->mailbox->console_denied)) {
+    if (parent->mailbox != NULL && parent->mailbox->suspended) {
         return ERR_AUTH;
     }
     if (parent->narrowed != NULL && !token_may_change(parent->narrowed, user)) {
         return ERR_AUTH;
     }
-    return token_creator_check(v, parent);
+    TRY(token_creator_check(v, parent));
+    return token_somewhere_check(v, parent);
+}
+
+struct network_address verb_access_client(const char *client)
+{
+    struct network_address address = {{0}};
+    (void)!network_address_parse(slice_str(client), &address);
+    return address;
 }
 
 bool verb_token_allows_client(const Pb__Token *t, const char *client)
@@ -199,18 +223,17 @@ enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state)
     return token_named_users_check(v, state);
 }
 
-/* ERR_AUTH: the user's access restrictions refuse the console for this client. `account` may be NULL. */
-static enum err token_access_check(struct verb *v, const Pb__TokenAccount *account, const char *user,
-                                   const char *client)
+/* ERR_AUTH: the access restrictions of the token's person refuse the console for this client. */
+static enum err token_access_check(struct verb *v, const Pb__TokenState *state, const char *client)
 {
+    const struct dir_token_person person = dir_token_person(state);
     struct login_grant grant = {.protocol = LOGIN_CONSOLE};
-    struct network_address address = {{0}};
-    if (account == NULL || !account->restricted) {
+    if (person.account == NULL || !person.account->restricted) {
         return OK;
     }
-    (void)!network_address_parse(slice_str(client), &address); /* An unknown address is in no network. */
+    const struct network_address address = verb_access_client(client);
     memcpy(grant.client, address.b, sizeof(grant.client));
-    Pb__AccessQuestion question = access_question_of(user, &grant);
+    Pb__AccessQuestion question = access_question_of(person.address, &grant);
     Pb__ReadAccess req = PB__READ_ACCESS__INIT;
     const Pb__ReadAccessResult *r = NULL;
     req.questions = (Pb__AccessQuestion *[]){&question};
@@ -222,7 +245,7 @@ static enum err token_access_check(struct verb *v, const Pb__TokenAccount *accou
     return ERR_AUTH;
 }
 
-/* Leaves the reason for a refusal in the verb's code. */
+/* ERR_AUTH: the token is suspended, or its creator may not use this client's network. The verb's code says which. */
 static enum err token_creator_verify(struct verb *v, const Pb__TokenState *state, const char *client)
 {
     enum err e = token_creator_check(v, state);
@@ -232,26 +255,12 @@ static enum err token_creator_verify(struct verb *v, const Pb__TokenState *state
     TRY(e);
     e = ERR_AUTH;
     if (verb_token_allows_client(dir_token_effective(state)->token, client)) {
-        e = token_access_check(v, state->creator->account, state->creator->address, client);
+        e = token_access_check(v, state, client);
     }
     if (e == ERR_AUTH) {
         verb_code(v, VERB_TOKEN_RESTRICTED);
     }
     return e;
-}
-
-/* Checks the restrictions of the person behind the token. They are not those of the user whom an administrator has
- * signed in as. */
-static enum err token_person_verify(struct verb *v, const Pb__TokenState *state, const char *client)
-{
-    const Pb__Token *t = state->token;
-    if (state->creator != NULL) {
-        return token_creator_verify(v, state, client);
-    }
-    if (state->user != NULL && t->maker_account == state->user->account) {
-        return token_access_check(v, state->user, t->scope, client);
-    }
-    return token_access_check(v, state->mailbox, t->mailbox, client);
 }
 
 enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,
@@ -266,7 +275,11 @@ enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secr
     if (!verb_token_matches(state->token, kind, secret, client)) {
         return ERR_AUTH;
     }
-    TRY(token_person_verify(v, state, client));
+    if (state->creator != NULL) {
+        TRY(token_creator_verify(v, state, client));
+    } else {
+        TRY(token_access_check(v, state, client));
+    }
     TRY(token_named_users_check(v, state));
     *out = dir_token_effective(state);
     return OK;

@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/auth/credentials_token.h"
+#include "proto/base/networks.h"
 
 /* The codes that verb_token_verify leaves in the verb if it refuses a token because of the token's creator. */
 #define VERB_TOKEN_SUSPENDED "token_suspended"
@@ -16,7 +17,9 @@ enum verb_role verb_token_role(const Pb__Token *t);
 const char *verb_token_login(struct arena *a, const Pb__Token *t);
 /* Whether its role and its scope lie within the caller's. */
 bool verb_token_covered(const struct verb *v, const Pb__TokenState *state);
-/* Whether its networks have this IP address. */
+/* Returns the address by which access restrictions judge a client. It is `::` if the text is no IP address. */
+struct network_address verb_access_client(const char *client);
+/* Returns whether the token's networks include this IP address. */
 bool verb_token_allows_client(const Pb__Token *t, const char *client);
 /* Whether it is of this kind, has the secret, and counts from this client's address. */
 bool verb_token_matches(const Pb__Token *t, Pb__TokenKind kind, struct slice secret, const char *client);
@@ -27,15 +30,15 @@ bool verb_token_user_counts(const Pb__ReadAccountResult *user, uint64_t version)
 MUST_CHECK enum err verb_tokens_read(struct verb *v, const Pb__ReadTokens *req, const Pb__ReadTokensResult **out);
 /* Finds the token that the parameter `id` names. ERR_NOTFOUND, also if the caller does not cover it. */
 MUST_CHECK enum err verb_token_named(struct verb *v, Pb__TokenKind kind, const Pb__TokenState **out);
-/* Finds out whether and why the token is suspended. It costs a call if the token has a creator. */
+/* Sets *out to the reason why the token is suspended, if it is. This costs a call if the token has a creator. */
 MUST_CHECK enum err verb_token_suspension(struct verb *v, const Pb__TokenState *state, Pb__TokenSuspension *out);
 
 /* Finds the token of this kind that has the secret, and is valid from this client's address. *out has only the rights
- * that the token's creator still has. ERR_AUTH. */
+ * that the token's creator also has. ERR_AUTH. */
 MUST_CHECK enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,
                                       const Pb__TokenState **out);
-/* ERR_AUTH: the token is suspended, or its user is disabled, is suspended or has had a new password since. It costs a
- * call for each user that the token names. */
+/* ERR_AUTH: the token is suspended, or its user is disabled, is suspended or has a password that is newer than the
+ * token. This costs a call for each user that the token names. */
 MUST_CHECK enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state);
 /* As verb_token_user_counts, for a user who is read first. ERR_AUTH. */
 MUST_CHECK enum err verb_token_user_check(struct verb *v, const Pb__TokenAccount *user, uint64_t version);
@@ -46,7 +49,8 @@ struct verb_link_user {
     enum verb_role role;
 };
 /* Checks the bearer token or the grant with which such a link was created. `id` is not 0. ERR_AUTH: it has ended, is
- * suspended, or may no longer change that user. */
+ * suspended, may not change that user, or cannot be used from any network. The network of the link's holder does not
+ * count, because the holder is another person than the creator. */
 MUST_CHECK enum err verb_token_parent_check(struct verb *v, uint64_t id, struct verb_link_user user);
 /* A user's first token of this kind, by the stored address. *out is NULL if there is none. */
 MUST_CHECK enum err verb_token_find_of_user(struct verb *v, Pb__TokenKind kind, const char *address,

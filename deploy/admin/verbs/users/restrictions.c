@@ -4,8 +4,8 @@
 #include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/health/older_frontends.h"
 #include "deploy/admin/verbs/logins/options.h"
-#include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/tokens/rights.h"
+#include "deploy/admin/verbs/tokens/token.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -157,6 +157,16 @@ static const Pb__Access *access_of(const Pb__Setting *setting)
     return NULL;
 }
 
+enum err verb_access_rules_read(struct verb *v, const char *user, const char *domain, struct access_rules *out)
+{
+    Pb__Setting *own;
+    Pb__Setting *inherited;
+    TRY(verb_setting_get(v, ACCESS, user, &own));
+    TRY(verb_setting_get(v, ACCESS, domain, &inherited));
+    *out = access_rules_combine(access_of(own), access_of(inherited));
+    return OK;
+}
+
 static enum access_party access_party_of(const struct verb *v)
 {
     if (verb_is_scoped(v) || (verb_param_find(v->def, "customer") != NULL && verb_given(v, "customer"))) {
@@ -261,6 +271,20 @@ static void access_exceptions_apply(const struct verb_access_edit *edit, const c
     io->inherited_protocols &= ~(edit->allow | edit->deny);
 }
 
+enum err verb_access_lockout_guard(struct verb *v, const struct access_rules *after)
+{
+    const struct verb_bearer *bearer = verb_principal(v)->token;
+    const struct network_address client = verb_access_client(bearer->client);
+    if (access_rules_allow(after, LOGIN_CONSOLE, &client)) {
+        return OK;
+    }
+    verb_code(v, "locks_out");
+    return verb_fail(v, ERR_LOCKED, NULL,
+                     "this change would lock you out, because access restrictions would stop %s from signing in here "
+                     "from %s",
+                     verb_safe(&v->arena, bearer->person), bearer->client);
+}
+
 /* Returns the new restrictions if they are those of `name`, and else the stored ones. */
 static enum err access_after_change(struct verb *v, const Pb__Setting *changed, const char *name,
                                     const Pb__Access **out)
@@ -275,27 +299,19 @@ static enum err access_after_change(struct verb *v, const Pb__Setting *changed, 
     return OK;
 }
 
-/* Refuses a change after which the caller's own session or token would stop working. */
+/* Refuses a change of restrictions after which the caller's own session or token would stop working. */
 static enum err access_lockout_check(struct verb *v, const Pb__Setting *changed)
 {
-    const struct verb_bearer *bearer = verb_principal(v)->token;
+    const char *person = verb_bearer_person(v);
     const Pb__Access *user;
     const Pb__Access *domain;
-    struct network_address client = {{0}};
-    if (bearer == NULL || bearer->person == NULL || bearer->person[0] == '\0') {
+    if (person == NULL) {
         return OK;
     }
-    TRY(access_after_change(v, changed, bearer->person, &user));
-    TRY(access_after_change(v, changed, mail_address_domain(bearer->person), &domain));
+    TRY(access_after_change(v, changed, person, &user));
+    TRY(access_after_change(v, changed, mail_address_domain(person), &domain));
     const struct access_rules rules = access_rules_combine(user, domain);
-    (void)!network_address_parse(slice_str(bearer->client), &client); /* An unknown address is in no network. */
-    if (access_rules_allow(&rules, LOGIN_CONSOLE, &client)) {
-        return OK;
-    }
-    verb_code(v, "locks_out");
-    return verb_fail(v, ERR_LOCKED, NULL,
-                     "this change would lock you out, because %s could no longer sign in here from %s",
-                     verb_safe(&v->arena, bearer->person), bearer->client);
+    return verb_access_lockout_guard(v, &rules);
 }
 
 /* Applies the change to the stored setting. Returns ERR_EXISTS if the setting stays the same. */
