@@ -165,6 +165,28 @@ class Customers(api.ApiCase, Ways):
         session.delete(f"{self.route}?force=true")
         eventually(lambda: session.call("GET", "/me").status == 401, "the session to end")
 
+    def test_a_rename_does_not_lock_its_caller_out_without_force(self):
+        colleague, renamed = self.new_user(f"bob@{self.plan}"), f"new-{self.plan}"
+        self.customer.put(f"/administrators/{self.user}", {"role": "tenant"})
+        answer = self.api.client().call("POST", "/login", {"address": self.user, "password": self.password(self.user)})
+        session = self.api.client(headers={"Cookie": answer.headers["Set-Cookie"].split(";")[0], "X-Pillarbox-Console": "1"})
+        made = self.api.client(session.post("/tokens", {"name": "script", "role": "tenant", "scope": self.tenant})["token"])
+        for rule in {"protocols": "imap"}, {"networks": OFFICE}:
+            session.put(f"/domains/{self.free}/access", rule)
+            for caller in session, made:
+                refusals = [caller.post(f"/users/{self.user}/rename", {"to": f"ann@{self.free}"}, 409),
+                            caller.post(f"/domains/{self.plan}/rename", {"to": self.free}, 409)]
+                self.assertEqual([refusal["code"] for refusal in refusals], ["locks_out"] * 2)
+        session.post(f"/users/{colleague}/rename", {"to": f"bob@{self.free}", "no_alias": True})
+        self.provider.put(f"/domains/{renamed}", {"tenant": self.tenant, "pending": False, "no_dkim": True})
+        session.patch(self.route, {"networks": "127.0.0.0/8"})  # The user's own rule follows, and replaces the default.
+        made.post(f"/users/{self.user}/rename", {"to": f"ann@{self.free}", "no_alias": True})
+        made.post(f"/domains/{self.free}/rename", {"to": renamed})
+        made.post(f"/users/ann@{renamed}/rename", {"to": self.user})
+        made.delete(self.route)
+        made.post(f"/users/{self.user}/rename", {"to": f"anna@{renamed}", "force": True})
+        self.assertEqual(made.get("/me", 401)["code"], "token_restricted")
+
     def test_a_tenants_hold_is_shown_with_the_limits(self):
         limits = f"/users/{self.user}/limits"
         self.assertEqual((self.customer.get("/me")["tenant_held"], self.customer.get(limits).get("tenant_held")), (None, None))

@@ -36,7 +36,7 @@ function rulesOf({ name, rules }, party) {
 }
 
 /** The server refuses a change that would end the caller's session. The form then offers to make it anyway. */
-function lockoutConfirmation() {
+export function lockoutConfirmation() {
   const place = h('div', { class: 'optional' });
   return {
     place,

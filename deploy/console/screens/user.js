@@ -18,7 +18,7 @@ import { leaveButton } from './leave.js';
 import { addressesCard, foldersCard, settingsCard, userNotices, userStats } from './mail.js';
 import { invitationCard } from './recovery.js';
 import { lastLogin, nameButton, nameOf } from './person.js';
-import { restrictionsCard } from './restrictions.js';
+import { lockoutConfirmation, restrictionsCard } from './restrictions.js';
 import { rulesCards } from './rules.js';
 import { scriptsCard } from './scripts.js';
 import { secureButton } from './secure.js';
@@ -52,11 +52,14 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
       save: () => api.delete(`${route}/totp`),
     }, h('p', {}, rich('user.totp_off_effect', { address: text(address) }))),
 
-    rename: () => formDialog({
-      title: rich('user.rename_title', { address: text(address) }), submit: t('user.rename'), message: t('user.renamed'),
-      save: (values) => api.post(`${route}/rename`, { to: values.text('to'), no_alias: !values.flag('alias') }),
-      done: ({ to }) => location.replace(path`#/users/${to}`),
-    }, addressField('to', t('user.new_address'), { value: address }), checkbox('alias', t('user.keep_alias'), true)),
+    rename() {
+      const lockout = lockoutConfirmation();
+      return formDialog({
+        title: rich('user.rename_title', { address: text(address) }), submit: t('user.rename'), message: t('user.renamed'),
+        save: (values) => api.post(`${route}/rename`, { to: values.text('to'), no_alias: !values.flag('alias'), force: values.flag('force') }).catch(lockout.offer),
+        done: ({ to }) => location.replace(path`#/users/${to}`),
+      }, addressField('to', t('user.new_address'), { value: address }), checkbox('alias', t('user.keep_alias'), true), lockout.place);
+    },
 
     /** @param {import('./warnings.js').Warned} [effect] */
     toggle: (effect) => formDialog({

@@ -47,6 +47,14 @@ export const long = {
     await world.put(`/administrators/${boss}`, { role: 'tenant', scope: 'lockout' });
     await tab.signIn(boss, password);
     await tab.sees('Sign out');
+    await world.put('/domains/closed-lockout.example', { tenant: 'lockout', pending: false, no_dkim: true });
+    await world.put('/domains/closed-lockout.example/access', { networks: '192.0.2.0/24' });
+    await tab.go(`#/users/${boss}`);
+    await tab.expecting(409, async () => {
+      await tab.ask('Rename', 'Rename', { 'New address': 'boss@closed-lockout.example' });
+      await tab.sees('Lock me out anyway');
+    });
+    await tab.press('Cancel');
     await tab.go('#/domains/lockout.example/policies');
     await tab.expecting(409, async () => {
       await tab.ask('Change restrictions', 'Save', { Networks: '192.0.2.0/24' });

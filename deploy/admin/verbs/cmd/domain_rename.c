@@ -23,6 +23,7 @@
 #include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/leaver.h"
 #include "deploy/admin/verbs/users/rename.h"
+#include "deploy/admin/verbs/users/restrictions.h"
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
@@ -41,6 +42,7 @@ static const struct verb_param domain_rename_params[] = {
      "Whether a new domain stays in the state `pending` until a DNS record proves who owns it. This is the default if "
      "the old domain is pending or belongs to a tenant."},
     VERB_MOVE_PARAM("Allow a merge into a domain of another owner. That owner gets the users and all their mail."),
+    VERB_ACCESS_FORCE_PARAM,
     {NULL},
 };
 
@@ -226,7 +228,9 @@ static enum err names_check(struct verb *v, struct renaming *r)
                                              .name = r->old_domain,
                                              .new_name = r->new_domain,
                                              .move = r->move,
-                                             .keeps_name = r->names.keep_old};
+                                             .keeps_name = r->names.keep_old,
+                                             .merges = r->names.merges,
+                                             .force = verb_given(v, "force")};
     TRY(verb_transition_check(v, &r->transition));
     /* A customer's rename changes no other owner's alias domain, and none comes to lead to another customer. */
     if ((verb_is_scoped(v) && !r->names.keep_old) || leaves_tenant(r)) {
@@ -564,9 +568,9 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
     TRY(verb_rename_check_domain(v, r->old_domain));
     TRY(other_rename_check(v, r, r->old_domain, r->new_domain));
     TRY(other_rename_check(v, r, r->new_domain, r->old_domain));
-    TRY(names_check(v, r));
     TRY(anyone_decide(v, r));
-    r->transition.merges = r->names.merges = r->merges && !r->keeps_anyone;
+    r->names.merges = r->merges && !r->keeps_anyone;
+    TRY(names_check(v, r));
     TRY(rename_begin(v, r));
     r->begun = true;
     TRY(relayed_copy(v, r));

@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/rename.h"
+#include "deploy/admin/verbs/users/restrictions.h"
 #include "deploy/admin/verbs/verb.h"
 #include "proto/message/mail_address.h"
 
@@ -17,6 +18,7 @@ static const struct verb_param user_rename_params[] = {
     {"no_alias", PARAM_FLAG, PARAM_OPTION,
      "Do not keep the old address as an alias, so that its mail no longer reaches the user."},
     VERB_MOVE_PARAM("Allow a new address whose domain has another owner. That owner gets the user and all the mail."),
+    VERB_ACCESS_FORCE_PARAM,
     {NULL},
 };
 
@@ -84,8 +86,11 @@ static enum err user_rename(struct verb *v, struct user_rename_renaming *r)
     TRY(verb_name(v, verb_text(v, "address"), &from));
     TRY(verb_name(v, verb_text(v, "new_address"), &to));
     TRY(verb_rename_init(v, from, to, &r->names));
-    r->transition = (struct verb_transition){
-        .kind = TRANSITION_USER_RENAME, .name = r->names.from, .new_name = r->names.to, .param = "address"};
+    r->transition = (struct verb_transition){.kind = TRANSITION_USER_RENAME,
+                                             .name = r->names.from,
+                                             .new_name = r->names.to,
+                                             .param = "address",
+                                             .force = verb_given(v, "force")};
     TRY(directory_step(v, r));
     r->begun = true;
     TRY(verb_move_between(v, r->names.from, r->names.to, &r->transition.move));

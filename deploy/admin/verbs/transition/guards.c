@@ -1,5 +1,6 @@
 /* A provider's rule must not end by anything that the customer does. Each kind of setting says whether a replacement
- * evades it; this file finds the replacement that a transition causes. */
+ * evades it; this file finds the replacement that a transition causes. It also keeps callers from locking
+ * themselves out. */
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/list.h"
@@ -8,6 +9,7 @@
 #include "deploy/admin/verbs/sending/limit_use.h"
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/transition/steps.h"
+#include "deploy/admin/verbs/users/restrictions.h"
 #include "proto/base/clock.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
@@ -157,4 +159,26 @@ enum err guard_users_move(struct verb *v, const char *from, const char *to)
     return verb_fail(v, ERR_PERM, NULL,
                      "your provider has set the %s of %s, so only your provider can move its users to %s",
                      rule_title(v, k), verb_safe(&v->arena, from), verb_safe(&v->arena, to));
+}
+
+/* A user's own restrictions follow a rename. A domain's default follows only if the new domain has none yet. */
+enum err guard_caller_moves(struct verb *v, const struct verb_transition *t)
+{
+    const struct setting_kind *k = setting_kind_of(PB__SETTING_KIND__SETTING_ACCESS);
+    const bool of_domain = t->kind == TRANSITION_DOMAIN_RENAME;
+    const char *person = verb_bearer_person(v);
+    const char *domain = mail_address_domain(t->new_name);
+    struct access_rules after;
+    if (t->force || person == NULL || strcmp(t->name, of_domain ? mail_address_domain(person) : person) != 0) {
+        return OK;
+    }
+    if (of_domain && verb_transition_carries(t, k)) {
+        Pb__Setting *existing;
+        TRY(verb_setting_get(v, k->id, domain, &existing));
+        if (existing == NULL) {
+            return OK;
+        }
+    }
+    TRY(verb_access_rules_read(v, person, domain, &after));
+    return verb_access_lockout_guard(v, &after);
 }

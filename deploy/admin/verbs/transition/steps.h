@@ -12,6 +12,8 @@ MUST_CHECK enum err guard_users_leave(struct verb *v, const char *domain);
 MUST_CHECK enum err guard_domain_leaves(struct verb *v, const char *domain);
 /* Fails if a customer would free users from a rule of the provider by moving them between the two domains. */
 MUST_CHECK enum err guard_users_move(struct verb *v, const char *from, const char *to);
+/* Fails if the rename of a user or a domain would move the caller into a domain whose restrictions lock them out. */
+MUST_CHECK enum err guard_caller_moves(struct verb *v, const struct verb_transition *t);
 
 /* --- carried.c --- */
 

@@ -93,7 +93,8 @@ static enum err user_move_check(struct verb *v, struct verb_transition *t)
 static enum err user_rename_check(struct verb *v, struct verb_transition *t)
 {
     TRY(user_leaving_check(v, t));
-    return user_move_check(v, t);
+    TRY(user_move_check(v, t));
+    return guard_caller_moves(v, t);
 }
 
 /* The former tenant's lists must not follow the user to another tenant. */
@@ -314,7 +315,8 @@ static enum err domain_rename_check(struct verb *v, struct verb_transition *t)
     if (!t->keeps_name) {
         TRY(guard_domain_leaves(v, t->name));
     }
-    return guard_users_leave(v, t->name);
+    TRY(guard_users_leave(v, t->name));
+    return guard_caller_moves(v, t);
 }
 
 static enum err domain_rename_finish(struct verb *v, struct verb_transition *t)

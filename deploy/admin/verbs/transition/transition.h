@@ -32,6 +32,7 @@ struct verb_transition {
     bool keeps_name;  /* The old address or domain stays, as an alias. */
     bool merges;      /* The new domain has users of its own. */
     bool with_domain; /* The user is renamed or removed together with its domain. */
+    bool force;       /* The caller accepts being locked out by the new domain's access restrictions. */
 
     struct buf *saved;     /* The `begin` of a user's removal appends a packed UserDirectory to it. */
     struct slice restored; /* The packed UserDirectory that a restore returns. */
