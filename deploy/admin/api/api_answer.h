@@ -6,7 +6,7 @@
 #define API_JSON_TYPE "application/json"
 #define API_PROBLEM_TYPE "application/problem+json"
 #define API_ANSWER_BYTES_MAX (16 * 1024 * 1024)
-#define API_TOKEN_IDS_BYTES (50 * 18) /* Room for 50 ids with separators. */
+#define API_TOKEN_IDS_BYTES (50 * 18) /* Room for 50 token ids with separators. */
 
 /* X(name, status, code, meaning). A code never changes. Verbs have more exact ones of their own (verb_code). */
 #define API_PROBLEM_LIST(X)                                                                                            \

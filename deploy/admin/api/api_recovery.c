@@ -218,8 +218,8 @@ static enum err address_drop_edit(struct verb *v, Pb__Recovery *io, void *user)
     return OK;
 }
 
-/* An invitation may give the mailbox to another person. The recovery address goes before the tokens, because suspending
- * the token that has created this invitation ends the link. */
+/* An invitation may give the mailbox to another person. The recovery address is removed before the tokens are
+ * suspended, because one of them may have created this invitation, which then stops working. */
 static enum err former_holder_shut_out(struct verb *v, struct shown_link *s)
 {
     bool handover;
@@ -266,7 +266,7 @@ static enum err password_run(struct verb *v)
         return link_refuse(v);
     }
     TRY(e);
-    /* The password is set, so these steps cannot fail the request. The links and the address count no more. */
+    /* The password is set, so a failure of this cleanup must not fail the request. The old links are invalid anyway. */
     if (s.link->kind == LINK_INVITATION) {
         (void)!verb_transition_finish(
             v, &(struct verb_transition){.kind = TRANSITION_USER_HANDOVER, .name = s.of.user.name});

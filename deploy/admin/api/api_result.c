@@ -129,7 +129,7 @@ static void note_keep(struct buf *notes, const char *text)
     }
 }
 
-/* An id that does not fit is left out. */
+/* Appends a token's id to the list for X-Pillarbox-Affected-Tokens, unless the id is 0 or the list is full. */
 static void token_id_keep(char ids[API_TOKEN_IDS_BYTES], uint64_t id)
 {
     const size_t used = strlen(ids);

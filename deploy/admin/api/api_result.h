@@ -14,7 +14,7 @@ struct api_result {
     bool is_list;
     bool is_dry_run;                  /* The request has `dry_run`, so a DELETE is answered with a result too. */
     uint64_t queued;                  /* The sum over the notes of verb_warn_queued. */
-    char tokens[API_TOKEN_IDS_BYTES]; /* The ids in the notes of verb_warn_token. */
+    char tokens[API_TOKEN_IDS_BYTES]; /* The ids of the tokens that verb_warn_token has named. */
     uint64_t skip, limit;             /* as in struct api_params */
     uint64_t rows;                    /* that the verb has given */
 

@@ -95,7 +95,8 @@ void evaluate_refusals(const struct health_survey *s, struct findings *f)
     for (const struct health_process *p = s->processes; p < s->processes + s->n_processes; p++) {
         if (p->up && health_rises(p->report, FIGURE_TOKEN_SUSPENDED, EVALUATE_HOUR_S) > 0) {
             (void)finding_add(f, CHECK_TOKEN_SUSPENDED,
-                              "%s has refused a token whose creator no longer has that access, within the last hour.",
+                              "%s has refused a token within the last hour, because the token is suspended or its "
+                              "creator may not sign in from the client's network.",
                               p->title);
         }
         for (size_t i = 0; p->up && i < p->report->n_figures; i++) {

@@ -33,7 +33,7 @@ static enum err handover_lock_write(struct verb *v, const struct verb_user_row *
     return verb_call(v, user->shard, user->account, rpc_credentials_set(&op));
 }
 
-/* A mailbox that has a hash counts as used, so a repeated request is a handover too. */
+/* The password is replaced instead of removed, so that verb_handover_is_needed stays true for a repeated request. */
 enum err verb_handover_lock(struct verb *v, const struct verb_recovery_user *u, const Pb__RecoveryLink *link)
 {
     Pb__Credentials unknown = PB__CREDENTIALS__INIT;

@@ -11,7 +11,7 @@
 
 typedef enum err (*created_visit)(struct verb *v, const Pb__TokenState *state, void *user);
 
-/* Visits the account's bearer tokens, whatever the caller's scope. */
+/* Visits the bearer tokens that the account has created, whatever the caller's scope. */
 static enum err created_walk(struct verb *v, uint64_t creator, created_visit visit, void *user)
 {
     Pb__ReadTokens req = PB__READ_TOKENS__INIT;
@@ -105,7 +105,8 @@ static enum err role_end_visit(struct verb *v, const Pb__TokenState *state, void
     return OK;
 }
 
-/* Only an administrator has working tokens for anything but the own mailbox, so other users need no search. */
+/* Visits the tokens that an administrator has created. Other users are skipped, because their tokens work only for
+ * their own mailbox. */
 static enum err administrators_tokens_walk(struct verb *v, const char *user, created_visit visit)
 {
     const Pb__TokenState *grant;

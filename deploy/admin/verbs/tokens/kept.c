@@ -49,7 +49,7 @@ static enum err kept_token_distrust(struct verb *v, const Pb__UserDirectory *kep
     return OK;
 }
 
-/* A page omits the digests, so each token is read again by its id. */
+/* A page of tokens omits their digests, so each token is read again by its id. */
 static enum err tokens_of_kind_keep(struct verb *v, Pb__TokenKind kind, const char *user, Pb__UserDirectory *io)
 {
     Pb__ReadTokens req = PB__READ_TOKENS__INIT;
@@ -85,7 +85,8 @@ enum err verb_tokens_keep(struct verb *v, const char *user, Pb__UserDirectory *i
     return tokens_of_kind_keep(v, PB__TOKEN_KIND__TOKEN_BEARER, user, io);
 }
 
-/* ERR_PERM: the caller lacks some of the token's rights. ERR_INVAL, ERR_NOTFOUND: its scope no longer has the user. */
+/* ERR_PERM: the caller lacks some of the token's rights. ERR_INVAL, ERR_NOTFOUND: the user is outside the token's
+ * scope. */
 static enum err kept_token_restore(struct verb *v, const char *user, uint64_t tenant, Pb__Token t)
 {
     const Pb__Token *own = verb_bearer_token(v);

@@ -483,7 +483,7 @@ groups:
         expr: increase(pillarbox_api_token_suspended_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has refused a token whose creator no longer has that access"
+          summary: "{{ $labels.instance }} has refused a token that is suspended, or whose creator may not sign in from the client's network"
           description: Find the token in the list of tokens, or by its id in the log event api.token_suspended. If the program should keep working, run `pillarbox ctl token detach ID`. Otherwise, remove the token.
 
       - alert: PillarboxCertificateNotYetValid
