@@ -14,7 +14,6 @@
 #include "proto/base/metrics.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
-#include "storage/directory/token_creator.h"
 
 #define ARENA_BYTES (64 * 1024)
 #define WHY_BYTES_MAX 1024
@@ -136,7 +135,7 @@ enum err api_identity_take(struct api_identity *id, const Pb__TokenState *given)
     TRY_ALLOC(login);
     id->login = login;
     id->bearer.token = state->token;
-    id->bearer.person = dir_token_person(state).address;
+    id->bearer.person = verb_token_person(state);
     id->principal = (struct verb_principal){.role = verb_token_role(state->token),
                                             .scope = text_or_null(state->token->scope),
                                             .tenant = text_or_null(state->tenant),

@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/tokens/leaderless.h"
 
 #include "deploy/admin/verbs/calls/map_facts.h"
+#include "deploy/admin/verbs/tokens/restricted.h"
 #include "proto/schema/replica.pb-c.h"
 #include "storage/directory/token_creator.h"
 #include "storage/mailbox/pb.h"

@@ -5,7 +5,7 @@
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/account.h"
-#include "deploy/admin/verbs/users/restrictions.h"
+#include "deploy/admin/verbs/tokens/restricted.h"
 #include "frontend/backend/access_check.h"
 #include "proto/base/hex.h"
 #include "proto/base/minmax.h"
@@ -34,6 +34,11 @@ const char *verb_token_login(struct arena *a, const Pb__Token *t)
         return arena_printf(a, "link:%s", t->name);
     }
     return t->mailbox;
+}
+
+const char *verb_token_person(const Pb__TokenState *state)
+{
+    return dir_token_person(state).address;
 }
 
 bool verb_token_covered(const struct verb *v, const Pb__TokenState *state)
@@ -159,13 +164,6 @@ enum err verb_token_parent_check(struct verb *v, uint64_t id, struct verb_link_u
     }
     TRY(token_creator_check(v, parent));
     return token_somewhere_check(v, parent);
-}
-
-struct network_address verb_access_client(const char *client)
-{
-    struct network_address address = {{0}};
-    (void)!network_address_parse(slice_str(client), &address);
-    return address;
 }
 
 bool verb_token_allows_client(const Pb__Token *t, const char *client)

@@ -5,7 +5,6 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/verb.h"
 #include "frontend/auth/credentials_token.h"
-#include "proto/base/networks.h"
 
 /* The codes that verb_token_verify leaves in the verb if it refuses a token because of the token's creator. */
 #define VERB_TOKEN_SUSPENDED "token_suspended"
@@ -15,10 +14,10 @@ enum verb_role verb_token_role(const Pb__Token *t);
 /* Who acts by it, for the audit log: "token:NAME", a mailbox, or "link:" and the sign-in link's maker. NULL without
  * memory. */
 const char *verb_token_login(struct arena *a, const Pb__Token *t);
+/* Returns the address of the person whose access restrictions bind the token, or "". */
+const char *verb_token_person(const Pb__TokenState *state);
 /* Whether its role and its scope lie within the caller's. */
 bool verb_token_covered(const struct verb *v, const Pb__TokenState *state);
-/* Returns the address by which access restrictions judge a client. It is `::` if the text is no IP address. */
-struct network_address verb_access_client(const char *client);
 /* Returns whether the token's networks include this IP address. */
 bool verb_token_allows_client(const Pb__Token *t, const char *client);
 /* Whether it is of this kind, has the secret, and counts from this client's address. */

@@ -4,8 +4,9 @@
 #include "deploy/admin/verbs/context/role.h"
 #include "deploy/admin/verbs/health/older_frontends.h"
 #include "deploy/admin/verbs/logins/options.h"
+#include "deploy/admin/verbs/tokens/bearer.h"
+#include "deploy/admin/verbs/tokens/restricted.h"
 #include "deploy/admin/verbs/tokens/rights.h"
-#include "deploy/admin/verbs/tokens/token.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -157,16 +158,6 @@ static const Pb__Access *access_of(const Pb__Setting *setting)
     return NULL;
 }
 
-enum err verb_access_rules_read(struct verb *v, const char *user, const char *domain, struct access_rules *out)
-{
-    Pb__Setting *own;
-    Pb__Setting *inherited;
-    TRY(verb_setting_get(v, ACCESS, user, &own));
-    TRY(verb_setting_get(v, ACCESS, domain, &inherited));
-    *out = access_rules_combine(access_of(own), access_of(inherited));
-    return OK;
-}
-
 static enum access_party access_party_of(const struct verb *v)
 {
     if (verb_is_scoped(v) || (verb_param_find(v->def, "customer") != NULL && verb_given(v, "customer"))) {
@@ -269,20 +260,6 @@ static void access_exceptions_apply(const struct verb_access_edit *edit, const c
     }
     io->protocols = (io->protocols | edit->allow) & ~edit->deny;
     io->inherited_protocols &= ~(edit->allow | edit->deny);
-}
-
-enum err verb_access_lockout_guard(struct verb *v, const struct access_rules *after)
-{
-    const struct verb_bearer *bearer = verb_principal(v)->token;
-    const struct network_address client = verb_access_client(bearer->client);
-    if (access_rules_allow(after, LOGIN_CONSOLE, &client)) {
-        return OK;
-    }
-    verb_code(v, "locks_out");
-    return verb_fail(v, ERR_LOCKED, NULL,
-                     "this change would lock you out, because access restrictions would stop %s from signing in here "
-                     "from %s",
-                     verb_safe(&v->arena, bearer->person), bearer->client);
 }
 
 /* Returns the new restrictions if they are those of `name`, and else the stored ones. */

@@ -49,13 +49,6 @@ struct verb_access_edit {
 MUST_CHECK enum err verb_access_change(struct verb *v, const struct verb_setting_owner *owner,
                                        const struct verb_access_edit *edit);
 
-/* Reads the rules that apply to a user under the default of `domain`. They point into the arena. */
-MUST_CHECK enum err verb_access_rules_read(struct verb *v, const char *user, const char *domain,
-                                           struct access_rules *out);
-/* Fails with ERR_LOCKED if the rules `after` would lock the caller out. Call it only if verb_bearer_person finds a
- * person. */
-MUST_CHECK enum err verb_access_lockout_guard(struct verb *v, const struct access_rules *after);
-
 /* Returns the caller's rule in the setting, or an empty rule. The setting may be NULL. */
 const Pb__AccessRule *verb_access_own_rule(const struct verb *v, const Pb__Setting *setting);
 /* Fails if a process of the cluster would ignore restrictions. */
