@@ -23,20 +23,20 @@ enum setting_form {
 enum setting_read {
     SETTING_READ_NEVER = 1,
     SETTING_READ_BY_NAME,    /* The process may read one setting at a time, so that one call reveals little. */
-    SETTING_READ_BY_DOMAIN,  /* It may read only what applies to a domain, under the name "@domain". */
-    SETTING_READ_OWN_HOST,   /* It may read only the settings that are named after an MX frontend. */
-    SETTING_READ_WITH_NAMES, /* It may read one setting at a time, and list the names without the values. */
-    SETTING_READ_ALL,        /* It may also list the settings. */
+    SETTING_READ_BY_DOMAIN,  /* The process may only read a domain's value, as "@domain". */
+    SETTING_READ_OWN_HOST,   /* The process may only read settings named after an MX frontend. */
+    SETTING_READ_WITH_NAMES, /* As BY_NAME, and the process may list the names without values. */
+    SETTING_READ_ALL,        /* The process may read and list the settings. */
 };
 
 /* Which writes a process may make. Operators and the API may make all. */
 enum setting_write {
     SETTING_WRITE_NEVER = 1,
     SETTING_WRITE_FIRST,            /* The process may only create a setting that does not exist yet. */
-    SETTING_WRITE_PUT,              /* It may create and replace, but not remove. */
-    SETTING_WRITE_OWN_PROFILE,      /* It may create and replace the setting named PUBLIC_BY_FRONTENDS. */
-    SETTING_WRITE_COMPARED,         /* It may create and replace if it names the stored version. */
-    SETTING_WRITE_COMPARED_REMOVAL, /* It may create, replace and remove if it names the stored version. */
+    SETTING_WRITE_PUT,              /* The process may create and replace settings. */
+    SETTING_WRITE_OWN_PROFILE,      /* The process may write only the setting PUBLIC_BY_FRONTENDS. */
+    SETTING_WRITE_COMPARED,         /* As PUT, but the request must name the stored version. */
+    SETTING_WRITE_COMPARED_REMOVAL, /* As COMPARED, and the process may also remove settings. */
     SETTING_WRITE_ALL,
 };
 
@@ -45,10 +45,10 @@ struct setting_rights {
     enum setting_write write;
 };
 
-/* Whose requests may change the value. A transition may move or end any setting, whoever has asked for it. */
+/* The roles that may change the value. A transition may move or end any setting, regardless of the caller's role. */
 enum setting_editor {
-    SETTING_EDITOR_CUSTOMER = 1, /* Any role may, if its verb allows that role. */
-    SETTING_EDITOR_PROVIDER,     /* Only providers, operators and the server itself may. */
+    SETTING_EDITOR_CUSTOMER = 1, /* Every role that the setting's verb allows. */
+    SETTING_EDITOR_PROVIDER,     /* Only providers, operators and the server itself. */
 };
 
 /* How `apply` manages the setting. A unit test compares this with the tables of `apply`. */
@@ -93,17 +93,18 @@ enum setting_on_restore {
     SETTING_RESTORE_NEVER,
 };
 
-/* What happens when another person takes over. A new account never has a setting of its address's earlier account. */
+/* What happens to the setting when another person gets the user's mailbox or address. A new account never has a setting
+ * of its address's earlier account. */
 enum setting_on_new_holder {
     SETTING_HOLDER_KEPT = 1,
     SETTING_HOLDER_PERSONAL, /* The setting ends when an invitation gives the mailbox to another person. */
     SETTING_HOLDER_RELEASED, /* The setting ends when the mailbox is displaced from its address by an import. */
 };
 
-/* The mechanics of a kind. None of them grants a right. */
+/* Properties that affect how a kind is stored and read. None of them grants a right. */
 enum setting_trait {
     SETTING_WATCHED = 1 << 0,          /* The kind can also be listed in the order of its versions. */
-    SETTING_NEEDS_LEADER = 1 << 1,     /* Its absence refuses mail, so frontends do not believe a lagging replica. */
+    SETTING_NEEDS_LEADER = 1 << 1,     /* Mail is refused if it is missing, so only the leader may report that. */
     SETTING_NEEDS_PROOF = 1 << 2,      /* A pending domain's setting is hidden unless the request has `unproven`. */
     SETTING_UNAUDITED = 1 << 3,        /* Its writes are bookkeeping, and stay out of the audit log. */
     SETTING_INDEXES_LOGINS = 1 << 4,   /* Its values are in the index of login names. */

@@ -50,7 +50,7 @@ static enum err networks_append_within(const char *inner, const char *outer, str
     return OK;
 }
 
-/* Leaves `io` only the networks that the grant has too. ERR_NOTFOUND: they have none in common. */
+/* Reduces the networks of `io` to those that the grant also has. ERR_NOTFOUND: they have none in common. */
 static enum err token_networks_narrow(const Pb__Token *grant, struct arena *a, Pb__Token *io)
 {
     SCOPED_BUF(common, SIZE_MAX / 2);

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 
-/* An older node keeps none. */
+/* An older node keeps no removed accounts. */
 static enum err removed_page_read(struct verb *v, struct shard_id shard, const Pb__ReadRemoved *req,
                                   const Pb__ReadRemovedResult **out)
 {
@@ -16,7 +16,7 @@ static enum err removed_page_read(struct verb *v, struct shard_id shard, const P
     return e;
 }
 
-/* A customer has only what was removed while the domain was its own. */
+/* A customer sees only the accounts that were removed while it owned their domain. */
 static enum err kept_is_callers(struct verb *v, const Pb__RemovedAccount *a, bool *out)
 {
     const Pb__HostedDomain *domain;

@@ -3,7 +3,7 @@
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "deploy/admin/verbs/verb.h"
 
-/* A customer may send back what it has read. */
+/* A customer may repeat the hidden target that `journal show` returned. */
 static enum err journal_set_target_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (verb_is_scoped(v) && strcmp(text, VERB_JOURNAL_HIDDEN) == 0) {

@@ -67,7 +67,7 @@ static enum err limit_set_run(struct verb *v)
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
         const char *name = verb_limit_names[kind].field;
         uint64_t none;
-        if (verb_cleared(v, name) && verb_form(v) != FORM_DATA) { /* For ctl that is `limit remove`. */
+        if (verb_cleared(v, name) && verb_form(v) != FORM_DATA) { /* In ctl, `limit remove` clears a limit. */
             return limit_check(v, verb_param_find(v->def, name), "", &none);
         }
         pb__limit_value__init(&values[kind]);

@@ -1,5 +1,5 @@
-/* The name, the settings, the forward and the memberships come first, and the account last. So an account that lives
- * has all of them, and until then the command can be repeated. */
+/* The name, the settings, the forward and the memberships come first, and the account last. A restored account
+ * therefore has all of them, and an interrupted command can be repeated. */
 #include <inttypes.h>
 #include <stdio.h>
 

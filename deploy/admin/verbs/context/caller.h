@@ -51,7 +51,7 @@ struct verb_note {
     const char *subject; /* may be NULL */
     struct slice text;
     uint64_t queued; /* of verb_warn_queued */
-    uint64_t token;  /* of verb_warn_token */
+    uint64_t token;  /* The id that verb_warn_token was given. */
 };
 
 /* Of long work. It is reported at its beginning, after steps, and at its end. */

@@ -21,7 +21,7 @@ VERB_FORMAT(3) void verb_warn_on(struct verb *v, const char *subject, const char
 VERB_FORMAT(2) void verb_warn_plain(struct verb *v, const char *format, ...);
 /* As verb_warn_on, for recipients that a removal leaves in the queue. The API also returns their sum in a header. */
 VERB_FORMAT(4) void verb_warn_queued(struct verb *v, const char *subject, uint64_t queued, const char *format, ...);
-/* As verb_warn_on, for a token that stops working. The API also returns the tokens' ids in a header. */
+/* Warns that a token stops working. The API also returns the tokens' ids in a header. */
 VERB_FORMAT(4) void verb_warn_token(struct verb *v, const char *subject, uint64_t token, const char *format, ...);
 /* The same three for failures. */
 VERB_FORMAT(4) enum err verb_fail(struct verb *v, enum err e, const char *param, const char *format, ...);

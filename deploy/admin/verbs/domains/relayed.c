@@ -10,7 +10,7 @@
 
 #define ADDRESS_BYTES_MAX 512
 #define KIND PB__SETTING_KIND__SETTING_RECIPIENTS
-#define BUCKET_NAMES_BYTES_MAX (SETTING_BYTES_MAX - 512) /* the rest is for the setting's own name */
+#define BUCKET_NAMES_BYTES_MAX (SETTING_BYTES_MAX - 512) /* Leaves room for the setting's name. */
 
 /* --- the domain --- */
 

@@ -10,7 +10,7 @@ struct verb_script_places {
     size_t n;
 };
 
-/* Where a script can pass mail on, together with the scripts that it includes. */
+/* The places to which a script and the scripts that it includes can pass mail on. */
 struct verb_script_sends {
     struct verb_script_places to;   /* Addresses. */
     struct verb_script_places into; /* Names of folders that may be other users'. */

@@ -1,4 +1,4 @@
-/* Does to the settings of a user or a domain what their descriptors say. */
+/* Copies, ends, saves and restores the settings of a user or a domain, as their descriptors specify. */
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/aliases/alias.h"
@@ -111,7 +111,7 @@ static enum err users_ending_visit(struct verb *v, const Pb__Setting *setting, v
     return store_optional(user_setting_end(v, setting->name, setting_kind_of(setting->kind)));
 }
 
-/* At the end it waits until no frontend has an ended setting in its cache. */
+/* Returns only when no frontend can have an ended setting in its cache. */
 enum err carried_end_of_domain(struct verb *v, const struct verb_transition *t)
 {
     struct users_ending ending = {.domain = t->name};
@@ -226,8 +226,9 @@ enum err carried_pin(struct verb *v, Pb__UserDirectory *io)
     return addresses_pin(v, rights, io);
 }
 
-/* Sets *out to what the pin means today, or to NULL. If a whole domain was removed and has been added again, the
- * address of a removed colleague stays as long as nobody has it, because that colleague may be the next to be restored.
+/* Sets *out to the current form of the pinned address, or to NULL. If a whole domain was removed and has been added
+ * again, the address of a removed colleague stays as long as nobody has it, because that colleague may be the next to
+ * be restored.
  */
 static enum err pinned_address_find(struct verb *v, const Pb__UserDirectory *saved, const Pb__AccountPointer *pin,
                                     const char **out)

@@ -1,6 +1,5 @@
-/* A provider's rule must not end by anything that the customer does. Each kind of setting says whether a replacement
- * evades it; this file finds the replacement that a transition causes. It also keeps callers from locking
- * themselves out. */
+/* No request of a customer may end a rule of the provider. Each kind of setting says whether a replacement evades it;
+ * this file finds the replacement that a transition causes. It also keeps callers from locking themselves out. */
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/list.h"
@@ -111,7 +110,7 @@ static enum err guard_user_hold(struct verb *v, const char *param, const Pb__Res
                      verb_safe(&v->arena, user->name));
 }
 
-/* A new user with the same address would have neither the hold nor the user's own rules. */
+/* A customer could evade a hold or a rule by freeing the user's address and creating a new user with it. */
 enum err guard_user_leaves(struct verb *v, const char *param, const char *address)
 {
     const Pb__ResolvedTarget *user = NULL;

@@ -80,7 +80,7 @@ enum err verb_memberships_is_own(struct verb *v, const struct verb_memberships *
 
 /* --- the search --- */
 
-/* The user's own forward goes and comes back with the account. */
+/* The user's own forward is removed and restored together with the account. */
 static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, void *user)
 {
     struct verb_memberships *s = user;

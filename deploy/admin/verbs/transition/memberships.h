@@ -1,5 +1,5 @@
-/* Finds the aliases and forwards that have an address among their targets, and takes the address off them. Only those
- * count whose domain has the same owner as the address, and which the request does not declare itself. The functions
+/* Finds the aliases and forwards that have an address among their targets, and takes the address off them. An alias is
+ * ignored if its domain has another owner than the address, or if the request declares that alias itself. The functions
  * reset the arena, unless they say otherwise. */
 #pragma once
 

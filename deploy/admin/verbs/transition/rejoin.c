@@ -20,8 +20,8 @@
 struct recording {
     struct arena *arena;
     size_t bytes_left;
-    struct buf memberships; /* A pointer for each. */
-    struct buf grants;      /* A pointer for each. */
+    struct buf memberships; /* Pointers to Pb__EndedMembership. */
+    struct buf grants;      /* Pointers to Pb__EndedGrant. */
     bool incomplete;
 };
 

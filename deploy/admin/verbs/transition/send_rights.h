@@ -12,7 +12,7 @@
 typedef enum err (*verb_send_holder_visit)(struct verb *v, const char *holder, const char *address, void *user);
 MUST_CHECK enum err verb_send_rights_visit(struct verb *v, const char *address, verb_send_holder_visit visit,
                                            void *user);
-/* Ends the rights of those users. */
+/* Ends all rights of other users to send from the address. */
 MUST_CHECK enum err verb_send_rights_end(struct verb *v, const char *address);
 /* Gives a user the right again. */
 MUST_CHECK enum err verb_send_rights_return(struct verb *v, const char *holder, const char *address);
@@ -21,6 +21,6 @@ MUST_CHECK enum err verb_send_rights_return(struct verb *v, const char *holder, 
 MUST_CHECK enum err verb_send_rights_cut(struct verb *v, const char *domain, uint64_t keeper);
 /* Ends the user's rights for domains that the user's present tenant does not own, with a warning. */
 MUST_CHECK enum err verb_send_rights_confine(struct verb *v, const char *user);
-/* Does the same to a saved setting, in memory. */
+/* Removes the rights for other owners' domains from a saved setting, in memory. */
 MUST_CHECK enum err verb_send_rights_confine_saved(struct verb *v, const char *user, Pb__Setting *io,
                                                    bool *out_any_left);

@@ -262,8 +262,9 @@ static enum err inherited_redirects_suspend(struct verb *v, const struct verb_tr
     return verb_left_address_end(v, s->user);
 }
 
-/* What names a free address was either prepared for its new holder, or left by an earlier one. It is ended only if a
- * removed account shows that there was an earlier one. That question goes to every shard, so it is asked last. */
+/* An alias or a right that names a free address was either prepared for the new holder, or left by an earlier holder.
+ * It is ended only if a removed account shows that there was an earlier holder. That question goes to every shard, so
+ * it is asked last. */
 static enum err new_holder_begin(struct verb *v, struct verb_transition *t)
 {
     SCOPED_MEMBERSHIPS(s);

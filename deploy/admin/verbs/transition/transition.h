@@ -1,5 +1,5 @@
 /* Every command that renames, moves, removes, restores or reassigns a user, an alias or a domain goes through these
- * functions. They do to each setting what its descriptor says (proto/settings/setting_kind.h), and they end the
+ * functions. They treat each setting as its descriptor specifies (proto/settings/setting_kind.h), and they end the
  * memberships and rights to send that name the old address. They report their refusals, and leave the caller's arena
  * alone. */
 #pragma once
@@ -55,7 +55,7 @@ MUST_CHECK enum err verb_transition_finish(struct verb *v, struct verb_transitio
 MUST_CHECK enum err verb_transition_free_alias(struct verb *v, const char *address);
 /* Runs `begin` of a new holder. `account` is 0 if that is an alias. */
 MUST_CHECK enum err verb_transition_take_address(struct verb *v, const char *address, uint64_t account);
-/* Does the same for an alias that has just been stored, unless it had targets before or is a user's forward. */
+/* Runs `begin` of a new holder for an alias that has just been stored, unless it had targets before or is a forward. */
 MUST_CHECK enum err verb_transition_alias_stored(struct verb *v, const char *address, size_t old_targets);
 /* Call this before an account is created for a name that the directory has already. It returns ERR_EXISTS if the name
  * has a forward, settings or tokens, which an interrupted removal has left and a new user must not get. `expected` is a

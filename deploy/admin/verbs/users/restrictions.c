@@ -109,7 +109,7 @@ static struct verb_texts access_protocol_names(uint32_t protocols, char *room[AC
     return names;
 }
 
-/* Returns NULL without memory. */
+/* Returns NULL if memory runs out. */
 static const char *access_protocol_list(struct verb *v, uint32_t protocols)
 {
     char *room[ACCESS_PROTOCOLS_MAX];

@@ -12,7 +12,7 @@ struct verb_secure {
     Pb__SuspendedItem__Reason reason;
     bool dry_run;
     bool first_pass;
-    bool external;                /* Another server lets the user in, whatever is stored here. */
+    bool external;                /* An external service authenticates the user. */
     Pb__Credentials *credentials; /* The new password, outside the arena. NULL: the user gets none. */
     size_t found;                 /* The number of things that this pass has ended. */
 };

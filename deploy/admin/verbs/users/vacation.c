@@ -106,7 +106,7 @@ static const char *vacation_words(struct verb *v, const Pb__Vacation *x)
                         x->from_s, x->until_s, strlen(x->subject) + strlen(x->text));
 }
 
-/* The user's words remain as long as the text, or a subject that is not empty, is the one that the user has written. */
+/* The reply counts as written by the user until both its text and a non-empty subject have been replaced. */
 static bool vacation_is_by_user(struct verb *v, const char *user, const Pb__Vacation *old, const Pb__Vacation *made)
 {
     const bool same_subject = strcmp(old->subject, made->subject) == 0;
