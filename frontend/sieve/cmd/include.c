@@ -77,6 +77,18 @@ static const struct sieve_script *include_recall(const struct sieve_call *call, 
     return NULL;
 }
 
+/* A personal script acts for its owner, also if a global script includes it. */
+static enum err include_eval(struct sieve_call *call, const struct sieve_script *script)
+{
+    const bool in_owners_script = call->eval->in_owners_script;
+    if (script->location == SIEVE_PERSONAL) {
+        TRY(sieve_owners_script_enter(call->eval));
+    }
+    const enum err e = sieve_eval_script(sieve_machine_of(call), script, call);
+    call->eval->in_owners_script = in_owners_script;
+    return e;
+}
+
 static enum err include_fetched(struct sieve_call *call)
 {
     struct sieve_machine *machine = sieve_machine_of(call);
@@ -96,7 +108,7 @@ static enum err include_fetched(struct sieve_call *call)
     struct sieve_included *kept = arena_dup(call->eval->arena, &fetched, sizeof(fetched));
     TRY_ALLOC(kept);
     machine->included = kept;
-    return sieve_eval_script(machine, &kept->script, call);
+    return include_eval(call, &kept->script);
 }
 
 static enum err include_run(struct sieve_call *call)
@@ -119,7 +131,7 @@ static enum err include_run(struct sieve_call *call)
         return sieve_fail(call, "scripts include each other more than %d deep", NESTED_SCRIPTS_MAX);
     }
     if (known != NULL) {
-        return sieve_eval_script(sieve_machine_of(call), known, call);
+        return include_eval(call, known);
     }
     if (n_others >= INCLUDED_SCRIPTS_MAX) {
         return sieve_fail(call, "more than %d scripts are included", INCLUDED_SCRIPTS_MAX);

@@ -97,6 +97,8 @@ void sieve_eval_locate_error(struct sieve_machine *machine, uint32_t line, uint3
 
 /* sieve_call.c */
 void sieve_states_fini(struct sieve_machine *machine);
+/* Notes that one of the owner's scripts begins, so that its actions and header fields count as the owner's. */
+MUST_CHECK enum err sieve_owners_script_enter(struct sieve_eval *eval);
 /* Brings eval->header up to date. */
 MUST_CHECK enum err sieve_header_settle(struct sieve_eval *eval);
 

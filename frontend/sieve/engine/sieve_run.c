@@ -76,8 +76,22 @@ static enum err vacation_link_run(struct sieve_machine *machine, const struct si
     return OK;
 }
 
+enum err sieve_owners_script_enter(struct sieve_eval *eval)
+{
+    if (!eval->in_owners_script && !eval->owner_added_fields) {
+        TRY(sieve_header_settle(eval));
+        eval->header_before_owner = eval->header;
+    }
+    eval->in_owners_script = true;
+    return OK;
+}
+
 static enum err link_run(struct sieve_machine *machine, const struct sieve_script *script)
 {
+    machine->eval.in_owners_script = false;
+    if (script->location == SIEVE_PERSONAL) {
+        TRY(sieve_owners_script_enter(&machine->eval));
+    }
     if (script->location == SIEVE_VACATION) {
         return vacation_link_run(machine, script);
     }
@@ -90,10 +104,6 @@ static void chain_run(struct sieve_machine *machine)
     for (uint32_t i = 0; i < job->n_scripts && machine->decision.keeps; i++) {
         struct sieve_decision before = machine->decision;
         struct slice header = machine->eval.header;
-        machine->eval.in_owners_script = job->scripts[i].location == SIEVE_PERSONAL;
-        if (machine->eval.in_owners_script) {
-            machine->eval.header_before_owner = header;
-        }
         enum err err = link_run(machine, &job->scripts[i]);
         if (err != OK) {
             sieve_eval_locate_error(machine, 1, 1, err);
