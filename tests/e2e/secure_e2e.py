@@ -466,12 +466,44 @@ class Suspended(Case):
         self.activate("own")
         self.assertEqual(self.confirm(items["main"], want=409)["code"], "other_script")
         self.server.ctl("sieve", "deactivate", self.ann)
-        self.assertEqual(self.confirm(items["sent"], want=403)["code"], "imapsieve")
-        self.server.ctl("suspended", "confirm", self.ann, items.pop("sent")["id"])
+        sent = f"{self.at}/suspended/{items.pop('sent')['id']}/confirm"
+        for stranger in self.token("user", eve), self.token("tenant", self.order()[0]):
+            stranger.post(sent, {}, (403, 404))
+        self.token("user", self.ann).post(sent, {}, (200, 204))
         for item in items.values():
             self.confirm(item)
         self.assertEqual((self.shares(), self.redirects(), self.admin.get(f"{self.at}/forward")), before)
         self.assertEqual(self.suspended(), {})
+
+    def test_a_script_that_a_global_script_includes_is_renamed_until_it_is_confirmed(self):
+        eve = self.user_add(f"eve@{self.domain}")
+        for name, text in ("before", 'include :global "hook";'), ("hook", 'include :personal :optional "mine";'):
+            self.server.ctl("sieve", "put", self.domain, "--name", name, "--no-wait", stdin='require "include";' + text)
+        self.script("mine", f'require "copy"; redirect :copy "{eve}";')
+        self.activate("mine")
+        self.wire_imap(self.ann).must(f'SETMETADATA Sent ({ENTRY} "mine")')
+        before = self.redirects()
+
+        self.admin.post(f"{self.at}/secure", {"password": NEW})
+        self.deliver(self.ann, b"Subject: private\r\n\r\n")
+        eventually(lambda: not self.admin.items("/queue"), "the queue to be empty")
+        self.assertEqual((self.messages(self.ann), self.messages(eve), self.redirects()), (1, 0, {}))
+        item = self.suspended()["mine.suspended-1"]
+        self.script("mine", "keep;")
+        self.assertEqual(self.confirm(item, want=409)["code"], "name_taken")
+        self.admin.delete(f"{self.at}/scripts/mine")
+        self.confirm(item)
+        self.assertEqual((self.redirects(), self.suspended()), (before, {}))
+
+        self.server.ctl("sieve", "deactivate", self.ann)
+        self.imap_session(self.ann, NEW).must(f"SETMETADATA Sent ({ENTRY} NIL)")
+        self.server.ctl("user", "remove", eve)
+        self.user_add(eve)
+        item = self.suspended()["mine.suspended-1"]
+        self.assertEqual((item["reason"], item["targets"], self.redirects()), ("new_recipient", [eve], {}))
+        self.confirm(item)
+        self.assertEqual({name: script["active"] for name, script in self.redirects().items()}, {"mine": True})
+        self.assertEqual([(script["name"], script["active"]) for script in self.admin.items(f"{self.at}/scripts")], [("mine", False)])
 
     def test_items_follow_renames_and_restores_and_never_pass_to_a_new_holder_of_a_name(self):
         bob, carol, dave = (self.user_add(f"{name}@{self.domain}") for name in ("bob", "carol", "dave"))

@@ -12,10 +12,13 @@
 
 #define NODES_MAX (SCRIPT_STORE_SCRIPTS_MAX + 100)
 #define PLACE_BYTES_MAX 320
+#define STOPPED_SUFFIX ".suspended-" /* A stopped name consists of the script's name, this text and a number. */
 
 const struct verb_cell verb_running_script_cells[] = {
     {"name", CELL_TEXT, "Name of the Sieve script."},
-    {"active", CELL_BOOL, "Whether the script is active, so that it runs at each delivery.", .before = "\tactive="},
+    {"active", CELL_BOOL,
+     "Whether the script runs at each delivery, because it is active or a global script includes it.",
+     .before = "\tactive="},
     {"folders", CELL_TEXTS, "Folders for which IMAPSIEVE runs the script. An empty name stands for all folders.",
      .before = "\tfolders=", .between = ","},
     {"redirects", CELL_TEXTS,
@@ -58,7 +61,7 @@ bool verb_script_sends_mail(const struct verb_running_script *script)
 void verb_running_script_row(struct verb *v, const struct verb_running_script *script)
 {
     const struct verb_script_sends *sends = &script->sends;
-    VERB_ROW(v, {"name", .text = script->name}, {"active", .flag = script->active},
+    VERB_ROW(v, {"name", .text = script->name}, {"active", .flag = script->active || script->stopped_name != NULL},
              {"folders", .texts = script->folders.list, .n = script->folders.n,
               .shown = script->folders.n > 0 && script->folders.list[0][0] == '\0' ? "(all)" : NULL},
              {"redirects", .texts = sends->to.list, .n = sends->to.n}, {"unlisted", .flag = sends->unlisted},
@@ -161,18 +164,21 @@ static enum err node_load(struct graph *g, struct node *node)
     return sieve_program_sends(script.program, send_take, g);
 }
 
+static enum err node_load_once(struct graph *g, struct node *node)
+{
+    if (!node->loaded) {
+        TRY(store_optional(node_load(g, node)));
+        node->loaded = true;
+    }
+    return OK;
+}
+
 /* Adds what the node sends, and what those send that it includes. The depth is bounded by NODES_MAX. */
 static enum err sends_gather(struct graph *g, size_t at, bool seen[NODES_MAX], struct verb_script_sends *io)
 {
     struct node *node = &g->nodes[at];
     seen[at] = true;
-    if (!node->loaded) {
-        const enum err e = node_load(g, node);
-        if (e != ERR_NOTFOUND) {
-            TRY(e);
-        }
-        node->loaded = true;
-    }
+    TRY(node_load_once(g, node));
     io->unlisted = io->unlisted || node->script.sends.unlisted;
     io->replies = io->replies || node->script.sends.replies;
     for (size_t i = 0; i < node->script.sends.to.n; i++) {
@@ -187,6 +193,66 @@ static enum err sends_gather(struct graph *g, size_t at, bool seen[NODES_MAX], s
         }
     }
     return OK;
+}
+
+/* --- personal scripts that global scripts include --- */
+
+/* Marks the scripts that `from` includes, directly or through global scripts. The depth is bounded by NODES_MAX. */
+static enum err includes_mark(struct graph *g, const struct node *from, bool io_marked[NODES_MAX])
+{
+    for (size_t i = 0; i < g->n; i++) {
+        if (!from->includes[i] || io_marked[i]) {
+            continue;
+        }
+        io_marked[i] = true;
+        if (g->nodes[i].global) {
+            TRY(node_load_once(g, &g->nodes[i]));
+            TRY(includes_mark(g, &g->nodes[i], io_marked));
+        }
+    }
+    return OK;
+}
+
+/* Marks the scripts that run at each delivery because the global `before` and `after` scripts include them. */
+static enum err chain_includes_mark(struct graph *g, bool io_marked[NODES_MAX])
+{
+    const struct sieve_script no_own = {.location = SIEVE_PERSONAL};
+    struct sieve_script chain[SCRIPT_CHAIN_MAX];
+    uint32_t n;
+    SCOPED_ARENA(arena, g->arena->limit_bytes);
+    struct node *globals = arena_zalloc(g->arena, sizeof(*globals));
+    TRY_ALLOC(globals);
+    TRY(script_store_load_chain_around(g->sieve->backend, &g->sieve->account, &no_own, &arena, chain, &n));
+    globals->global = true;
+    g->loading = globals;
+    for (uint32_t i = 0; i < n; i++) {
+        if (chain[i].location == SIEVE_GLOBAL) {
+            TRY(sieve_program_sends(chain[i].program, send_take, g));
+        }
+    }
+    return includes_mark(g, globals, io_marked);
+}
+
+/* Chooses the first stopped name that no script has, so that a repeat of an interrupted run chooses the same one. */
+static enum err stopped_name_choose(const struct graph *g, const char *name, const char **out)
+{
+    const char *stopped;
+    size_t number = 0;
+    do {
+        stopped = arena_printf(g->arena, "%s" STOPPED_SUFFIX "%zu", name, ++number);
+        TRY_ALLOC(stopped);
+    } while (node_find(g, false, slice_str(stopped)) != NULL);
+    *out = stopped;
+    return OK;
+}
+
+struct slice verb_script_former_name(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    if (dot == NULL || dot == name || strncmp(dot, STOPPED_SUFFIX, strlen(STOPPED_SUFFIX)) != 0) {
+        return slice_str(name);
+    }
+    return slice_make(name, (size_t)(dot - name));
 }
 
 /* --- IMAPSIEVE --- */
@@ -261,9 +327,16 @@ static enum err scripts_describe(struct graph *g, struct verb_running_script *sc
 {
     struct attachments attachments = {g, scripts};
     const struct account_ref *account = &g->sieve->account;
+    bool included[NODES_MAX] = {false};
     bool any_sends = false;
+    if (g->n_own > 0) {
+        TRY(chain_includes_mark(g, included));
+    }
     for (size_t i = 0; i < g->n_own; i++) {
         bool seen[NODES_MAX] = {false};
+        if (included[i]) {
+            TRY(stopped_name_choose(g, g->nodes[i].script.name, &scripts[i].stopped_name));
+        }
         scripts[i].name = g->nodes[i].script.name;
         scripts[i].active = g->nodes[i].script.active;
         TRY(sends_gather(g, i, seen, &scripts[i].sends));
@@ -288,7 +361,7 @@ enum err verb_running_scripts_visit(struct verb_sieve *s, verb_running_visit vis
         if (!verb_script_sends_mail(script)) {
             script->folders.n = 0;
         }
-        if (script->active || script->folders.n > 0) {
+        if (script->active || script->stopped_name != NULL || script->folders.n > 0) {
             TRY(visit(s, script, user));
         }
     }
@@ -338,20 +411,19 @@ static enum err entry_remove(struct verb_sieve *s, const char *script, char *fol
     return entry_write(s, folder, change);
 }
 
-/* Storage refuses this to an API server, because such a script could send it mail that is already stored. */
 static enum err entry_put(struct verb_sieve *s, const char *script, char *folder)
 {
     Pb__MetadataChange change = PB__METADATA_CHANGE__INIT;
     change.value = pb_bytes(slice_str(script));
     verb_audit(s->verb, s->owner, "", entry_words(s, script, folder));
-    const enum err e = entry_write(s, folder, change);
-    if (e == ERR_PERM && verb_sieve_by_api(s->verb)) {
-        verb_code(s->verb, "imapsieve");
-        return verb_fail(s->verb, e, NULL,
-                         "the API cannot attach an IMAPSIEVE script to a folder; ask the operator to confirm this "
-                         "script, or attach it again with a mail client");
-    }
-    return e;
+    return entry_write(s, folder, change);
+}
+
+static enum err script_rename(struct verb_sieve *s, const char *from, const char *to)
+{
+    struct verb *v = s->verb;
+    verb_audit(v, s->owner, arena_printf(&v->arena, "script=%s", from), arena_printf(&v->arena, "script=%s", to));
+    return script_store_rename(s->backend, &s->account, from, to);
 }
 
 static enum err replacement_refuse(struct verb_sieve *s, const char *other)
@@ -374,10 +446,28 @@ static enum err entry_check_free(struct verb_sieve *s, const struct verb_scripts
     return OK;
 }
 
+static enum err former_name_check_free(struct verb_sieve *s, const struct verb_scripts *all, const char *name)
+{
+    if (verb_scripts_named(all, name) == NULL) {
+        return OK;
+    }
+    verb_code(s->verb, "name_taken");
+    return verb_fail(s->verb, ERR_EXISTS, NULL,
+                     "another script has this script's former name \"%s\"; delete that script first",
+                     verb_safe(&s->verb->arena, name));
+}
+
+/* The rename comes last, because a repeat of an interrupted run finds the script by its stopped name. */
 enum err verb_running_script_start(struct verb_sieve *s, const struct verb_running_script *script)
 {
     struct verb_scripts all;
+    const char *name = arena_slice_str(&s->verb->arena, verb_script_former_name(script->name));
+    TRY_ALLOC(name);
+    const bool renames = strcmp(name, script->name) != 0;
     TRY(verb_scripts_list(s, &all));
+    if (renames) {
+        TRY(former_name_check_free(s, &all, name));
+    }
     const struct script_info *active = verb_scripts_active(&all);
     if (script->active && active != NULL && strcmp(active->name, script->name) != 0) {
         return replacement_refuse(s, active->name);
@@ -386,10 +476,13 @@ enum err verb_running_script_start(struct verb_sieve *s, const struct verb_runni
         TRY(entry_check_free(s, &all, script->name, script->folders.list[i]));
     }
     for (size_t i = 0; i < script->folders.n; i++) {
-        TRY(entry_put(s, script->name, script->folders.list[i]));
+        TRY(entry_put(s, name, script->folders.list[i]));
     }
     if (script->active && active == NULL) {
-        return verb_scripts_activate(s, &all, script->name, false);
+        TRY(verb_scripts_activate(s, &all, script->name, false));
+    }
+    if (renames) {
+        return script_rename(s, script->name, name);
     }
     return OK;
 }
@@ -405,6 +498,9 @@ enum err verb_running_script_stop(struct verb_sieve *s, const struct verb_runnin
         if (e != ERR_NOTFOUND) { /* the folder was deleted or renamed meanwhile */
             TRY(e);
         }
+    }
+    if (script->stopped_name != NULL) {
+        return script_rename(s, script->name, script->stopped_name);
     }
     return OK;
 }

@@ -18,7 +18,7 @@ enum err verb_suspended_script_add(struct verb *v, const struct account_ref *use
         }
     }
     item.kind = PB__SUSPENDED_ITEM__KIND__SCRIPT;
-    item.script = (char *)(uintptr_t)script->name;
+    item.script = (char *)(uintptr_t)(script->stopped_name != NULL ? script->stopped_name : script->name);
     item.active = script->active;
     return suspended_record(v, user, reason, &item);
 }
@@ -40,7 +40,8 @@ static enum err script_describe(struct verb *v, struct suspended_owner *owner, c
     TRY(verb_targets_add_all(v, &io->targets, &(struct verb_targets){script.sends.into.list, script.sends.into.n}));
     TRY(suspended_folder_names(v, owner, item, item->all_folders, &io->folders));
     io->name = item->script;
-    io->obsolete = io->folders.n == 0 && (script.active || !item->active);
+    const bool renamed = !slice_eq_str(verb_script_former_name(item->script), item->script);
+    io->obsolete = !renamed && io->folders.n == 0 && (script.active || !item->active);
     return OK;
 }
 
