@@ -232,13 +232,22 @@ static enum err row_set_sender(struct submit *s, const struct submit_mail *mail,
 
 /* --- whether the mail may leave --- */
 
-/* `to` is the first of the recipients. Its address is NULL if there are none. */
+static enum outgoing_kind policy_kind(const struct submit *s, const struct submit_mail *mail)
+{
+    if (mail->to_postmaster) {
+        return OUTGOING_TO_POSTMASTER;
+    }
+    return is_returned(s, mail) ? OUTGOING_RETURNED : s->kind;
+}
+
+/* Asks whether the mail may leave. If it may not, sets s->refusal and returns ERR_PERM. `to` is the first of the
+ * recipients, and its address is NULL if there are none. */
 static enum err policy_ask(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *to,
                            enum outgoing_target target, struct outgoing_verdict *out)
 {
     const struct outgoing_mail m = {.cfg = s->cfg,
                                     .arena = s->arena,
-                                    .kind = is_returned(s, mail) ? OUTGOING_RETURNED : s->kind,
+                                    .kind = policy_kind(s, mail),
                                     .target = target,
                                     .originator = mail->originator,
                                     .account = mail->account,
@@ -247,6 +256,7 @@ static enum err policy_ask(struct submit *s, const struct submit_mail *mail, con
                                     .recipient = to->address,
                                     .alias = to->alias,
                                     .foreign_alias = to->foreign_alias != NULL,
+                                    .to_list = to->list,
                                     .user_spam = s->user_spam,
                                     .flags = s->flags};
     TRY(outgoing_decide(&m, &s->charged, out));
@@ -307,7 +317,8 @@ static enum outgoing_target rcpts_target(const struct submit *s, const struct su
     if (rcpts_counted(first, n) > 0) {
         return OUTGOING_TO_COUNTED;
     }
-    /* The members of a large list are counted in the shard of its row. */
+    /* A relay counts a large list's members in the shard of the list's row, so that row must be in the payer's queue.
+     */
     if (first->list && s->kind == OUTGOING_REDIRECT && local_count_enabled(s->cfg)) {
         return OUTGOING_TO_LIST;
     }
@@ -327,7 +338,8 @@ static void row_set_queue(const struct submit *s, const struct submit_mail *mail
     }
 }
 
-/* `room` is the number of tenants that the message can have at most. */
+/* Adds a tenant to the message's forwarding_tenants, unless it is 0 or listed already. `room` is the list's capacity.
+ */
 static enum err message_add_tenant(struct arena *arena, uint64_t tenant, size_t room, Pb__QueueMessage *io)
 {
     if (tenant == 0 || queue_message_is_forwarded_by(io, tenant)) {
@@ -341,7 +353,8 @@ static enum err message_add_tenant(struct arena *arena, uint64_t tenant, size_t 
     return OK;
 }
 
-/* Records the tenants that pass a complete row on, and applies their hold. A row that is held keeps its reason. */
+/* Records the tenants whose aliases or scripts pass the mail on, and holds the row if a tenant's hold applies. Call it
+ * last, because every other reason for a hold takes precedence. */
 static enum err row_set_tenants(const struct submit *s, const struct submit_rcpt *first, size_t n, struct row *row)
 {
     TRY(message_add_tenant(s->arena, row->verdict.script_tenant, n + 1, &row->message));
@@ -400,10 +413,12 @@ static enum err row_set_passed_on(struct submit *s, const struct submit_mail *ma
     return row_charge_domain(s, mail, charge, row);
 }
 
+/* A reply may quote the submitter's message. So its row names the submitter too, and a script that redirects the reply
+ * cannot evade that user's hold. */
 static void row_set_local(const struct submit *s, const struct submit_mail *mail, uint32_t counted, struct row *row)
 {
     row->message.flags |= QUEUE_FLAG_LOCAL | s->local_flags;
-    if (s->kind == OUTGOING_REDIRECT || strcmp(row_text(s->submitter), mail->originator) == 0) {
+    if (s->kind == OUTGOING_REDIRECT || is_reply(s) || strcmp(row_text(s->submitter), mail->originator) == 0) {
         row->message.submitter = row_text(s->submitter);
     }
     row->mail.local_recipients = row->verdict.charged ? counted : 0;
@@ -533,7 +548,8 @@ static struct row *row_new(struct arena *arena)
     return row;
 }
 
-/* Appends a row with what notices need, if the mail may leave. `first` and `target` describe the row's recipients. */
+/* Appends a row that has no recipients yet, or returns ERR_PERM if the mail may not leave. `first` and `target`
+ * describe the recipients that the row will get. */
 static enum err row_append(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
                            enum outgoing_target target, struct row **out)
 {

@@ -64,6 +64,7 @@ struct submit_mail {
     struct shard_id shard;     /* of the account; 0: that of the request */
     const char *delivered_to;  /* the address that has forwarded it (RFC 9228); NULL: none has */
     bool relayed;              /* a stranger's, for the server of a relayed domain */
+    bool to_postmaster;        /* The provider's postmaster address forwards a user's message. */
     const struct submit_rcpt *rcpts;
     size_t n_rcpts;
     const char *forwarded_for;   /* as in QueueMail; may be NULL */
@@ -76,7 +77,7 @@ struct submit_mail {
 /* Appends to s->mails: one row for the recipients that can share a transaction. The first mail of a user may have
  * none: its row then says when the local recipients get the message, and whose it is. ERR_PERM: see s->refusal. */
 MUST_CHECK enum err submit_add(struct submit *s, const struct submit_mail *mail);
-/* Says in the first row how many of the request's mailboxes count towards the limits of the user who is charged.
+/* Records in the first row how many of the request's mailboxes count towards the limits of the user who is charged.
  * Copies for mailboxes cannot be held, so this returns ERR_PERM if the user's tenant is on hold, and the commit returns
  * ERR_THROTTLED if the user is. */
 MUST_CHECK enum err submit_add_counted(struct submit *s, uint32_t n_mailboxes);

@@ -38,10 +38,10 @@ struct submit_rcpt {
     uint64_t account;          /* The account of a local recipient that submit_rcpts_add has found. */
     struct submit_owner owner;
     char *alias;           /* The alias or forward that names a recipient at another server. It may be NULL or empty. */
-    uint64_t alias_tenant; /* As in struct outgoing_verdict. submit_add sets this member and the next. */
-    bool alias_held;       /* The tenant of that alias is on hold. */
+    uint64_t alias_tenant; /* The tenant of `alias` if the row must record it, or 0. submit_add sets it. */
+    bool alias_held;       /* The tenant of `alias` is on hold. submit_add sets it. */
     char *foreign_alias;   /* The alias that names the recipient, if another customer has chosen it. Otherwise NULL. */
-    bool uncounted;        /* The domain of that alias is charged for the recipient, instead of the sender. */
+    bool uncounted;        /* The domain of `foreign_alias` is charged for the recipient, instead of the sender. */
     bool quarantined;      /* A milter has stopped the message for this recipient, so its row is held. */
     bool counted;          /* With `local`: the recipient counts towards the sending limits (local_count.h). */
 };

@@ -8,6 +8,7 @@
 #include "frontend/sieve/sieve_notice.h"
 #include "frontend/sieve_host/script_log.h"
 #include "frontend/sieve_host/script_pending.h"
+#include "frontend/sieve_host/script_queue.h"
 #include "frontend/sieve_host/script_redirect.h"
 #include "frontend/sieve_host/script_slot.h"
 #include "frontend/sieve_host/script_vacation.h"
@@ -234,7 +235,18 @@ static enum err commit_notice_of_reject(struct deciding *d, const struct sieve_a
     return script_pending_commit_generated(&d->pending_ids, kind, &generated);
 }
 
-/* If the owner's reason may not leave, the sender must still learn that the message was rejected. */
+/* Sets the reason for the SMTP reply or the DSN. Neither can be held, so they get the default reason if the owner's
+ * text may not leave. */
+static enum err decide_refusal_text(struct deciding *d, const struct sieve_action *reject)
+{
+    bool may_leave = true;
+    if (script_reply_kind(reject) == OUTGOING_REPLY) {
+        TRY(script_queue_may_add_text(&d->plan, &may_leave));
+    }
+    return refusal_text(may_leave ? reject->reason : slice_str(DEFAULT_REFUSAL), d->lasting, &d->decision.refusal);
+}
+
+/* If a notice with the owner's reason is refused, the sender gets a notice with the default reason instead. */
 static enum err decide_refusal(struct deciding *d)
 {
     const struct sieve_action *reject = find_reject(&d->result);
@@ -242,7 +254,7 @@ static enum err decide_refusal(struct deciding *d)
     if (reject == NULL) {
         return OK;
     }
-    TRY(refusal_text(reject->reason, d->lasting, &d->decision.refusal));
+    TRY(decide_refusal_text(d, reject));
     TRY(commit_notice_of_reject(d, reject, script_reply_kind(reject)));
     if (d->plan.refusal != NULL) {
         struct sieve_action plain = *reject;

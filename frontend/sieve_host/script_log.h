@@ -7,8 +7,8 @@
 void script_log_run(const struct script_plan *p, const struct sieve_result *result);
 /* In its place, for an account that only sends its vacation reply. */
 void script_log_answer(const struct script_plan *p, const struct sieve_generated *reply);
-/* A generated message is left out. why: as of script_queue_add, ERR_THROTTLED, or an error of storage. */
+/* Logs that a generated message is not sent. `why` is ERR_THROTTLED, or an error of script_queue_add or of storage. */
 void script_log_unsent(const struct script_plan *p, const char *to, enum err why);
-/* The same for a message that outgoing.h has refused. */
+/* Logs that a generated message is not sent because the outgoing policy has refused it for `reason`. */
 void script_log_refused(const struct script_plan *p, const char *to, const char *reason);
 void script_log_waiting(void);

@@ -245,7 +245,8 @@ static enum err generated_spool(const struct sieve_generated *generated, const s
     return submit_rcpts_leave(to) ? downgrade_whole(&config, generated->text) : spooled_append(io, generated->text);
 }
 
-/* The notice of a problem quotes the owner's script. If that may not leave, it goes only to the owner's mailbox. */
+/* Returns whether a notice goes only to the recipient's mailbox, without following a forward. That applies to the
+ * refusal of a private forward, and to a problem notice, which quotes the script, if the owner's text may not leave. */
 static bool generated_stays(const struct script_plan *p, enum outgoing_kind kind,
                             const struct sieve_generated *generated)
 {
@@ -341,7 +342,8 @@ enum outgoing_kind script_reply_kind(const struct sieve_action *action)
     if (sieve_action_is_of_vacation(action)) {
         return OUTGOING_AWAY_REPLY;
     }
-    /* A later global script could quote the fields that the owner's script has added. */
+    /* A global script's reply counts as the owner's if it could quote header fields that the owner's script has added.
+     */
     return action->by_owner || action->header_before_owner.n > 0 ? OUTGOING_REPLY : OUTGOING_SYSTEM_REPLY;
 }
 

@@ -24,8 +24,8 @@ MUST_CHECK enum err script_pending_commit_charged(const struct script_pending *p
 MUST_CHECK enum err script_pending_commit_posts(const struct script_pending *pending_ids);
 /* Returns the kind of the reply, notification or refusal that the action causes. */
 enum outgoing_kind script_reply_kind(const struct sieve_action *action);
-/* Leaves out a generated message that nobody can get, that would pass the hour's limit, or that may not leave. In the
- * last case it sets the plan's `refusal`. */
+/* Commits a generated message, unless it has no valid recipient, would exceed the hourly limit, or may not leave. If
+ * the message may not leave, the plan's `refusal` says why. */
 MUST_CHECK enum err script_pending_commit_generated(const struct script_pending *pending_ids, enum outgoing_kind kind,
                                                     const struct sieve_generated *generated);
 /* The generated messages among the actions, and the notice of the plan's problem unless the owner has had it. */

@@ -43,8 +43,8 @@ struct script_plan {
     bool must_keep;                   /* an action was refused */
     struct slice redirect_dup_record; /* its key; empty: redirects leave none */
     bool redirected_before;
-    const char *refusal; /* Why outgoing.h has refused the mail that was planned last. NULL if it has not. */
-    bool files_junk;     /* a copy goes to the folder for spam */
+    const char *refusal;               /* Why the most recently planned mail may not leave, or NULL if it may. */
+    bool files_junk;                   /* a copy goes to the folder for spam */
     const struct sieve_script *failed; /* the first problem; NULL: none */
     struct sieve_problem problem;
     struct send_ticket *tickets; /* of the mails that count against limits on sending */

@@ -41,6 +41,21 @@ static enum err script_journals_begin(const struct script_plan *p, struct submit
     return OK;
 }
 
+enum err script_queue_may_add_text(const struct script_plan *p, bool *out)
+{
+    const struct account_ref *owner = p->host->account;
+    const struct outgoing_mail text = {.cfg = p->mail->cfg->submit,
+                                       .kind = OUTGOING_ADDED_TEXT,
+                                       .originator = owner->name,
+                                       .account = owner->id,
+                                       .shard = owner->shard,
+                                       .account_held = &owner->held};
+    const char *refusal;
+    TRY(outgoing_refusal(&text, &refusal));
+    *out = refusal == NULL;
+    return OK;
+}
+
 enum err script_queue_add(const struct script_plan *p, enum outgoing_kind kind, const struct sieve_address *to,
                           struct submit_rcpts *io)
 {

@@ -94,21 +94,14 @@ static bool returns_to_alias(const struct script_plan *p, const char *to)
            mail_address_same(&arena, slice_str(to), slice_str(p->recipient->address));
 }
 
-/* The owner's own message needs no check here, because it is held or refused as a whole. */
+/* A message that the script's owner has submitted keeps its added fields, because it is held or refused as a whole. */
 enum err script_redirect_header(const struct script_plan *p, const struct sieve_action *action, struct slice *out)
 {
-    const struct account_ref *owner = p->host->account;
-    const struct outgoing_mail fields = {.cfg = p->mail->cfg->submit,
-                                         .kind = OUTGOING_ADDED_FIELDS,
-                                         .originator = owner->name,
-                                         .account = owner->id,
-                                         .shard = owner->shard,
-                                         .account_held = &owner->held};
-    const char *refusal = NULL;
-    if (action->header_before_owner.n > 0 && !slice_eq_str(slice_str(p->mail->submitter), owner->name)) {
-        TRY(outgoing_refusal(&fields, &refusal));
+    bool may_add = true;
+    if (action->header_before_owner.n > 0 && !slice_eq_str(slice_str(p->mail->submitter), p->host->account->name)) {
+        TRY(script_queue_may_add_text(p, &may_add));
     }
-    *out = refusal == NULL ? action->header : action->header_before_owner;
+    *out = may_add ? action->header : action->header_before_owner;
     return OK;
 }
 

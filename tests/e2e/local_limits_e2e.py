@@ -5,7 +5,8 @@ import itertools
 import secrets
 
 import case
-from list_case import ListCase
+from list_case import ListCase, far
+from pillarbox import DOMAIN
 from polling import eventually
 from sending import make_message, transact
 
@@ -69,6 +70,26 @@ class Others(Case):
             (self.alias(f"teams@{self.own}", *(self.alias(f"info{n}@{self.other}", user) for n, user in enumerate(self.strangers))),): (1, 3),
         }
         self.assertEqual({to: self.cost(*to) for to in costs}, costs)
+
+    def test_a_hold_does_not_stop_the_forward_of_the_providers_postmaster(self):
+        self.alias(f"postmaster@{DOMAIN}", "helpdesk@far.test")
+        self.alias(f"postmaster@{self.other}", "customers-choice@far.test")
+        self.assertEqual(self.cost(f"postmaster@{DOMAIN}"), (0, 0))
+        self.hold()
+        self.server.ctl("queue", "hold", "--tenant", self.tenant)
+        self.assertRegex(self.write("postmaster", f"postmaster@{self.other}", "friend@far.test"), "^250 ")
+        eventually(lambda: len(self.remote.messages_to("helpdesk@far.test")) == 2, "the mail to reach the provider's helpdesk")
+        self.wait_queued(["customers-choice@far.test", "friend@far.test"], "--state", "held")
+        self.server.ctl("queue", "drop", "--from", self.user)
+
+    def test_a_postmasters_script_keeps_a_held_users_mail_and_answers_it(self):
+        postmaster = self.new_user(f"postmaster@{self.other}")
+        self.script(postmaster, f'require "vacation"; vacation "We will reply soon."; redirect "{self.people("third", 1)[0]}";')
+        self.hold()
+        self.assertRegex(transact(self.client, self.user, [postmaster], f"From: {self.user}\r\nTo: {postmaster}\r\n\r\n".encode()), "^250 ")
+        self.drain()
+        # The postmaster has the message, and the notice that its redirect was refused.
+        self.assertEqual([self.counts([postmaster]), self.counts([self.user])], [{2: 1}, {1: 1}])
 
     def test_a_postmaster_alias_is_no_free_list(self):
         self.assertEqual(self.cost(self.alias(f"postmaster@{self.own}", *self.people("many", 2, self.other))), (1, 2))
@@ -152,6 +173,22 @@ class Uncounted(Case):
         self.assertEqual(self.cost(*self.strangers), (0, 0))
         self.hold()
         self.assertRegex(self.write(self.strangers[0]), "^250 ")
+
+    def test_another_customers_script_does_not_pass_a_held_users_mail_on(self):
+        first, second, third = self.strangers
+        members = far("listed", 401)
+        self.script(first, 'redirect "direct@far.test";')
+        self.script(second, f'redirect "{self.alias(f"list@{self.other}", *members)}";')
+        self.script(third, f'redirect "{first}";')
+        self.hold()
+        for to in self.strangers:
+            self.assertRegex(self.write(to), "^250 ")
+        self.drain()
+        self.assertEqual([len(self.remote.messages_to(to)) for to in ("direct@far.test", members[0])], [0, 0])
+        self.server.ctl("queue", "release", "--from", self.user)
+        self.assertRegex(self.write(first), "^250 ")
+        self.drain()
+        self.assertEqual(len(self.remote.messages_to("direct@far.test")), 1)
 
 
 if __name__ == "__main__":

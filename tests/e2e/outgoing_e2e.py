@@ -30,6 +30,9 @@ colleague_forward    words  held   held     none        held    tls
 colleague_redirect   words  held   held     none        held    tls
 colleague_notify     words  none   none     none        held    tls
 other_customer       words  none   none     none        none    -
+postmaster_redirect  words  none   none     none        none    -
+postmaster_notify    words  none   none     none        none    -
+quoted_redirect      words  held   held     none        held    -
 filter_redirect      words  held   held     none        held    -
 filter_notify        words  held   held     none        held    -
 imapsieve            words  held   held     none        held    -
@@ -43,6 +46,8 @@ notify               words  held   held     none        held    tls
 notify_customer      words  held   held     none        held    -
 notify_junk          none   none   none     none        none    -
 reject               words  held   held     plain       held    tls
+reject_reply         words  plain  plain    plain       plain   -
+included_notify      words  held   held     none        held    -
 away                 words  held   held     none        held    tls
 own_away             words  held   held     none        held    tls
 leaver_away          plain  held   held     plain       held    tls
@@ -67,6 +72,7 @@ class Cell:
         self.other = f"{path}.other@{condition}.test"
         self.target = f"{path}.{condition}@far.test"
         self.mailbox = None
+        self.reply = None
         self.options = ["REQUIRETLS"] if condition == "requiretls" else []
 
     def apply_condition(self):
@@ -118,7 +124,9 @@ class Cell:
         return f'notify :message "{WORDS}" "mailto:{self.target}";'
 
     def outcome(self, held):
-        if self.mailbox:
+        if self.reply:
+            arrived = [self.reply.encode()]
+        elif self.mailbox:
             arrived = [m.as_bytes() for m in self.test.inbox(self.mailbox)]
         else:
             arrived = [m.data for m in self.test.real.messages_to(self.target)]
@@ -171,6 +179,24 @@ class Cell:
         self.target = self.mailbox = self.test.user(self.target.replace("far", "customer"))
         yield
         self.submit(self.target)
+
+    def postmaster_redirect(self, script='redirect "{target}";'):
+        """A held user may write to another customer's postmaster, whose script must not pass that mail on."""
+        domain = f"{self.path}.{self.condition}.test".replace("_", "-")
+        self.ctl("domain", "add", domain)
+        self.script(script.format(target=self.target), self.test.user(f"postmaster@{domain}"))
+        yield
+        self.submit(f"postmaster@{domain}")
+
+    def postmaster_notify(self):
+        return self.postmaster_redirect('notify "mailto:{target}";')
+
+    def quoted_redirect(self):
+        """A colleague's vacation reply quotes the user's subject, and the user's script redirects that reply."""
+        self.script('vacation "I am away.";', self.test.user(self.other))
+        self.script(f'if header :contains "subject" "{WORDS}" {{ redirect "{self.target}"; }}')
+        yield
+        self.submit(self.other)
 
     def filter_redirect(self):
         yield
@@ -233,6 +259,19 @@ class Cell:
         yield
         self.arrive(self.user, self.other, sender=self.target)
 
+    def reject_reply(self):
+        self.script(f'if address :domain :is "from" "far.test" {{ reject "{WORDS}"; }}')
+        yield
+        self.reply = self.transact("smtp", self.target, [self.user], "from a stranger")
+        self.test.assertRegex(self.reply, "^550 ")
+
+    def included_notify(self):
+        """The domain's global script includes a personal script that is not active."""
+        self.ctl("sieve", "put", self.user, "--name", "included", stdin=REQUIRE + self.notification())
+        self.script("keep;")
+        yield
+        self.arrive(self.user)
+
     def away(self, text=WORDS, then=lambda: None):
         self.api.put(f"/users/{self.user}/vacation", {"enabled": True, "text": text})
         yield
@@ -274,6 +313,7 @@ class Paths(Pending):
         (_, *conditions), *rows = (line.split() for line in TABLE.strip().splitlines())
         for name in conditions + ["customer"]:
             self.tenant(name)
+            self.server.ctl("sieve", "put", f"{name}.test", "--name", "after", "--no-wait", stdin='require "include"; include :personal :optional "included";')
         expected = {(path, condition): result for path, *results in rows for condition, result in zip(conditions, results, strict=True) if result != "-"}
         cells = [Cell(self, *key) for key in expected]
         steps = [getattr(cell, cell.path)() for cell in cells]

@@ -18,6 +18,7 @@
 #define SPAM_HOLD_REASON "the message is likely spam"
 #define USER_HOLD_REFUSAL "the user's outgoing mail is on hold"
 #define QUOTED_HOLD_REFUSAL "it quotes a message of a user whose outgoing mail is on hold"
+#define SENDER_HOLD_REFUSAL "the sender's outgoing mail is on hold"
 #define LIMIT_REFUSAL "a sending limit is reached"
 #define RESTRICTED_REFUSAL "the user may not use submission"
 #define LOGIN_REFUSAL "this login may not use submission"
@@ -26,7 +27,7 @@
 
 enum outgoing_writer {
     WRITER_ORIGINATOR,
-    WRITER_SUBMITTER, /* The user who has submitted the message, within one customer. Otherwise somebody else. */
+    WRITER_SUBMITTER, /* The user who has submitted the message. Mail from other servers has no writer here. */
     WRITER_SERVER
 };
 
@@ -80,7 +81,7 @@ static bool submitted_by_originator(const struct outgoing_mail *m)
     return slice_eq_str(slice_str(m->submitter), m->originator);
 }
 
-/* Sets *out to NULL if no user has this name any more. */
+/* Looks a user up by name. Sets *out to NULL if no user has this name any more. */
 static enum err user_resolve(struct backend *b, const char *name, struct arena *arena, const Pb__ResolvedTarget **out)
 {
     const Pb__ReadResolveResult *r;
@@ -94,24 +95,36 @@ static enum err user_resolve(struct backend *b, const char *name, struct arena *
     return OK;
 }
 
-/* Finds the submitter if that is another user of the originator's customer, and otherwise leaves *io unchanged. A
- * second account or domain must not lift a user's limits, but another customer's script must not get the user held. */
-static enum err colleague_find(const struct outgoing_mail *m, struct account_ref *io)
+static bool submitted_by_another_user(const struct outgoing_mail *m)
 {
-    const Pb__ResolvedTarget *user = NULL;
-    bool same = false;
+    return slice_str(m->submitter).n > 0 && !submitted_by_originator(m);
+}
+
+/* Sets *io to the submitter's account. Leaves it unchanged if no user has the submitter's name any more. */
+static enum err submitter_find(const struct outgoing_mail *m, struct account_ref *io)
+{
+    const Pb__ResolvedTarget *user;
     SCOPED_ARENA(arena, LOOKUP_ARENA_BYTES);
-    if (slice_str(m->submitter).n > 0 && !submitted_by_originator(m)) {
-        TRY(backend_same_customer(m->cfg->backend, m->submitter, m->originator, &same));
-    }
-    if (same) {
-        TRY(user_resolve(m->cfg->backend, m->submitter, &arena, &user));
-    }
+    TRY(user_resolve(m->cfg->backend, m->submitter, &arena, &user));
     if (user != NULL) {
         *io = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
         (void)snprintf(io->name, sizeof(io->name), "%s", user->name);
     }
     return OK;
+}
+
+/* Finds the submitter if that is another user of the originator's customer, and otherwise leaves *io unchanged. A
+ * second account or domain must not lift a user's limits, but another customer's script must not get the user held. */
+static enum err colleague_find(const struct outgoing_mail *m, struct account_ref *io)
+{
+    bool same = false;
+    if (submitted_by_another_user(m)) {
+        TRY(backend_same_customer(m->cfg->backend, m->submitter, m->originator, &same));
+    }
+    if (!same) {
+        return OK;
+    }
+    return submitter_find(m, io);
 }
 
 /* If every mailbox counts, users are unrelated, so a sender does not pay for the local redirects of another user. */
@@ -165,8 +178,8 @@ static enum err originator_is_disabled(const struct outgoing_mail *m, struct are
     return OK;
 }
 
-/* MX frontends and relays cannot read access restrictions, but the answer for a user's own address has the protocols
- * that are denied. An administrator's away reply is sent for a user who cannot sign in to change it. */
+/* MX frontends and relays cannot read access restrictions, so this function takes the denied protocols from the lookup
+ * of the user's address. An away reply that an administrator wrote is allowed if the user cannot sign in to edit it. */
 static enum err user_may_submit(const struct outgoing_mail *m, bool *out)
 {
     const Pb__ResolvedTarget *user;
@@ -229,27 +242,6 @@ static enum err user_hold_check(const struct outgoing_mail *m, struct outgoing_v
     return OK;
 }
 
-/* A reply waits in the queue of the script's owner, where the hold of the quoted user would not stop it. */
-static enum err quoted_hold_check(const struct outgoing_mail *m, struct outgoing_verdict *io)
-{
-    struct account_ref quoted = {.id = {0}};
-    bool held = false;
-    if (!rule_of(m)->quotes || m->target == OUTGOING_TO_UNCOUNTED) {
-        return OK;
-    }
-    TRY(colleague_find(m, &quoted));
-    if (quoted.id.v != 0) {
-        const enum err e = send_limits_is_held(m->cfg->backend, quoted, &held);
-        if (e != ERR_NOTFOUND) {
-            TRY(e);
-        }
-    }
-    if (held) {
-        io->refusal = QUOTED_HOLD_REFUSAL;
-    }
-    return OK;
-}
-
 /* --- the holds of tenants --- */
 
 /* `name` is a tenant's id, or "@" and one of its domains. It is NULL if there was no memory for it. */
@@ -278,7 +270,8 @@ bool outgoing_is_relayed(const char *alias, const char *recipient)
            slice_ieq_str(slice_str(mail_address_domain(recipient)), mail_address_domain(alias));
 }
 
-/* `forwarder` is an alias, or a user who has a forward or a script. It may be NULL or "". */
+/* Returns whether a tenant's hold can stop mail that `forwarder` passes on. `forwarder` is an alias, or a user who has
+ * a forward or a script. It may be NULL or "". */
 static bool forward_obeys_hold(struct backend *b, const char *forwarder, const char *recipient)
 {
     return mail_address_has_at(slice_str(forwarder)) && backend_has(b, FEATURE_HELD_FORWARDS) &&
@@ -304,7 +297,8 @@ static enum err forwarder_tenant_find(const struct outgoing_mail *m, const char 
     return backend_tenant_of(b, forwarder, io);
 }
 
-/* The sender's account identifies a user's own mail, so such mail records only the aliases of other customers. */
+/* Applies the holds of the tenants whose alias or script passes the mail on, and notes those tenants for later holds.
+ * Mail in a user's queue already belongs to that user's tenant, so it notes only the aliases of other customers. */
 static enum err forwarders_check(const struct outgoing_mail *m, struct outgoing_verdict *io)
 {
     struct backend *b = m->cfg->backend;
@@ -364,6 +358,58 @@ enum err outgoing_queued_is_held(struct backend *b, const Pb__QueueMessage *m, c
     return OK;
 }
 
+/* --- the hold of the user whose message a script passes on or quotes --- */
+
+/* Returns whether the submitter's hold must stop a script's mail to these recipients. Another customer's replies still
+ * reach local mailboxes, so that a held user gets the automatic answer of a postmaster. */
+static bool submitter_hold_applies(const struct outgoing_mail *m, bool colleague)
+{
+    if (m->target == OUTGOING_TO_UNCOUNTED) {
+        return m->to_list && !colleague; /* The relay applies the hold itself when it expands a colleague's redirect. */
+    }
+    return m->target == OUTGOING_TO_SERVER || colleague || !rule_of(m)->quotes;
+}
+
+static enum err submitter_is_held(const struct outgoing_mail *m, bool *out)
+{
+    struct account_ref user = {.id = {0}};
+    bool held = false;
+    TRY(submitter_find(m, &user));
+    if (user.id.v != 0) {
+        const enum err e = send_limits_is_held(m->cfg->backend, user, &held);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
+    }
+    *out = held;
+    return OK;
+}
+
+/* A hold stops only the mail in the held user's own queue. So a redirect or a reply that contains that user's text, but
+ * would wait in the queue of the script's owner, is refused. The owner's tenant hold covers a colleague's reply. */
+static enum err submitter_hold_check(const struct outgoing_mail *m, struct outgoing_verdict *io)
+{
+    const struct outgoing_rule *rule = rule_of(m);
+    const bool has_text = rule->writer == WRITER_SUBMITTER || (rule->writer == WRITER_ORIGINATOR && rule->quotes);
+    bool colleague;
+    bool held;
+    if (!has_text || io->charged || !submitted_by_another_user(m)) {
+        return OK;
+    }
+    TRY(backend_same_customer(m->cfg->backend, m->submitter, m->originator, &colleague));
+    if (!submitter_hold_applies(m, colleague)) {
+        return OK;
+    }
+    TRY(submitter_is_held(m, &held));
+    if (!held && !(colleague && rule->quotes)) {
+        TRY(address_tenant_is_held(m->cfg->backend, m->submitter, &held));
+    }
+    if (held) {
+        io->refusal = rule->quotes ? QUOTED_HOLD_REFUSAL : SENDER_HOLD_REFUSAL;
+    }
+    return OK;
+}
+
 /* --- other holds and limits --- */
 
 struct slice outgoing_relay_hold(const struct submit_config *cfg)
@@ -413,15 +459,15 @@ enum err outgoing_decide(const struct outgoing_mail *m, struct account_ref *io_p
         writer = m->originator;
         TRY(restriction_check(m, &v));
         TRY(user_hold_check(m, &v));
-        TRY(quoted_hold_check(m, &v));
     }
     if (counts_for_submitter(m)) {
         TRY(payer_find(m, io_payer));
         v.charged = io_payer->id.v != 0;
     }
-    if (v.charged) { /* After a redirect to a large list, the originator is that list, which may be another tenant's. */
+    if (v.charged) { /* The originator may be a large list of another tenant, so the payer's tenant decides. */
         writer = io_payer->name;
     }
+    TRY(submitter_hold_check(m, &v));
     TRY(tenant_hold_check(m, writer, &v));
     if (m->target == OUTGOING_TO_SERVER) {
         TRY(server_hold_find(m, &v));

@@ -21,12 +21,14 @@
     /* kind          writer      user hold tenant  restricted        limits     quotes TLS */ \
     /* A user has logged in and submits the message. */ \
     X(SUBMISSION,    ORIGINATOR, HOLD,     HOLD,   CHECKED_AT_LOGIN, SUBMITTER, false, true) \
+    /* The provider's postmaster address forwards a user's message. A held user must be able to ask for help. */ \
+    X(TO_POSTMASTER, SERVER,     PASS,     PASS,   CHECKED_AT_LOGIN, NONE,      false, true) \
     /* An alias, a list, a user's forward or a relayed domain passes a message on. */ \
     X(FORWARD,       SUBMITTER,  HOLD,     HOLD,   CHECKED_AT_LOGIN, SUBMITTER, false, true) \
     /* A script passes a message on. */ \
     X(REDIRECT,      SUBMITTER,  HOLD,     HOLD,   REFUSE,           SUBMITTER, false, true) \
-    /* The header fields that a user's script has added to somebody else's message, which it then redirects. */ \
-    X(ADDED_FIELDS,  ORIGINATOR, REFUSE,   REFUSE, REFUSE,           NONE,      false, true) \
+    /* Text from a user's script that cannot be held: header fields in a redirect, or the reason in an SMTP reply. */ \
+    X(ADDED_TEXT,    ORIGINATOR, REFUSE,   REFUSE, REFUSE,           NONE,      false, true) \
     /* Everything that FILTER or IMAPSIEVE sends for a stored message. Its rows are redirects and replies. */ \
     X(IMAP_SCRIPT,   ORIGINATOR, HOLD,     HOLD,   REFUSE_LOGIN,     SUBMITTER, false, false) \
     /* A vacation reply, a notification or a refusal whose text comes from the user's script. */ \
@@ -55,7 +57,7 @@ enum outgoing_kind {
 
 /* Where the mail goes. */
 enum outgoing_target {
-    OUTGOING_TO_UNCOUNTED, /* Mailboxes that do not count as recipients (local_count.h), or none are known yet. */
+    OUTGOING_TO_UNCOUNTED, /* Mailboxes that do not count (local_count.h), or recipients that are not known yet. */
     OUTGOING_TO_LIST,      /* A large list, whose members a relay will count. */
     OUTGOING_TO_COUNTED,   /* Mailboxes that count as recipients, through the queue. */
     OUTGOING_TO_DELIVERED, /* Mailboxes that count, without the queue. Such mail cannot be held, so it is refused. */
@@ -64,18 +66,19 @@ enum outgoing_target {
 
 struct outgoing_mail {
     const struct submit_config *cfg;
-    struct arena *arena; /* It is needed only with OUTGOING_TO_SERVER, for the verdict. */
+    struct arena *arena; /* Memory for the verdict's `hold`. It may be NULL unless `target` is OUTGOING_TO_SERVER. */
     enum outgoing_kind kind;
     enum outgoing_target target;
-    const char *originator;    /* As in struct submit_mail. */
+    const char *originator;    /* The login, the alias that forwards, the script's owner, or "@domain" if relayed. */
     struct account_id account; /* The originator's account, or 0. */
     struct shard_id shard;
     const char *submitter;           /* The user who has submitted or stored the original message. May be NULL or "". */
     const struct login_grant *login; /* For OUTGOING_IMAP_SCRIPT: how the session has logged in. */
     const bool *account_held;        /* Whether the account is on hold. If this is NULL, storage is asked if needed. */
     const char *recipient;           /* The first recipient. NULL if there is none. */
-    const char *alias;               /* The alias or forward that names that recipient. May be NULL or "". */
-    bool foreign_alias;              /* That alias belongs to another customer than the writer. */
+    const char *alias;               /* The alias or forward that names `recipient`. May be NULL or "". */
+    bool foreign_alias;              /* `alias` belongs to another customer than the writer. */
+    bool to_list;                    /* The recipients are large lists, whether or not their members count. */
     bool user_spam;                  /* The filters of submission have classified the message as likely spam. */
     uint32_t flags;                  /* The QUEUE_FLAG_* of the original message. */
 };
@@ -83,7 +86,7 @@ struct outgoing_mail {
 struct outgoing_verdict {
     const char *refusal; /* If this is not NULL, the mail must not be sent, and the other members are not valid. */
     char *hold;          /* The row starts on hold for this reason, which does not depend on a tenant. Or "". */
-    char *tenant_hold;   /* The same for a tenant's hold. It applies if the row has no other reason. */
+    char *tenant_hold;   /* The row starts on hold for this reason of a tenant, unless `hold` is set. Or "". */
     bool own;            /* The originator has written the mail, so it waits in that account's queue, under its hold. */
     bool charged;        /* The mail waits in the payer's queue, under that account's hold, and counts there. */
     bool alias_held;     /* The alias's tenant is on hold. */
@@ -93,8 +96,8 @@ struct outgoing_verdict {
     uint64_t script_tenant;
 };
 
-/* *io_payer is the user whose limits count the message. If its id is 0, it is set to that user if there is one. Mail
- * that only the totals of a domain or of the cluster limit is counted at once, unless it is refused.
+/* Decides whether the mail is sent, held or refused. *io_payer is the user whose limits count the message. If its id is
+ * 0, the function looks for such a user. An invitation that is allowed is counted against the total limits at once.
  * The directory's answers are cached for a few seconds. Blocks the fiber, and fails as backend_call does. */
 MUST_CHECK enum err outgoing_decide(const struct outgoing_mail *m, struct account_ref *io_payer,
                                     struct outgoing_verdict *out);

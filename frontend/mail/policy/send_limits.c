@@ -152,9 +152,10 @@ static void log_uncorrected(const Pb__QueueMessage *message, enum err e)
 
 /* --- submission --- */
 
-static bool is_for_other_servers(const Pb__QueueMail *mail)
+/* Mail that the provider's postmaster address forwards is in no user's queue, and does not count. */
+static bool counts_remote_recipients(const Pb__QueueMail *mail)
 {
-    return (mail->message->flags & QUEUE_FLAG_LOCAL) == 0;
+    return (mail->message->flags & QUEUE_FLAG_LOCAL) == 0 && mail->account != 0;
 }
 
 static uint32_t counted_recipients(Pb__QueueMail *const *mails, size_t n_mails)
@@ -162,7 +163,7 @@ static uint32_t counted_recipients(Pb__QueueMail *const *mails, size_t n_mails)
     size_t n = 0;
     for (size_t i = 0; i < n_mails; i++) {
         n += mails[i]->local_recipients;
-        if (mails[i]->hold[0] != '\0' || !is_for_other_servers(mails[i])) {
+        if (mails[i]->hold[0] != '\0' || !counts_remote_recipients(mails[i])) {
             continue;
         }
         for (size_t k = 0; k < mails[i]->n_parcels; k++) {
@@ -193,7 +194,7 @@ enum err send_limits_begin(struct backend *b, const struct send_limits_config *c
     t->policy.count.recipients = recipients;
     TRY(totals_take(b, t, arena));
     for (size_t i = 0; i < n_mails; i++) {
-        if (!is_for_other_servers(mails[i]) && mails[i]->local_recipients == 0) {
+        if (!counts_remote_recipients(mails[i]) && mails[i]->local_recipients == 0) {
             continue;
         }
         mails[i]->limits = &t->policy.each;

@@ -242,7 +242,7 @@ static enum err store_dsn(const struct script_config *scripts, struct relay_dsn 
         TRY(find_reader(scripts->backend, dsn.notices[0], arena, &d));
         d.submitter = submitter_of_queued(dsn.notices[0]->message);
     }
-    d.flags |= dsn.notices[0]->message->flags & QUEUE_FLAG_REQUIRETLS; /* A script may redirect the DSN. */
+    d.flags |= dsn.notices[0]->message->flags & QUEUE_FLAG_REQUIRETLS; /* A redirect of the DSN must inherit this. */
     TRY(check_reader(scripts->backend, &d.account, arena, &full));
     if (dsn.for_owner) {
         d.address = dsn.to = d.account.name;

@@ -249,6 +249,23 @@ enum err smtp_lookup_name(struct smtp_session *s, const struct smtp_rcpt *rcpt, 
     return OK;
 }
 
+/* The last resort of find_postmaster, which has no domain, does not count, because it may be a customer's postmaster.
+ */
+enum err smtp_lookup_providers_postmaster(struct smtp_session *s, const char *address, struct arena *arena,
+                                          const char **out)
+{
+    const struct slice local = mail_address_split_str(address).local;
+    const bool bare = !mail_address_has_at(slice_str(address));
+    const char *postmaster = s->cfg->postmaster;
+    if (bare || slice_ieq_str(local, "postmaster")) {
+        TRY(find_postmaster(s, RESOLVE_CACHED, arena, &postmaster));
+    }
+    const bool matches = mail_address_has_at(slice_str(postmaster)) &&
+                         (bare || mail_address_same(arena, slice_str(address), slice_str(postmaster)));
+    *out = matches ? postmaster : NULL;
+    return OK;
+}
+
 enum err smtp_lookup_again(struct smtp_session *s, const struct smtp_rcpt *rcpt, enum resolve_mode mode,
                            struct arena *arena, const Pb__ReadResolveResult **out)
 {

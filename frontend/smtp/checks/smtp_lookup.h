@@ -37,3 +37,7 @@ bool smtp_lookup_is_unknown(struct smtp_session *s, const struct smtp_rcpt *r);
 size_t smtp_lookup_count_local(const Pb__ReadResolveResult *r);
 /* Whether the address leads to the server of a relayed domain, and nowhere else. */
 bool smtp_lookup_is_relayed(const Pb__ReadResolveResult *r);
+/* If the address of an accepted RCPT is the provider's postmaster, sets *out to that postmaster's full address, and
+ * otherwise to NULL. The provider's postmaster is smtp.postmaster, or the postmaster of the host name's domain. */
+MUST_CHECK enum err smtp_lookup_providers_postmaster(struct smtp_session *s, const char *address, struct arena *arena,
+                                                     const char **out);

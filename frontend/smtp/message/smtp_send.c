@@ -1,5 +1,6 @@
 #include "frontend/smtp/message/smtp_send.h"
 
+#include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/queued/list_origin.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/message/smtp_sent.h"
@@ -170,6 +171,33 @@ static void mark_passed_on(const struct smtp_envelope *e, uint32_t index, struct
 
 /* --- mails --- */
 
+/* Takes a submitted mail out of the user's queue if the provider's postmaster address forwards it, so that the user's
+ * hold does not stop it. The provider must have chosen every recipient, and so no customer's forward may be among them.
+ */
+static enum err exempt_for_postmaster(struct smtp_session *s, struct arena *arena, struct submit_mail *io)
+{
+    const char *user = s->envelope.user;
+    const char *postmaster = NULL;
+    if (user != NULL && io->delivered_to != NULL && io->n_rcpts > 0) {
+        TRY(smtp_lookup_providers_postmaster(s, io->delivered_to, arena, &postmaster));
+    }
+    if (postmaster == NULL) {
+        return OK;
+    }
+    for (const struct submit_rcpt *r = io->rcpts; r < io->rcpts + io->n_rcpts; r++) {
+        bool providers;
+        TRY(backend_same_customer(s->cfg->backend, postmaster, r->alias, &providers));
+        if (!providers || strcmp(r->alias, user) == 0) {
+            return OK;
+        }
+    }
+    io->to_postmaster = true;
+    io->originator = io->rcpts[0].alias;
+    io->account.v = 0;
+    io->shard.v = 0;
+    return OK;
+}
+
 /* rcpts: room for all remotes of the envelope. */
 static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t index, struct submit_rcpt *rcpts)
 {
@@ -207,7 +235,8 @@ static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t inde
         TRY(describe_list_origin(m, s, &mail));
         TRY(name_served(e, m->arena, &mail));
     }
-    if (from->passed_on) {
+    TRY(exempt_for_postmaster(s, m->arena, &mail));
+    if (from->passed_on && !mail.to_postmaster) {
         mark_passed_on(e, index, rcpts);
     }
     TRY(submit_add(m, &mail));
