@@ -28,5 +28,6 @@ pb_console(tasks_german long ${CMAKE_COMMAND} -E env PB_LANGUAGE=de ${Python3_EX
   providerHoldsATenantAndInspectsItsMail providerLetsAMovedDomainFollowItsMx
   userWritesARuleAndMailObeysIt theLossOfATeamsLastReaderIsAnnouncedFirst
   anOfficeMovesInFromItsList anAdministratorSkipsRowsAndColumns aNewUserGetsAPasswordOrAnInvitation anEmployeeLeaves invitationsShowTheirState
+  aLockoutNeedsConfirmationAndTheProviderLiftsIt aChangeThatEndsTheCallersOwnAccessSaysSo
   everyScreenIsAccessibleAndFits userForgetsThePassword userFindsALostOrder)
 pb_console(site long ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/site.js)

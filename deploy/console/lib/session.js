@@ -33,6 +33,11 @@ export function myAddress() {
   return me.mailbox ?? '';
 }
 
+/** The domain of the caller's own address; empty if the caller has no mailbox. */
+export function myDomain() {
+  return myAddress().slice(myAddress().lastIndexOf('@') + 1);
+}
+
 /** Whether the caller has this role or a stronger one. @param {Role} role */
 export function may(role) {
   return ROLES.indexOf(me.role) >= ROLES.indexOf(role);

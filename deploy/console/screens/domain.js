@@ -7,10 +7,10 @@ import { form, nameConfirmation, select, sizeField } from '../lib/form.js';
 import { date } from '../lib/format.js';
 import { icon } from '../lib/icons.js';
 import { live } from '../lib/live.js';
-import { may } from '../lib/session.js';
+import { may, myDomain } from '../lib/session.js';
 import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
-import { badge, card, empty, muted, page, row, setting, tabs } from '../lib/ui.js';
+import { badge, card, empty, muted, notice, page, row, setting, tabs } from '../lib/ui.js';
 import { autoexpungeCard } from './autoexpunge.js';
 import { dnsRecords } from './dns.js';
 import { journalCard } from './journal.js';
@@ -84,7 +84,8 @@ function removalCard({ domain }) {
       await api.delete(path`/domains/${domain}`, { recursive: true });
     },
     done: () => location.replace('#/domains'),
-  }, h('p', {}, users === null ? t('domain.remove_all_effect') : t('domain.remove_effect', { count: users })), confirmation.field);
+  }, h('p', {}, users === null ? t('domain.remove_all_effect') : t('domain.remove_effect', { count: users })),
+  domain === myDomain() && notice('warn', t('user.own_included')), confirmation.field);
   return card({}, setting(t('domain.removal'), t('domain.removal_hint'),
     button(t('common.remove'), () => api.get(path`/domains/${domain}`).then(onThisScreen(remove)), { kind: 'danger' })));
 }

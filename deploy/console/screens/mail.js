@@ -12,6 +12,7 @@ import { rich, t } from '../lib/texts.js';
 import { card, columns, facts, meter, muted, notice, page, stats } from '../lib/ui.js';
 import { nameButton } from './person.js';
 import { recoveryNotice } from './recovery.js';
+import { restrictionsCard } from './restrictions.js';
 import { scriptsCard } from './scripts.js';
 import { suspendedCard, suspendedItems } from './suspended.js';
 
@@ -123,6 +124,7 @@ export default async function (view) {
     recovery,
     userStats(user),
     settingsCard(user),
+    restrictionsCard(address, { hideIfNone: true }),
     columns(foldersCard(user), addressesCard(user)),
     scriptsCard(address));
 }

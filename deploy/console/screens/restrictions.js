@@ -120,8 +120,8 @@ function rulesTable(subject, editable) {
   ], subject.rules);
 }
 
-/** @param {string} name of a user or a domain, as it is stored */
-export function restrictionsCard(name) {
+/** @param {string} name of a user or a domain, as it is stored @param {{hideIfNone?: boolean}} [options] */
+export function restrictionsCard(name, { hideIfNone } = {}) {
   const isUser = name.includes('@');
   const route = isUser ? path`/users/${name}/access` : path`/domains/${name}/access`;
   const editable = may(isUser ? 'domain' : 'tenant');
@@ -129,6 +129,7 @@ export function restrictionsCard(name) {
   const part = live(async () => {
     /** @type {Restrictions} */
     const { allowed_protocols, allowed_networks, rules } = await api.get(route);
+    if (hideIfNone && rules.length === 0) return null;
     const subject = { name, route, rules, done: part.reload };
     const protocols = PROTOCOLS.filter((protocol) => allowed_protocols.includes(protocol)).map(protocolName);
     return card({

@@ -6,6 +6,7 @@ import { h, text } from '../lib/dom.js';
 import { field, fieldRow, nameConfirmation, sizeField } from '../lib/form.js';
 import { bytes, date, number } from '../lib/format.js';
 import { live } from '../lib/live.js';
+import { myDomain } from '../lib/session.js';
 import { pagedTable } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, notice, page, row, setting, usage } from '../lib/ui.js';
@@ -43,13 +44,18 @@ function addTenant() {
   }, field('tenant', t('common.name'), { required: true, hint: t('tenants.name_hint') }), tenantFields());
 }
 
+/** Warns a provider's administrator whose own mailbox belongs to the tenant. @param {string} name */
+async function lockoutWarning(name) {
+  return myDomain() !== '' && (await api.get(path`/domains/${myDomain()}`)).tenant === name && notice('warn', t('user.own_included'));
+}
+
 /** The dialogs that change a tenant. @param {Tenant} tenant @param {() => unknown} done */
 function changes(tenant, done) {
   const { tenant: name, suspended } = tenant;
   const route = path`/tenants/${name}`;
   const confirmation = nameConfirmation(name);
-  /** A billing system may have changed it since the screen was drawn. @param {(now: Tenant) => void} ask */
-  const withFresh = (ask) => () => api.get(route).then(onThisScreen(ask));
+  /** A billing system may have changed it since the screen was drawn. @param {(now: Tenant, lockout: import('../lib/dom.js').Child) => void} ask */
+  const withFresh = (ask) => () => Promise.all([api.get(route), lockoutWarning(name)]).then(onThisScreen(([now, lockout]) => ask(now, lockout)));
   return {
     edit: withFresh((now) => {
       const store = saver(route, now);
@@ -58,15 +64,15 @@ function changes(tenant, done) {
       tenantFields(now));
     }),
 
-    toggle: () => formDialog({
+    toggle: withFresh((_, lockout) => formDialog({
       title: rich(suspended ? 'tenants.resume_question' : 'tenants.suspend_question', { name: text(name) }),
       submit: suspended ? t('tenants.resume') : t('tenants.suspend'), danger: !suspended, done,
       message: suspended ? t('tenants.resumed') : t('tenants.suspended'),
       save: () => api.patch(route, { suspended: !suspended }),
     }, h('p', {}, suspended ? t('tenants.resume_effect')
-      : t('tenants.suspend_effect'))),
+      : t('tenants.suspend_effect')), !suspended && lockout)),
 
-    remove: withFresh(({ counts }) => formDialog({
+    remove: withFresh(({ counts }, lockout) => formDialog({
       title: rich('common.remove_question', { name: text(name) }), submit: t('tenants.remove'), message: t('tenants.removed'), danger: true,
       async save(values) {
         confirmation.check(values);
@@ -74,7 +80,7 @@ function changes(tenant, done) {
       },
       done: () => location.replace('#/tenants'),
     }, h('p', {}, t('tenants.remove_effect', { domains: t('count.domains', { count: counts.domains }), users: t('count.users', { count: counts.users }) })),
-    confirmation.field)),
+    lockout, confirmation.field)),
   };
 }
 

@@ -5,7 +5,7 @@ import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { addressField, checkbox, newPasswordField, sizeField } from '../lib/form.js';
 import { bytes, duration } from '../lib/format.js';
-import { may } from '../lib/session.js';
+import { may, me } from '../lib/session.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, columns, muted, notice, page, row, setting, tabs } from '../lib/ui.js';
 import { signInAs } from './access.js';
@@ -34,6 +34,8 @@ import { warnings } from './warnings.js';
 function changes({ user: address, quota_bytes, disabled, application_passwords, forward, aliases }, done) {
   const route = path`/users/${address}`;
   const targets = forward.filter((target) => target !== address);
+  /** The change ends the session of an administrator who is this user. @param {string} words */
+  const ownAccount = (words) => address === me.mailbox && notice('warn', words);
   return {
     space: () => formDialog({
       title: t('user.space_title'), submit: t('common.save'), message: t('user.space_changed'), done,
@@ -44,7 +46,7 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
       title: rich('user.reset_title', { address: text(address) }), submit: t('user.reset'), message: t('user.reset_done'), done,
       save: (values) => api.patch(route, { password: values.raw('password') }).then(() => values.raw('password')),
       reveal: (password) => passwordDialog(address, password),
-    }, newPasswordField(), muted(t('user.reset_effect')),
+    }, newPasswordField(), muted(t('user.reset_effect')), ownAccount(t('secure.own_account')),
     application_passwords > 0 && notice('warn', t('user.reset_warning'))),
 
     totp: () => formDialog({
@@ -58,7 +60,8 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
         title: rich('user.rename_title', { address: text(address) }), submit: t('user.rename'), message: t('user.renamed'),
         save: (values) => api.post(`${route}/rename`, { to: values.text('to'), no_alias: !values.flag('alias'), force: values.flag('force') }).catch(lockout.offer),
         done: ({ to }) => location.replace(path`#/users/${to}`),
-      }, addressField('to', t('user.new_address'), { value: address }), checkbox('alias', t('user.keep_alias'), true), lockout.place);
+      }, addressField('to', t('user.new_address'), { value: address }), checkbox('alias', t('user.keep_alias'), true),
+      ownAccount(t('user.own_rename')), lockout.place);
     },
 
     /** @param {import('./warnings.js').Warned} [effect] */
@@ -66,7 +69,7 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
       title: rich(disabled ? 'user.enable_question' : 'user.disable_question', { address: text(address) }), submit: disabled ? t('user.enable') : t('user.disable'), done,
       message: disabled ? t('user.enabled') : t('user.disabled'),
       save: () => api.patch(route, { disabled: !disabled }),
-    }, h('p', {}, disabled ? t('user.enable_effect') : t('user.disable_effect')), warnings(effect),
+    }, h('p', {}, disabled ? t('user.enable_effect') : t('user.disable_effect')), ownAccount(t('user.own_lockout')), warnings(effect),
     !disabled && targets.length > 0 && notice('warn', rich('user.still_forwarded', { targets: texts(targets) }))),
 
     /** @param {[{retention_ms: number}, import('./warnings.js').Warned]} answers */
@@ -74,7 +77,7 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
       title: rich('common.remove_question', { name: text(address) }), submit: t('user.remove'), message: t('user.removed'), danger: true,
       save: () => api.delete(route),
       done: () => location.replace('#/users'),
-    }, h('p', {}, t('user.remove_effect')), warnings(effect),
+    }, h('p', {}, t('user.remove_effect')), ownAccount(t('user.own_lockout')), warnings(effect),
     aliases.length > 0 && notice('warn', rich('user.remove_aliases', { aliases: texts(aliases.map((a) => a.alias)) })),
     retention_ms ? muted(t('user.restorable', { duration: duration(retention_ms / 1000) })) : notice('warn', t('user.erased'))),
   };

@@ -36,6 +36,12 @@ export const long = {
     await tab.go(`#/users/${ann}/programs`);
     await tab.sees('Inherited from except.example');
     await tab.check('restrictions-exception');
+    await tab.go(await world.link('user', ann));
+    await tab.sees('Inherited from except.example');
+    await tab.seesNo('Change restrictions');
+    await tab.check('restrictions-of-the-user');
+    await tab.go(await world.link('tenant', 'except'));
+    await tab.go(`#/users/${ann}/programs`);
     await tab.ask('Remove the customer’s rule', 'Remove');
     await tab.seesNo('Own rule');
     assert.deepEqual(await allowed(), ['imap', 'pop3', 'submission', 'console']);
@@ -73,6 +79,32 @@ export const long = {
     await tab.check('restrictions-provider');
     await tab.ask('Change the customer’s restrictions', 'Save', { Networks: '' });
     await world.wait_login(boss, password, true);
+  },
+
+  async aChangeThatEndsTheCallersOwnAccessSaysSo(tab, world) {
+    const boss = 'boss@myself.example';
+    const password = await world.customer('myself', ['boss', 'ann']);
+    await world.put(`/administrators/${boss}`, { role: 'provider' });
+    await tab.signIn(boss, password);
+    await tab.sees('Sign out');
+    for (const [screen, name, warning] of [
+      [`users/${boss}`, 'Reset password', 'Note the password first'],
+      [`users/${boss}`, 'Rename', 'must sign in again with the new address'],
+      [`users/${boss}`, 'Disable', 'only another administrator can let you in again'],
+      [`users/${boss}`, 'Remove', 'only another administrator can let you in again'],
+      ['domains/myself.example/settings', 'Remove', 'Your own account is one of these users'],
+      ['tenants/myself', 'Suspend', 'Your own account is one of these users'],
+      ['tenants/myself', 'Remove', 'Your own account is one of these users'],
+    ]) {
+      await tab.go(`#/${screen}`);
+      await tab.press(name);
+      await tab.sees(warning);
+      await tab.press('Cancel');
+    }
+    await tab.go('#/users/ann@myself.example');
+    await tab.press('Disable');
+    await tab.sees('The user is signed out');
+    assert.equal(await tab.top.getByText('your own account').count(), 0);
   },
 
   async aCustomerSeesItsHoldAndThatTheProviderKeepsAJournal(tab, world) {
