@@ -170,6 +170,18 @@ static enum err new_issuer_check(struct verb *v, const struct new_issuer *n)
     return OK;
 }
 
+static enum err issuer_is_stored(struct verb *v, struct new_issuer *n, bool *out)
+{
+    const Pb__Setting setting = {.name = n->name, .issuer = &n->issuer};
+    struct verb_set domains;
+    bool same;
+    TRY(verb_setting_is(v, ISSUER, n->name, &n->issuer.base, &same));
+    TRY(verb_issuer_domains_of(v, &n->before, &setting, &domains));
+    domains = verb_set_of(domains.list, domains.n);
+    *out = same && verb_set_same(&domains, &n->domains);
+    return OK;
+}
+
 /* --- the writes --- */
 
 static enum err domain_issuer_put(struct verb *v, Pb__OpSettingSet *op, void *user)
@@ -201,6 +213,11 @@ static enum err issuer_add_run(struct verb *v)
     TRY(new_issuer_read(v, &n));
     TRY(new_issuer_check(v, &n));
     TRY(verb_issuer_domains_read(v, &n.before));
+    bool is_stored;
+    TRY(issuer_is_stored(v, &n, &is_stored));
+    if (is_stored) {
+        return OK;
+    }
     TRY(verb_issuer_domains_drop(v, &n.before, n.name, &n.domains));
     for (size_t i = 0; i < n.domains.n; i++) {
         TRY(verb_setting_change(v, DOMAIN_ISSUER, n.domains.list[i], domain_issuer_put, &n));

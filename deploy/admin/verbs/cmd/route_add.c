@@ -276,6 +276,11 @@ static enum err route_add_run(struct verb *v)
     if (route.kinds != 0 || route.n_source_helos > 0) {
         TRY(verb_require(v, FEATURE_OUTGOING_SPAM));
     }
+    bool is_stored;
+    TRY(verb_setting_is(v, PB__SETTING_KIND__SETTING_ROUTE, name, &route.base, &is_stored));
+    if (is_stored && verb_given(v, "replace")) {
+        return OK;
+    }
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, name, route_put, &route);
     if (e == ERR_LIMIT) {
         return verb_fail(v, e, NULL, "a cluster can have at most 1,000 routes, each of at most 64 KiB");

@@ -3,6 +3,7 @@
 #include "deploy/admin/readers/protocols/source_probe.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/walk.h"
+#include "deploy/admin/verbs/apply/nested.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/directory/source.h"
 #include "frontend/backend/folders.h"
@@ -410,10 +411,16 @@ static enum err source_put(struct verb *v, Pb__OpSettingSet *op, void *source)
 static enum err source_add_run(struct verb *v)
 {
     Pb__Source source = PB__SOURCE__INIT;
+    bool is_stored;
     TRY(source_arguments_check(v));
     TRY(server_options_read(v, &source));
     TRY(file_options_read(v, &source));
-    TRY(verb_setting_change(v, PB__SETTING_KIND__SETTING_SOURCE, verb_text(v, "name"), source_put, &source));
+    TRY(verb_setting_is(v, PB__SETTING_KIND__SETTING_SOURCE, verb_text(v, "name"), &source.base, &is_stored));
+    if (!is_stored || !verb_given(v, "replace")) {
+        TRY(verb_setting_change(v, PB__SETTING_KIND__SETTING_SOURCE, verb_text(v, "name"), source_put, &source));
+    } else if (verb_is_nested(v)) { /* `apply` does not contact the servers of a source that stays as it is. */
+        return OK;
+    }
     options_warn(v, &source);
     TRY(files_probe(v, &source));
     return servers_probe(v, &source);

@@ -8,6 +8,7 @@
 #include "proto/base/compare.h"
 #include "proto/base/minmax.h"
 #include "storage/directory/settings.h"
+#include "storage/mailbox/pb.h"
 
 #define CHANGE_TRIES 50
 #define NAMES_AT_ONCE 500
@@ -39,6 +40,35 @@ enum err verb_setting_get(struct verb *v, Pb__SettingKind kind, const char *name
     if (r->n_settings > 0) {
         *out = r->settings[0];
     }
+    return OK;
+}
+
+/* Returns the setting's value if that has this type, or NULL. */
+static const ProtobufCMessage *value_of(const Pb__Setting *setting, const ProtobufCMessageDescriptor *type)
+{
+    const ProtobufCMessage *value = NULL;
+    for (unsigned i = 0; setting != NULL && i < pb__setting__descriptor.n_fields && value == NULL; i++) {
+        const ProtobufCFieldDescriptor *field = &pb__setting__descriptor.fields[i];
+        if (field->descriptor == type) {
+            value = *(const ProtobufCMessage *const *)(const void *)((const char *)setting + field->offset);
+        }
+    }
+    return value;
+}
+
+enum err verb_setting_is(struct verb *v, Pb__SettingKind kind, const char *name, const ProtobufCMessage *value,
+                         bool *out)
+{
+    Pb__Setting *stored;
+    SCOPED(buf_wipe) struct buf has = {.limit_bytes = v->arena.limit_bytes};
+    SCOPED(buf_wipe) struct buf wants = {.limit_bytes = v->arena.limit_bytes};
+    TRY(verb_setting_get(v, kind, name, &stored));
+    const ProtobufCMessage *stored_value = value_of(stored, value->descriptor);
+    if (stored_value != NULL) {
+        TRY(pb_pack(stored_value, &has));
+        TRY(pb_pack(value, &wants));
+    }
+    *out = stored_value != NULL && slice_eq(buf_slice(&has), buf_slice(&wants));
     return OK;
 }
 

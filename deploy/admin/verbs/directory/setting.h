@@ -10,6 +10,10 @@
 /* *out is NULL when there is none. */
 MUST_CHECK enum err verb_setting_get(struct verb *v, Pb__SettingKind kind, const char *name, Pb__Setting **out);
 
+/* Sets *out to true if the setting exists and has exactly this value, which is a message of the kind's type. */
+MUST_CHECK enum err verb_setting_is(struct verb *v, Pb__SettingKind kind, const char *name,
+                                    const ProtobufCMessage *value, bool *out);
+
 /* Visits all of a kind, in the order of their names. A setting, and what the visit allocates, lasts for that visit. */
 typedef enum err (*verb_setting_visit)(struct verb *v, const Pb__Setting *setting, void *user);
 MUST_CHECK enum err verb_setting_list(struct verb *v, Pb__SettingKind kind, verb_setting_visit visit, void *user);

@@ -104,17 +104,32 @@ static enum err strength_check(struct verb *v, const char *param, const char *ad
 
 enum err verb_credentials(struct verb *v, Pb__Credentials *out)
 {
+    return verb_credentials_replace(v, NULL, out);
+}
+
+enum err verb_credentials_replace(struct verb *v, const Pb__Credentials *has, Pb__Credentials *out)
+{
+    bool is_set = false;
     SCOPED(parsed_wipe) struct password_hash h = {.scheme = NULL};
     struct verb_password p = {.is_hash = false};
     TRY(verb_secret(v, "password", &p.text));
     enum err e = hash_parse(without_leading_space(p.text), NULL, &h);
     if (e == OK) {
-        verb_warn_plain(v, "the input is a password hash or begins with a scheme name, so it was imported as a hash");
         TRY(password_of_hash(v, &h, &p));
     } else if (looks_like_hash(p.text, e)) {
         return verb_fail_plain(v, ERR_INVAL, "password",
                                "the input looks like a password hash, but %s; the password was not set",
                                hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e));
+    }
+    if (has != NULL) {
+        TRY(verb_password_is_set(&p, has, &is_set));
+    }
+    if (is_set) {
+        *out = *has;
+        return OK;
+    }
+    if (e == OK) {
+        verb_warn_plain(v, "the input is a password hash or begins with a scheme name, so it was imported as a hash");
     }
     TRY(strength_check(v, "password", verb_subject(v), &p));
     return verb_password_make(v, &p, out);

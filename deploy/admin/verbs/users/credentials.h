@@ -15,6 +15,8 @@
  * as one. If its text became the password, anybody who has read the hash could log in. A hash of another kind, or a cut
  * one, is refused. */
 MUST_CHECK enum err verb_credentials(struct verb *v, Pb__Credentials *out);
+/* Works like verb_credentials, but returns a copy of `has` if that already has the password. `has` may be NULL. */
+MUST_CHECK enum err verb_credentials_replace(struct verb *v, const Pb__Credentials *has, Pb__Credentials *out);
 
 /* It is checked, but nothing is hashed yet. */
 struct verb_password {
