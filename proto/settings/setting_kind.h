@@ -54,8 +54,8 @@ enum setting_editor {
 /* How `apply` manages the setting. A unit test compares this with the tables of `apply`. */
 enum setting_in_apply {
     SETTING_APPLY_LIST = 1, /* The document has a list for the kind. */
-    SETTING_APPLY_MEMBER,   /* The setting is a member of its user's or its domain's entry. */
-    SETTING_APPLY_NEVER,    /* The server or the user writes the setting, or it is not part of one tenant's state. */
+    SETTING_APPLY_MEMBER,   /* The setting is a member of an entry, such as its user's or its issuer's. */
+    SETTING_APPLY_NEVER,    /* The server or the user writes the setting, or a comment on its row gives the reason. */
 };
 
 /* What happens when the user or the domain gets another name. */

@@ -4,6 +4,7 @@
 
 import concurrent.futures
 import contextlib
+import imaplib
 import itertools
 import json
 import pathlib
@@ -441,6 +442,98 @@ class Applied(Transitions):
     def apply(self, document, *options):
         return self.server.ctl("apply", "-", "--write", *options, stdin=json.dumps(document)).stdout
 
+    def refusal(self, document):
+        done = self.server.ctl("apply", "-", "--write", "--prune", stdin=json.dumps(document), check=False)
+        self.assertNotEqual(done.returncode, 0, done.stdout)
+        self.assertNotIn("changes were made", done.stderr)
+        return done.stderr
+
+    def value(self, kind, name):
+        with self.node() as node:
+            return node.call("settings", {"kind": rpc_messages.SETTING_KINDS[kind], "name": name}).fields["settings"][FIELD_OF[kind]]
+
+    def domains_of(self, what):
+        return {row["name"]: row["domains"] for row in json.loads(self.server.ctl(what, "list", "--json").stdout)}
+
+    def test_the_document_of_the_cluster_manages_its_settings_and_keeps_their_secrets(self):
+        c, secret = Customer(self), "kept-out-of-sight"
+        lists = {
+            "routes": [{"name": "Out", "to": "FAR.test", "kind": "own", "smarthost": "127.0.0.1:9", "tls": "verify", "user": "us",
+                        "password_file": secret, "source": "127.0.0.1=out.test", "connections": 2}],
+            "issuers": [{"name": "sso", "issuer": "http://127.0.0.1:9", "audience": "mail", "domains": f"{c.two},{c.one}",
+                         "introspect": "http://127.0.0.1:9/check", "client": "us", "password_file": secret}],
+            "masters": [{"name": "support", "domains": c.one, "protocols": "pop3,imap", "password": secret}],
+            "sources": [{"name": "old", "imap": f"127.0.0.1:{self.server.ports['imap']}", "tls": "off", "user": "mover",
+                         "password_file": secret, "estimated_sizes": True}],
+            "public": [{"source": "operator", "hostname": "mail.example.test"}],
+            "global_scripts": [{"domain": "*", "name": "common", "text": "keep;"}], "sharing": [{"name": "*", "max": 77}],
+            "sending_limits": [{"name": "*", "messages_day": 100000}], "autoexpunge": [{"name": "*", "trash": "900d"}],
+            "brands": [{"tenant": "*", "name": "Harbour Mail"}]}
+        document = {"tenant": "*", **lists}
+        said = self.server.ctl("apply", "-", "--dry-run", stdin=json.dumps(document)).stdout
+        self.assertIn("10 new, 0 changed", said)
+        said += self.apply(document)
+        self.assertIn("0 new, 0 changed, 0 removed, 10 unchanged", self.apply(document, "--prune"))
+        for other in {"tenant": "*"}, {"tenant": c.name, "users": [{"user": u} for u in (c.ann, c.boss, c.bob)], "routes": [], "sharing": []}:
+            self.assertIn("nothing is to be done", self.apply(other, "--prune"))
+
+        # The members that an entry omits stay, and so do the secrets.
+        changes = {"routes": {"connections": None, "helo": "out.test"}, "issuers": {"allow_unverified_email": True, "claim": "upn"},
+                   "masters": {"networks": "127.0.0.0/8"}, "sources": {"connections": 3}}
+        stored = {"routes": ("ROUTE", "out"), "issuers": ("ISSUER", "sso"), "masters": ("MASTER", "support"), "sources": ("SOURCE", "old")}
+        before = {name: self.value(*stored[name]) for name in stored}
+        changed = {"tenant": "*", **{name: [{"name": stored[name][1], **members}] for name, members in changes.items()}}
+        said += self.apply(changed)
+        self.assertIn("change issuer sso: allow_unverified_email", said)
+        self.assertIn("nothing is to be done", self.apply(changed))
+        after = {name: self.value(*stored[name]) for name in stored}
+        self.assertEqual({name: {field for field in before[name] | after[name] if before[name].get(field) != after[name].get(field)} for name in stored},
+                         {"routes": {"connections_max", "helo"}, "issuers": {"allow_unverified_email", "claim"}, "masters": {"id", "networks"},
+                          "sources": {"connections_max"}})
+        self.assertEqual((self.domains_of("issuer"), self.domains_of("master")), ({"sso": [c.one, c.two]}, {"support": [c.one]}))
+
+        rotated = {"tenant": "*", "routes": [{"name": "out", "password_file": secret + "-2"}], "masters": [{"name": "support", "password": secret + "-2"}]}
+        plan = json.loads(self.server.ctl("apply", "-", "--write", "--json", stdin=json.dumps(rotated)).stdout)
+        self.assertEqual([(row["member"], row["before"], row["after"]) for row in plan["changes"]], [("password_file", None, None), ("password", None, None)])
+        with imaplib.IMAP4("127.0.0.1", self.server.ports["imap"]) as session:
+            session.login(f"{c.ann}*support", secret + "-2")
+        said += self.refusal({"tenant": "*", "routes": [{"name": "out", "tls": "off"}]})
+        self.assertNotIn(secret, said + self.server.ctl("audit", "list").stdout + self.server.ctl("tenant", "state", c.name).stdout)
+
+        for client in c.client("provider"), c.client("tenant"):
+            client.post("/apply", {"tenant": "*"}, 403)
+            for name in *stored, "public", "global_scripts":
+                client.post("/apply?prune=true", {"tenant": c.name, name: []}, 403)
+        self.assertIn("only lists of settings", self.refusal({"tenant": "*", "users": []}))
+        self.assertIn("belongs in the document of its tenant", self.refusal({"tenant": "*", "sharing": [{"name": c.one, "max": 1}]}))
+        self.assertIn("belongs in the cluster's document", self.refusal({"tenant": c.name, "sharing": lists["sharing"]}))
+        self.assertIn("must be `operator`", self.refusal({"tenant": "*", "public": [{"source": "frontends", "spf": "mx"}]}))
+        self.assertIn("10 removed", self.apply({"tenant": "*", **{name: [] for name in lists}}, "--prune"))
+        self.assertEqual(c.stored(c.one, DOMAIN_KINDS) & {"DOMAIN_ISSUER", "DOMAIN_MASTERS"}, set())
+
+    def test_one_run_orders_domains_issuers_and_masters(self):
+        def document(tenant, issuer, *domains):
+            return {"tenant": tenant, "domains": [{"domain": domain, "pending": False, "no_dkim": True} for domain in domains],
+                    "issuers": [{"name": issuer, "issuer": "http://127.0.0.1:9", "audience": "mail", "domains": ",".join(domains)}],
+                    "masters": [{"name": tenant, "domains": ",".join(domains), "password": PASSWORD}]}
+
+        first = document("first", "before", "a.first.test", "b.first.test")
+        self.apply({**first, "global_scripts": [{"domain": "b.first.test", "name": "common", "text": "keep;"}]})
+        self.apply({**document("second", "", "second.test"), "issuers": []}, "--prune")
+        self.assertEqual(self.domains_of("issuer"), {"before": ["a.first.test", "b.first.test"]})
+        self.assertIn("would have the issuers", self.refusal({**document("second", "other", "second.test"),
+                                                              "issuers": [{**first["issuers"][0], "name": "other"}]}))
+        self.assertIn("would be pruned", self.refusal({**first, "domains": first["domains"][:1]}))
+        self.apply({**document("first", "after", "a.first.test"), "global_scripts": []}, "--prune")
+        self.assertEqual((self.domains_of("issuer"), self.domains_of("master")),
+                         ({"after": ["a.first.test"]}, {"first": ["a.first.test"], "second": ["second.test"]}))
+
+        # A master whose last domain is gone does not get all domains with its next change.
+        self.apply({"tenant": "second", "domains": []}, "--prune")
+        self.assertIn("domains: the value must not be empty", self.refusal({"tenant": "second", "masters": [{"name": "second", "protocols": "imap"}]}))
+        self.assertIn("3 removed", self.apply({"tenant": "first", "domains": [], "issuers": [], "masters": []}, "--prune"))
+        self.server.ctl("master", "remove", "second")
+
     def test_apply_sets_changes_and_prunes_every_kind_that_an_operator_can_set(self):
         c = Customer(self)
         lists = {
@@ -453,13 +546,16 @@ class Applied(Transitions):
             "namespaces": [{"name": c.one, "prefix": "INBOX.", "separator": "."}],
             "login_urls": [{"name": c.two, "url": "http://127.0.0.1:9/login", "token": "a-secret-token"}],
             "relay_lists": [{"name": c.two, "addresses": [f"z@{c.two}", f"a@{c.two}"]}],
-            "scripts_before": [{"domain": c.one, "text": "keep;"}], "scripts_after": [{"domain": c.one, "text": "stop;"}],
+            "global_scripts": [{"domain": c.one, "name": "before", "text": 'require "include"; include :global "a/b@c";'},
+                               {"domain": c.one, "name": "a/b@c", "text": "keep;"}],
             "brands": [{"tenant": c.name, "name": "Acme Mail"}]}
         document = {"tenant": c.name, **lists}
         said = self.apply(document)
         self.assertIn("17 new, 0 changed", said)
         self.assertNotIn("a-secret-token", said)
         self.assertIn("nothing is to be done", self.apply(document, "--prune"))
+        self.apply({"tenant": c.name, "login_urls": [{"name": c.two, "url": "http://127.0.0.1:9/other"}]})
+        self.assertEqual(self.value("LOGIN_URL", c.two)["token"], b"a-secret-token")
         access = c.operator.get(f"/users/{c.ann}/access")
         self.assertEqual((access["allowed_protocols"], access["allowed_networks"]), (["submission"], ["192.0.2.0/24"]))
         state = c.operator.get(f"/tenants/{c.name}/state")

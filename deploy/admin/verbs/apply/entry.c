@@ -45,7 +45,8 @@ enum err verb_state_shown(struct verb *v, const struct state_kind_def *k, const 
     TRY_ALLOC(shown);
     json_object_foreach(shown, member, value)
     {
-        if ((strcmp(member, k->key) == 0 || is_settable(k->set, member)) && json_object_set(io, member, value) != 0) {
+        const bool is_taken = strcmp(member, k->key) == 0 ? json_is_string(value) : is_settable(k->set, member);
+        if (is_taken && json_object_set(io, member, value) != 0) {
             return ERR_NOMEM;
         }
     }

@@ -143,10 +143,12 @@ bool verb_is_nested(const struct verb *v)
 static enum err nested_bind(struct nested_call *c)
 {
     const struct verb_param *subject = c->request->def->params;
-    while ((subject->use & PARAM_IS_SUBJECT) == 0) {
+    while (subject->name != NULL && (subject->use & PARAM_IS_SUBJECT) == 0) {
         subject++;
     }
-    TRY(verb_bind_text(&c->binding, subject, slice_str(c->request->subject)));
+    if (subject->name != NULL && ((subject->use & PARAM_REQUIRED) != 0 || strcmp(c->request->subject, "*") != 0)) {
+        TRY(verb_bind_text(&c->binding, subject, slice_str(c->request->subject)));
+    }
     if (c->request->members == NULL) {
         return OK;
     }

@@ -7,7 +7,7 @@
 
 struct verb_nested {
     const struct verb_def *def;
-    const char *subject; /* the value of its subject */
+    const char *subject; /* The value of its subject, if any. "*" omits an optional subject. */
     json_t *members;     /* the other parameters, as a PATCH has them; may be NULL */
     bool only_new;       /* as If-None-Match: * */
     bool dry;            /* it is stopped at its first write, and its warnings are dropped */

@@ -14,6 +14,7 @@ void verb_plan_fini(struct verb_plan *p)
         json_decref(p->steps[i].members);
     }
     mem_free(p->steps);
+    arena_fini(&p->owners);
     verb_state_fini(&p->wanted);
     verb_state_fini(&p->present);
 }
@@ -44,12 +45,25 @@ static enum err differences_add(json_t *wanted, const json_t *present, json_t *i
     return OK;
 }
 
-static enum err wanted_step_add(struct verb_plan *p, enum state_kind kind, const char *name, json_t *wanted)
+/* Returns the entry's name without its part, or NULL without memory. */
+static const char *owner_of(struct verb_plan *p, enum state_kind kind, const char *name)
+{
+    if (verb_state_def(kind)->part == NULL) {
+        return name;
+    }
+    return arena_slice_str(&p->owners, slice_make(name, strcspn(name, "/")));
+}
+
+static enum err wanted_step_add(struct verb_plan *p, enum state_kind kind, const char *name, const char *owner,
+                                json_t *wanted)
 {
     struct apply_step *s = &p->steps[p->n_steps++];
     *s = (struct apply_step){kind,          STEP_ADD, name, wanted, json_object_get(p->present.entries[kind], name),
-                             json_object(), false};
+                             json_object(), false,    owner};
     TRY(differences_add(wanted, s->present, s->members));
+    if (verb_state_def(kind)->part != NULL) {
+        json_object_del(s->members, verb_state_def(kind)->part);
+    }
     json_object_del(s->members, verb_state_def(kind)->key);
     if (json_object_get(s->present, "no_dkim") != NULL && json_object_get(wanted, "no_dkim") == NULL &&
         json_object_set_new(s->members, "no_dkim", json_false()) != 0) {
@@ -68,7 +82,8 @@ static enum err wanted_step_add(struct verb_plan *p, enum state_kind kind, const
 static enum err prune_step_add(struct verb_plan *p, enum state_kind kind, const char *name, json_t *present)
 {
     struct apply_step *s = &p->steps[p->n_steps++];
-    *s = (struct apply_step){kind, STEP_REMOVE, name, NULL, present, json_object(), false};
+    *s = (struct apply_step){kind, STEP_REMOVE, name, NULL, present, json_object(), false, owner_of(p, kind, name)};
+    TRY_ALLOC(s->owner);
     if (json_is_string(json_object_get(present, "alias_of")) &&
         json_object_set_new(s->members, "recursive", json_true()) != 0) {
         return ERR_NOMEM;
@@ -93,8 +108,10 @@ static enum err kind_steps_add(struct verb_plan *p, enum state_kind kind)
     json_t *entry;
     json_object_foreach(p->wanted.entries[kind], name, entry)
     {
-        if (!is_setting_of_pruned(p, kind, name)) {
-            TRY(wanted_step_add(p, kind, name, entry));
+        const char *owner = owner_of(p, kind, name);
+        TRY_ALLOC(owner);
+        if (!is_setting_of_pruned(p, kind, owner)) {
+            TRY(wanted_step_add(p, kind, name, owner, entry));
         }
     }
     json_object_foreach(p->present.entries[kind], name, entry)
@@ -102,7 +119,7 @@ static enum err kind_steps_add(struct verb_plan *p, enum state_kind kind)
         if (verb_plan_prunes(p, kind, name, entry)) {
             TRY(prune_step_add(p, kind, name, entry));
         } else {
-            p->kept += json_object_get(p->wanted.entries[kind], name) == NULL && !verb_state_is_forward(entry);
+            p->kept += json_object_get(p->wanted.entries[kind], name) == NULL && verb_state_may_prune(entry);
         }
     }
     return OK;
@@ -116,7 +133,8 @@ static enum err steps_make(struct verb_plan *p)
     }
     p->steps = mem_zalloc(most * sizeof(*p->steps));
     TRY_ALLOC(p->steps);
-    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
+    arena_init(&p->owners, SIZE_MAX / 2);
+    for (enum state_kind kind = verb_state_is_cluster(&p->wanted) ? STATE_SETTINGS : 0; kind < STATE_KINDS; kind++) {
         TRY(kind_steps_add(p, kind));
     }
     return OK;
@@ -133,6 +151,19 @@ static bool is_yet_to_come(struct verb *v, const struct verb_plan *p, enum state
             verb_state_is_only_name(kind, json_object_get(p->present.entries[kind], name)));
 }
 
+static bool names_new_domain(struct verb *v, const struct verb_plan *p, const json_t *entry)
+{
+    struct verb_texts domains;
+    bool any = false;
+    if (verb_state_domains(v, entry, &domains) != OK) {
+        return false;
+    }
+    for (size_t i = 0; i < domains.n && !any; i++) {
+        any = is_yet_to_come(v, p, STATE_DOMAIN, domains.list[i]);
+    }
+    return any;
+}
+
 /* Whether earlier steps take the reason for this error away. */
 static bool is_settled_before(struct verb *v, const struct verb_plan *p, const struct apply_step *s, enum err e)
 {
@@ -142,10 +173,17 @@ static bool is_settled_before(struct verb *v, const struct verb_plan *p, const s
     if (s->kind == STATE_IDENTITY) {
         return e == ERR_NOTFOUND && is_yet_to_come(v, p, STATE_USER, s->name);
     }
+    if (verb_state_def(s->kind)->setting == PB__SETTING_KIND__SETTING_ISSUER && e == ERR_EXISTS) {
+        return true; /* verb_plan_check_names has checked that the other issuer gives up the domain. */
+    }
+    if (verb_state_is_named(s->kind)) {
+        return e == ERR_NOTFOUND && names_new_domain(v, p, s->wanted);
+    }
     if (verb_state_is_setting(s->kind)) {
         const char *target = json_string_value(json_object_get(s->wanted, "to"));
-        return e == ERR_NOTFOUND && (is_yet_to_come(v, p, verb_state_owner_kind(s->kind, s->name), s->name) ||
-                                     is_yet_to_come(v, p, STATE_USER, target));
+        return e == ERR_NOTFOUND && !verb_state_is_cluster(&p->wanted) &&
+               (is_yet_to_come(v, p, verb_state_owner_kind(s->kind, s->owner), s->owner) ||
+                is_yet_to_come(v, p, STATE_USER, target));
     }
     if (s->kind == STATE_ALIAS && e == ERR_LIMIT) { /* verb_plan_check_lists checks that */
         return true;
@@ -207,7 +245,8 @@ static void same_members_drop(struct verb *v, const struct verb_plan *p, struct 
         if (may_be_password_guess(v, p, s, member)) {
             continue;
         }
-        if ((param != NULL && param->type == PARAM_FLAG) || (step_try(v, p, s, one, &end) == OK && !end.writes)) {
+        const bool is_added_anyway = param != NULL && param->type == PARAM_FLAG && !verb_state_def(s->kind)->replaces;
+        if (is_added_anyway || (step_try(v, p, s, one, &end) == OK && !end.writes)) {
             json_object_del(s->members, member);
         }
     }
@@ -252,6 +291,9 @@ enum err verb_plan_make(struct verb *v, struct verb_plan *p)
     enum err e = verb_parallel(v, VERB_CALLERS, p->n_steps, step_check, p);
     verb_progress_end(&p->progress);
     TRY(e);
+    if (verb_state_is_cluster(&p->wanted)) {
+        return OK;
+    }
     TRY(verb_plan_check_lists(v, p));
     return verb_plan_check_limits(v, p);
 }

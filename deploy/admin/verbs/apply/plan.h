@@ -14,6 +14,7 @@ struct apply_step {
     json_t *present;  /* NULL: it is new */
     json_t *members;  /* those of `wanted` that differ; the step owns it */
     bool done;
+    const char *owner; /* The name without the kind's `part`. */
 };
 
 /* It begins zeroed, with `prune` and `writes` set. */
@@ -24,7 +25,8 @@ struct verb_plan {
     struct verb_state present;
     struct apply_step *steps;
     size_t n_steps;
-    size_t kept; /* entries that the document lacks, and that stay */
+    struct arena owners; /* Has the steps' `owner` where that differs from their name. */
+    size_t kept;         /* entries that the document lacks, and that stay */
     struct verb_progress progress;
     bool failed; /* atomic */
 };
@@ -42,6 +44,8 @@ MUST_CHECK enum err verb_plan_write(struct verb *v, struct verb_plan *p);
 bool verb_plan_prunes(const struct verb_plan *p, enum state_kind kind, const char *name, const json_t *present);
 /* Whether the entry exists when the plan is written. */
 bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const char *name);
+/* Returns true if the step's setting is written after the other settings. */
+bool verb_step_is_late(const struct apply_step *s);
 /* "add", "change" or "remove". */
 const char *verb_step_action(const struct apply_step *s);
 /* Runs the step's verb with these of its members. */

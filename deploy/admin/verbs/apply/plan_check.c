@@ -6,6 +6,8 @@
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/tenants/pending.h"
 #include "deploy/config/config.h"
+#include "proto/base/scope.h"
+#include "proto/mail/public.h"
 #include "proto/message/mail_address.h"
 #include "proto/settings/setting_kind.h"
 
@@ -72,7 +74,29 @@ static bool is_kind_of_owner(const struct apply_step *s)
 {
     const unsigned forms = setting_kind_of(verb_state_def(s->kind)->setting)->forms;
     return (forms &
-            (verb_state_owner_kind(s->kind, s->name) == STATE_USER ? SETTING_FORM_USER : SETTING_FORM_DOMAIN)) != 0;
+            (verb_state_owner_kind(s->kind, s->owner) == STATE_USER ? SETTING_FORM_USER : SETTING_FORM_DOMAIN)) != 0;
+}
+
+/* Returns why an entry that belongs to no user or domain cannot have its name, or NULL if it can. */
+static const char *ownerless_conflict(const struct verb_plan *p, const struct apply_step *s)
+{
+    const struct setting_kind *setting = setting_kind_of(verb_state_def(s->kind)->setting);
+    if (setting->id == PB__SETTING_KIND__SETTING_PUBLIC && strcmp(s->name, PUBLIC_BY_OPERATOR) != 0) {
+        return "`source` must be `" PUBLIC_BY_OPERATOR "`";
+    }
+    if (verb_state_is_named(s->kind)) {
+        return NULL;
+    }
+    if ((setting->traits & SETTING_OF_TENANT) != 0) {
+        return strcmp(s->name, verb_state_tenant(&p->wanted)) != 0 ? "this is not the document's tenant" : NULL;
+    }
+    if ((setting->forms & SETTING_FORM_CLUSTER) == 0) {
+        return "this list cannot have an entry for the whole cluster";
+    }
+    if (!verb_state_is_cluster(&p->wanted)) {
+        return "an entry for the whole cluster belongs in the cluster's document, whose `tenant` is `*`";
+    }
+    return NULL;
 }
 
 /* Returns why the entry cannot have its name, or NULL if it can. */
@@ -80,13 +104,13 @@ static const char *address_conflict(const struct verb_plan *p, const struct appl
 {
     const bool user = verb_plan_leaves(p, STATE_USER, s->name);
     const json_t *present_alias = json_object_get(p->present.entries[STATE_ALIAS], s->name);
-    if (verb_state_is_setting(s->kind) && verb_state_owner_kind(s->kind, s->name) == STATE_TENANT) {
-        if (strcmp(s->name, verb_state_tenant(&p->wanted)) != 0) {
-            return "this is not the document's tenant";
-        }
-        return NULL;
+    if (verb_state_is_setting(s->kind) && verb_state_owner_kind(s->kind, s->owner) == STATE_TENANT) {
+        return ownerless_conflict(p, s);
     }
-    if (!verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(s->name))) {
+    if (verb_state_is_cluster(&p->wanted)) {
+        return "an entry for a user or a domain belongs in the document of its tenant";
+    }
+    if (!verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(s->owner))) {
         return "the address is not allowed, because its domain is not one of this tenant's";
     }
     if (verb_state_is_setting(s->kind) && !is_kind_of_owner(s)) {
@@ -103,7 +127,7 @@ static const char *address_conflict(const struct verb_plan *p, const struct appl
         return "this alias forwards the mail of a user who would be pruned, so the alias would be removed together "
                "with that user";
     }
-    if ((s->kind == STATE_IDENTITY || (verb_state_is_setting(s->kind) && mail_address_has_at(slice_str(s->name)))) &&
+    if ((s->kind == STATE_IDENTITY || (verb_state_is_setting(s->kind) && mail_address_has_at(slice_str(s->owner)))) &&
         !user) {
         return "there is no such user";
     }
@@ -128,6 +152,62 @@ static enum err unlisted_check(struct verb *v, const struct verb_plan *p, enum s
     return OK;
 }
 
+/* The domains that the document gives to an issuer or a master user must not be pruned. */
+static enum err named_domains_check(struct verb *v, const struct verb_plan *p, const struct apply_step *s)
+{
+    struct verb_texts domains;
+    TRY(verb_state_domains(v, s->wanted, &domains));
+    for (size_t i = 0; i < domains.n; i++) {
+        if (json_object_get(p->present.entries[STATE_DOMAIN], domains.list[i]) != NULL &&
+            !verb_plan_leaves(p, STATE_DOMAIN, domains.list[i])) {
+            return verb_fail(v, ERR_NONEMPTY, NULL, "the domain %s would be pruned (removed), but the %s %s names it",
+                             verb_safe(&v->arena, domains.list[i]), verb_state_def(s->kind)->name,
+                             verb_safe(&v->arena, s->name));
+        }
+    }
+    return OK;
+}
+
+/* `io` has the name of each domain's issuer. */
+static enum err issuer_domains_note(struct verb *v, const char *issuer, const json_t *entry, json_t *io)
+{
+    struct verb_texts domains;
+    arena_reset(&v->arena);
+    TRY(verb_state_domains(v, entry, &domains));
+    for (size_t i = 0; i < domains.n; i++) {
+        const char *other = json_string_value(json_object_get(io, domains.list[i]));
+        if (other != NULL && strcmp(other, issuer) != 0) {
+            return verb_fail(
+                v, ERR_EXISTS, NULL, "the domain %s would have the issuers %s and %s, but a domain can have only one",
+                verb_safe(&v->arena, domains.list[i]), verb_safe(&v->arena, other), verb_safe(&v->arena, issuer));
+        }
+        if (json_object_set_new_nocheck(io, domains.list[i], json_string_nocheck(issuer)) != 0) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
+/* No domain may have two issuers when the plan is written. */
+static enum err issuers_check(struct verb *v, const struct verb_plan *p, enum state_kind kind)
+{
+    SCOPED(verb_json_unref) json_t *issuers = json_object();
+    const char *name;
+    json_t *entry;
+    json_object_foreach(p->present.entries[kind], name, entry)
+    {
+        const json_t *wanted = json_object_get(p->wanted.entries[kind], name);
+        if (verb_plan_leaves(p, kind, name) && json_object_get(wanted, "domains") == NULL) {
+            TRY(issuer_domains_note(v, name, entry, issuers));
+        }
+    }
+    json_object_foreach(p->wanted.entries[kind], name, entry)
+    {
+        TRY(issuer_domains_note(v, name, entry, issuers));
+    }
+    return OK;
+}
+
 enum err verb_plan_check_names(struct verb *v, const struct verb_plan *p)
 {
     for (const struct apply_step *s = p->steps; s < p->steps + p->n_steps; s++) {
@@ -136,6 +216,13 @@ enum err verb_plan_check_names(struct verb *v, const struct verb_plan *p)
             TRY(wanted_domain_check(v, p, s));
         } else if (s->wanted != NULL && s->kind != STATE_TENANT && address_conflict(p, s) != NULL) {
             return verb_step_fail(v, s, ERR_INVAL, "", address_conflict(p, s));
+        } else if (verb_state_is_named(s->kind)) {
+            TRY(named_domains_check(v, p, s));
+        }
+    }
+    for (enum state_kind kind = STATE_SETTINGS; kind < STATE_KINDS; kind++) {
+        if (verb_state_def(kind)->setting == PB__SETTING_KIND__SETTING_ISSUER) {
+            TRY(issuers_check(v, p, kind));
         }
     }
     TRY(unlisted_check(v, p, STATE_USER));

@@ -25,7 +25,7 @@ static const struct plan_stage {
 } plan_stages[] = {
     {STATE_TENANT, SETS, PART_ALL, 1},
     {STATE_IDENTITY, REMOVALS, PART_ALL, 1},
-    {STATE_SETTINGS, REMOVALS, PART_ALL, 1},
+    {STATE_SETTINGS, REMOVALS, PART_EARLY, 1},
     {STATE_DOMAIN, SETS, PART_EARLY, 2},
     {STATE_USER, 1 << STEP_CHANGE, PART_EARLY, 1},
     {STATE_USER, 1 << STEP_ADD, PART_EARLY, 1},
@@ -39,7 +39,9 @@ static const struct plan_stage {
     {STATE_USER, 1 << STEP_ADD, PART_ALL, 1},
     {STATE_ALIAS, SETS, PART_ALL, 1},
     {STATE_IDENTITY, SETS, PART_ALL, 1},
-    {STATE_SETTINGS, SETS, PART_ALL, 2}, /* A login name may be free only after another user's step. */
+    {STATE_SETTINGS, SETS, PART_EARLY, 1},
+    {STATE_SETTINGS, SETS, PART_ALL, 2}, /* A login name or an issuer's domain may be free only after another step. */
+    {STATE_SETTINGS, REMOVALS, PART_ALL, 1},
 };
 
 struct stage_round {
@@ -107,6 +109,9 @@ static bool awaits_target(struct verb *v, const struct stage_round *r, const str
 
 static bool is_too_early(struct verb *v, const struct stage_round *r, const struct apply_step *s)
 {
+    if (verb_state_is_setting(s->kind)) {
+        return verb_step_is_late(s);
+    }
     if (s->kind == STATE_USER) {
         return awaits_domain(r, s->name) || namesake(r, s, REMOVALS) != NULL;
     }
@@ -133,7 +138,8 @@ static enum err step_attempt(struct verb *v, struct verb_plan *p, struct apply_s
 {
     struct verb_nested_end end;
     enum err e = verb_step_run(v, p, s, s->members, false, &end);
-    if (e == OK) {
+    /* A pruned domain takes its settings with it. */
+    if (e == OK || (e == ERR_NOTFOUND && s->action == STEP_REMOVE && verb_step_is_late(s))) {
         s->done = true;
         verb_progress_add(&p->progress, 1);
         return OK;

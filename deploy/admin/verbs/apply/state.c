@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/apply/state_settings.h"
 #include "deploy/admin/verbs/context/role.h"
 #include "proto/base/bom.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/settings/setting_kind.h"
@@ -52,6 +53,25 @@ bool verb_state_is_forward(const json_t *alias)
     return json_is_true(json_object_get(alias, "forward"));
 }
 
+bool verb_state_may_prune(const json_t *present)
+{
+    return !verb_state_is_forward(present) && json_object_get(present, "shared") == NULL;
+}
+
+bool verb_state_is_cluster(const struct verb_state *s)
+{
+    return json_object_get(s->entries[STATE_TENANT], STATE_CLUSTER) != NULL;
+}
+
+bool verb_state_is_named(enum state_kind kind)
+{
+    if (!verb_state_is_setting(kind)) {
+        return false;
+    }
+    const struct setting_kind *setting = setting_kind_of(verb_state_def(kind)->setting);
+    return setting->forms == SETTING_FORM_WORD && (setting->traits & SETTING_OF_TENANT) == 0;
+}
+
 bool verb_state_is_only_name(enum state_kind kind, const json_t *present)
 {
     return kind == STATE_USER && json_object_size(present) == 1;
@@ -59,7 +79,8 @@ bool verb_state_is_only_name(enum state_kind kind, const json_t *present)
 
 enum state_kind verb_state_owner_kind(enum state_kind kind, const char *name)
 {
-    if (setting_kind_has(verb_state_def(kind)->setting, SETTING_OF_TENANT)) {
+    if (setting_kind_has(verb_state_def(kind)->setting, SETTING_OF_TENANT) || verb_state_is_named(kind) ||
+        strcmp(name, STATE_CLUSTER) == 0) {
         return STATE_TENANT;
     }
     if (mail_address_has_at(slice_str(name))) {
@@ -70,7 +91,9 @@ enum state_kind verb_state_owner_kind(enum state_kind kind, const char *name)
 
 enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name, const char **out)
 {
-    if (verb_state_is_setting(kind)) {
+    if (verb_state_is_named(kind)) { /* The directory folds a word as it folds a domain. */
+        kind = STATE_DOMAIN;
+    } else if (verb_state_is_setting(kind)) {
         kind = verb_state_owner_kind(kind, name);
     }
     if (kind == STATE_TENANT) {
@@ -87,13 +110,50 @@ enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name,
     return OK;
 }
 
-static enum err document_entry_take(struct verb *v, enum state_kind kind, size_t i, json_t *entry, json_t *entries)
+enum err verb_state_entry_name(struct verb *v, enum state_kind kind, const json_t *entry, const char **out)
 {
     const struct state_kind_def *k = verb_state_def(kind);
     const char *name = json_string_value(json_object_get(entry, k->key));
+    if (name == NULL || (k->part != NULL && !json_is_string(json_object_get(entry, k->part)))) {
+        return ERR_INVAL;
+    }
+    TRY(verb_state_fold(v, kind, name, &name));
+    if (k->part != NULL) {
+        name = arena_printf(&v->arena, "%s/%s", name, json_string_value(json_object_get(entry, k->part)));
+        TRY_ALLOC(name);
+    }
+    *out = name;
+    return OK;
+}
+
+enum err verb_state_domains(struct verb *v, const json_t *entry, struct verb_texts *out)
+{
+    const json_t *member = json_object_get(entry, "domains");
+    struct slice rest = slice_make(json_string_value(member), json_string_length(member));
+    struct verb_texts found = {arena_calloc(&v->arena, rest.n + 1, sizeof(char *)), 0};
+    TRY_ALLOC(found.list);
+    while (rest.n > 0) {
+        const char *domain = arena_slice_str(&v->arena, piece_take(&rest, ','));
+        TRY_ALLOC(domain);
+        if (verb_state_fold(v, STATE_DOMAIN, domain, &domain) == OK) {
+            found.list[found.n++] = (char *)(uintptr_t)domain;
+        }
+    }
+    *out = found;
+    return OK;
+}
+
+static enum err document_entry_take(struct verb *v, enum state_kind kind, size_t i, json_t *entry, json_t *entries)
+{
+    const struct state_kind_def *k = verb_state_def(kind);
     const char *folded;
     arena_reset(&v->arena);
-    if (name == NULL || verb_state_fold(v, kind, name, &folded) != OK) {
+    const enum err e = verb_state_entry_name(v, kind, entry, &folded);
+    if (e != OK && k->part != NULL) {
+        return verb_fail(v, ERR_INVAL, NULL, "entry %zu of `%s` must be an object with a valid `%s` and `%s`", i + 1,
+                         k->list, k->key, k->part);
+    }
+    if (e != OK) {
         return verb_fail(v, ERR_INVAL, NULL, "entry %zu of `%s` must be an object with a valid `%s`", i + 1, k->list,
                          k->key);
     }
@@ -145,8 +205,17 @@ enum err verb_state_parse(struct verb *v, struct slice text, struct verb_state *
     if (tenant == NULL) {
         return verb_fail(v, ERR_INVAL, NULL, "the document must be an object with the tenant's name in `tenant`");
     }
-    for (enum state_kind kind = STATE_DOMAIN; kind < STATE_KINDS; kind++) {
+    const bool of_cluster = strcmp(tenant, STATE_CLUSTER) == 0;
+    if (of_cluster && !verb_has_role(v, ROLE_OPERATOR)) {
+        return verb_fail(v, ERR_PERM, NULL, "only an operator can apply the cluster's document");
+    }
+    for (enum state_kind kind = of_cluster ? STATE_SETTINGS : STATE_DOMAIN; kind < STATE_KINDS; kind++) {
         TRY(document_list_take(v, kind, document, io));
+    }
+    if (of_cluster && json_object_size(document) > 1) {
+        return verb_fail(v, ERR_INVAL, NULL,
+                         "the cluster's document can have only lists of settings; put domains, users, aliases and "
+                         "limits of a tenant into that tenant's document");
     }
     io->entries[STATE_TENANT] = json_pack("{sO}", tenant, document);
     TRY_ALLOC(io->entries[STATE_TENANT]);

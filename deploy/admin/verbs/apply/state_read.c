@@ -176,28 +176,71 @@ static enum err present_identity_add(struct verb *v, const Pb__Setting *setting,
 struct settings_reading {
     enum state_kind kind;
     struct verb_state *state;
+    const char *tenant;
+    uint64_t tenant_id; /* 0 for the cluster, and for a tenant that does not exist. */
+    bool of_cluster;
 };
+
+/* Only an issuer or a master user whose domains are all the tenant's is pruned with the tenant's document. Otherwise
+ * the documents of two tenants would remove each other's entries. */
+static enum err shared_mark(struct verb *v, const struct verb_state *s, json_t *entry)
+{
+    struct verb_texts domains;
+    TRY(verb_state_domains(v, entry, &domains));
+    bool shared = domains.n == 0;
+    for (size_t i = 0; i < domains.n; i++) {
+        shared = shared || json_object_get(s->entries[STATE_DOMAIN], domains.list[i]) == NULL;
+    }
+    if (shared && json_object_set_new(entry, "shared", json_true()) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err described_add(struct verb *v, const struct settings_reading *r, json_t *entry)
+{
+    const char *name;
+    TRY(verb_state_entry_name(v, r->kind, entry, &name));
+    if (json_object_set_nocheck(r->state->entries[r->kind], name, entry) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err setting_parts_add(struct verb *v, const struct settings_reading *r, const Pb__Setting *setting,
+                                  json_t *owner)
+{
+    const struct state_kind_def *k = verb_state_def(r->kind);
+    SCOPED(verb_json_unref) json_t *parts = json_array();
+    TRY(k->describe(v, k, setting, parts));
+    for (size_t i = 0; i < json_array_size(parts); i++) {
+        SCOPED(verb_json_unref) json_t *entry = json_copy(owner);
+        if (json_object_update(entry, json_array_get(parts, i)) != 0) {
+            return ERR_NOMEM;
+        }
+        TRY(described_add(v, r, entry));
+    }
+    return OK;
+}
 
 static enum err setting_entry_add(struct verb *v, const Pb__Setting *setting, void *user)
 {
     const struct settings_reading *r = user;
     const struct state_kind_def *k = verb_state_def(r->kind);
-    const bool of_tenant = setting_kind_has(k->setting, SETTING_OF_TENANT);
     const char *name = setting->name;
-    if (of_tenant) {
-        name = verb_state_tenant(r->state);
+    if (setting_kind_has(k->setting, SETTING_OF_TENANT)) {
+        name = r->tenant;
     }
     SCOPED(verb_json_unref) json_t *entry = json_pack("{ss}", k->key, name);
     TRY_ALLOC(entry);
+    if (k->part != NULL) {
+        return setting_parts_add(v, r, setting, entry);
+    }
     const enum err e = k->describe(v, k, setting, entry);
     if (e != OK) {
         return store_optional(e);
     }
-    TRY(verb_state_fold(v, r->kind, name, &name));
-    if (json_object_set_nocheck(r->state->entries[r->kind], name, entry) != 0) {
-        return ERR_NOMEM;
-    }
-    return OK;
+    return described_add(v, r, entry);
 }
 
 /* Reads the settings of all users, or of all domains. */
@@ -217,12 +260,38 @@ static enum err owners_settings_read(struct verb *v, enum state_kind owner, stru
     return verb_setting_list_named(v, verb_state_def(r->kind)->setting, names, setting_entry_add, r);
 }
 
-static enum err list_read(struct verb *v, uint64_t tenant, enum state_kind kind, struct verb_state *io)
+static enum err named_settings_read(struct verb *v, struct settings_reading *r)
 {
-    const struct setting_kind *setting = setting_kind_of(verb_state_def(kind)->setting);
-    struct settings_reading r = {kind, io};
-    if ((setting->traits & SETTING_OF_TENANT) != 0) {
-        char *id = arena_printf(&v->arena, "%" PRIu64, tenant);
+    const struct state_kind_def *k = verb_state_def(r->kind);
+    const char *name;
+    json_t *entry;
+    TRY(verb_setting_list(v, k->setting, setting_entry_add, r));
+    if (k->complete != NULL) {
+        TRY(k->complete(v, r->state->entries[r->kind]));
+    }
+    if (r->of_cluster) {
+        return OK;
+    }
+    json_object_foreach(r->state->entries[r->kind], name, entry)
+    {
+        arena_reset(&v->arena);
+        TRY(shared_mark(v, r->state, entry));
+    }
+    return OK;
+}
+
+static enum err list_read(struct verb *v, struct settings_reading r)
+{
+    const struct setting_kind *setting = setting_kind_of(verb_state_def(r.kind)->setting);
+    if (verb_state_is_named(r.kind)) {
+        return named_settings_read(v, &r);
+    }
+    if (r.of_cluster && (setting->forms & SETTING_FORM_CLUSTER) != 0) {
+        char name[] = STATE_CLUSTER;
+        return verb_setting_list_named(v, setting->id, (struct verb_texts){(char *[]){name}, 1}, setting_entry_add, &r);
+    }
+    if ((setting->traits & SETTING_OF_TENANT) != 0 && (r.tenant_id != 0 || r.of_cluster)) {
+        char *id = arena_printf(&v->arena, "%" PRIu64, r.tenant_id);
         TRY_ALLOC(id);
         TRY(verb_setting_list_named(v, setting->id, (struct verb_texts){&id, 1}, setting_entry_add, &r));
     }
@@ -235,14 +304,15 @@ static enum err list_read(struct verb *v, uint64_t tenant, enum state_kind kind,
     return OK;
 }
 
-static enum err settings_lists_read(struct verb *v, uint64_t tenant, const struct verb_state *wanted,
+static enum err settings_lists_read(struct verb *v, const char *tenant, uint64_t id, const struct verb_state *wanted,
                                     struct verb_state *io)
 {
+    const bool of_cluster = wanted != NULL && verb_state_is_cluster(wanted);
     for (enum state_kind kind = STATE_SETTINGS; kind < STATE_KINDS; kind++) {
         const struct state_kind_def *k = verb_state_def(kind);
         if (verb_has_role(v, k->role) && (!k->unlisted || (wanted != NULL && wanted->entries[kind] != NULL))) {
             arena_reset(&v->arena);
-            TRY(list_read(v, tenant, kind, io));
+            TRY(list_read(v, (struct settings_reading){kind, io, tenant, id, of_cluster}));
         }
     }
     return OK;
@@ -254,9 +324,12 @@ enum err verb_state_read(struct verb *v, const char *tenant, const struct verb_s
     for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
         io->entries[kind] = json_object();
     }
-    enum err e = verb_tenant_get(v, tenant, &found);
+    enum err e = ERR_NOTFOUND;
+    if (strcmp(tenant, STATE_CLUSTER) != 0) {
+        e = verb_tenant_get(v, tenant, &found);
+    }
     if (e == ERR_NOTFOUND) {
-        return OK;
+        return settings_lists_read(v, tenant, 0, wanted, io);
     }
     TRY(e);
     const uint64_t id = found->id;
@@ -265,5 +338,5 @@ enum err verb_state_read(struct verb *v, const char *tenant, const struct verb_s
     TRY(present_users_read(v, id, io));
     TRY(verb_tenant_visit(v, id, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, present_alias_add, io));
     TRY(verb_users_settings_visit(v, id, PB__SETTING_KIND__SETTING_IDENTITIES, present_identity_add, io));
-    return settings_lists_read(v, id, wanted, io);
+    return settings_lists_read(v, tenant, id, wanted, io);
 }

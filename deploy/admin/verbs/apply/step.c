@@ -7,11 +7,10 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
-/* Users set their own forwards, so those are never pruned. */
 bool verb_plan_prunes(const struct verb_plan *p, enum state_kind kind, const char *name, const json_t *present)
 {
     return p->prune && p->wanted.entries[kind] != NULL && json_object_get(p->wanted.entries[kind], name) == NULL &&
-           !verb_state_is_forward(present);
+           verb_state_may_prune(present);
 }
 
 bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const char *name)
@@ -19,6 +18,12 @@ bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const cha
     const json_t *present = json_object_get(p->present.entries[kind], name);
     return json_object_get(p->wanted.entries[kind], name) != NULL ||
            (present != NULL && !verb_plan_prunes(p, kind, name, present));
+}
+
+bool verb_step_is_late(const struct apply_step *s)
+{
+    const struct state_kind_def *k = verb_state_def(s->kind);
+    return k->is_late != NULL && k->is_late(s->wanted != NULL ? s->wanted : s->present, s->wanted == NULL);
 }
 
 const char *verb_step_action(const struct apply_step *s)
@@ -62,10 +67,35 @@ static enum err members_together_add(const struct apply_step *s, const char *tog
     return OK;
 }
 
+/* The setting keeps the members that do not change, including its secrets, and loses those that are null. */
+static enum err present_members_add(const struct apply_step *s, json_t *io)
+{
+    for (const struct verb_param *p = verb_state_def(s->kind)->set->params; p->name != NULL; p++) {
+        const char *member = verb_member_name(p);
+        const json_t *given = json_object_get(io, member);
+        json_t *has = json_object_get(s->present, member);
+        if (json_is_null(given)) {
+            json_object_del(io, member);
+        } else if (given == NULL && has != NULL && json_object_set(io, member, has) != 0) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
 static enum err kind_members_add(const struct apply_step *s, json_t *io)
 {
     const struct state_kind_def *k = verb_state_def(s->kind);
     const char *fixed = s->wanted != NULL ? k->set_members : k->remove_members;
+    json_t *entry = s->wanted != NULL ? s->wanted : s->present;
+    if (s->wanted != NULL && k->replaces) {
+        TRY(present_members_add(s, io));
+    } else {
+        TRY(step_members_complete(s, io));
+    }
+    if (k->part != NULL && json_object_set(io, k->part, json_object_get(entry, k->part)) != 0) {
+        return ERR_NOMEM;
+    }
     if (s->wanted != NULL && k->together != NULL) {
         TRY(members_together_add(s, k->together, io));
     }
@@ -99,8 +129,8 @@ enum err verb_step_run(struct verb *v, const struct verb_plan *p, const struct a
     SCOPED(verb_json_unref) json_t *all = json_copy(members);
     char name[64];
     snprintf(name, sizeof(name), "%s %s %s", v->name, k->name, verb_step_action(s));
-    struct verb_nested n = {k->set, s->name, all,  s->kind == STATE_DOMAIN && s->present == NULL,
-                            dry,    NULL,    name, {plan_declares, p}};
+    struct verb_nested n = {k->set, s->owner, all,  s->kind == STATE_DOMAIN && s->present == NULL,
+                            dry,    NULL,     name, {plan_declares, p}};
     *out = (struct verb_nested_end){.why = "out of memory"};
     TRY_ALLOC(all);
     if (s->present != NULL) { /* in its stored spelling */
@@ -109,7 +139,6 @@ enum err verb_step_run(struct verb *v, const struct verb_plan *p, const struct a
     if (s->wanted == NULL) {
         n.def = k->remove;
     }
-    TRY(step_members_complete(s, all));
     TRY(kind_members_add(s, all));
     return verb_nested_run(v, &n, out);
 }

@@ -8,7 +8,8 @@
 
 static const struct verb_param apply_params[] = {
     {"file", PARAM_INPUT, PARAM_ARG,
-     "JSON document that describes the desired state of the tenant, in the format that `tenant state` returns.",
+     "JSON document that describes the desired state of the tenant, in the format that `tenant state` returns. If its "
+     "`tenant` is `*`, it describes the settings of the cluster.",
      .member = VERB_WHOLE_BODY},
     {"write", PARAM_FLAG, PARAM_OPTION,
      "Apply the changes instead of only showing them. This is the default in the API.", .excludes = "dry_run"},
@@ -25,7 +26,7 @@ static const struct verb_cell change_cells[] = {
     {"kind", CELL_TEXT,
      "Type of the affected entry: tenant, domain, user, alias, identity, or a kind of setting such as access or "
      "journal."},
-    {"name", CELL_TEXT, "Name of the affected tenant, domain, user, alias or identity."},
+    {"name", CELL_TEXT, "Name of the affected entry, such as a domain, a user or a route."},
     {"member", CELL_TEXT,
      "Name of the JSON member that changes. Each changed member of an entry is listed separately."},
     {"before", CELL_TEXT,
@@ -116,6 +117,9 @@ static void step_give(struct verb *v, const struct apply_step *s)
         SCOPED(verb_json_unref) json_t *part = json_copy(value);
         if (json_object_update_existing(part, before) == 0) { /* of an object, only what changes */
             before = part;
+        }
+        if (json_object_get(shown, member) == NULL) { /* The member is a secret. */
+            before = NULL;
         }
         change_give(v, s, member, value_text(v, before), value_text(v, json_object_get(shown, member)));
     }

@@ -32,20 +32,26 @@ static enum err server_describe(const void *of, struct buf *out)
     return number_append(out, ":", s->port);
 }
 
+static enum err smarthosts_describe(const void *of, struct buf *out)
+{
+    const Pb__Route *r = of;
+    for (size_t i = 0; i < r->n_smarthosts; i++) {
+        TRY(buf_append_str(out, i > 0 ? "," : ""));
+        TRY(server_describe(r->smarthosts[i], out));
+    }
+    return OK;
+}
+
 static enum err way_append(struct buf *out, const Pb__Route *r)
 {
-    const char *before = " --smarthost ";
     if (r->direct) {
         TRY(buf_append_str(out, " --direct"));
     }
     if (r->n_smarthosts == 0) {
         return OK;
     }
-    for (size_t i = 0; i < r->n_smarthosts; i++) {
-        TRY(buf_append_str(out, before));
-        TRY(server_describe(r->smarthosts[i], out));
-        before = ",";
-    }
+    TRY(buf_append_str(out, " --smarthost "));
+    TRY(smarthosts_describe(r, out));
     TRY(option_append(out, "--tls", &r->smarthosts[0]->tls, 1));
     return option_append(out, "--user", &r->smarthosts[0]->user, 1);
 }
@@ -57,11 +63,12 @@ static enum err kinds_append(struct buf *out, uint32_t kinds)
     return option_append(out, "--kind", (char *const *)(uintptr_t)names, n);
 }
 
-static enum err sources_append(struct buf *out, const Pb__Route *r)
+static enum err sources_describe(const void *of, struct buf *out)
 {
+    const Pb__Route *r = of;
     for (size_t i = 0; i < r->n_sources; i++) {
         const char *helo = route_source_helo(r, i);
-        TRY(buf_printf(out, "%s%s%s%s", i == 0 ? " --source " : ",", r->sources[i], helo[0] != '\0' ? "=" : "", helo));
+        TRY(buf_printf(out, "%s%s%s%s", i > 0 ? "," : "", r->sources[i], helo[0] != '\0' ? "=" : "", helo));
     }
     return OK;
 }
@@ -77,7 +84,8 @@ static enum err route_describe(const void *of, struct buf *out)
     TRY(option_append(out, "--site", r->site, r->n_site));
     TRY(kinds_append(out, r->kinds));
     TRY(way_append(out, r));
-    TRY(sources_append(out, r));
+    TRY(buf_append_str(out, r->n_sources > 0 ? " --source " : ""));
+    TRY(sources_describe(r, out));
     TRY(option_append(out, "--helo", &r->helo, 1));
     TRY(option_append(out, "--dkim", &r->dkim, 1));
     TRY(number_append(out, " --connections ", r->connections_max));
@@ -92,6 +100,16 @@ const char *verb_route_options(struct verb *v, const Pb__Route *route)
 const char *verb_route_server(struct verb *v, const Pb__Smarthost *smarthost)
 {
     return verb_text_of(&v->arena, server_describe, smarthost);
+}
+
+const char *verb_route_smarthosts(struct verb *v, const Pb__Route *route)
+{
+    return verb_text_of(&v->arena, smarthosts_describe, route);
+}
+
+const char *verb_route_sources(struct verb *v, const Pb__Route *route)
+{
+    return verb_text_of(&v->arena, sources_describe, route);
 }
 
 enum err verb_kinds_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
