@@ -110,6 +110,14 @@ class Billing(Customers):
         self.assertEqual(own.post("/user-imports", {"file": line, "dry_run": True})["problems"],
                          [{"line": 1, "message": "the line has too many values to be parsed as JSON"}])
 
+    def test_only_the_provider_imports_rules(self):
+        own = self.order("rules")
+        own.put("/users/ann@rules.test", {"password": PASSWORD}, 201)
+        for caller, networks, problems in ((self.provider, "192.0.2.0/24", 0), (own, "any", 1)):
+            line = json.dumps({"address": "ann@rules.test", "pillarbox_rules": {"access": {"networks": networks}}})
+            self.assertEqual(len(caller.post("/user-imports", {"file": line, "update": True, "skip_bad": True})["problems"]), problems)
+            self.assertEqual(own.get("/users/ann@rules.test/access")["allowed_networks"], ["192.0.2.0/24"])
+
     def test_a_tenant_neither_sees_nor_changes_another(self):
         own, other = self.order("b"), self.order("c")
         other.put("/aliases/info@c.test", {"targets": ["first@b.test"]}, 201)

@@ -662,6 +662,76 @@ class Networks(Panel):
             self.assertEqual((self.allowed(user), self.session(user, "pw")), (["192.0.2.2"], None))
 
 
+class Rules(Import):
+    def export(self, d, name="jsonl", server=None):
+        return (server or self.server).ctl("account", "export", "--format", name, "--domain", d).stdout
+
+    def rules(self, d):
+        return {row["address"]: row.get("pillarbox_rules") for row in map(json.loads, self.export(d).splitlines())}
+
+    def line(self, address, **rules):
+        return json.dumps({"address": address, "password": PW, "pillarbox_rules": rules}) + "\n"
+
+    def test_a_round_trip_frees_no_user_from_a_rule(self):
+        d = self.domain("xn--bcher-kva.test")
+        self.run_import(table(("address", "password"), *((f"{name}@{d}", PW) for name in ("far", "heir", "near", "vault"))))
+        for command in (f"access set {d} --networks 198.51.100.0/24", f"limit set {d} --total --messages-day 900",
+                        f"access set near@{d} --networks 127.0.0.0/8,::1", f"access set near@{d} --customer --deny pop3",
+                        f"access set far@{d} --protocols imap,submission --networks 192.0.2.0/24",
+                        f"limit set far@{d} --messages-hour 5", f"journal set far@{d} --to vault@{d}"):
+            self.server.ctl(*command.split())
+        before = self.export(d)
+        self.assertEqual(self.rules(d)[f"far@{d}"], {
+            "access": {"protocols": "imap,submission", "networks": "192.0.2.0/24"}, "sending_limits": {"messages_hour": 5},
+            "journal": {"to": f"vault@{d}", "junk": True}})
+        other = pillarbox.Server().start()
+        self.addCleanup(other.stop)
+        other.ctl("domain", "add", d, "--no-dkim")
+        self.assertEqual(self.run_import(self.export(d, "csv"), server=other)[0]["users_added"], 4)
+        self.assertEqual(self.export(d, server=other), before)
+        self.assertEqual([self.session(f"{name}@{d}", "pw", other) is not None for name in ("far", "heir", "near")], [False, False, True])
+        for name in "tsv", "jsonl":
+            self.assertEqual(self.run_import(self.export(d, name), server=other), ({"users_unchanged": 4}, []))
+        self.server.ctl("user", "remove", f"far@{d}")
+        self.assertEqual(self.run_import(before)[0]["users_added"], 1)
+        self.assertEqual(self.export(d), before)
+        passwd = self.server.ctl("account", "export", "--format", "passwd", "--domain", d, check=False)
+        self.assertEqual((passwd.returncode, re.findall(r"^\w+", passwd.stdout, re.M)), (1, ["heir", "vault"]))
+        for words in f"far@{d} is left out", f"near@{d} is left out", "without the rules of their domain":
+            self.assertIn(words, passwd.stderr)
+
+    def test_only_update_replaces_a_rule_and_only_one_that_the_file_names(self):
+        d = self.domain("replaced-rules.test")
+        ann = f"ann@{d}"
+        self.run_import(table(("address", "password"), (ann, PW)))
+        self.assertNotIn("pillarbox_rules", self.export(d, "csv"))
+        first = {"access": {"deny": "pop3", "networks": "192.0.2.1"}, "sending_limits": {"messages_day": 9}}
+        self.assertEqual(self.run_import(self.line(ann, **first))[0], {"users_updated": 1})
+        changed = self.line(ann, access={"protocols": "pop3,imap"})
+        self.assertEqual(self.run_import(changed), ({"users_differing": 1}, [f"1: {ann} has other rules here; only --update changes that"]))
+        self.run_import(table(("address", "password", "pillarbox_rules"), (ann, PW, "")), "--update")
+        self.assertEqual(self.rules(d), {ann: first})
+        self.assertEqual([self.run_import(changed, "--update")[0] for _ in range(2)], [{"users_updated": 1}, {"users_unchanged": 1}])
+        self.assertEqual(self.rules(d), {ann: {**first, "access": {"protocols": "imap,pop3"}}})
+
+    def test_no_user_is_created_without_a_rule_that_is_invalid(self):
+        d = self.domain("bad-rules.test")
+        for words, rules in (("cannot be set", {"access": {"networks": "office"}}), ("unknown rule", {"vacation": {}}),
+                             ("unknown member", {"access": {"customer": True}}), ("must be a JSON object", {"access": "none"}),
+                             ("is not a user", {"journal": {"to": f"nobody@{d}"}})):
+            self.assertIn(words, self.run_import(self.line(f"ann@{d}", **rules), status=1)[1][0])
+        of_domain = json.dumps({"address": f"@{d}", "pillarbox_rules": {"access": {"protocols": "gopher"}}})
+        self.run_import(self.line(f"ann@{d}") + of_domain + "\n", "--skip-bad")
+        self.assertEqual(self.rules(d), {})
+
+    def test_no_account_exists_before_its_rules(self):
+        d = self.domain("killed-rules.test")
+        rules = {"access": {"protocols": "none"}, "sending_limits": {"messages_day": 9}}
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:3"):
+            killed = self.server.ctl("account", "import", "-", stdin=self.line(f"ann@{d}", **rules), check=False)
+        self.assertEqual((killed.returncode, self.rules(d)), (-signal.SIGKILL, {}))
+
+
 class RandomPanel:
     """One domain's mailboxes. Its ids are numbers that are reused, local parts, or absent."""
 

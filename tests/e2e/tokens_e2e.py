@@ -211,6 +211,7 @@ class SigningIn(Case):
         self.assertEqual([self.refusal(self.ann)["code"], self.refusal(self.ann, "wrong", code=second)["code"], self.refusal(self.ann, code=first)["code"]],
                          ["totp_required", "login_failed", "totp_wrong"])
         self.assertTrue(self.sign_in(self.ann, code=second).me["totp"])
+        self.assertIn(f"the second factor of {self.ann} is not exported", self.server.ctl("account", "export").stderr)
         for _ in range(5):
             self.refusal(self.ann, code=second)
         self.refusal(self.ann, code=second, want=429)

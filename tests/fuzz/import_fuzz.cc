@@ -16,9 +16,9 @@ void read_back(enum import_format format, const struct import_entry *e, bool as_
     SCOPED_BUF(file, 1 << 20);
     struct import_options options = {};
     options.format = format;
-    ASSERT(export_head({format, PROPERTIES_ALL}, &file) == OK);
-    if ((as_user ? export_user({format, PROPERTIES_ALL}, e, &file)
-                 : export_alias({format, PROPERTIES_ALL}, e, &file)) != OK) {
+    ASSERT(export_head({format, PROPERTIES_ALL, true}, &file) == OK);
+    if ((as_user ? export_user({format, PROPERTIES_ALL, true}, e, &file)
+                 : export_alias({format, PROPERTIES_ALL, true}, e, &file)) != OK) {
         return;
     }
     SCOPED(import_set_fini) struct import_set again;
@@ -32,6 +32,7 @@ void read_back(enum import_format format, const struct import_entry *e, bool as_
             ASSERT(property_same(p, back->values[p->id], had) || (!property_has_texts(p) && had.number > INT64_MAX));
         }
         ASSERT(strcmp(back->password, e->password) == 0);
+        ASSERT(e->rules == nullptr ? back->rules == nullptr : strcmp(back->rules, e->rules) == 0);
         return;
     }
     ASSERT(back->n_targets == e->n_targets);

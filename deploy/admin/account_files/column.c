@@ -15,6 +15,7 @@ static const char *const names[FIELD_FIRST_NAME] = {
         "plainpassword clearpassword plaintextpassword cleartextpassword passwordplain plaintext cleartext ",
     [FIELD_ACTIVE] = "active isactive enabled isenabled status aktiv ",
     [FIELD_NETWORKS] = "allownets allowrealnets ",
+    [FIELD_RULES] = "pillarboxrules ",
     [FIELD_ALIASES] = "alias aliases aliase ",
     [FIELD_TARGETS] = "target targets goto destination destinations forward forwards forwardto forwarding forwardings "
                       "recipients weiterleitung ziel ",

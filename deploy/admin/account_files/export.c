@@ -31,6 +31,17 @@ unsigned export_properties(enum import_format format)
     return is_table(format) ? PROPERTIES_ALL & ~PROPERTIES_MERGED : PROPERTIES_ALL;
 }
 
+/* An apostrophe would spoil the JSON, so a table cannot hold rules in which a spreadsheet could find a formula. */
+static bool can_hold_rules(struct export_layout layout, const char *rules)
+{
+    for (; rules != NULL && *rules != '\0'; rules++) {
+        if (!is_table(layout.format) || !layout.rules || import_needs_inner_guard(*rules, rules + 1)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool can_hold(enum import_format format, const struct import_entry *e)
 {
     for (size_t i = 0; i < e->n_targets; i++) {
@@ -63,7 +74,7 @@ static enum err cell_append(const char *text, struct buf *out)
 
 /* A cell that is NULL stays empty. */
 struct record {
-    const char *address, *password, *targets;
+    const char *address, *password, *targets, *rules;
     const char *values[PROPERTY_N];
 };
 
@@ -84,6 +95,9 @@ static enum err record_append(struct export_layout layout, const struct record *
     PROPERTY_FOREACH (p, layout.settings & PROPERTIES_REPLACED) {
         TRY(next_cell_append(layout.format, r->values[p->id], out));
     }
+    if (layout.rules) {
+        TRY(next_cell_append(layout.format, r->rules, out));
+    }
     return buf_append_u8(out, '\n');
 }
 
@@ -102,7 +116,7 @@ static const char *name_guard(struct arena *a, const char *name)
 
 static enum err table_user(struct export_layout layout, const struct import_entry *e, struct buf *out)
 {
-    struct record r = {.address = e->address, .password = e->password};
+    struct record r = {.address = e->address, .password = e->password, .rules = e->rules};
     SCOPED_ARENA(cells, CELLS_BYTES_MAX);
     PROPERTY_FOREACH (p, export_properties(layout.format)) {
         r.values[p->id] = property_format(&cells, p, e->values[p->id]);
@@ -179,6 +193,10 @@ static enum err json_user(const struct import_entry *e, struct buf *out)
             return ERR_UNSUPPORTED;
         }
     }
+    if (e->rules != NULL && json_object_set_new(object, IMPORT_RULES, json_loads(e->rules, 0, NULL)) != 0) {
+        json_decref(object);
+        return ERR_NOMEM;
+    }
     return object_append(object, out);
 }
 
@@ -200,7 +218,7 @@ static enum err passwd_user(const struct import_entry *e, struct buf *out)
 
 enum err export_head(struct export_layout layout, struct buf *out)
 {
-    struct record names = {.address = "address", .password = "password", .targets = "targets"};
+    struct record names = {.address = "address", .password = "password", .targets = "targets", .rules = IMPORT_RULES};
     PROPERTY_FOREACH (p, PROPERTIES_ALL) {
         names.values[p->id] = property_column(p);
     }
@@ -212,13 +230,25 @@ enum err export_user(struct export_layout layout, const struct import_entry *e, 
     if (layout.format == IMPORT_JSON) {
         return json_user(e, out);
     }
-    if (!can_hold(layout.format, e)) {
+    if (!can_hold(layout.format, e) || !can_hold_rules(layout, e->rules)) {
         return ERR_UNSUPPORTED;
     }
     if (is_table(layout.format)) {
         return table_user(layout, e, out);
     }
     return passwd_user(e, out);
+}
+
+enum err export_domain(struct export_layout layout, const struct import_entry *e, struct buf *out)
+{
+    if (layout.format == IMPORT_JSON) {
+        return object_append(json_pack("{ssso}", "address", e->address, IMPORT_RULES, json_loads(e->rules, 0, NULL)),
+                             out);
+    }
+    if (!can_hold_rules(layout, e->rules)) {
+        return ERR_UNSUPPORTED;
+    }
+    return record_append(layout, &(struct record){.address = e->address, .rules = e->rules}, out);
 }
 
 enum err export_alias(struct export_layout layout, const struct import_entry *e, struct buf *out)

@@ -1,6 +1,8 @@
 /* Reads a file of users and aliases (deploy/docs/operating/import.md). One thread; no call blocks. */
 #pragma once
 
+#include <jansson.h>
+
 #include "deploy/admin/account_files/property.h"
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
@@ -13,6 +15,8 @@
 #define IMPORT_PASSWORD_OFF "{NONE}"
 /* The id of a user who is to have none, and to adopt the next one. */
 #define IMPORT_NO_ID "-"
+/* The name of the column that has the rules of a user or a domain. No other program's file has such a column. */
+#define IMPORT_RULES "pillarbox_rules"
 #define IMPORT_WORKBOOK                                                                                                \
     "this is a workbook or a ZIP archive: save the sheet as CSV, in Excel and LibreOffice by File > Save As, and in "  \
     "Numbers by File > Export To"
@@ -83,6 +87,7 @@ struct import_entry {
     const char *id;              /* the panel's, or IMPORT_NO_ID; NULL: not given */
     const char *staff_id;        /* The id in a staff list. It is compared with a stored id, and is never stored. */
     const char *networks;        /* The comma-separated networks from which the user may log in. NULL if not given. */
+    const char *rules;           /* The column IMPORT_RULES as import_rules_text returns it. NULL if not given. */
     const char *invite_to;       /* the private address in a staff list; may be NULL */
     struct import_list inactive; /* the targets of its rows that are not active; only if the options follow a panel */
     char **targets;
@@ -144,6 +149,8 @@ struct import_domain *import_domain_find(const struct import_set *s, const char 
 MUST_CHECK enum err import_address_fold(struct arena *a, struct slice address, const char **out);
 /* In the arena; NULL without memory. */
 const char *import_texts_join(struct arena *a, char *const *texts, size_t n, const char *between);
+/* Returns the rules as an entry has them, in the arena. Returns NULL without memory. */
+const char *import_rules_text(struct arena *a, const json_t *rules);
 
 /* Adds a message. Returns ERR_INVAL, so that a reader can leave the line with it, or ERR_NOMEM. */
 MUST_CHECK __attribute__((format(printf, 3, 4))) enum err import_bad(struct import_set *s, uint32_t line,

@@ -97,6 +97,13 @@ static enum err vacation_take(struct import_set *s, const json_t *value, struct 
     return OK;
 }
 
+static enum err rules_append(struct import_set *s, const json_t *rules, struct buf *out)
+{
+    const char *text = import_rules_text(&s->scratch, rules);
+    TRY_ALLOC(text);
+    return buf_append_str(out, text);
+}
+
 static enum err member_take(struct import_set *s, struct slice key, const json_t *value, struct import_row *row)
 {
     struct import_column column = import_column_find(key);
@@ -113,7 +120,8 @@ static enum err member_take(struct import_set *s, struct slice key, const json_t
     if (json_is_null(value)) {
         return OK;
     }
-    enum err e = value_append(column.field, value, &text);
+    enum err e = column.field == FIELD_RULES && json_is_object(value) ? rules_append(s, value, &text)
+                                                                      : value_append(column.field, value, &text);
     if (e == ERR_INVAL && column.field == FIELD_ID) {
         return import_ignored(s, row->line, "key", key);
     }

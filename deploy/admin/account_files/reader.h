@@ -14,6 +14,7 @@ enum import_field {
     FIELD_CLEAR,
     FIELD_ACTIVE,
     FIELD_NETWORKS, /* from which alone the user may log in */
+    FIELD_RULES,
     FIELD_ALIASES,
     FIELD_TARGETS,
     FIELD_ID,
@@ -116,6 +117,8 @@ MUST_CHECK enum err import_number(struct import_set *s, const struct import_row 
                                   struct property_value *out);
 /* Converts a cell of allow_nets. Sets *out to NULL if no access restriction can express it. */
 MUST_CHECK enum err import_networks(struct import_set *s, struct slice cell, const char **out);
+/* Gives the entry the row's rules, if it has any. An entry whose rules are invalid also counts as having rules. */
+MUST_CHECK enum err import_rules_merge(struct import_set *s, const struct import_row *r, struct import_entry *e);
 /* These set their fields of the entry. */
 MUST_CHECK enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out);
 MUST_CHECK enum err import_quotas(struct import_set *s, const struct import_row *r, struct import_entry *out);

@@ -374,6 +374,7 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
 {
     struct import_entry said = {.password = NULL};
     bool inactive = false;
+    TRY(import_rules_merge(s, r, e));
     TRY(cells_parse(s, r, &said, &inactive));
     const bool ends = inactive && s->options.follows;
     const bool is_person = r->is_person && said.password == NULL && !inactive;

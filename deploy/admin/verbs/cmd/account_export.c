@@ -5,8 +5,10 @@
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/accounts/walk.h"
 #include "deploy/admin/verbs/context/own_arena.h"
+#include "deploy/admin/verbs/import/rules.h"
 #include "deploy/admin/verbs/users/properties.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define LINE_BYTES_MAX (8 * 1024 * 1024) /* enough for the largest list */
 
@@ -37,30 +39,45 @@ struct export_job {
     struct buf line;
     size_t n_unfit, n_aliases_left;
     unsigned settings; /* the properties that some user of the cluster has in a setting */
+    json_t *rules;     /* The result of verb_import_rules_read. A domain is removed from it when its line is written. */
+    bool has_rules;
     struct verb_progress progress;
 };
 
 static void export_fini(struct export_job *x)
 {
     buf_fini(&x->line);
+    json_decref(x->rules);
 }
 
 /* --- lines --- */
 
 static struct export_layout layout_of(const struct export_job *x)
 {
-    return (struct export_layout){x->format, x->settings};
+    return (struct export_layout){x->format, x->settings, x->has_rules};
 }
 
-/* made: what came of formatting the line. */
-static enum err line_put(struct verb *v, struct export_job *x, const char *address, enum err made)
+/* `made` is the result of formatting the entry's line. */
+static enum err line_put(struct verb *v, struct export_job *x, const struct import_entry *e, enum err made)
 {
-    if (made == ERR_UNSUPPORTED) {
+    if (made == ERR_UNSUPPORTED && e->rules != NULL && mail_address_is_whole_domain(e->address)) {
+        x->n_unfit++;
+        verb_warn(v,
+                  "the users of %s are exported without the rules of their domain, because the chosen file format "
+                  "cannot represent these rules; use --format jsonl",
+                  verb_safe(&v->arena, e->address + 1));
+    } else if (made == ERR_UNSUPPORTED && e->rules != NULL) {
+        x->n_unfit++;
+        verb_warn(v,
+                  "%s is left out of the export, because the chosen file format cannot represent this user with the "
+                  "user's rules, such as access restrictions; use --format jsonl",
+                  verb_safe(&v->arena, e->address));
+    } else if (made == ERR_UNSUPPORTED) {
         x->n_unfit++;
         verb_warn(v,
                   "%s is left out of the export, because the chosen file format cannot represent the address or one of "
                   "its targets",
-                  verb_safe(&v->arena, address));
+                  verb_safe(&v->arena, e->address));
     } else {
         TRY(made);
         TRY(verb_write(v, buf_slice(&x->line)));
@@ -99,6 +116,54 @@ static const char *password_of(const struct verb_user *u)
     return u->hash[0] != '\0' ? u->hash : IMPORT_NO_PASSWORD;
 }
 
+/* Sets the rules of a user's entry. Before the first user of a domain, it writes the line with the domain's rules. */
+static enum err rules_put(struct verb *v, struct export_job *x, struct import_entry *io)
+{
+    const char *address;
+    TRY(import_address_fold(&v->arena, slice_str(io->address), &address));
+    const char *whole = mail_address_domain(address) - 1;
+    if (json_object_get(x->rules, whole) != NULL) {
+        const struct import_entry domain = {.address = mail_address_domain(io->address) - 1,
+                                            .rules = import_rules_text(&v->arena, json_object_get(x->rules, whole))};
+        TRY_ALLOC(domain.rules);
+        json_object_del(x->rules, whole);
+        TRY(line_put(v, x, &domain, export_domain(layout_of(x), &domain, &x->line)));
+    }
+    if (json_object_get(x->rules, address) != NULL) {
+        io->rules = import_rules_text(&v->arena, json_object_get(x->rules, address));
+        TRY_ALLOC(io->rules);
+    }
+    return OK;
+}
+
+/* A second factor is not exported, because its secret is not a hash: whoever reads the file could compute the codes. */
+static enum err second_factor_warn(struct verb *v, const Pb__Setting *setting, void *user)
+{
+    const char *domain = user;
+    if (setting->totp->secret.len > 0 &&
+        (domain[0] == '\0' || strcmp(mail_address_domain(setting->name), domain) == 0)) {
+        verb_warn(v, "the second factor of %s is not exported, so this user must set it up again after an import",
+                  verb_safe(&v->arena, setting->name));
+    }
+    return OK;
+}
+
+/* `domain` is spelled as it is stored, or is "" for all domains. */
+static enum err restrictions_read(struct verb *v, struct export_job *x, const char *domain)
+{
+    VERB_OWN_ARENA(v);
+    x->rules = json_object();
+    TRY_ALLOC(x->rules);
+    TRY(verb_import_rules_read(v, domain, x->rules));
+    x->has_rules = json_object_size(x->rules) > 0;
+    const enum err e =
+        verb_setting_list(v, PB__SETTING_KIND__SETTING_TOTP, second_factor_warn, (void *)(uintptr_t)domain);
+    if (e != ERR_UNSUPPORTED) { /* An older node has no settings. */
+        TRY(e);
+    }
+    return OK;
+}
+
 /* Each user gets an arena, since a page of long lists would fill the walk's. */
 static enum err user_put(struct verb *v, const struct verb_user *u, void *user)
 {
@@ -107,8 +172,11 @@ static enum err user_put(struct verb *v, const struct verb_user *u, void *user)
     VERB_OWN_ARENA(v);
     memcpy(e.values, u->values, sizeof(e.values));
     TRY(verb_properties_read(v, u->name, x->settings & export_properties(x->format), e.values));
+    if (x->has_rules) {
+        TRY(rules_put(v, x, &e));
+    }
     verb_progress_add(&x->progress, 1);
-    return line_put(v, x, e.address, export_user(layout_of(x), &e, &x->line));
+    return line_put(v, x, &e, export_user(layout_of(x), &e, &x->line));
 }
 
 static enum err alias_put(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -122,12 +190,12 @@ static enum err alias_put(struct verb *v, const Pb__DirectoryItem *item, void *u
         x->n_aliases_left++;
         return OK;
     }
-    return line_put(v, x, e.address, export_alias(layout_of(x), &e, &x->line));
+    return line_put(v, x, &e, export_alias(layout_of(x), &e, &x->line));
 }
 
 static enum err export_write(struct verb *v, struct export_job *x)
 {
-    const char *stored;
+    const char *stored = "";
     if (x->domain[0] != '\0') {
         TRY(verb_domain_find(v, x->domain, &stored));
     }
@@ -135,9 +203,10 @@ static enum err export_write(struct verb *v, struct export_job *x)
     TRY(verb_audit_access(v, x->domain[0] != '\0' ? x->domain : "*",
                           arena_printf(&v->arena, "format=%s", import_format_name(x->format))));
     if (export_has_users(x->format)) {
+        TRY(restrictions_read(v, x, stored));
         TRY(settings_look_for(v, x));
     }
-    TRY(line_put(v, x, "", export_head(layout_of(x), &x->line)));
+    TRY(line_put(v, x, &(struct import_entry){.address = ""}, export_head(layout_of(x), &x->line)));
     if (export_has_users(x->format)) {
         TRY(verb_users_walk(v, x->domain, user_put, x));
     }

@@ -17,18 +17,23 @@ enum verb_import_change {
     CHANGE_PROPERTY_NEW = 1 << 4, /* some are `lacking`, besides those that are merged */
     CHANGE_ALIAS_NEW = 1 << 5,
     CHANGE_TARGETS = 1 << 6,
-    CHANGE_DIGEST = 1 << 7,        /* the password is the same, and the next run is to know that without a hash */
-    CHANGE_SOURCE = 1 << 8,        /* a user who exists becomes remote */
-    CHANGE_ID_NEW = 1 << 9,        /* the user has no id, and adopts the file's */
-    CHANGE_ID = 1 << 10,           /* the user forgets its id or that it was missing, or a reserved name gets an id */
-    CHANGE_ORIGIN = 1 << 11,       /* the alias is as the file says, and counts as imported from then on */
-    CHANGE_HOLDER = 1 << 12,       /* the user may be another person, and is not displaced: nothing is changed */
-    CHANGE_NETWORKS_NEW = 1 << 13, /* The user gets a restriction to the entry's networks. */
-    CHANGE_NETWORKS = 1 << 14,     /* The user is restricted to other networks than the entry's. */
+    CHANGE_DIGEST = 1 << 7,         /* the password is the same, and the next run is to know that without a hash */
+    CHANGE_SOURCE = 1 << 8,         /* a user who exists becomes remote */
+    CHANGE_ID_NEW = 1 << 9,         /* the user has no id, and adopts the file's */
+    CHANGE_ID = 1 << 10,            /* the user forgets its id or that it was missing, or a reserved name gets an id */
+    CHANGE_ORIGIN = 1 << 11,        /* the alias is as the file says, and counts as imported from then on */
+    CHANGE_HOLDER = 1 << 12,        /* the user may be another person, and is not displaced: nothing is changed */
+    CHANGE_NETWORKS_NEW = 1 << 13,  /* The user gets a restriction to the entry's networks. */
+    CHANGE_NETWORKS = 1 << 14,      /* The user is restricted to other networks than the entry's. */
+    CHANGE_RULES_NEW = 1 << 15,     /* The entry has `rules_lacking`. */
+    CHANGE_RULES = 1 << 16,         /* The entry has `rules_differ`. */
+    CHANGE_NAME_RESERVED = 1 << 17, /* A rule needs the new user's name before the account is created. */
 };
 #define CHANGES_OF_NETWORKS (CHANGE_NETWORKS_NEW | CHANGE_NETWORKS)
+#define CHANGES_OF_RULES (CHANGE_RULES_NEW | CHANGE_RULES)
 #define CHANGES_OF_USER                                                                                                \
-    (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_SOURCE | CHANGE_PROPERTY | CHANGE_PROPERTY_NEW | CHANGES_OF_NETWORKS)
+    (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_SOURCE | CHANGE_PROPERTY | CHANGE_PROPERTY_NEW | CHANGES_OF_NETWORKS |     \
+     CHANGES_OF_RULES)
 
 #define IMPORT_HAS_MAIL "has already had mail here, so it is not linked to the source (the old server)"
 
@@ -61,6 +66,9 @@ struct verb_import_found {
     enum verb_import_former former;
     bool login_was_anothers;
     bool has_networks;                /* The entry has networks, and the caller's rule for the user has some too. */
+    bool named_by_rule;               /* A rule in the file names this user, as a journal names its target. */
+    uint32_t rules_lacking;           /* The entry's rules that are not stored, with a bit for each enum state_kind. */
+    uint32_t rules_differ;            /* The entry's rules that are stored with other values. */
     bool has_left;                    /* A staff list names a leaver. */
     bool is_other_person;             /* A staff list would let somebody else into the mailbox. */
     bool unrecognised;                /* the user was missing, and the entry's password is not known to be its own */
@@ -85,6 +93,7 @@ struct verb_import_domain {
     size_t n_optional; /* Number of a staff list's entries that are only aliases or inactive people. */
     size_t n_wanted;   /* entries that say something */
     struct verb_quota quota;
+    const struct import_entry *rules; /* The entry "@domain" if it has rules, and else NULL. */
 };
 
 /* A user of the file's domains whom the file does not have at that address. */
@@ -168,6 +177,9 @@ bool verb_import_names_itself(struct verb *v, const struct import_entry *e);
 unsigned verb_import_changes(const struct verb_import *job, size_t i);
 /* The same for its properties. */
 unsigned verb_import_properties(const struct verb_import *job, size_t i);
+/* Notes that the cluster has another value than the entry. `other` is "other" or "another". */
+MUST_CHECK enum err verb_import_difference_note(struct verb_import *job, const struct import_entry *e,
+                                                const char *other, const char *what);
 /* The entry's address with the domain as the directory spells it, in the verb's arena. */
 MUST_CHECK enum err verb_import_stored_name(struct verb *v, const struct verb_import *job, const struct import_entry *e,
                                             char **out);
@@ -289,6 +301,19 @@ void verb_import_removals_warn(struct verb *v, const struct verb_import *job);
 MUST_CHECK enum err verb_import_networks_compare(struct verb *v, struct verb_import *job);
 /* Waits until the frontends know the restrictions, if the import is about to let a restricted user log in. */
 MUST_CHECK enum err verb_import_networks_await(struct verb *v, struct verb_import *job);
+
+/* --- import_rules.c --- */
+
+/* Checks the entries' rules, and compares them with the cluster's. Call it once it is known which users are new. */
+MUST_CHECK enum err verb_import_rules_plan(struct verb *v, struct verb_import *job);
+/* Writes the rules that the plan has for the entry. `name` is as verb_import_stored_name returns it. Any thread. */
+MUST_CHECK enum err verb_import_rules_write(struct verb *v, const struct verb_import *job, const struct import_entry *e,
+                                            const char *name);
+/* Leaves out the new users of each domain whose rules cannot be set. */
+void verb_import_rules_enforce(struct verb_import *job);
+/* Returns ERR_EXISTS if a new user's reserved name has settings that do not come from the file. Any thread. */
+MUST_CHECK enum err verb_import_reservation_check(struct verb *v, const struct verb_import *job,
+                                                  const struct import_entry *e, const char *name);
 
 /* --- import_readers.c --- */
 

@@ -226,9 +226,7 @@ static enum err reserved_make(struct verb *v, const struct round *r, size_t i)
     row.quota_bytes = quota.bytes;
     row.quota_messages = quota.messages;
     TRY(verb_import_stored_name(v, r->job, r->reserved[i].entry, &row.name));
-    const bool is_restricted = r->reserved[i].entry->networks != NULL;
-    TRY(verb_transition_reservation_check(
-        v, row.name, is_restricted ? PB__SETTING_KIND__SETTING_ACCESS : PB__SETTING_KIND__SETTING_NONE));
+    TRY(verb_import_reservation_check(v, r->job, r->reserved[i].entry, row.name));
     TRY(verb_quota_reserved(v, row.name, found->account, &row.quota_bytes));
     TRY(row_fill(v, r->job, &r->reserved[i], &row));
     TRY(verb_namespace_inherit(v, NULL, &row));
@@ -367,30 +365,44 @@ static enum err users_make(struct verb *v, struct verb_import *job)
     return round_run(v, &r);
 }
 
-/* --- access restrictions --- */
+/* --- access restrictions and other rules --- */
 
 /* A setting needs only a reserved name, so a new user is restricted before the account exists. */
-static enum err networks_store(struct verb *v, struct verb_import *job, struct import_entry *e, const char *name)
+static enum err name_reserve(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
 {
     struct verb_import_found *found = &job->found[e->index];
-    if (found->account.v == 0) {
-        struct round r = {.job = job, .users = &(struct new_user){.entry = e}};
-        const struct verb_batch_maker maker = user_maker(&r, 1);
-        TRY(verb_batch_reserve(v, &maker, 1));
-        TRY(verb_account(v, name, &found->shard, &found->account));
+    struct round r = {.job = job, .users = &(struct new_user){.entry = import_entry_at(&job->set, e->index)}};
+    const struct verb_batch_maker maker = user_maker(&r, 1);
+    if (found->account.v != 0) {
+        return OK;
     }
+    TRY(verb_batch_reserve(v, &maker, 1));
+    return verb_account(v, name, &found->shard, &found->account);
+}
+
+static enum err restrictions_store(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
+{
+    if (e->rules != NULL) {
+        return verb_import_rules_write(v, job, e, name);
+    }
+    TRY(name_reserve(v, job, e, name));
     return verb_access_networks_set(v, name, e->networks);
 }
 
-/* If the restriction is refused, the later stages must not create or enable the user. */
-static enum err networks_write(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
+/* If a restriction is refused, the later stages must not create or enable the user. */
+static enum err restrictions_write(struct verb *v, struct verb_import *job, const struct import_entry *e, char *name)
 {
-    struct import_entry *entry = import_entry_at(&job->set, e->index);
-    const enum err stored = networks_store(v, job, entry, name);
+    const enum err stored = restrictions_store(v, job, e, name);
     if (stored != OK) {
-        entry->bad = true;
+        import_entry_at(&job->set, e->index)->bad = true;
     }
     return stored;
+}
+
+static enum err restrictions_await(struct verb *v, struct verb_import *job)
+{
+    verb_import_rules_enforce(job);
+    return verb_import_networks_await(v, job);
 }
 
 /* --- ids --- */
@@ -601,8 +613,9 @@ enum err verb_import_apply(struct verb *v, struct verb_import *job)
         {"domains added", 0, .run = domains_make},
         {"ids adopted", CHANGE_ID_NEW, .run = ids_adopt},
         {"ids changed", CHANGE_ID, .write = id_write},
-        {"users restricted", CHANGES_OF_NETWORKS, .write = networks_write},
-        {"restrictions in effect", 0, .run = verb_import_networks_await},
+        {"names reserved", CHANGE_NAME_RESERVED, .write = name_reserve},
+        {"users restricted", CHANGES_OF_NETWORKS | CHANGES_OF_RULES, .write = restrictions_write},
+        {"restrictions in effect", 0, .run = restrictions_await},
         {"users added", CHANGE_USER_NEW, .run = users_make},
         {"aliases removed", 0, .run = verb_import_aliases_remove},
         {"users updated", CHANGES_OF_PASSWORD | CHANGE_SOURCE, PROPERTIES_IN_ACCOUNT, .write = user_update},

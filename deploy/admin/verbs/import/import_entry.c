@@ -36,7 +36,7 @@ unsigned verb_import_changes(const struct verb_import *job, size_t i)
         return changes;
     }
     return changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SOURCE | CHANGE_PROPERTY_NEW | CHANGE_ID_NEW |
-                      CHANGE_NETWORKS_NEW);
+                      CHANGE_NETWORKS_NEW | CHANGE_RULES_NEW | CHANGE_NAME_RESERVED);
 }
 
 unsigned verb_import_properties(const struct verb_import *job, size_t i)
@@ -46,6 +46,13 @@ unsigned verb_import_properties(const struct verb_import *job, size_t i)
         return 0;
     }
     return job->update ? found->lacking | found->differ : found->lacking;
+}
+
+enum err verb_import_difference_note(struct verb_import *job, const struct import_entry *e, const char *other,
+                                     const char *what)
+{
+    return import_note(&job->set, e->line, "%s has %s %s here; %s", e->address, other, what,
+                       job->update ? "the one from the file replaces it" : "only --update changes that");
 }
 
 enum err verb_import_stored_name(struct verb *v, const struct verb_import *job, const struct import_entry *e,

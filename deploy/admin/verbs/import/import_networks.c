@@ -43,7 +43,8 @@ enum err verb_import_networks_await(struct verb *v, struct verb_import *job)
     for (size_t i = 0; i < job->set.n_entries; i++) {
         const bool may_open = (verb_import_changes(job, i) & (CHANGE_USER_NEW | CHANGE_PASSWORD | CHANGE_HASH)) != 0 ||
                               (verb_import_properties(job, i) & PROPERTY_BIT(PROPERTY_DISABLED)) != 0;
-        if (may_open && import_entry_at(&job->set, i)->networks != NULL) {
+        const struct import_entry *e = import_entry_at(&job->set, i);
+        if (may_open && (e->networks != NULL || e->rules != NULL || job->domains[e->domain->index].rules != NULL)) {
             backend_pause(BACKEND_RESOLVED_MS);
             break;
         }

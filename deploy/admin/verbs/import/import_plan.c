@@ -261,13 +261,6 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
     return NULL;
 }
 
-static enum err difference_note(struct verb_import *job, const struct import_entry *e, const char *other,
-                                const char *what)
-{
-    return import_note(&job->set, e->line, "%s has %s %s here; %s", e->address, other, what,
-                       job->update ? "the one from the file replaces it" : "only --update changes that");
-}
-
 static const char *staff_unchanged_reason(const struct verb_import_found *found)
 {
     if (found->has_left) {
@@ -297,19 +290,19 @@ static enum err differences_note(struct verb_import *job, const struct import_en
                            e->address);
     }
     if ((changes & CHANGE_PASSWORD) != 0) {
-        TRY(difference_note(job, e, "another", "password"));
+        TRY(verb_import_difference_note(job, e, "another", "password"));
     }
     PROPERTY_FOREACH (p, job->found[e->index].differ) {
         if (strcmp(p->words, noted) != 0) { /* the two quotas share a note */
-            TRY(difference_note(job, e, property_other(p), p->words));
+            TRY(verb_import_difference_note(job, e, property_other(p), p->words));
         }
         noted = p->words;
     }
     if ((changes & CHANGE_NETWORKS) != 0) {
-        TRY(difference_note(job, e, "other", "allowed networks"));
+        TRY(verb_import_difference_note(job, e, "other", "allowed networks"));
     }
     if ((changes & CHANGE_TARGETS) != 0) {
-        TRY(difference_note(job, e, "other", "targets"));
+        TRY(verb_import_difference_note(job, e, "other", "targets"));
     }
     if (job->update && (changes & CHANGE_HASH) != 0) {
         return import_note(&job->set, e->line,
@@ -469,6 +462,7 @@ enum err verb_import_compare(struct verb *v, struct verb_import *job)
     verb_progress_end(&job->progress);
     TRY(e);
     TRY(entries_decide(v, job));
+    TRY(verb_import_rules_plan(v, job));
     TRY(verb_import_lists_check(v, job));
     return verb_import_holders_decide(job);
 }

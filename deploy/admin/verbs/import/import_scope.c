@@ -20,6 +20,9 @@ static const char *forbidden_part(const struct import_entry *e, char room[PROBLE
             return room;
         }
     }
+    if (e->rules != NULL) {
+        return "has " IMPORT_RULES ", which only the provider can import";
+    }
     if (e->n_targets > 0 && mail_address_is_whole_domain(e->targets[0])) {
         return "would become an alias domain, which must be configured in the domain's settings instead";
     }

@@ -342,7 +342,7 @@ static enum err left_tokens_check(struct verb *v, const char *name)
     return OK;
 }
 
-enum err verb_transition_reservation_check(struct verb *v, const char *name, Pb__SettingKind expected)
+enum err verb_transition_reservation_check(struct verb *v, const char *name, const Pb__SettingKind *expected, size_t n)
 {
     Pb__UserDirectory d = PB__USER_DIRECTORY__INIT;
     TRY(carried_save(v, name, &d));
@@ -350,8 +350,11 @@ enum err verb_transition_reservation_check(struct verb *v, const char *name, Pb_
         return ERR_EXISTS;
     }
     for (size_t i = 0; i < d.n_settings; i++) {
-        /* An import reserves the name together with its id. */
-        if (d.settings[i]->import_id == NULL && d.settings[i]->kind != expected) {
+        bool is_expected = d.settings[i]->import_id != NULL; /* An import reserves the name together with its id. */
+        for (size_t k = 0; k < n; k++) {
+            is_expected = is_expected || d.settings[i]->kind == expected[k];
+        }
+        if (!is_expected) {
             return ERR_EXISTS;
         }
     }

@@ -58,8 +58,9 @@ MUST_CHECK enum err verb_transition_take_address(struct verb *v, const char *add
 /* Runs `begin` of a new holder for an alias that has just been stored, unless it had targets before or is a forward. */
 MUST_CHECK enum err verb_transition_alias_stored(struct verb *v, const char *address, size_t old_targets);
 /* Call this before an account is created for a name that the directory has already. It returns ERR_EXISTS if the name
- * has a forward, settings or tokens, which an interrupted removal has left and a new user must not get. `expected` is a
- * kind of setting that the caller stores before it creates the account, or SETTING_NONE. */
-MUST_CHECK enum err verb_transition_reservation_check(struct verb *v, const char *name, Pb__SettingKind expected);
+ * has a forward, settings or tokens, which an interrupted removal has left and a new user must not get. `expected` has
+ * the `n` kinds of setting that the caller stores before it creates the account. */
+MUST_CHECK enum err verb_transition_reservation_check(struct verb *v, const char *name, const Pb__SettingKind *expected,
+                                                      size_t n);
 /* Returns true if a domain's rename gives the new domain the setting of this kind. */
 bool verb_transition_carries(const struct verb_transition *t, const struct setting_kind *kind);

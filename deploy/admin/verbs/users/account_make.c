@@ -15,7 +15,7 @@ static enum err reservation_check(struct verb *v, const char *name, struct shard
                                   Pb__SettingKind expected)
 {
     const Pb__ReadAccountResult *row;
-    TRY(verb_transition_reservation_check(v, name, expected));
+    TRY(verb_transition_reservation_check(v, name, &expected, 1));
     const enum err e = verb_account_read(v, shard, account, &row);
     if (e != ERR_NOTFOUND) {
         return e == OK ? ERR_EXISTS : e;

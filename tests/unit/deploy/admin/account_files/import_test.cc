@@ -694,9 +694,9 @@ TEST(Export, NoCellIsAFormulaAndAllComeBack)
            "\"disabled\":true}\n{\"address\":\"@a.test\",\"targets\":[\"-x@a.test\",\"'y@a.test\"]}\n");
     for (enum import_format format : {IMPORT_CSV, IMPORT_TSV, IMPORT_JSON}) {
         SCOPED_BUF(out, 4096);
-        ASSERT_EQ(export_head({format, 0}, &out), OK);
-        ASSERT_EQ(export_user({format, 0}, import_entry_at(&f.set, 0), &out), OK);
-        ASSERT_EQ(export_alias({format, 0}, import_entry_at(&f.set, 1), &out), OK);
+        ASSERT_EQ(export_head({format, 0, false}, &out), OK);
+        ASSERT_EQ(export_user({format, 0, false}, import_entry_at(&f.set, 0), &out), OK);
+        ASSERT_EQ(export_alias({format, 0, false}, import_entry_at(&f.set, 1), &out), OK);
         std::string text(reinterpret_cast<const char *>(buf_slice(&out).p), out.len);
         EXPECT_EQ(entries_of(text), f.entries());
         if (format == IMPORT_CSV) {
@@ -706,7 +706,7 @@ TEST(Export, NoCellIsAFormulaAndAllComeBack)
     }
     SCOPED_BUF(out, 4096);
     File odd("{\"address\":\"a;=b@a.test\",\"password\":\"*\"}");
-    EXPECT_EQ(export_user({IMPORT_CSV, 0}, import_entry_at(&odd.set, 0), &out), ERR_UNSUPPORTED);
+    EXPECT_EQ(export_user({IMPORT_CSV, 0, false}, import_entry_at(&odd.set, 0), &out), ERR_UNSUPPORTED);
     EXPECT_EQ(out.len, 0u);
 }
 
