@@ -9,12 +9,15 @@ import itertools
 import json
 import pathlib
 import re
+import subprocess
 import urllib.parse
 
 import api
 import case
 import pillarbox
 import rpc_messages
+import rpc_proxy
+from old_data_e2e import wait_level
 
 PASSWORD = "four white envelopes"
 ROLES = ("operator", "provider", "tenant", "domain", "user")
@@ -142,6 +145,24 @@ class Transitions(api.ApiCase):
             return answer.status, (answer.json or {}).get("code")
         job = client.job_end(answer.json)
         return job["status"], job.get("problem", {}).get("code")
+
+    @contextlib.contextmanager
+    def proxy(self):
+        proxy = rpc_proxy.Proxy(urllib.parse.urlsplit(self.server.rpc).port)
+        try:
+            yield proxy, [self.server.program, "ctl", "--node", f"tcp://127.0.0.1:{proxy.port}"]
+        finally:
+            proxy.stop()
+
+    def kill_before(self, method, octets, *argv):
+        """Runs `ctl`, and kills it when it makes the first such request, which never arrives."""
+        with self.proxy() as (proxy, ctl):
+            proxy.wanted = (rpc_messages.METHODS[method][0], octets)
+            with subprocess.Popen([*ctl, *argv], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+                try:
+                    proxy.held.get(timeout=rpc_proxy.WAIT_S)
+                finally:
+                    process.kill()
 
     def each(self, run, cases):
         """The cases run side by side, because a change of tenant waits for the frontends' caches."""
@@ -431,11 +452,72 @@ class References(Transitions):
         self.assertRegex(warnings, f"{self.board} had this address.*{c.boss} had the right")
         self.assertEqual((c.targets(self.board), c.grants(c.boss)), ([c.boss, new], [new]))
 
+    def test_a_domains_rename_gives_its_users_and_aliases_nothing_of_removed_users(self):
+        c, cy = self.c, self.c.add(f"cy@{self.c.two}")
+        newcomer, alias = c.add(f"ann@{c.empty}"), f"boss@{c.empty}"
+        c.operator.put(f"/aliases/{alias}", {"targets": [newcomer]})
+        c.operator.put(f"/aliases/{self.staff}", {"targets": [cy, c.ann, c.boss]})
+        c.operator.put(f"/users/{cy}/identities", {"grants": [newcomer]})
+        c.operator.delete(f"/domains/{c.one}?recursive=true")
+        c.operator.post(f"/domains/{c.empty}/rename", {"to": c.one, "no_alias": True})
+        self.assertEqual((c.targets(self.staff), c.targets(c.boss), c.grants(cy)), ([cy], [c.ann], [c.ann]))
+        self.server.ctl("sieve", "put", cy, "--name", "mine", "--activate", "--no-wait", stdin=f'redirect "{c.bob}";')
+        c.operator.delete(f"/users/{c.bob}")
+        c.add(f"bob@{c.one}")
+        c.client("tenant").post(f"/domains/{c.one}/rename", {"to": c.two})
+        self.assertEqual([item["reason"] for item in c.operator.items(f"/users/{cy}/suspended")], ["new_recipient"])
+
+    def test_a_new_user_whom_a_list_names_does_not_ask_the_shards_for_removed_accounts(self):
+        c, first, second = self.c, f"first@{self.c.one}", f"second@{self.c.one}"
+        c.operator.put(f"/aliases/{self.board}", {"targets": [first, second]})
+        c.add(first)
+        with self.proxy() as (proxy, ctl):
+            proxy.plan([rpc_messages.METHODS["removed"][0]], rpc_proxy.TWICE)
+            subprocess.run([*ctl, "user", "add", second], input=PASSWORD, text=True, capture_output=True, check=True, timeout=pillarbox.CTL_S)
+            self.assertEqual(proxy.happened(), [])
+
+    def test_an_interrupted_move_of_a_user_leaves_no_rights_in_the_former_tenant(self):
+        c, moved = self.c, f"anna@{Customer(self).one}"
+        c.operator.put(f"/users/{c.ann}/identities", {"grants": [c.boss]})
+        self.kill_before("scope_revoke", b"", "user", "rename", c.ann, moved, "--move")
+        self.assertEqual((c.grants(moved), c.targets(self.board)), ([], [c.boss]))
+        self.server.ctl("user", "rename", c.ann, moved, "--move")
+
+    def test_an_interrupted_move_of_a_domains_users_leaves_them_nothing_of_the_former_tenant(self):
+        c, other = self.c, Customer(self)
+        moved, rename = f"ann@{other.empty}", ("domain", "rename", c.one, other.empty, "--move")
+        c.operator.put(f"/users/{c.ann}/identities", {"grants": [c.bob]})
+        c.operator.put(f"/users/{c.bob}/identities", {"grants": [c.ann]})
+        c.store(c.ann, {"JOURNAL": USER_KINDS["JOURNAL"][0]})
+        self.kill_before("setting_set", moved.encode(), *rename)
+        self.assertEqual((c.grants(moved), c.grants(c.bob)), ([], [c.ann]))
+        self.server.ctl(*rename)
+        self.assertEqual(c.stored(moved, ["JOURNAL"]), set())
+
     def test_apply_ends_what_the_document_does_not_declare(self):
         c = self.c
         document = {"tenant": c.name, "users": [{"user": c.boss}, {"user": c.bob}], "aliases": [{"alias": self.board, "targets": [c.boss, c.ann]}]}
         c.client("tenant").post("/apply?prune=true", document)
         self.assertEqual(self.references(), [None, [c.ann, c.boss], None, None, [self.board]])
+
+
+class EarlierRemovals(case.ServerCase):
+    settings = {"cluster.level_max": "11"}
+    users = ("alice",)
+
+    def test_a_new_holder_inherits_nothing_from_a_user_who_was_removed_before_the_level_rose(self):
+        server, staff, former = self.server, f"staff@{pillarbox.DOMAIN}", ("ann@old.test", "bob@old.test")
+        wait_level(server, 11)
+        server.add_domain("old.test")
+        server.ctl("alias", "add", staff, self.address("alice"), *map(server.add_user, former))
+        server.ctl("domain", "remove", "old.test", "--recursive")
+        server.add_domain("old.test")
+        server.add_user(former[0])
+        server.kill9()
+        del server.settings["cluster.level_max"]
+        wait_level(server.restart())
+        server.add_user(former[1])
+        self.assertEqual(json.loads(server.ctl("alias", "show", staff, "--json").stdout)["targets"], [self.address("alice")])
 
 
 class Applied(Transitions):

@@ -33,8 +33,8 @@ static enum err kept_is_callers(struct verb *v, const Pb__RemovedAccount *a, boo
     return OK;
 }
 
-enum err verb_removed_shard_list(struct verb *v, struct shard_id shard, const char *name, verb_removed_visit visit,
-                                 void *user)
+static enum err removed_pages_visit(struct verb *v, struct shard_id shard, const char *name, verb_removed_visit visit,
+                                    void *user)
 {
     Pb__ReadRemoved req = PB__READ_REMOVED__INIT;
     req.name = (char *)(uintptr_t)name;
@@ -42,11 +42,7 @@ enum err verb_removed_shard_list(struct verb *v, struct shard_id shard, const ch
         const Pb__ReadRemovedResult *page;
         TRY(removed_page_read(v, shard, &req, &page));
         for (size_t i = 0; i < page->n_accounts; i++) {
-            bool wanted;
-            TRY(kept_is_callers(v, page->accounts[i], &wanted));
-            if (wanted) {
-                TRY(visit(v, shard, page->accounts[i], user));
-            }
+            TRY(visit(v, shard, page->accounts[i], user));
         }
         req.after = page->next;
         if (name[0] == '\0') {
@@ -56,14 +52,46 @@ enum err verb_removed_shard_list(struct verb *v, struct shard_id shard, const ch
     return OK;
 }
 
-enum err verb_removed_list(struct verb *v, const char *name, verb_removed_visit visit, void *user)
+static enum err removed_shards_visit(struct verb *v, const char *name, verb_removed_visit visit, void *user)
 {
     uint32_t shards;
     TRY(verb_shards(v, &shards));
     for (uint32_t i = 1; i <= shards; i++) {
-        TRY(verb_removed_shard_list(v, (struct shard_id){i}, name, visit, user));
+        TRY(removed_pages_visit(v, (struct shard_id){i}, name, visit, user));
     }
     return OK;
+}
+
+struct removed_visitor {
+    verb_removed_visit visit;
+    void *user;
+};
+
+static enum err callers_account_visit(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *a, void *user)
+{
+    const struct removed_visitor *visitor = user;
+    bool wanted;
+    TRY(kept_is_callers(v, a, &wanted));
+    if (!wanted) {
+        return OK;
+    }
+    return visitor->visit(v, shard, a, visitor->user);
+}
+
+enum err verb_removed_shard_list(struct verb *v, struct shard_id shard, const char *name, verb_removed_visit visit,
+                                 void *user)
+{
+    return removed_pages_visit(v, shard, name, callers_account_visit, &(struct removed_visitor){visit, user});
+}
+
+enum err verb_removed_list(struct verb *v, const char *name, verb_removed_visit visit, void *user)
+{
+    return removed_shards_visit(v, name, callers_account_visit, &(struct removed_visitor){visit, user});
+}
+
+enum err verb_removed_list_unscoped(struct verb *v, verb_removed_visit visit, void *user)
+{
+    return removed_shards_visit(v, "", visit, user);
 }
 
 enum err verb_removed_is_kept(struct verb *v, struct shard_id shard, struct account_id account, bool *out)
@@ -86,4 +114,10 @@ enum err verb_removed_had_name(struct verb *v, const char *name, bool *out)
 {
     *out = false;
     return verb_removed_list(v, name, removed_note, out);
+}
+
+enum err verb_removed_shard_had_name(struct verb *v, struct shard_id shard, const char *name, bool *out)
+{
+    *out = false;
+    return verb_removed_shard_list(v, shard, name, removed_note, out);
 }

@@ -427,6 +427,18 @@ static enum err account_tell(struct verb *v, const struct renaming *r, const cha
     return verb_rename_in_shard(v, name, r->names.of_domain, m->shard, m->account, &m->unshared);
 }
 
+/* The names must outlast the result. `account` is 0 for an alias. */
+static struct verb_transition member_transition(const struct renaming *r, const char *from, const char *to,
+                                                uint64_t account)
+{
+    return (struct verb_transition){.kind = TRANSITION_USER_RENAME,
+                                    .name = from,
+                                    .new_name = to,
+                                    .move = r->move,
+                                    .account = account,
+                                    .with_domain = true};
+}
+
 static enum err user_move(struct verb *v, size_t i, void *user)
 {
     struct renaming *r = user;
@@ -435,8 +447,8 @@ static enum err user_move(struct verb *v, size_t i, void *user)
     const char *name;
     TRY(verb_rename_address(v, &r->names, m->name, &name));
     TRY(verb_rename_init(v, m->name, name, &names));
-    struct verb_transition t = {
-        .kind = TRANSITION_USER_RENAME, .name = names.from, .new_name = names.to, .move = r->move, .with_domain = true};
+    struct verb_transition t = member_transition(r, names.from, names.to, m->account.v);
+    TRY(verb_transition_begin(v, &t));
     TRY(verb_rename_in_directory(v, &names, m->shard, m->account));
     TRY(verb_transition_finish(v, &t));
     return account_tell(v, r, name, m);
@@ -457,6 +469,20 @@ static enum err alias_copy(struct verb *v, const struct renaming *r, const Pb__D
     return verb_alias_store(v, op, &t->alias, &targets);
 }
 
+/* An alias may also lead to one of the new domain's own users. Only the account of a user whom an earlier run has moved
+ * still has its old name, because the account is told last. */
+static enum err half_moved_user_finish(struct verb *v, struct verb_transition *t, const struct member *m)
+{
+    const Pb__ReadAccountResult *row = NULL;
+    if (t->move.from != t->move.to) {
+        TRY(store_optional(verb_account_read(v, m->shard, m->account, &row)));
+    }
+    if (row == NULL || !verb_name_same(v, row->name, t->name)) {
+        return OK;
+    }
+    return verb_transition_finish(v, t);
+}
+
 /* The copy keeps the old targets, as the new ones may not be there yet. The old catch-all or alias domain keeps its
  * targets, too. */
 static enum err alias_move(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -465,8 +491,10 @@ static enum err alias_move(struct verb *v, const Pb__DirectoryItem *item, void *
     struct counterpart t;
     const Pb__ResolvedTarget *forwarder;
     TRY(counterpart_find(v, r, item->name, &t));
-    if (has_moved(v, item, t.name) && t.user != NULL) { /* an earlier run may have ended between a user's two steps */
+    struct verb_transition transition = member_transition(r, item->name, t.name, 0);
+    if (has_moved(v, item, t.name) && t.user != NULL) { /* An earlier run may have ended between a user's steps. */
         struct member m = {.shard = {t.user->shard}, .account = {t.user->account}};
+        TRY(half_moved_user_finish(v, &transition, &m));
         TRY(account_tell(v, r, t.name, &m));
         verb_unshared_warn(v, t.name, &m.unshared);
         return OK;
@@ -478,6 +506,7 @@ static enum err alias_move(struct verb *v, const Pb__DirectoryItem *item, void *
     if (t.user != NULL) {
         return ERR_EXISTS;
     }
+    TRY(verb_transition_begin(v, &transition));
     TRY(alias_copy(v, r, item, &t));
     TRY(verb_leaver_mark_copy(v, item->name, t.name));
     TRY(verb_alias_mark_move(v, item->name, t.name));

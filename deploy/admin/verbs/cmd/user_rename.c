@@ -95,6 +95,11 @@ static enum err user_rename(struct verb *v, struct user_rename_renaming *r)
     r->begun = true;
     TRY(verb_move_between(v, r->names.from, r->names.to, &r->transition.move));
     TRY(verb_move_warn(v, r->names.from, r->transition.move, 1));
+    /* The former tenant's rights end at once, because the next step fails if any shard is down. Until that step, the
+     * former tenant's running requests can add rights again. */
+    if (r->transition.move.from != r->transition.move.to) {
+        TRY(verb_transition_finish(v, &r->transition));
+    }
     TRY(verb_departures_finish(v));
     TRY(verb_transition_finish(v, &r->transition));
     TRY(verb_rename_references(v, &r->names));

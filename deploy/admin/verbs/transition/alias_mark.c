@@ -124,6 +124,12 @@ static enum err mark_put_edit(struct verb *, Pb__OpSettingSet *op, void *mark)
     return OK;
 }
 
+enum err verb_alias_mark_put(struct verb *v, const char *alias, Pb__AliasMark mark)
+{
+    mark.expires_s = mark_expiry_s();
+    return mark_change(v, alias, 0, mark_put_edit, &mark);
+}
+
 enum err verb_alias_mark_move(struct verb *v, const char *from, const char *to)
 {
     const Pb__AliasMark *old;
@@ -135,41 +141,4 @@ enum err verb_alias_mark_move(struct verb *v, const char *from, const char *to)
     TRY(mark_change(v, to, 0, mark_put_edit, &mark));
     mark.moved_to = (char *)(uintptr_t)to;
     return mark_change(v, from, 0, mark_put_edit, &mark);
-}
-
-/* --- the addresses of removed users --- */
-
-/* No alias has such a name, because an address has no space. */
-static enum err left_name(struct verb *v, const char *address, const char **out)
-{
-    *out = arena_printf(&v->arena, "user %s", address);
-    TRY_ALLOC(*out);
-    return OK;
-}
-
-enum err verb_left_address_get(struct verb *v, const char *address, uint64_t *out_account)
-{
-    const Pb__AliasMark *mark;
-    TRY(left_name(v, address, &address));
-    TRY(verb_alias_mark_get(v, address, 0, &mark));
-    *out_account = 0;
-    if (mark != NULL) {
-        *out_account = mark->id;
-    }
-    return OK;
-}
-
-enum err verb_left_address_end(struct verb *v, const char *address)
-{
-    TRY(left_name(v, address, &address));
-    return verb_alias_mark_end(v, address);
-}
-
-enum err verb_left_address_put(struct verb *v, const char *address, uint64_t account)
-{
-    Pb__AliasMark mark = PB__ALIAS_MARK__INIT;
-    mark.id = account;
-    mark.expires_s = mark_expiry_s();
-    TRY(left_name(v, address, &address));
-    return mark_change(v, address, 0, mark_put_edit, &mark);
 }

@@ -19,9 +19,5 @@ MUST_CHECK enum err verb_alias_mark_end(struct verb *v, const char *alias);
 MUST_CHECK enum err verb_forward_mark_end(struct verb *v, const char *user, struct account_id account);
 /* Lets the mark follow its alias into a renamed domain. */
 MUST_CHECK enum err verb_alias_mark_move(struct verb *v, const char *from, const char *to);
-
-/* A removed user's address has a mark too, which outlasts the account. *out_account is the user who has left,
- * or 0. */
-MUST_CHECK enum err verb_left_address_get(struct verb *v, const char *address, uint64_t *out_account);
-MUST_CHECK enum err verb_left_address_end(struct verb *v, const char *address);
-MUST_CHECK enum err verb_left_address_put(struct verb *v, const char *address, uint64_t account);
+/* Stores the mark, which expires after a year. */
+MUST_CHECK enum err verb_alias_mark_put(struct verb *v, const char *alias, Pb__AliasMark mark);

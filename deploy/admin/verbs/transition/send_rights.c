@@ -204,14 +204,35 @@ static enum err rights_cut_visit(struct verb *v, const Pb__Setting *setting, voi
     return store_optional(e);
 }
 
-enum err verb_send_rights_cut(struct verb *v, const char *domain, uint64_t keeper)
+static enum err rights_cut(struct verb *v, struct rights_filter f)
 {
-    struct rights_filter f = {.stays = stays_with_keeper, .name = domain, .keeper = keeper};
-    const enum err e = verb_setting_list_grants(v, domain, rights_cut_visit, &f);
+    const enum err e = verb_setting_list_grants(v, f.name, rights_cut_visit, &f);
     if (e == ERR_UNSUPPORTED) { /* An older node has no settings. */
         return OK;
     }
     return e;
+}
+
+enum err verb_send_rights_cut(struct verb *v, const char *domain, uint64_t keeper)
+{
+    return rights_cut(v, (struct rights_filter){.stays = stays_with_keeper, .name = domain, .keeper = keeper});
+}
+
+static enum err stays_with_users(struct verb *v, const struct rights_filter *f, const char *holder, const char *grant,
+                                 bool *out)
+{
+    bool holder_inside;
+    TRY(is_in_domain(v, f->name, holder, &holder_inside));
+    if (holder_inside) {
+        return stays_with_keeper(v, f, holder, grant, out);
+    }
+    *out = true;
+    return OK;
+}
+
+enum err verb_send_rights_cut_users(struct verb *v, const char *domain, uint64_t keeper)
+{
+    return rights_cut(v, (struct rights_filter){.stays = stays_with_users, .name = domain, .keeper = keeper});
 }
 
 /* --- one user --- */

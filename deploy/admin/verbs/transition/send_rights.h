@@ -19,6 +19,8 @@ MUST_CHECK enum err verb_send_rights_return(struct verb *v, const char *holder, 
 
 /* Ends the rights between the domain and those hosted domains that do not belong to `keeper`, its future owner. */
 MUST_CHECK enum err verb_send_rights_cut(struct verb *v, const char *domain, uint64_t keeper);
+/* Does the same, but only to the rights that the domain's own users have. */
+MUST_CHECK enum err verb_send_rights_cut_users(struct verb *v, const char *domain, uint64_t keeper);
 /* Ends the user's rights for domains that the user's present tenant does not own, with a warning. */
 MUST_CHECK enum err verb_send_rights_confine(struct verb *v, const char *user);
 /* Removes the rights for other owners' domains from a saved setting, in memory. */

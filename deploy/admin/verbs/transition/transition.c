@@ -1,13 +1,13 @@
 #include "deploy/admin/verbs/transition/transition.h"
 
 #include "deploy/admin/verbs/access/scope.h"
-#include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/aliases/shorter_name.h"
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/tokens/kept.h"
 #include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/transition/left_address.h"
 #include "deploy/admin/verbs/transition/redirects.h"
 #include "deploy/admin/verbs/transition/rejoin.h"
 #include "deploy/admin/verbs/transition/send_rights.h"
@@ -157,16 +157,16 @@ static enum err user_removal_begin(struct verb *v, struct verb_transition *t)
 static enum err user_removal_finish(struct verb *v, struct verb_transition *t)
 {
     bool elsewhere;
+    TRY(goes_on_elsewhere(v, t, &elsewhere));
+    if (t->account != 0) {
+        TRY(verb_left_address_put(v, t->name, (struct verb_left_address){t->account, t->shard, elsewhere}));
+    }
     if (t->with_domain) { /* The domain's removal ends the rights for all its addresses in one pass. */
         return OK;
     }
     TRY(verb_send_rights_end(v, t->name));
-    TRY(goes_on_elsewhere(v, t, &elsewhere));
     if (elsewhere) {
         return OK;
-    }
-    if (t->account != 0) {
-        TRY(verb_left_address_put(v, t->name, t->account));
     }
     return memberships_end(v, t);
 }
@@ -253,51 +253,70 @@ static enum err right_note(struct verb *, const char *, const char *, void *foun
 static enum err inherited_redirects_suspend(struct verb *v, const struct verb_transition *t,
                                             const struct verb_memberships *s)
 {
-    uint64_t former;
-    TRY(verb_left_address_get(v, s->user, &former));
-    if (former == 0 || former == t->account) {
+    struct verb_left_address left;
+    TRY(verb_left_address_get(v, s->user, &left));
+    if (left.account == 0 || left.account == t->account) {
         return OK;
     }
-    TRY(verb_redirects_suspend(v, s));
+    if (!left.elsewhere) {
+        TRY(verb_redirects_suspend(v, s));
+    }
     return verb_left_address_end(v, s->user);
 }
 
 /* An alias or a right that names a free address was either prepared for the new holder, or left by an earlier holder.
- * It is ended only if a removed account shows that there was an earlier holder. That question goes to every shard, so
- * it is asked last. */
-static enum err new_holder_begin(struct verb *v, struct verb_transition *t)
+ * It is ended only if a removed account shows that there was an earlier holder. */
+static enum err inherited_references_end(struct verb *v, struct verb_transition *t, const struct verb_memberships *s)
 {
-    SCOPED_MEMBERSHIPS(s);
+    bool is_named = s->found != NULL || s->leaving->next != NULL;
     bool was_held;
-    TRY(verb_memberships_open(v, t->name, &s));
-    if (t->account != 0) {
-        TRY(inherited_redirects_suspend(v, t, &s));
-    }
-    bool is_named = s.found != NULL || s.leaving->next != NULL;
     TRY(verb_send_rights_visit(v, t->name, right_note, &is_named));
     if (!is_named) {
         return OK;
     }
-    TRY(verb_removed_had_name(v, s.user, &was_held));
+    TRY(verb_left_address_is_restorable(v, s->user, &was_held));
     if (was_held) {
         return references_end(v, t);
     }
-    if (t->account == 0) {
+    if (t->account == 0 || t->with_domain) {
         return OK;
     }
-    TRY(verb_memberships_visit(v, &s, inherited_membership_warn, NULL));
+    TRY(verb_memberships_visit(v, s, inherited_membership_warn, NULL));
     return verb_send_rights_visit(v, t->name, inherited_right_warn, NULL);
 }
 
-/* A user who is renamed or restored to a free address is a new holder of it. */
+/* The mark of the address ends last, so that a repeated run still finds it. */
+static enum err new_holder_begin(struct verb *v, struct verb_transition *t)
+{
+    SCOPED_MEMBERSHIPS(s);
+    TRY(verb_memberships_open(v, t->name, &s));
+    TRY(inherited_references_end(v, t, &s));
+    if (t->account == 0) {
+        return OK;
+    }
+    return inherited_redirects_suspend(v, t, &s);
+}
+
+/* A user who is renamed or restored to a free address is a new holder of it. A domain's rename moves many addresses, so
+ * it searches the aliases only for those that a removed user has had. */
 static enum err user_arrival_begin(struct verb *v, struct verb_transition *t)
 {
+    struct verb_left_address left;
     bool unused;
-    TRY(verb_address_is_unused(v, t->new_name, &unused));
-    if (unused) {
-        return verb_transition_take_address(v, t->new_name, t->account);
+    if (t->with_domain) {
+        TRY(verb_left_address_get(v, t->new_name, &left));
+        if (left.account == 0) {
+            return OK;
+        }
     }
-    return OK;
+    TRY(verb_address_is_unused(v, t->new_name, &unused));
+    if (!unused) {
+        return OK;
+    }
+    return verb_transition_begin(v, &(struct verb_transition){.kind = TRANSITION_NEW_HOLDER,
+                                                              .name = t->new_name,
+                                                              .account = t->account,
+                                                              .with_domain = t->with_domain});
 }
 
 static enum err user_restore_begin(struct verb *v, struct verb_transition *t)
@@ -320,9 +339,23 @@ static enum err domain_rename_check(struct verb *v, struct verb_transition *t)
     return guard_caller_moves(v, t);
 }
 
+static bool leaves_a_tenant(const struct verb_transition *t)
+{
+    return t->move.from != 0 && t->move.from != t->move.to;
+}
+
+/* No user may arrive at another tenant with rights for the former one, even if the rename is interrupted. */
+static enum err domain_rename_begin(struct verb *v, struct verb_transition *t)
+{
+    if (leaves_a_tenant(t)) {
+        TRY(verb_send_rights_cut_users(v, t->name, t->move.to));
+    }
+    return carried_copy(v, t);
+}
+
 static enum err domain_rename_finish(struct verb *v, struct verb_transition *t)
 {
-    if (t->move.from == 0 || t->move.from == t->move.to) {
+    if (!leaves_a_tenant(t)) {
         return OK;
     }
     return verb_send_rights_cut(v, t->new_name, t->move.to);
@@ -381,7 +414,7 @@ static struct transition_steps steps_of(enum verb_transition_kind kind)
     case TRANSITION_NEW_HOLDER:
         return (struct transition_steps){NULL, new_holder_begin, NULL};
     case TRANSITION_DOMAIN_RENAME:
-        return (struct transition_steps){domain_rename_check, carried_copy, domain_rename_finish};
+        return (struct transition_steps){domain_rename_check, domain_rename_begin, domain_rename_finish};
     case TRANSITION_DOMAIN_NEW_TENANT:
         return (struct transition_steps){NULL, domain_new_tenant_begin, domain_new_tenant_finish};
     case TRANSITION_DOMAIN_REMOVAL:

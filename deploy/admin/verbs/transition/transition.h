@@ -26,8 +26,9 @@ struct verb_transition {
     const char *new_name;  /* Only renames and restores have a new name. */
     const char *param;     /* The parameter that a refusal names. It may be NULL. */
     struct verb_move move; /* The tenants before and after. */
-    uint64_t
-        account; /* The user who is removed, restored or renamed, or who is the new holder. It is 0 for an alias. */
+    /* The user who is removed, restored or renamed, or who is the new holder. It is 0 for an alias. */
+    uint64_t account;
+    struct shard_id shard; /* Only a removal needs the account's shard. */
 
     bool keeps_name;  /* The old address or domain stays, as an alias. */
     bool merges;      /* The new domain has users of its own. */

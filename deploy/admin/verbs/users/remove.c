@@ -138,6 +138,7 @@ static enum err user_remove(struct verb *v, const char *address, struct verb_rem
     removal.keeps_name = r->keep_forward;
     removal.with_domain = r->with_domain;
     removal.account = t->account;
+    removal.shard.v = t->shard;
     removal.saved = &saved;
     TRY(verb_transition_check(v, &removal));
     enum err e = mail_remove(v, t, r, &removal);
