@@ -466,10 +466,8 @@ class Suspended(Case):
         self.activate("own")
         self.assertEqual(self.confirm(items["main"], want=409)["code"], "other_script")
         self.server.ctl("sieve", "deactivate", self.ann)
-        sent = f"{self.at}/suspended/{items.pop('sent')['id']}/confirm"
-        for stranger in self.token("user", eve), self.token("tenant", self.order()[0]):
-            stranger.post(sent, {}, (403, 404))
-        self.token("user", self.ann).post(sent, {}, (200, 204))
+        self.assertEqual(self.confirm(items["sent"], want=403)["code"], "imapsieve")
+        self.server.ctl("suspended", "confirm", self.ann, items.pop("sent")["id"])
         for item in items.values():
             self.confirm(item)
         self.assertEqual((self.shares(), self.redirects(), self.admin.get(f"{self.at}/forward")), before)
@@ -492,7 +490,7 @@ class Suspended(Case):
         self.script("mine", "keep;")
         self.assertEqual(self.confirm(item, want=409)["code"], "name_taken")
         self.admin.delete(f"{self.at}/scripts/mine")
-        self.confirm(item)
+        self.server.ctl("suspended", "confirm", self.ann, item["id"])
         self.assertEqual((self.redirects(), self.suspended()), (before, {}))
 
         self.server.ctl("sieve", "deactivate", self.ann)

@@ -36,16 +36,15 @@ static bool fetches_only_dates_and_sizes(const Pb__ReadFetch *req)
     return (req->columns & ~allowed) == 0 && req->n_sections == 0;
 }
 
-/* The entry names the IMAPSIEVE script of a folder. `user secure` reads and removes it, and `suspended confirm`
- * puts it back. */
+/* The entry names the IMAPSIEVE script of a folder. `user secure` reads and removes it. */
 static bool reads_script_entry(const Pb__ReadMetadata *req)
 {
     return req->n_names == 1 && req->depth == 0 && strcmp(req->names[0], METADATA_SCRIPT_ENTRY) == 0;
 }
 
-static bool changes_script_entry(const Pb__OpMetadataSet *op)
+static bool removes_script_entry(const Pb__OpMetadataSet *op)
 {
-    return op->n_changes == 1 && strcmp(op->changes[0]->name, METADATA_SCRIPT_ENTRY) == 0;
+    return op->n_changes == 1 && op->changes[0]->remove && strcmp(op->changes[0]->name, METADATA_SCRIPT_ENTRY) == 0;
 }
 
 /* It may ask about the scrub and the archive's claim, queue its own mail, and have a line stored for its own command.
@@ -67,7 +66,7 @@ static bool api_may_ask(unsigned method, struct slice request)
         return reads_script_entry((const Pb__ReadMetadata *)(const void *)m);
     }
     if (method == METHOD_METADATA_SET) {
-        return changes_script_entry((const Pb__OpMetadataSet *)(const void *)m);
+        return removes_script_entry((const Pb__OpMetadataSet *)(const void *)m);
     }
     if (method == METHOD_SCRUB) {
         return ((const Pb__ReadScrub *)(const void *)m)->action == PB__READ_SCRUB__ACTION__STATUS;

@@ -411,12 +411,20 @@ static enum err entry_remove(struct verb_sieve *s, const char *script, char *fol
     return entry_write(s, folder, change);
 }
 
+/* Storage refuses this to an API server, because such a script could send it mail that is already stored. */
 static enum err entry_put(struct verb_sieve *s, const char *script, char *folder)
 {
     Pb__MetadataChange change = PB__METADATA_CHANGE__INIT;
     change.value = pb_bytes(slice_str(script));
     verb_audit(s->verb, s->owner, "", entry_words(s, script, folder));
-    return entry_write(s, folder, change);
+    const enum err e = entry_write(s, folder, change);
+    if (e == ERR_PERM && verb_sieve_by_api(s->verb)) {
+        verb_code(s->verb, "imapsieve");
+        return verb_fail(s->verb, e, NULL,
+                         "the API cannot attach an IMAPSIEVE script to a folder; ask the operator to confirm this "
+                         "script, or attach it again with a mail client");
+    }
+    return e;
 }
 
 static enum err script_rename(struct verb_sieve *s, const char *from, const char *to)
