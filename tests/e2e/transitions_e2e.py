@@ -593,6 +593,10 @@ class Applied(Transitions):
         self.assertIn("10 removed", self.apply({"tenant": "*", **{name: [] for name in lists}}, "--prune"))
         self.assertEqual(c.stored(c.one, DOMAIN_KINDS) & {"DOMAIN_ISSUER", "DOMAIN_MASTERS"}, set())
 
+    def test_a_faulty_global_script_is_refused_with_the_position_of_its_error(self):
+        document = {"tenant": "*", "global_scripts": [{"domain": "*", "name": "faulty", "text": "keep;\nkeep"}]}
+        self.assertIn("global_script */faulty: text: line 2, column 5: expected", self.refusal(document))
+
     def test_one_run_orders_domains_issuers_and_masters(self):
         def document(tenant, issuer, *domains):
             return {"tenant": tenant, "domains": [{"domain": domain, "pending": False, "no_dkim": True} for domain in domains],

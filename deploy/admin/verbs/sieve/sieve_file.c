@@ -44,7 +44,7 @@ enum err verb_script_file_read(struct verb *v, const char *param, struct verb_sc
     TRY(verb_fail_why(v, e, &why));
     encoding_warn(v, buf_slice(&out->text));
     e = sieve_compile(buf_slice(&out->text), &out->program, &problem);
-    if (e == ERR_INVAL && verb_sieve_by_api(v)) {
+    if (e == ERR_INVAL && verb_form(v) == FORM_DATA) { /* A request or a document has no file name. */
         return verb_fail(v, e, param, "line %u, column %u: %s", problem.line, problem.column, problem.text);
     }
     if (e == ERR_INVAL) {
