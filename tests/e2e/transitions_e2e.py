@@ -352,8 +352,50 @@ class References(Transitions):
             c.operator.delete(f"/users/{user}")
         c.add(c.ann)
         c.operator.post(f"/users/{c.boss}/rename", {"to": chief, "no_alias": True})
-        self.assertIn("has a new holder", c.operator.post(f"/users/{c.bob}/restore")["warnings"][-1])
+        self.assertIn("is left out", c.operator.post(f"/users/{c.bob}/restore")["warnings"][-1])
         self.assertEqual((c.targets(c.bob), c.grants(c.bob)), ([c.bob, chief], [chief]))
+        anna = f"anna@{c.one}"
+        c.operator.post(f"/users/{c.ann}/restore", {"to": anna})
+        self.assertEqual((c.targets(c.bob), c.grants(c.bob)), ([f"anna+bob@{c.one}", c.bob, chief], [anna, chief]))
+
+    def test_users_who_name_each_other_are_restored_in_any_order(self):
+        c = self.c
+        c.operator.put(f"/users/{c.ann}/forward", {"targets": [c.bob], "keep_copy": True})
+        c.operator.put(f"/users/{c.ann}/identities", {"grants": [c.boss]})
+
+        def links():
+            return self.references() + [c.targets(c.ann), c.grants(c.ann)]
+
+        before = links()
+        for order in itertools.permutations((c.ann, c.bob, c.boss)):
+            for user in c.ann, c.bob, c.boss:
+                c.operator.delete(f"/users/{user}")
+            for user in order:
+                c.operator.post(f"/users/{user}/restore")
+            self.assertEqual(links(), before, order)
+
+    def test_a_postponed_link_outlasts_a_second_removal_but_returns_only_once(self):
+        c = self.c
+        for method, user in ("DELETE", c.ann), ("DELETE", c.bob), ("POST", c.ann), ("DELETE", c.ann), ("POST", c.bob), ("POST", c.ann):
+            self.assertLess(c.operator.call(method, f"/users/{user}" + "/restore" * (method == "POST")).status, 300)
+        self.assertEqual(c.targets(c.bob), [c.ann, c.bob])
+        for user in c.ann, c.boss:
+            c.operator.delete(f"/users/{user}")
+        for user in c.ann, c.boss:
+            c.operator.post(f"/users/{user}/restore")
+        c.operator.put(f"/users/{c.boss}/identities", {"grants": [self.board]})
+        c.operator.delete(f"/users/{c.boss}")
+        c.operator.post(f"/users/{c.boss}/restore")
+        self.assertEqual(c.grants(c.boss), [self.board])
+
+    def test_a_postponed_forward_does_not_return_to_a_secured_user(self):
+        c = self.c
+        for user in c.bob, c.ann:
+            c.operator.delete(f"/users/{user}")
+        c.operator.post(f"/users/{c.bob}/restore")
+        c.operator.post(f"/users/{c.bob}/secure", {"password": "a later secret phrase"})
+        c.operator.post(f"/users/{c.ann}/restore")
+        self.assertIsNone(c.targets(c.bob))
 
     def test_a_restore_does_not_revive_the_forward_of_a_secured_colleague(self):
         c = self.c
@@ -362,7 +404,7 @@ class References(Transitions):
         c.operator.post(f"/users/{c.ann}/restore")
         self.assertIsNone(c.targets(c.bob))
 
-    def test_a_right_on_a_removed_colleague_returns_only_if_their_domain_was_removed(self):
+    def test_a_right_on_a_colleague_returns_whether_the_users_or_their_domain_were_removed(self):
         c = self.c
         for whole_domain in True, False:
             for path in [f"/domains/{c.one}?recursive=true"] if whole_domain else [f"/users/{c.boss}", f"/users/{c.ann}"]:
@@ -370,7 +412,7 @@ class References(Transitions):
             c.operator.put(f"/domains/{c.one}", {"tenant": c.name, "pending": False, "no_dkim": True})
             for user in c.boss, c.ann:
                 c.operator.post(f"/users/{user}/restore")
-            self.assertEqual(c.grants(c.boss), [c.ann] if whole_domain else [])
+            self.assertEqual(c.grants(c.boss), [c.ann])
 
     def test_a_restore_does_not_add_to_a_forward_that_was_replaced(self):
         c = self.c
@@ -392,12 +434,22 @@ class References(Transitions):
 
     def test_a_colleagues_redirect_is_suspended_for_a_new_holder(self):
         c = self.c
-        self.server.ctl("sieve", "put", c.boss, "--name", "mine", "--activate", "--no-wait", stdin=f'redirect "{c.ann}";')
-        c.operator.delete(f"/users/{c.ann}")
-        self.assertEqual(c.operator.items(f"/users/{c.boss}/suspended"), [])
-        c.add(c.ann)
-        self.assertEqual([(item["name"], item["reason"]) for item in c.operator.items(f"/users/{c.boss}/suspended")], [("mine", "new_recipient")])
-        self.assertEqual([script["active"] for script in c.operator.items(f"/users/{c.boss}/scripts")], [False])
+
+        def import_after_erasure(address):
+            self.server.ctl("user", "remove", address, "--erase")
+            self.server.ctl("account", "import", "-", stdin=f"address,password\n{address},{{PLAIN}}a long secret phrase\n")
+
+        takers = {"user": c.add, "alias": lambda address: c.operator.put(f"/aliases/{address}", {"targets": [c.bob]}), "import": import_after_erasure}
+        for name, take in takers.items():
+            address = f"{name}@{c.one}"
+            c.add(address)
+            self.server.ctl("sieve", "put", c.boss, "--name", name, "--activate", "--no-wait", stdin=f'redirect "{address}";')
+            before = c.operator.items(f"/users/{c.boss}/suspended")
+            c.operator.delete(f"/users/{address}")
+            self.assertEqual(c.operator.items(f"/users/{c.boss}/suspended"), before)
+            take(address)
+            self.assertEqual([(item["name"], item["reason"]) for item in c.operator.items(f"/users/{c.boss}/suspended") if item not in before], [(name, "new_recipient")])
+            self.assertFalse(any(script["active"] for script in c.operator.items(f"/users/{c.boss}/scripts")))
 
     def test_an_administrator_cannot_divert_a_stronger_ones_mail(self):
         c, weaker = self.c, self.c.client("domain")

@@ -234,6 +234,8 @@ class Model:
         account.role = account.role if keeps_role else None
         self.place(self.add(account), local, domain, removal.tenant)
         links = {link for link in removal.links if all(h is OUTSIDE or h.tenant is domain.tenant for h in (link.source, link.to))}
+        for other in self.removals:  # A link to another removed account waits for that account's restore.
+            other.links |= {link for link in links if other.account in (link.source, link.to) and domain.tenant is removal.tenant}
         unchanged = unchanged and all(self.at(link.source.address) in (None, link.source) for link in links)
         return (links, set()) if unchanged and domain.tenant is removal.tenant else (set(), links)
 

@@ -1,7 +1,9 @@
 /* Makes the changes of an import's plan. */
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/limits.h"
+#include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/import/import.h"
+#include "deploy/admin/verbs/transition/left_address.h"
 #include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/change.h"
 
@@ -328,15 +330,51 @@ static enum err predecessor_end(struct verb *v, struct shard_id, const Pb__Remov
     return store_optional(verb_transition_take_address(v, removed->name, VERB_FUTURE_ACCOUNT));
 }
 
-/* Only an address that a removed account has had can have something to end. These accounts are far fewer than the users
- * of a large import, so they are walked in place of the new users. */
+static enum err marked_predecessors_end(struct verb *v, const char **addresses, size_t n)
+{
+    VERB_OWN_ARENA(v);
+    bool found[VERB_LEFT_ADDRESSES_MAX] = {false};
+    for (size_t i = 0; i < n; i++) {
+        char *stored;
+        if (strstr(addresses[i], "xn--") != NULL) { /* Such a domain may be stored in Unicode. */
+            TRY(verb_name(v, addresses[i], &stored));
+            addresses[i] = stored;
+        }
+    }
+    TRY(verb_left_addresses_find(v, addresses, n, found));
+    for (size_t i = 0; i < n; i++) {
+        if (found[i]) {
+            TRY(store_optional(verb_transition_take_address(v, addresses[i], VERB_FUTURE_ACCOUNT)));
+        }
+    }
+    return OK;
+}
+
+/* Only an address that a removed user has had can have something to end. The directory marks such addresses from
+ * LEVEL_ENDED_GRANTS on. Below that level, the removed accounts are walked instead. */
 static enum err predecessors_end(struct verb *v, struct verb_import *job)
 {
     VERB_OWN_ARENA(v);
-    if (job->progress.total > 0) {
+    const char *batch[VERB_LEFT_ADDRESSES_MAX];
+    size_t n = 0;
+    if (job->progress.total == 0) {
+        return OK;
+    }
+    const enum err e = verb_require(v, FEATURE_ENDED_GRANTS);
+    if (e == ERR_UNSUPPORTED) {
         return verb_removed_list(v, "", predecessor_end, job);
     }
-    return OK;
+    TRY(e);
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        if ((verb_import_changes(job, i) & CHANGE_USER_NEW) != 0) {
+            batch[n++] = import_entry_at(&job->set, i)->address;
+        }
+        if (n == VERB_LEFT_ADDRESSES_MAX) {
+            TRY(marked_predecessors_end(v, batch, n));
+            n = 0;
+        }
+    }
+    return marked_predecessors_end(v, batch, n);
 }
 
 static enum err users_make(struct verb *v, struct verb_import *job)

@@ -130,6 +130,57 @@ enum err verb_alias_mark_put(struct verb *v, const char *alias, Pb__AliasMark ma
     return mark_change(v, alias, 0, mark_put_edit, &mark);
 }
 
+struct mark_editing {
+    verb_mark_edit edit;
+    void *user;
+    Pb__AliasMark mark;
+};
+
+static enum err mark_edit_run(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    struct mark_editing *e = user;
+    pb__alias_mark__init(&e->mark);
+    if (op->setting->alias_mark != NULL) {
+        e->mark = *op->setting->alias_mark;
+    }
+    e->mark.expires_s = mark_expiry_s();
+    op->setting->alias_mark = &e->mark;
+    return e->edit(v, &e->mark, e->user);
+}
+
+enum err verb_alias_mark_edit(struct verb *v, const char *alias, verb_mark_edit edit, void *user)
+{
+    return mark_change(v, alias, 0, mark_edit_run, &(struct mark_editing){.edit = edit, .user = user});
+}
+
+struct mark_search {
+    const char **names;
+    size_t n;
+    bool *found;
+};
+
+static enum err mark_found_note(struct verb *, const Pb__Setting *setting, void *user)
+{
+    const struct mark_search *s = user;
+    for (size_t i = 0; i < s->n; i++) {
+        s->found[i] = s->found[i] || strcmp(s->names[i], setting->name) == 0;
+    }
+    return OK;
+}
+
+enum err verb_alias_marks_find(struct verb *v, const char *const *aliases, size_t n, bool *io_found)
+{
+    struct mark_search search = {arena_calloc(&v->arena, n + 1, sizeof(char *)), n, io_found};
+    const struct verb_texts sorted = {arena_calloc(&v->arena, n + 1, sizeof(char *)), n};
+    TRY_ALLOC(search.names);
+    TRY_ALLOC(sorted.list);
+    for (size_t i = 0; i < n; i++) {
+        TRY(mark_name(v, aliases[i], 0, &search.names[i]));
+        sorted.list[i] = (char *)(uintptr_t)search.names[i];
+    }
+    return verb_setting_list_named(v, ALIAS_MARK, sorted, mark_found_note, &search);
+}
+
 enum err verb_alias_mark_move(struct verb *v, const char *from, const char *to)
 {
     const Pb__AliasMark *old;

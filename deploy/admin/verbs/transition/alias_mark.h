@@ -19,5 +19,10 @@ MUST_CHECK enum err verb_alias_mark_end(struct verb *v, const char *alias);
 MUST_CHECK enum err verb_forward_mark_end(struct verb *v, const char *user, struct account_id account);
 /* Lets the mark follow its alias into a renamed domain. */
 MUST_CHECK enum err verb_alias_mark_move(struct verb *v, const char *from, const char *to);
+/* Lets `edit` change the mark, which is empty if there was none, and stores it for another year. */
+typedef enum err (*verb_mark_edit)(struct verb *v, Pb__AliasMark *io, void *user);
+MUST_CHECK enum err verb_alias_mark_edit(struct verb *v, const char *alias, verb_mark_edit edit, void *user);
+/* Sets io_found[i] for each of the aliases that has a mark. It reads many marks in one call. */
+MUST_CHECK enum err verb_alias_marks_find(struct verb *v, const char *const *aliases, size_t n, bool *io_found);
 /* Stores the mark, which expires after a year. */
 MUST_CHECK enum err verb_alias_mark_put(struct verb *v, const char *alias, Pb__AliasMark mark);

@@ -6,6 +6,8 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/tokens/token.h"
+#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/transition/postponed.h"
 #include "deploy/admin/verbs/transition/rejoin.h"
 #include "deploy/admin/verbs/transition/send_rights.h"
 #include "deploy/admin/verbs/transition/steps.h"
@@ -252,29 +254,112 @@ static enum err pinned_address_find(struct verb *v, const Pb__UserDirectory *sav
     return OK;
 }
 
-/* Replaces the saved addresses by today's, and drops those that are gone or have another holder. */
+/* The colleagues whom a saved forward or right names, and who were removed after the user. */
+struct awaited {
+    const Pb__AccountPointer **pins;
+    size_t n;
+};
+
+/* Sets *out to the saved address in its current form, or to NULL. Notes the colleague if a restore may return it. */
+static enum err saved_address_find(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved,
+                                   const char *old, struct awaited *io, const char **out)
+{
+    const Pb__AccountPointer *pin = NULL;
+    const char *present;
+    TRY(verb_rejoin_readdress(v, t, old, out));
+    for (size_t k = 0; k < saved->n_pins && pin == NULL; k++) {
+        if (saved->pins[k]->account != t->account && strcmp(saved->pins[k]->address, old) == 0) {
+            pin = saved->pins[k];
+        }
+    }
+    if (pin == NULL || *out != old) {
+        return OK;
+    }
+    TRY(pinned_address_find(v, saved, pin, out));
+    if (*out != NULL || pin->account == 0 || changes_tenant(t)) {
+        return OK;
+    }
+    TRY(verb_account_locate(v, pin, &present));
+    if (present == NULL) {
+        io->pins[io->n++] = pin;
+    }
+    return OK;
+}
+
+/* Replaces the saved addresses by their current forms, and drops those that are gone or have another holder. */
 static enum err addresses_update(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved,
-                                 struct verb_targets *io)
+                                 struct verb_targets *io, struct awaited *out_awaited)
 {
     struct verb_targets made = {.n = 0};
+    struct awaited awaited = {arena_calloc(&v->arena, io->n + 1, sizeof(Pb__AccountPointer *)), 0};
+    TRY_ALLOC(awaited.pins);
     for (size_t i = 0; i < io->n; i++) {
+        const size_t awaited_before = awaited.n;
         const char *address;
-        TRY(verb_rejoin_readdress(v, t, io->list[i], &address));
-        for (size_t k = 0; k < saved->n_pins && address == io->list[i]; k++) {
-            if (saved->pins[k]->account != t->account && strcmp(saved->pins[k]->address, address) == 0) {
-                TRY(pinned_address_find(v, saved, saved->pins[k], &address));
-            }
-        }
+        TRY(saved_address_find(v, t, saved, io->list[i], &awaited, &address));
         if (address != NULL) {
             TRY(verb_targets_add(v, &made, address));
         } else {
-            verb_warn_on(
-                v, t->new_name,
-                "%s is left out of the user's forward and sender identities, because it is gone or has a new holder",
-                verb_safe(&v->arena, io->list[i]));
+            verb_warn_on(v, t->new_name, "%s is left out of the user's forward and sender identities, %s",
+                         verb_safe(&v->arena, io->list[i]),
+                         awaited.n > awaited_before ? "unless the removed user who had that address is restored too"
+                                                    : "because it is gone or has a new holder");
         }
     }
     *io = made;
+    *out_awaited = awaited;
+    return OK;
+}
+
+static enum err awaited_link_postpone(struct verb *v, const struct verb_transition *t, const Pb__AccountPointer *pin,
+                                      Pb__PostponedLink link)
+{
+    link.account = pin->account;
+    link.tenant = t->move.to;
+    const enum err e = verb_postponed_add(v, pin->account, link);
+    if (e != ERR_LIMIT) {
+        return e;
+    }
+    verb_warn_on(v, t->new_name, "too many users wait for %s, so a restore of that user will not return it",
+                 verb_safe(&v->arena, pin->address));
+    return OK;
+}
+
+static enum err rights_postpone(struct verb *v, const struct verb_transition *t, struct awaited awaited)
+{
+    Pb__PostponedLink link = PB__POSTPONED_LINK__INIT;
+    Pb__EndedGrant grant = PB__ENDED_GRANT__INIT;
+    link.grant = &grant;
+    grant.holder = (char *)(uintptr_t)t->new_name;
+    grant.account = t->account;
+    grant.tenant = t->move.to;
+    for (size_t i = 0; i < awaited.n; i++) {
+        grant.address = awaited.pins[i]->address;
+        TRY(awaited_link_postpone(v, t, awaited.pins[i], link));
+    }
+    return OK;
+}
+
+/* Records what the colleagues' removals would have recorded if the user had existed then. The forward is marked, so a
+ * later change of it, or `user secure`, keeps these targets from returning. */
+static enum err forward_postpone(struct verb *v, const struct verb_transition *t, Pb__EndedMembership ended,
+                                 struct awaited awaited)
+{
+    Pb__PostponedLink link = PB__POSTPONED_LINK__INIT;
+    const Pb__HostedDomain *domain;
+    link.membership = &ended;
+    TRY(verb_domain_owner(v, t->new_name, &domain));
+    ended.alias = (char *)(uintptr_t)t->new_name;
+    ended.generation = domain->generation;
+    ended.forwarder = t->account;
+    ended.n_targets = 1;
+    TRY(verb_alias_mark_emptied(v, ended.alias, t->account, false)); /* A repeated run must get the same mark. */
+    TRY(verb_alias_mark_take(v, ended.alias, t->account, true, &ended.mark));
+    TRY(verb_alias_mark_emptied(v, ended.alias, t->account, !ended.had_others));
+    for (size_t i = 0; i < awaited.n; i++) {
+        ended.targets = (char *[]){awaited.pins[i]->address};
+        TRY(awaited_link_postpone(v, t, awaited.pins[i], link));
+    }
     return OK;
 }
 
@@ -295,7 +380,9 @@ static enum err saved_setting_restore(struct verb *v, const struct verb_transiti
     }
     if (k->user.new_tenant == SETTING_TENANT_FILTERED) { /* A domain may have got another owner since the removal. */
         struct verb_targets rights = {setting->identities->grants, setting->identities->n_grants};
-        TRY(addresses_update(v, t, saved, &rights));
+        struct awaited awaited;
+        TRY(addresses_update(v, t, saved, &rights, &awaited));
+        TRY(rights_postpone(v, t, awaited));
         setting->identities->grants = rights.list;
         setting->identities->n_grants = rights.n;
         TRY(verb_send_rights_confine_saved(v, t->new_name, setting, &any_left));
@@ -313,11 +400,22 @@ static enum err saved_setting_restore(struct verb *v, const struct verb_transiti
 static enum err saved_forward_restore(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved)
 {
     struct verb_targets forward = {saved->forward, saved->n_forward};
-    TRY(addresses_update(v, t, saved, &forward));
-    if (forward.n == 1 && verb_name_same(v, forward.list[0], t->new_name)) { /* It would only keep a copy. */
+    Pb__EndedMembership ended = PB__ENDED_MEMBERSHIP__INIT;
+    struct awaited awaited;
+    TRY(addresses_update(v, t, saved, &forward, &awaited));
+    for (size_t i = 0; i < forward.n; i++) {
+        const bool is_copy = verb_name_same(v, forward.list[i], t->new_name);
+        ended.keeps_copy = ended.keeps_copy || is_copy;
+        ended.had_others = ended.had_others || !is_copy;
+    }
+    if (!ended.had_others) { /* The forward would only keep a copy. */
         forward.n = 0;
     }
-    return verb_alias_replace(v, t->new_name, &forward, NULL);
+    TRY(verb_alias_replace(v, t->new_name, &forward, NULL));
+    if (awaited.n == 0) {
+        return OK;
+    }
+    return forward_postpone(v, t, ended, awaited);
 }
 
 enum err carried_restore(struct verb *v, const struct verb_transition *t, const Pb__UserDirectory *saved)

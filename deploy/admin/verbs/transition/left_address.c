@@ -69,6 +69,19 @@ static enum err marks_complete(struct verb *v)
     return verb_alias_mark_put(v, ALL_MARKED, done);
 }
 
+enum err verb_left_addresses_find(struct verb *v, const char *const *addresses, size_t n, bool *io_found)
+{
+    VERB_OWN_ARENA(v);
+    const char *names[VERB_LEFT_ADDRESSES_MAX];
+    ASSERT(n <= VERB_LEFT_ADDRESSES_MAX);
+    TRY(verb_require(v, FEATURE_ENDED_GRANTS));
+    TRY(marks_complete(v));
+    for (size_t i = 0; i < n; i++) {
+        TRY(left_name(v, addresses[i], &names[i]));
+    }
+    return verb_alias_marks_find(v, names, n, io_found);
+}
+
 enum err verb_left_address_is_restorable(struct verb *v, const char *address, bool *out)
 {
     struct verb_left_address left;

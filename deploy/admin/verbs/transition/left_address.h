@@ -14,5 +14,9 @@ struct verb_left_address {
 MUST_CHECK enum err verb_left_address_put(struct verb *v, const char *address, struct verb_left_address left);
 MUST_CHECK enum err verb_left_address_get(struct verb *v, const char *address, struct verb_left_address *out);
 MUST_CHECK enum err verb_left_address_end(struct verb *v, const char *address);
+/* Sets io_found[i] for each of the addresses that has a mark. Pass at most VERB_LEFT_ADDRESSES_MAX. Returns
+ * ERR_UNSUPPORTED below LEVEL_ENDED_GRANTS. */
+#define VERB_LEFT_ADDRESSES_MAX 500
+MUST_CHECK enum err verb_left_addresses_find(struct verb *v, const char *const *addresses, size_t n, bool *io_found);
 /* Sets *out to whether the address's last user was removed, and the caller can still restore that account. */
 MUST_CHECK enum err verb_left_address_is_restorable(struct verb *v, const char *address, bool *out);

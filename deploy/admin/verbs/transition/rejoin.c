@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/directory/delimiters.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/transition/postponed.h"
 #include "deploy/admin/verbs/transition/send_rights.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/key.h"
@@ -179,6 +180,24 @@ static enum err account_address(struct verb *v, uint64_t account, char *former, 
     return OK;
 }
 
+/* Postpones the link if `other`, who has the forward or the right, is removed. Sets *out to whether it did. */
+static enum err link_postpone(struct verb *v, const struct verb_transition *t, uint64_t other, char *others_address,
+                              Pb__PostponedLink link, bool *out)
+{
+    const char *address;
+    enum err e = account_address(v, other, others_address, &address);
+    *out = false;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    link.account = t->account;
+    link.address = (char *)(uintptr_t)t->name;
+    link.tenant = t->move.from;
+    e = verb_postponed_add(v, other, link);
+    *out = e == OK;
+    return e == ERR_LIMIT ? OK : e;
+}
+
 /* --- memberships --- */
 
 struct rejoining {
@@ -278,18 +297,27 @@ static enum err alias_rejoin(struct verb *v, struct rejoining *r)
     return verb_alias_mark_emptied(v, r->alias, r->ended->forwarder, false);
 }
 
-static enum err membership_return(struct verb *v, const struct verb_transition *t, const Pb__EndedMembership *m)
+static enum err membership_return(struct verb *v, const struct verb_transition *t, Pb__EndedMembership *m)
 {
     VERB_OWN_ARENA(v);
     struct rejoining r = {.transition = t, .ended = m};
+    Pb__PostponedLink link = PB__POSTPONED_LINK__INIT;
+    bool postponed = false;
     bool in_view;
     const enum err e = alias_rejoin(v, &r);
     if (e != OK && e != ERR_NOTFOUND && e != ERR_LIMIT) {
         return e;
     }
+    if (e == ERR_NOTFOUND && m->forwarder != 0) {
+        link.membership = m;
+        TRY(link_postpone(v, t, m->forwarder, m->alias, link, &postponed));
+    }
     TRY(verb_in_view(v, m->alias, &in_view));
     if (in_view && e == OK) {
-        verb_say(v, "added to %s again", verb_safe(&v->arena, r.alias));
+        verb_say(v, "added %s to %s again", verb_safe(&v->arena, t->new_name), verb_safe(&v->arena, r.alias));
+    } else if (in_view && postponed) {
+        verb_warn_on(v, m->alias, "this user is removed, so the forward to %s returns only if this user is restored",
+                     verb_safe(&v->arena, t->new_name));
     } else if (in_view && e == ERR_LIMIT) {
         verb_warn_on(v, t->new_name, "the user is not added to %s again, because that would exceed a limit",
                      verb_safe(&v->arena, m->alias));
@@ -306,7 +334,6 @@ static enum err membership_return(struct verb *v, const struct verb_transition *
 /* Returns ERR_NOTFOUND if the holder is gone or has another tenant, or if the address is somebody else's now. */
 static enum err right_return(struct verb *v, const struct verb_transition *t, const Pb__EndedGrant *g)
 {
-    VERB_OWN_ARENA(v);
     const Pb__HostedDomain *domain;
     const char *holder;
     const char *address;
@@ -321,15 +348,24 @@ static enum err right_return(struct verb *v, const struct verb_transition *t, co
     return verb_send_rights_return(v, holder, address);
 }
 
-static enum err right_return_or_warn(struct verb *v, const struct verb_transition *t, const Pb__EndedGrant *g)
+static enum err right_return_or_warn(struct verb *v, const struct verb_transition *t, Pb__EndedGrant *g)
 {
+    VERB_OWN_ARENA(v);
+    Pb__PostponedLink link = PB__POSTPONED_LINK__INIT;
+    bool postponed;
     bool in_view = false;
     const enum err e = right_return(v, t, g);
     if (e != ERR_NOTFOUND) {
         return e;
     }
+    link.grant = g;
+    TRY(link_postpone(v, t, g->account, g->holder, link, &postponed));
     TRY(verb_in_view(v, g->holder, &in_view));
-    if (in_view) {
+    if (in_view && postponed) {
+        verb_warn_on(v, g->holder,
+                     "this user is removed, so the right to send from %s returns only if this user is restored",
+                     verb_safe(&v->arena, g->address));
+    } else if (in_view) {
         verb_warn_on(v, g->holder,
                      "the right to send from %s is not restored, because that user or that address has changed",
                      verb_safe(&v->arena, g->address));
@@ -352,6 +388,50 @@ enum err verb_rejoin(struct verb *v, const struct verb_transition *t, const Pb__
     if (saved->incomplete) {
         verb_warn_on(v, t->new_name,
                      "the user had too many memberships and sender identities to record, so only some were restored");
+    }
+    return OK;
+}
+
+/* --- links that have waited for this restore --- */
+
+/* The user whom the link names is either the one who is being restored, or was restored earlier. */
+static enum err postponed_link_return(struct verb *v, const struct verb_transition *restore, Pb__PostponedLink *link)
+{
+    VERB_OWN_ARENA(v);
+    struct verb_transition t = *restore;
+    const Pb__HostedDomain *domain;
+    if (link->address[0] != '\0') {
+        t.name = link->address;
+    }
+    if (link->account != restore->account) {
+        const enum err e = account_address(v, link->account, link->address, &t.new_name);
+        if (e == ERR_NOTFOUND) { /* That user has been removed again. */
+            const enum err added = verb_postponed_add(v, link->account, *link);
+            return added == ERR_LIMIT ? OK : added;
+        }
+        TRY(e);
+        t.account = link->account;
+    }
+    TRY(verb_domain_owner(v, t.new_name, &domain));
+    if (domain->tenant != link->tenant || restore->move.from != restore->move.to) {
+        return OK;
+    }
+    t.move.from = t.move.to = link->tenant;
+    if (link->membership != NULL) {
+        return membership_return(v, &t, link->membership);
+    }
+    if (link->grant != NULL) {
+        return right_return_or_warn(v, &t, link->grant);
+    }
+    return OK;
+}
+
+enum err verb_rejoin_postponed(struct verb *v, const struct verb_transition *t)
+{
+    const Pb__AliasMark *mark;
+    TRY(verb_postponed_get(v, t->account, &mark));
+    for (size_t i = 0; mark != NULL && i < mark->n_postponed; i++) {
+        TRY(postponed_link_return(v, t, mark->postponed[i]));
     }
     return OK;
 }

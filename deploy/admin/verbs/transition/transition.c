@@ -8,6 +8,7 @@
 #include "deploy/admin/verbs/tokens/kept.h"
 #include "deploy/admin/verbs/transition/alias_mark.h"
 #include "deploy/admin/verbs/transition/left_address.h"
+#include "deploy/admin/verbs/transition/postponed.h"
 #include "deploy/admin/verbs/transition/redirects.h"
 #include "deploy/admin/verbs/transition/rejoin.h"
 #include "deploy/admin/verbs/transition/send_rights.h"
@@ -144,6 +145,7 @@ static enum err user_removal_begin(struct verb *v, struct verb_transition *t)
     TRY(verb_domain_owner(v, t->name, &domain));
     d.tenant = domain->tenant;
     d.generation = domain->generation;
+    TRY(verb_postponed_end(v, t->account));
     TRY(carried_save(v, t->name, &d));
     TRY(carried_pin(v, &d));
     TRY(verb_tokens_keep(v, t->name, &d));
@@ -185,6 +187,7 @@ static enum err user_restore_finish(struct verb *v, struct verb_transition *t)
     TRY(saved_unpack(v, t->restored, &saved));
     TRY(verb_rejoin(v, t, saved));
     TRY(carried_restore(v, t, saved));
+    TRY(verb_rejoin_postponed(v, t));
     return verb_tokens_restore(v, t->new_name, saved);
 }
 
@@ -291,9 +294,6 @@ static enum err new_holder_begin(struct verb *v, struct verb_transition *t)
     SCOPED_MEMBERSHIPS(s);
     TRY(verb_memberships_open(v, t->name, &s));
     TRY(inherited_references_end(v, t, &s));
-    if (t->account == 0) {
-        return OK;
-    }
     return inherited_redirects_suspend(v, t, &s);
 }
 
