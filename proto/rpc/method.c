@@ -64,6 +64,9 @@
 #define SEARCHES METHOD_TRAIT_SEARCHES
 #define RETURNS_MAIL METHOD_TRAIT_RETURNS_MAIL
 #define PACED METHOD_TRAIT_PACED
+#define HANDS_OFF METHOD_TRAIT_HANDS_OFF
+#define NO_MAIL METHOD_TRAIT_NO_MAIL
+#define NO_PREFIX METHOD_TRAIT_NO_PREFIX
 
 #define METHOD_ROW_WRITE(NAME, name, number, req, rep, callers, feature, traits)                                       \
     [number] = {METHOD_##NAME, #name, true, callers, traits, &pb__op_##name##__descriptor, rep},

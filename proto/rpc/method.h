@@ -50,6 +50,12 @@ enum method_trait {
     METHOD_TRAIT_RETURNS_MAIL = 1 << 10,
     /* The write comes from a mail program, and counts towards a busy account's limit. */
     METHOD_TRAIT_PACED = 1 << 11,
+    /* The write can hand mail off to other shards. Its request and result must number those fields as DELIVER does. */
+    METHOD_TRAIT_HANDS_OFF = 1 << 12,
+    /* The read goes to a shard with mail but reads none, so it stays out of the figures for mail activity. */
+    METHOD_TRAIT_NO_MAIL = 1 << 13,
+    /* The write's log entry cannot carry an audit line, because it is not applied or it replaces the shard's rows. */
+    METHOD_TRAIT_NO_PREFIX = 1 << 14,
 };
 
 struct ProtobufCMessageDescriptor;

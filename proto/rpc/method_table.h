@@ -69,7 +69,7 @@
     X(APP_PASSWORD_SET, app_password_set, 45, OpAppPasswordSet, NONE, API, APP_PASSWORDS, 0)                           \
     X(IMPORT_FILES, import_files, 46, OpImportFiles, NONE, OPERATOR, LATE_FILES, MINOR)                                \
     X(DELIVER, deliver, 48, OpDeliver, RESULT(deliver, OpDeliverResult), FRONTEND | MX | RELAY, NONE,                  \
-      NEW_MAIL | MESSAGES_ONLY)                                                                                        \
+      NEW_MAIL | MESSAGES_ONLY | HANDS_OFF)                                                                            \
     X(APPEND, append, 49, OpAppend, RESULT(append, OpAppendResult), FRONTEND, NONE,                                    \
       MINOR | NEW_MAIL | EXPUNGES | MESSAGES_ONLY | PACED)                                                             \
     X(STORE, store, 50, OpStore, RESULT(store, OpStoreResult), FRONTEND, NONE, BULK | MESSAGES_ONLY | PACED)           \
@@ -88,7 +88,7 @@
       KEEPS_TABLES)                                                                                                    \
     X(STAGE_BEGIN, stage_begin, 64, OpStageBegin, RESULT(stage_begin, OpStageBeginResult), FRONTEND | MX | RELAY,      \
       NONE, MINOR)                                                                                                     \
-    X(STAGE_CHUNK, stage_chunk, 65, OpStageChunk, NONE, FRONTEND | MX | RELAY, NONE, MINOR | NEW_MAIL)                 \
+    X(STAGE_CHUNK, stage_chunk, 65, OpStageChunk, NONE, FRONTEND | MX | RELAY, NONE, MINOR | NEW_MAIL | NO_PREFIX)     \
     X(STAGE_ABORT, stage_abort, 66, OpStageAbort, NONE, FRONTEND | MX | RELAY, NONE, 0)                                \
     X(PURGE, purge, 67, OpPurge, NONE, OPERATOR, NONE, KEEPS_TABLES | KEEPS_ANSWERS | BULK | EXPUNGES)                 \
     X(SUMMARIZE, summarize, 68, OpSummarize, NONE, OPERATOR, NONE, 0)                                                  \
@@ -131,7 +131,8 @@
     X(WEBHOOK_REPORT, webhook_report, 110, OpWebhookReport, NONE, API, WEBHOOKS, MINOR | KEEPS_TABLES | KEEPS_ANSWERS) \
     X(WEBHOOK_SEND, webhook_send, 111, OpWebhookSend, RESULT(webhook_send, OpWebhookSendResult), API, WEBHOOKS,        \
       KEEPS_TABLES)                                                                                                    \
-    X(SEND, send, 112, OpSend, RESULT(send, OpSendResult), FRONTEND | API_SOME | MX | RELAY, QUEUE, NEW_MAIL)          \
+    X(SEND, send, 112, OpSend, RESULT(send, OpSendResult), FRONTEND | API_SOME | MX | RELAY, QUEUE,                    \
+      NEW_MAIL | HANDS_OFF)                                                                                            \
     X(QUEUE_BEGIN, queue_begin, 113, OpQueueBegin, RESULT(queue_begin, OpQueueBeginResult), OPERATOR, NONE, 0)         \
     X(QUEUE_REPORT, queue_report, 114, OpQueueReport, RESULT(queue_report, OpQueueReportResult), FRONTEND | RELAY,     \
       QUEUE, 0)                                                                                                        \
@@ -148,7 +149,8 @@
     X(AUDIT_ADD, audit_add, 121, OpAuditAdd, NONE, API_SOME, AUDIT, KEEPS_TABLES | KEEPS_ANSWERS)                      \
     X(AUDIT_DROP, audit_drop, 122, OpAuditDrop, NONE, OPERATOR, NONE, KEEPS_TABLES | KEEPS_ANSWERS)                    \
     X(TRACE_ADD, trace_add, 123, OpTraceAdd, NONE, FRONTEND | MX, TRACE, KEEPS_TABLES | KEEPS_ANSWERS)                 \
-    X(RESTORE, restore, 124, OpRestore, RESULT(restore, OpRestoreResult), OPERATOR, RESTORE, DURING_RESTORE | MINOR)   \
+    X(RESTORE, restore, 124, OpRestore, RESULT(restore, OpRestoreResult), OPERATOR, RESTORE,                           \
+      DURING_RESTORE | MINOR | NO_PREFIX)                                                                              \
     X(LATE_MAIL, late_mail, 125, OpLateMail, RESULT(late_mail, OpLateMailResult), OPERATOR, FAILOVER,                  \
       MINOR | NEW_MAIL)                                                                                                \
     X(UIDS_SKIP, uids_skip, 126, OpUidsSkip, RESULT(uids_skip, OpUidsSkipResult), OPERATOR, NONE, 0)
@@ -162,8 +164,8 @@
     X(SEND_COUNTS, send_counts, 133, ReadSendCounts, ReadSendCountsResult, FRONTEND | API | RELAY, NONE, 0)            \
     X(TLS_COUNTS, tls_counts, 134, ReadTlsCounts, ReadTlsCountsResult, FRONTEND | API | RELAY, NONE, 0)                \
     X(DMARC_COUNTS, dmarc_counts, 135, ReadDmarcCounts, ReadDmarcCountsResult, FRONTEND | API | RELAY, NONE, 0)        \
-    X(GUARD_COUNT, guard_count, 136, ReadGuardCount, ReadGuardCountResult, FRONTEND | API | MX, NONE, 0)               \
-    X(GUARD_RECALL, guard_recall, 137, ReadGuardRecall, ReadGuardRecallResult, FRONTEND | API | MX, ABUSE, 0)          \
+    X(GUARD_COUNT, guard_count, 136, ReadGuardCount, ReadGuardCountResult, FRONTEND | API | MX, NONE, NO_MAIL)         \
+    X(GUARD_RECALL, guard_recall, 137, ReadGuardRecall, ReadGuardRecallResult, FRONTEND | API | MX, ABUSE, NO_MAIL)    \
     X(RIGHTS, rights, 138, ReadRights, ReadRightsResult, FRONTEND | API, SHARES, 0)                                    \
     X(SHARE_POINTERS, share_pointers, 139, ReadSharePointers, ReadSharePointersResult, FRONTEND | API | MX | RELAY,    \
       SHARES, 0)                                                                                                       \

@@ -224,10 +224,10 @@ static enum err words_to_store(struct pending *p, const struct rpc_request *r, s
     return OK;
 }
 
-/* A chunk is no entry of apply's, and a restore replaces all rows of its shard. */
+/* Returns whether the write's log entry carries the audit line in front of the operation. */
 static bool gets_prefix(const struct pending *p, unsigned method)
 {
-    if (!method_info(method)->write || method == METHOD_STAGE_CHUNK || method == METHOD_RESTORE ||
+    if (!method_info(method)->write || method_has(method, METHOD_TRAIT_NO_PREFIX) ||
         node_table_level(p->audit->cluster->table) < LEVEL_AUDIT) {
         return false;
     }

@@ -147,12 +147,6 @@ static void entry_fill(const struct proposer *p, struct node_write *w, const str
     w->write.proposal.data = slice_make(w->data, ENTRY_HEAD_BYTES + op.n);
 }
 
-/* Their requests and results have the same numbers for what concerns handoffs. */
-static bool makes_handoffs(unsigned method)
-{
-    return method == METHOD_DELIVER || method == METHOD_SEND;
-}
-
 static void write_count(const struct node_write *w, struct slice result)
 {
     const struct node_common *n = w->proposer->node;
@@ -180,7 +174,8 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     if (status == OK) {
         write_count(w, result);
     }
-    if (status == OK && makes_handoffs(w->write.method) && pb_has_field(result, RESULT_FIELD_HANDED_OFF)) {
+    if (status == OK && method_has(w->write.method, METHOD_TRAIT_HANDS_OFF) &&
+        pb_has_field(result, RESULT_FIELD_HANDED_OFF)) {
         p->on.handoffs_made(p->on.ctx,
                             (struct shard_id){w->write.proposal.shard}); /* made by apply: for accounts that moved */
     }
@@ -340,7 +335,7 @@ void propose_request(struct proposer *p, struct rpc_request *r)
     if (r->head.method == METHOD_RESTORE && !pb_has_field(r->meta, RESTORE_FIELD_DATA)) {
         w->write.proposal.grows = false; /* a restore that has filled the disk can be thrown away */
     }
-    w->done = makes_handoffs(r->head.method) ? reply_after_handoffs : reply;
+    w->done = method_has(r->head.method, METHOD_TRAIT_HANDS_OFF) ? reply_after_handoffs : reply;
     writer_submit(p->writer, &w->write);
 }
 

@@ -153,7 +153,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
 /* Deliveries read the directory, and frontends ask about clients all the time. */
 static bool reads_mail(const struct rpc_request *r)
 {
-    return r->head.shard.v != 0 && r->head.method != METHOD_GUARD_COUNT && r->head.method != METHOD_GUARD_RECALL;
+    return r->head.shard.v != 0 && !method_has(r->head.method, METHOD_TRAIT_NO_MAIL);
 }
 
 static void cold_wait_done(void *readers, void *request, enum err status)
