@@ -60,7 +60,8 @@ class Site(unittest.TestCase):
 
     def test_each_metric_that_the_program_names_is_on_its_page(self):
         """One that is missing lacks METRIC_LIST (proto/base/metrics.h)."""
-        strings = re.findall(rb"(pillarbox_[a-z0-9_]+)\0", pathlib.Path(pillarbox.binary()).read_bytes())
+        strings = set(re.findall(rb"(pillarbox_[a-z0-9_]+)\0", pathlib.Path(pillarbox.binary()).read_bytes()))
+        strings.remove(b"pillarbox_rules")  # This is a column of `account export`.
         self.assertEqual({name for name in self.entries("metrics") if name.startswith("pillarbox_")}, {name.decode() for name in strings})
         self.assertIn("Counter. Label <code>role</code>: <code>lmtp</code>, <code>smtp</code>, <code>submission</code>.", self.page("metrics"))
 

@@ -439,8 +439,8 @@ class References(Transitions):
             self.server.ctl("user", "remove", address, "--erase")
             self.server.ctl("account", "import", "-", stdin=f"address,password\n{address},{{PLAIN}}a long secret phrase\n")
 
-        takers = {"user": c.add, "alias": lambda address: c.operator.put(f"/aliases/{address}", {"targets": [c.bob]}), "import": import_after_erasure}
-        for name, take in takers.items():
+        new_holders = {"user": c.add, "alias": lambda address: c.operator.put(f"/aliases/{address}", {"targets": [c.bob]}), "import": import_after_erasure}
+        for name, take in new_holders.items():
             address = f"{name}@{c.one}"
             c.add(address)
             self.server.ctl("sieve", "put", c.boss, "--name", name, "--activate", "--no-wait", stdin=f'redirect "{address}";')
