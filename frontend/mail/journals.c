@@ -7,9 +7,10 @@
 #include "proto/message/mail_address.h"
 
 #define SETTING_ARENA_BYTES (64 * 1024)
-#define COPY_BYTES 160 /* The size of a copy in a request, without its texts. */
+#define COPY_BYTES 208 /* The size of a copy in a request, with a generated Message-ID and without its other texts. */
 #define LINE_BYTES (sizeof("X-Envelope-To: <>\r\n") - 1)
-#define LINES_BYTES_MAX (JOURNAL_PREFIX_BYTES_MAX - 2048) /* The rest of the prefix is for the sender. */
+#define SENDER_BYTES_MAX 2048 /* The room in a prefix for the sender and a generated Message-ID. */
+#define LINES_BYTES_MAX (JOURNAL_PREFIX_BYTES_MAX - SENDER_BYTES_MAX - JOURNAL_SIGNATURES_BYTES_MAX)
 
 /* A journal that the directory's answer has named. */
 struct journal_owner {
@@ -65,6 +66,21 @@ static bool copy_serves(const struct journal_copy *copy, const Pb__Setting *sett
            (journal->tenant != 0 || strcmp(copy->domain, domain_of_owner(setting->name)) == 0);
 }
 
+bool journals_copy_is_signed(const struct journals *j, const struct journal_copy *copy)
+{
+    return j->signs && copy->setting.account == 0;
+}
+
+bool journals_need_signatures(const struct journals *j)
+{
+    for (uint32_t i = 0; i < j->n_copies; i++) {
+        if (journals_copy_is_signed(j, &j->copies[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Finds the copy for the setting's target, or appends one. */
 static enum err copy_obtain(struct journals *j, const Pb__Setting *setting, uint32_t *out_index)
 {
@@ -85,6 +101,9 @@ static enum err copy_obtain(struct journals *j, const Pb__Setting *setting, uint
     j->copies[j->n_copies++] = copy;
     j->bytes += COPY_BYTES + strlen(copy.owner) + 2 * strlen(copy.setting.to) + strlen(j->reverse_path) +
                 slice_str(j->cfg->hold).n;
+    if (journals_copy_is_signed(j, &copy)) {
+        j->bytes += JOURNAL_SIGNATURES_BYTES_MAX;
+    }
     return OK;
 }
 

@@ -9,6 +9,8 @@
 #include "frontend/mail/policy/submit_config.h"
 #include "proto/schema/setting.pb-c.h"
 
+#define JOURNAL_SIGNATURES_BYTES_MAX 2048 /* A copy has this much room for the DKIM signatures of its message. */
+
 struct journal_copy {
     const char *owner;  /* The user or the domain that has the journal. */
     const char *domain; /* The domain of `owner`. */
@@ -32,11 +34,12 @@ struct journal_line {
 };
 
 struct journals {
-    /* The caller sets these four. */
+    /* The caller sets these five. */
     const struct submit_config *cfg;
     struct arena *arena;
     const char *reverse_path;
     uint32_t copies_max;
+    bool signs; /* We sign the message, so the copies for other servers carry its signatures. */
 
     size_t bytes; /* An upper bound for what the copies add to a request. */
     struct journal_copy *copies;
@@ -68,6 +71,11 @@ MUST_CHECK enum err journals_add_users(struct journals *j, struct journal_rcpt t
 MUST_CHECK enum err journals_add_passed(struct journals *j, struct journal_rcpt passed);
 /* Adds the journals of the address, and of all users and aliases that it leads to or through. */
 MUST_CHECK enum err journals_add_rcpt(struct journals *j, struct journal_rcpt to, const Pb__ReadResolveResult *r);
+
+/* Returns true if the copy carries the signatures of its message. */
+bool journals_copy_is_signed(const struct journals *j, const struct journal_copy *copy);
+/* Returns true if any copy does. The message must then be signed even if all its recipients are local. */
+bool journals_need_signatures(const struct journals *j);
 
 /* Returns true if the answer names a journal of the address's domain, or of a user who alone has the address. */
 bool journals_cover_sender(const Pb__ReadResolveResult *sender);

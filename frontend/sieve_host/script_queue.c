@@ -27,8 +27,11 @@ static uint32_t notify_bits(const char *notify)
 static enum err script_journals_begin(const struct script_plan *p, struct submit_rcpts *io)
 {
     const struct script_host *h = p->host;
-    const struct journals empty = {
-        .cfg = p->mail->cfg->submit, .arena = h->arena, .reverse_path = "", .copies_max = OUTCOME_JOURNAL_COPIES_MAX};
+    const struct journals empty = {.cfg = p->mail->cfg->submit,
+                                   .arena = h->arena,
+                                   .reverse_path = "",
+                                   .copies_max = OUTCOME_JOURNAL_COPIES_MAX,
+                                   .signs = true};
     const Pb__ReadResolveResult *owner;
     if (io->journals != NULL || !backend_has(h->backend, FEATURE_JOURNAL)) {
         return OK;
@@ -102,8 +105,8 @@ static struct submit submit_of_plan(const struct script_plan *p, enum outgoing_k
                            .seal_bytes_max = SIZE_MAX};
 }
 
-static enum err outcome_add_journal_copies(const struct submit *s, const char *owner, struct journals *journals,
-                                           Pb__Outcome *io)
+static enum err outcome_add_journal_copies(const struct submit *s, const char *owner, struct slice header,
+                                           struct journals *journals, Pb__Outcome *io)
 {
     Pb__JournalCopies copies;
     if (journals == NULL || journals->n_copies == 0) {
@@ -113,7 +116,12 @@ static enum err outcome_add_journal_copies(const struct submit *s, const char *o
     if (s->kind == OUTGOING_REDIRECT) { /* An archiver may keep only this copy of the Message-ID. */
         TRY(journals_add_sent_to(journals, (struct journal_rcpt){.address = owner}));
     }
-    const struct journal_message message = {s->id, s->content->skip, s->flags, s->unproven_authors};
+    const struct journal_message message = {.id = s->id,
+                                            .skip = s->content->skip,
+                                            .flags = s->flags,
+                                            .unproven_authors = s->unproven_authors,
+                                            .signatures = buf_slice(&s->content->signatures),
+                                            .has_message_id = journal_header_has_id(header)};
     TRY(journal_rows_build(journals, message, s->arena, &copies));
     io->mails = arena_calloc(s->arena, s->n_mails + copies.n_mails, sizeof(Pb__QueueMail *));
     TRY_ALLOC(io->mails);
@@ -123,8 +131,8 @@ static enum err outcome_add_journal_copies(const struct submit *s, const char *o
     return OK;
 }
 
-static enum err outcome_take_mails(struct script_plan *p, struct submit *s, const struct submit_rcpts *to,
-                                   Pb__Outcome *io)
+static enum err outcome_take_mails(struct script_plan *p, struct submit *s, struct slice header,
+                                   const struct submit_rcpts *to, Pb__Outcome *io)
 {
     const struct account_ref *owner = p->host->account;
     struct submit_mail mail = {
@@ -139,7 +147,7 @@ static enum err outcome_take_mails(struct script_plan *p, struct submit *s, cons
     TRY(submit_count(s, p->lasting, &p->tickets));
     io->mails = s->mails;
     io->n_mails = s->n_mails;
-    return outcome_add_journal_copies(s, owner->name, to->journals, io);
+    return outcome_add_journal_copies(s, owner->name, header, to->journals, io);
 }
 
 /* The message has reached a mailbox, so a redirect's failure concerns only the script's owner. */
@@ -193,7 +201,7 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     } else if (p->recipient->forward_owner.account != 0) {
         redirects_make_private(p, PB__FORWARD_PRIVACY__FORWARD_HIDDEN, &v->to);
     }
-    TRY(outcome_take_mails(p, &s, &v->to, &v->outcome));
+    TRY(outcome_take_mails(p, &s, buf_slice(&leaving.header), &v->to, &v->outcome));
     if (p->refusal == NULL) {
         v->charged = s.charged;
     }
@@ -209,5 +217,5 @@ enum err script_queue_generated(struct script_plan *p, enum outgoing_kind kind, 
     struct submit s = submit_of_plan(p, kind, &signed_content);
     s.reverse_path = generated->reverse_path;
     s.flags = p->mail->flags & QUEUE_FLAG_REQUIRETLS; /* The other flags describe only the original message. */
-    return outcome_take_mails(p, &s, to, io);
+    return outcome_take_mails(p, &s, buf_slice(&content->header), to, io);
 }

@@ -12,6 +12,7 @@ from unittest import mock
 import api
 import case
 import health
+from dkim_verify import verify
 from list_case import PROVEN, ListCase, far
 from polling import eventually
 from remote import Rule
@@ -59,6 +60,28 @@ class Copies(Case):
         self.assertEqual((copy.sender, copy.data[:len(fields)]), ("", fields))
         self.assertTrue(self.body_of(self.imap(self.ann, "INBOX"), 1).endswith(copy.data[len(fields):]))
         self.assertEqual(self.stored(self.bob, 1)[0].get_all("X-Envelope-To"), ["<forged@far.test>"])
+
+    def test_each_copy_has_a_message_id_that_no_other_message_has(self):
+        self.script(self.bob, 'redirect :copy "elsewhere@far.test";')
+        for to, fields in ((self.ann, ""), (self.ann, ""), (self.cy, "Message-ID: <>\r\n"), (self.bob, "")):
+            self.send("fax", to, fields=fields)
+        self.drain()
+        copies = [email.message_from_bytes(m.data) for m in self.remote.messages_to(self.sink)]
+        self.assertEqual(len(copies), 5)
+        for copy in copies:
+            self.assertRegex(copy["Message-ID"] or "", r"^<\w+@[\w.]+>$")
+        self.assertEqual(len({copy["Message-ID"].partition("@")[0] for copy in copies}), 4)
+        self.assertEqual([message["Message-ID"] for message in self.stored(self.ann, 2)], [None, None])
+
+    def test_the_copies_of_submitted_mail_are_signed(self):
+        sender, colleague = self.people(f"signed{next(numbers)}x", 2)
+        self.server.arrange("journal", "set", sender, "--to", f"own-{self.sink}")
+        large = self.alias(f"all{next(numbers)}", self.ann, *self.people(f"member{next(numbers)}x", 450))
+        for to in "friend@far.test", colleague, large:
+            self.send("hello", to, sender=sender)
+        self.drain()
+        copies = [m.data for sink in (f"own-{self.sink}", self.sink) for m in self.remote.messages_to(sink)]
+        self.assertEqual([len(names) for names in verify(copies, self.keys)], [2] * 4)
 
     def test_an_alias_a_forward_without_a_copy_and_a_discard_each_give_one_copy(self):
         team = self.alias(f"team@{self.domain}", self.ann, "member@far.test")

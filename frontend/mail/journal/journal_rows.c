@@ -4,7 +4,9 @@
 #include "frontend/mail/submit_parcel.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
+#include "proto/mail/trace_id.h"
 #include "proto/message/mail_address.h"
+#include "proto/message/message.h"
 
 /* A copy that fails causes no DSN. FORWARDED makes storage hold a copy that has expired, instead of dropping it. 8BIT
  * is set whatever the content is, because a 7-bit message is sent unchanged in either case. */
@@ -41,8 +43,33 @@ static bool line_is_repeated(const struct journals *j, const struct journal_line
     return false;
 }
 
-static enum err copy_prefix_build(const struct journals *j, uint32_t copy, struct arena *arena,
-                                  ProtobufCBinaryData *out)
+bool journal_header_has_id(struct slice header)
+{
+    struct slice name, value, field;
+    while (msg_header_next(&header, &name, &value, &field)) {
+        if (slice_ieq_str(name, "Message-ID")) {
+            return slice_trim(trace_id_bare(value)).n > 0;
+        }
+    }
+    return false;
+}
+
+/* A target that checks DMARC needs the signatures. Piler treats all messages without a Message-ID as one message. The
+ * generated id contains no host name, so that every process gives the same id to the copies of one message. */
+static enum err copy_prefix_identify(const struct journals *j, uint32_t copy, struct journal_message m, struct buf *io)
+{
+    if (journals_copy_is_signed(j, &j->copies[copy]) && m.signatures.n <= JOURNAL_SIGNATURES_BYTES_MAX) {
+        TRY(buf_append_slice(io, m.signatures));
+        m.has_message_id = m.has_message_id || journal_header_has_id(m.signatures);
+    }
+    if (m.has_message_id) {
+        return OK;
+    }
+    return buf_printf(io, "Message-ID: <%s@journal.invalid>\r\n", m.id);
+}
+
+static enum err copy_prefix_build(const struct journals *j, uint32_t copy, struct journal_message m,
+                                  struct arena *arena, ProtobufCBinaryData *out)
 {
     SCOPED_BUF(prefix, JOURNAL_PREFIX_BYTES_MAX);
     TRY(buf_printf(&prefix, "X-Envelope-From: <%s>\r\n", j->reverse_path));
@@ -51,6 +78,7 @@ static enum err copy_prefix_build(const struct journals *j, uint32_t copy, struc
             TRY(buf_printf(&prefix, "X-Envelope-To: <%s>\r\n", line->address));
         }
     }
+    TRY(copy_prefix_identify(j, copy, m, &prefix));
     *out = (ProtobufCBinaryData){.len = prefix.len, .data = arena_dup(arena, buf_slice(&prefix).p, prefix.len)};
     TRY_ALLOC(out->data);
     return OK;
@@ -105,7 +133,7 @@ static enum err copy_row_build(const struct journals *j, uint32_t index, struct 
     }
     row->mail.message = &row->message;
     row->mail.lifetime_ms = j->cfg->lifetime_ms;
-    TRY(copy_prefix_build(j, index, arena, &row->message.prefix));
+    TRY(copy_prefix_build(j, index, m, arena, &row->message.prefix));
     TRY(copy_address(j, &copy->setting, m.flags, arena, row));
     *out = &row->mail;
     return OK;

@@ -11,7 +11,12 @@ struct journal_message {
     uint32_t skip;             /* As QueueMessage.skip. */
     uint32_t flags;            /* The message's own QUEUE_FLAG_*. */
     uint64_t unproven_authors; /* As in forgery.h. */
+    struct slice signatures;   /* As submit_content.signatures. */
+    bool has_message_id;       /* If this is false, the copies get a Message-ID. */
 };
+
+/* Returns true if the header's first Message-ID field is not empty. */
+bool journal_header_has_id(struct slice header);
 
 /* Returns a row for each copy that is due and has not been committed, allocated in the arena. */
 MUST_CHECK enum err journal_rows_build(struct journals *j, struct journal_message m, struct arena *arena,

@@ -38,6 +38,7 @@ struct list_expansion {
     struct script_mail mail;
     struct screen screen;
     struct submit_content *content;
+    bool is_signed;       /* list_content_sign has completed `content`. */
     struct submit submit; /* Each step begins with a copy of this. */
 
     const Pb__ReadResolveResult *answer;
@@ -65,6 +66,8 @@ MUST_CHECK enum err list_members_read(struct list_expansion *x);
 
 /* list_step.c. ERR_SHUTDOWN: the relay must give the parcel back. */
 MUST_CHECK enum err list_step_begin(const struct list_expansion *x, struct arena *arena, struct list_step *out);
+/* Signs or seals the message, unless this attempt has done so. */
+MUST_CHECK enum err list_content_sign(struct list_expansion *x);
 /* Does nothing for a step without members. */
 MUST_CHECK enum err list_step_commit(struct list_expansion *x, struct list_step *step);
 struct upload_commit_shard list_commit_shard(const struct list_expansion *x);

@@ -226,7 +226,7 @@ enum err list_remotes_serve(struct list_expansion *x)
     }
     qsort(x->remotes, x->n_remotes, sizeof(*x->remotes), remote_compare);
     remotes_charge_sender(x);
-    TRY(submit_content_of_list(x->content, x->mail.content, x->mail.id, x->mail.cfg->hostname));
+    TRY(list_content_sign(x));
     for (size_t at = 0; at < x->n_remotes; at += LIST_STEP_MEMBERS_MAX) {
         struct remote_batch batch;
         TRY(remote_batch_charge(x, &x->remotes[at], size_min(x->n_remotes - at, LIST_STEP_MEMBERS_MAX), &batch));

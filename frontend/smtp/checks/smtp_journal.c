@@ -23,8 +23,11 @@ enum err smtp_journal_begin(struct smtp_session *s)
     struct smtp_envelope *e = &s->envelope;
     const Pb__ReadResolveResult *login;
     SCOPED_ARENA(arena, JOURNAL_LOOKUP_ARENA_BYTES);
-    e->journals = (struct journals){
-        .cfg = &s->cfg->submit, .arena = e->arena, .reverse_path = e->reverse_path, .copies_max = JOURNAL_COPIES_MAX};
+    e->journals = (struct journals){.cfg = &s->cfg->submit,
+                                    .arena = e->arena,
+                                    .reverse_path = e->reverse_path,
+                                    .copies_max = JOURNAL_COPIES_MAX,
+                                    .signs = s->role == SMTP_ROLE_SUBMISSION};
     if (!s->authenticated || !backend_has(s->cfg->backend, FEATURE_JOURNAL)) {
         return OK;
     }

@@ -178,9 +178,15 @@ static bool rcpt_is_refused(const struct smtp_envelope *e, const struct smtp_rcp
 
 /* LMTP may need several commits. Archivers drop a second message with the same Message-ID, so the first commit that
  * succeeds queues the copy, with the recipients of all commits. */
-static enum err journal_pack(struct smtp_envelope *e, uint32_t commit_shard, const struct submit_content *outgoing,
+static enum err journal_pack(struct smtp_body *b, uint32_t commit_shard, const struct submit_content *outgoing,
                              struct arena *arena, ProtobufCBinaryData *out)
 {
+    struct smtp_envelope *e = &b->session->envelope;
+    struct msg_record record;
+    if (e->journals.n_copies == 0) {
+        return OK;
+    }
+    TRY(msg_record_decode(buf_slice(&b->record), &record));
     const bool refused = e->journals.n_lines > 0 && smtp_sieve_refusal(e, NULL) != NULL;
     for (uint32_t i = 0; i < e->journals.n_lines; i++) {
         struct journal_line *line = &e->journals.lines[i];
@@ -189,7 +195,13 @@ static enum err journal_pack(struct smtp_envelope *e, uint32_t commit_shard, con
         line->refused = refused || rcpt_is_refused(e, r);
         line->elsewhere = r->commit_shard != commit_shard;
     }
-    const struct journal_message message = {e->id, outgoing->skip, e->options.flags, e->unproven_authors};
+    const struct journal_message message = {.id = e->id,
+                                            .skip = outgoing->skip,
+                                            .flags = e->options.flags,
+                                            .unproven_authors = e->unproven_authors,
+                                            .signatures = buf_slice(&outgoing->signatures),
+                                            .has_message_id =
+                                                record.message_id != 0 || journal_header_has_id(record.headers)};
     return journal_rows_pack(&e->journals, message, arena, out);
 }
 
@@ -202,7 +214,7 @@ static enum err deliver_commit_shard(struct smtp_body *b, uint32_t commit_shard,
     TRY(upload_status(b->upload, commit_shard));
     TRY(smtp_envelope_fill(e, commit_shard, arena, &op));
     TRY(smtp_notify_add_failures(b->session, commit_shard, arena, &op));
-    TRY(journal_pack(e, commit_shard, outgoing, arena, &op.journal));
+    TRY(journal_pack(b, commit_shard, outgoing, arena, &op.journal));
     if (smtp_send_needed(e, commit_shard)) {
         return smtp_send_commit(b->session, b->upload, commit_shard, &op, outgoing, arena);
     }

@@ -72,7 +72,7 @@ static bool takes_more(const struct smtp_content *c)
 /* Gives bytes in their final form to storage, and to the signer if the message is queued. */
 static enum err write_bytes(struct smtp_content *c, struct slice bytes)
 {
-    if (c->session->envelope.n_mails > 0) {
+    if (c->session->envelope.n_mails > 0 || c->outgoing.dkim != NULL) {
         TRY(submit_content_write(&c->outgoing, bytes));
         c->body.signer_bytes = submit_content_bytes(&c->outgoing);
     }
@@ -107,6 +107,16 @@ static enum err downgrade_begin(struct smtp_content *c)
     return downgrade_new(&config, &c->downgrade);
 }
 
+/* A message for local recipients is signed if a journal sends its copy to another server. The From field can add such a
+ * journal, which is in time unless the first bytes have been written. */
+static enum err sign_for_journals(struct smtp_content *c)
+{
+    if (c->outgoing.dkim != NULL || c->body.bytes > 0 || !journals_need_signatures(&c->session->envelope.journals)) {
+        return OK;
+    }
+    return submit_content_begin_signed(&c->outgoing);
+}
+
 static enum err prepare_submission(struct smtp_content *c)
 {
     struct smtp_session *s = c->session;
@@ -127,7 +137,7 @@ static enum err prepare_submission(struct smtp_content *c)
         TRY(downgrade_begin(c));
         return submit_content_begin_signed(&c->outgoing);
     }
-    return OK;
+    return sign_for_journals(c);
 }
 
 void smtp_content_begin(struct smtp_content *c)
@@ -263,7 +273,11 @@ static enum err check_header(struct smtp_content *c)
     if (st.code != 250) {
         smtp_content_refuse(c, st);
     }
-    if (smtp_content_refused(c) || !s->authenticated || (s->envelope.n_remotes == 0 && !c->body.spools)) {
+    if (smtp_content_refused(c) || !s->authenticated) {
+        return OK;
+    }
+    TRY(sign_for_journals(c));
+    if (s->envelope.n_remotes == 0 && !c->body.spools && c->outgoing.dkim == NULL) {
         return OK;
     }
     return submit_content_set_author(&c->outgoing, s->account.name, authors.domain);
