@@ -1,10 +1,9 @@
 #include "frontend/auth/auth_pool.h"
 
-#include <unistd.h>
-
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "proto/base/assert.h"
+#include "proto/base/cpus.h"
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
@@ -89,11 +88,7 @@ static uint32_t threads_wanted(uint32_t configured)
     if (configured != 0) {
         return configured;
     }
-    long cpus = sysconf(_SC_NPROCESSORS_ONLN);
-    if (cpus < 1) {
-        return 1;
-    }
-    return u32_min((uint32_t)cpus, AUTH_POOL_THREADS);
+    return u32_min(cpus_usable(), AUTH_POOL_THREADS);
 }
 
 enum err auth_pool_open(const struct auth_pool_config *cfg, struct auth_pool **out)

@@ -10,6 +10,7 @@
 #include "frontend/net/server_internal.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
+#include "proto/base/cpus.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
@@ -33,8 +34,7 @@ static enum err server_explain(struct buf *why, const char *text, enum err e)
 static void apply_defaults(struct server_config *cfg)
 {
     if (cfg->threads == 0) {
-        long cpus = sysconf(_SC_NPROCESSORS_ONLN);
-        cfg->threads = cpus > 0 ? (unsigned)cpus : 1;
+        cfg->threads = cpus_usable();
     }
     if (cfg->handshake_ms == 0) {
         cfg->handshake_ms = HANDSHAKE_MS_DEFAULT;

@@ -1,11 +1,10 @@
 #include "frontend/sign/dkim.h"
 
-#include <sys/sysinfo.h>
-
 #include "frontend/backend/settings.h"
 #include "frontend/sign/dkim_pool.h"
 #include "frontend/sign/dkim_ring.h"
 #include "proto/base/clock.h"
+#include "proto/base/cpus.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -40,7 +39,7 @@ enum err dkim_signer_open(struct backend *b, struct dkim_signer **out)
     struct dkim_signer *s = mem_zalloc(sizeof(*s));
     TRY_ALLOC(s);
     s->backend = b;
-    enum err e = dkim_pool_open(u32_min((uint32_t)get_nprocs(), THREADS_MAX), QUEUE_MAX, &s->pool);
+    enum err e = dkim_pool_open(u32_min(cpus_usable(), THREADS_MAX), QUEUE_MAX, &s->pool);
     if (e != OK) {
         mem_free(s);
         return e;

@@ -1,14 +1,14 @@
 #include "deploy/admin/verbs/parallel.h"
 
-#include <sched.h>
-
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "frontend/backend/gateways.h"
+#include "proto/base/cpus.h"
 #include "proto/base/minmax.h"
 #include "proto/base/pool.h"
 
 #define CUSTOMER_THREADS 2
+#define HASHING_THREADS_MAX 8 /* Each hash takes 19 MiB, and an API server runs several imports at once. */
 
 struct steps {
     const struct verb *verb;
@@ -24,13 +24,9 @@ struct steps {
     const char *code;
 };
 
-uint32_t verb_cores(void)
+uint32_t verb_hashing_threads(void)
 {
-    cpu_set_t allowed;
-    if (sched_getaffinity(0, sizeof(allowed), &allowed) != 0) {
-        return 1;
-    }
-    return (uint32_t)CPU_COUNT(&allowed);
+    return u32_min(cpus_usable(), HASHING_THREADS_MAX);
 }
 
 static void steps_fail(struct steps *s, const struct verb *v, enum err e)

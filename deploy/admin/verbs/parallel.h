@@ -5,8 +5,8 @@
 
 /* Threads for steps that mostly wait for a node, which then commits their writes together. */
 #define VERB_CALLERS 8
-/* Threads for steps that hash passwords. */
-uint32_t verb_cores(void);
+/* Returns the number of threads for steps that hash passwords. It reads files. */
+uint32_t verb_hashing_threads(void);
 
 /* v is the thread's own, and its arena lasts for the step. A step gives no result. It may report its failure. */
 typedef enum err (*verb_step)(struct verb *v, size_t i, void *user);

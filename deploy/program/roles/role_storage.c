@@ -1,7 +1,6 @@
 #include "deploy/program/roles/role_storage.h"
 
 #include <string.h>
-#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include "deploy/admin/backup/transfer/transfer_service.h"
@@ -23,6 +22,7 @@
 #include "deploy/program/service/start_reserve.h"
 #include "frontend/health/admin.h"
 #include "frontend/net/server.h"
+#include "proto/base/cpus.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -107,12 +107,12 @@ static uint32_t readers_of(const struct config *c)
     if (c->storage_readers != 0) {
         return (uint32_t)c->storage_readers;
     }
-    return u32_min(u32_max(READERS_A_CPU * (uint32_t)get_nprocs(), READERS_MIN), READERS_MAX);
+    return u32_min(u32_max(READERS_A_CPU * cpus_usable(), READERS_MIN), READERS_MAX);
 }
 
 static struct busy_limits busy_limits_of(const struct config *c)
 {
-    const uint64_t percent = c->storage_busy_percent * u32_min((uint32_t)get_nprocs(), BUSY_CPUS_MAX);
+    const uint64_t percent = c->storage_busy_percent * u32_min(cpus_usable(), BUSY_CPUS_MAX);
     return (struct busy_limits){.search_us_per_s = percent * 1000000 / 100,
                                 .read_bytes_per_s = percent * BUSY_READ_BYTES_A_CPU / 100,
                                 .write_bytes_per_s = percent * BUSY_WRITE_BYTES_A_CPU / 100,

@@ -1,8 +1,7 @@
 #include "storage/node/requests/readers.h"
 
-#include <sys/sysinfo.h>
-
 #include "proto/base/arena.h"
+#include "proto/base/cpus.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
@@ -408,7 +407,7 @@ enum err readers_open(const struct facts *own, struct proposer *proposer, uint32
     p->facts = *own;
     p->facts.log_pins = &p->log_pins;
     p->info = facts_info(&p->facts);
-    p->searching_max = u32_min(u32_max(threads * 3 / 4, 1), SEARCHES_A_CPU * (uint32_t)get_nprocs());
+    p->searching_max = u32_min(u32_max(threads * 3 / 4, 1), SEARCHES_A_CPU * cpus_usable());
     account_queue_init(&p->chunks);
     account_queue_init(&p->searches);
     spare_buffers_init(&p->spare_buffers);

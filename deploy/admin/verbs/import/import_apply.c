@@ -248,7 +248,7 @@ static enum err reserved_try(struct verb *v, size_t i, void *user)
 
 static enum err round_run(struct verb *v, struct round *r)
 {
-    TRY(verb_parallel(v, verb_cores(), r->n_clear, clear_hash, r));
+    TRY(verb_parallel(v, verb_hashing_threads(), r->n_clear, clear_hash, r));
     TRY(verb_parallel(v, VERB_CALLERS, r->n_reserved, reserved_try, r));
     TRY(free_names_make(v, r));
     r->n = r->n_reserved = r->n_clear = 0;
@@ -381,7 +381,7 @@ static enum err users_make(struct verb *v, struct verb_import *job)
 {
     struct arena *arena = &job->set.arena;
     const size_t n = job->progress.total;
-    const size_t clear_max = (size_t)VERB_BATCH_MAX * verb_cores();
+    const size_t clear_max = (size_t)VERB_BATCH_MAX * verb_hashing_threads();
     struct round r = {.job = job,
                       .users = arena_calloc(arena, n + 1, sizeof(*r.users)),
                       .reserved = arena_calloc(arena, n + 1, sizeof(*r.reserved)),

@@ -15,7 +15,7 @@ uint32_t verb_import_threads(const struct verb_import *job)
 {
     for (size_t i = 0; job->update && i < job->set.n_entries; i++) {
         if (import_entry_at(&job->set, i)->clear) {
-            return (uint32_t)u64_max(verb_cores(), 2);
+            return (uint32_t)u64_max(verb_hashing_threads(), 2);
         }
     }
     return VERB_CALLERS;

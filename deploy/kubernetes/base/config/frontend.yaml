@@ -4,7 +4,7 @@ hostname: mail.example.test
 public.ports: standard
 public.spf: "unknown"
 frontend.storage: tcp://$(STORAGE_NAME)-0.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-1.$(STORAGE_NAME):2100,tcp://$(STORAGE_NAME)-2.$(STORAGE_NAME):2100
-# The program would start a loop for each CPU of the host.
+# The pods have no CPU limit, so the program would start a loop for each CPU of the host.
 frontend.threads: 2
 cluster.certificate: /etc/pillarbox/cluster/tls.crt
 cluster.key: /etc/pillarbox/cluster/tls.key

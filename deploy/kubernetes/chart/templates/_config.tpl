@@ -138,7 +138,7 @@ cluster.mx_hosts: {{ include "pillarbox.publicName" (list . "mx") | lower }}
 {{- end }}
 public.spf: {{ .Values.spf | default "unknown" | quote }}
 frontend.storage: {{ include "pillarbox.seeds" . }}
-# The program would start a loop for each CPU of the host.
+# The pods have no CPU limit, so the program would start a loop for each CPU of the host.
 frontend.threads: 2
 cluster.certificate: /etc/pillarbox/cluster/tls.crt
 cluster.key: /etc/pillarbox/cluster/tls.key
