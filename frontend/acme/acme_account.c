@@ -1,9 +1,12 @@
 #include "frontend/acme/acme_account.h"
 
+#include <stdio.h>
+
 #include "frontend/acme/acme_key.h"
 #include "frontend/acme/acme_store.h"
 #include "proto/base/hash.h"
 #include "proto/base/log.h"
+#include "proto/message/domain_name.h"
 
 #define PAUSE_S_MAX ACME_HOUR_S
 #define PAUSES_PER_RETRY 5 /* the first pause is a minute when a name's is five */
@@ -49,8 +52,29 @@ enum err acme_account_key(struct acme *a, struct buf *out_key)
 
 struct note {
     const struct acme_client *client;
+    bool pauses_all;
     int64_t pause_s;
 };
+
+/* One customer's rate limit must not delay other customers. If the authority does not say whose limit it is, the limit
+ * counts as the account's once it has refused two registered domains in a row. */
+static bool failure_pauses_all(const struct acme_client *c, const char *name)
+{
+    char *last = c->acme->limited_domain;
+    const enum acme_limit limit = acme_problem_limit(c->json, name);
+    if (c->failure_scope != ACME_SCOPE_LIMIT) {
+        last[0] = '\0';
+        return c->failure_scope == ACME_SCOPE_AUTHORITY;
+    }
+    if (limit != ACME_LIMIT_UNKNOWN) {
+        last[0] = '\0';
+        return limit == ACME_LIMIT_OF_ACCOUNT;
+    }
+    const struct slice domain = domain_name_registered(slice_str(name));
+    const bool is_second = last[0] != '\0' && !slice_eq_str(domain, last);
+    (void)snprintf(last, sizeof(c->acme->limited_domain), "%.*s", (int)domain.n, (const char *)domain.p);
+    return is_second;
+}
 
 /* A rate limit may be one name's and last for days. So its Retry-After holds for that name, and all others wait only
  * as long as failures in a row make them. */
@@ -71,7 +95,7 @@ static enum err account_edit(Pb__Setting *setting, struct arena *arena, void *us
     int64_t now_s = acme_wall_s(n->client->acme);
     (void)arena;
     account_adopt(n->client->acme, account);
-    if (n->client->failure_scope == ACME_SCOPE_NAME) {
+    if (!n->pauses_all) {
         bool ends_a_row = account->failures > 0 && account->paused_until_s <= now_s;
         account->failures = 0;
         return ends_a_row ? OK : ERR_EXISTS;
@@ -86,9 +110,9 @@ static enum err account_edit(Pb__Setting *setting, struct arena *arena, void *us
     return OK;
 }
 
-enum err acme_account_note(const struct acme_client *c, const char *error)
+enum err acme_account_note(const struct acme_client *c, const char *name, const char *error)
 {
-    struct note n = {.client = c};
+    struct note n = {.client = c, .pauses_all = failure_pauses_all(c, name)};
     if (c->failure_scope != ACME_SCOPE_NAME) {
         c->acme->urls.account[0] = '\0'; /* so one order at a time finds out whether it works again */
     }

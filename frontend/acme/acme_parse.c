@@ -50,6 +50,49 @@ bool acme_problem_is(const json_t *problem, const char *type)
     return strcmp(problem_type(problem), type) == 0;
 }
 
+static bool is_domain_byte(uint8_t c)
+{
+    return (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '.';
+}
+
+/* Returns true if the word is the name, or a parent of it with at least two labels. */
+static bool word_covers_name(struct slice word, struct slice name)
+{
+    if (word.n > 0 && word.p[word.n - 1] == '.') { /* The word ends a sentence. */
+        word.n--;
+    }
+    while (slice_find(name, '.') < name.n) {
+        if (slice_ieq(word, name)) {
+            return true;
+        }
+        (void)piece_cut(&name, '.');
+    }
+    return false;
+}
+
+/* Let's Encrypt says `too many certificates (50) already issued for "example.test"`, or "... for this exact set of
+ * identifiers", or "too many new orders (300) from this account". */
+enum acme_limit acme_problem_limit(const json_t *problem, const char *name)
+{
+    enum acme_limit limit = ACME_LIMIT_UNKNOWN;
+    struct slice rest = slice_str(http_json_text(problem, "detail"));
+    while (rest.n > 0) {
+        size_t n = 0;
+        while (n < rest.n && is_domain_byte(rest.p[n])) {
+            n++;
+        }
+        const struct slice word = slice_sub(rest, 0, n);
+        if (word_covers_name(word, slice_str(name)) || slice_istarts_with(rest, "exact set")) {
+            return ACME_LIMIT_OF_DOMAIN;
+        }
+        if (slice_istarts_with(word, "account")) {
+            limit = ACME_LIMIT_OF_ACCOUNT;
+        }
+        rest = slice_sub(rest, n + 1, rest.n);
+    }
+    return limit;
+}
+
 /* The text is an extra: what does not fit is left out. */
 static void append_printable(struct buf *out, const char *text, size_t bytes_max)
 {

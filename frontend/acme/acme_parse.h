@@ -14,6 +14,10 @@
 const json_t *acme_http_challenge(const json_t *authorization);
 /* Whether a problem document (RFC 8555, 6.7) has this type, such as "badNonce". */
 bool acme_problem_is(const json_t *problem, const char *type);
+/* Whose rate limit a problem document reports. RFC 8555 has no member for that, so the wording of `detail` decides. */
+enum acme_limit { ACME_LIMIT_UNKNOWN, ACME_LIMIT_OF_DOMAIN, ACME_LIMIT_OF_ACCOUNT };
+/* `name` is the name that was ordered. */
+enum acme_limit acme_problem_limit(const json_t *problem, const char *name);
 /* Appends "type: detail", cut to a line, in printable ASCII. */
 void acme_problem_describe(const json_t *problem, struct buf *out);
 /* The suggested window of renewal information (RFC 9773, 4.2). False: it has none that is valid. */

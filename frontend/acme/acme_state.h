@@ -68,6 +68,8 @@ struct acme {
     struct lease lease;
     struct acme_worker workers[ACME_WORKERS];
     unsigned orders; /* under way */
+    /* The registered domain of the last order, if that met a rate limit of unknown extent. Otherwise it is empty. */
+    char limited_domain[ACME_NAME_BYTES];
     struct acme_urls urls;
     struct acme_renewal {
         char url[HTTP_URL_BYTES]; /* acme_urls.renewal_info */

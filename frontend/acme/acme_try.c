@@ -203,7 +203,7 @@ static enum err order_run(struct attempt *t)
     if (e != OK) {
         error_set(t, "the authority", e);
     }
-    acme_log_storage_error(a, "store the pause", acme_account_note(&client, t->error));
+    acme_log_storage_error(a, "store the pause", acme_account_note(&client, t->next.name, t->error));
     return e == OK ? end_issued(t) : end_failed(t, client.retry_after_s);
 }
 

@@ -31,6 +31,7 @@ PATH = "/.well-known/acme-challenge/"
 RECORDS = """
 *.example.test A 127.0.0.1
 *.here.test A 127.0.0.1
+*.there.test A 127.0.0.1
 mail.second.test A 127.0.0.1
 imap.second.test A 127.0.0.2
 mail.xn--kln-sna.test A 127.0.0.1
@@ -443,6 +444,24 @@ class Misbehaviour(AcmeCase):
         self.authority.faults.clear()
         server.ctl("certificate", "renew", name)
         self.await_shown(server, name)
+
+    def refuse_for_a_limit(self, server, domain, detail):
+        self.authority.faults["new", f"mail.{domain}"] = problem(429, "rateLimited", detail, Retry_After="7200")
+        server.add_domain(domain)
+        self.await_error(server, f"mail.{domain}", "rateLimited")
+
+    def test_the_rate_limit_of_one_domain_pauses_no_other(self):
+        server = self.new_server().start()
+        self.await_shown(server, HOST)
+        self.refuse_for_a_limit(server, "a.here.test", 'too many certificates (50) already issued for "here.test" in the last 168h0m0s')
+        self.refuse_for_a_limit(server, "a.there.test", "too many certificates (5) already issued for this exact set of identifiers")
+        self.refuse_for_a_limit(server, "b.here.test", "too many")
+        self.refuse_for_a_limit(server, "c.here.test", "too many")
+        self.assertEqual(events(server, "acme.paused"), [])
+        self.refuse_for_a_limit(server, "b.there.test", "too many")
+        eventually(lambda: len(events(server, "acme.paused")) == 1, "a pause after the second registered domain")
+        self.refuse_for_a_limit(server, "c.there.test", "too many new orders (300) from this account in the last 3h0m0s")
+        eventually(lambda: len(events(server, "acme.paused")) == 2, "a pause for the account's limit")
 
     def test_an_authority_that_is_down_is_asked_once_for_all_names(self):
         self.authority.faults["dir", ""] = Reply(503, b"later", {"Retry-After": email.utils.formatdate(time.time() + 900, usegmt=True)})

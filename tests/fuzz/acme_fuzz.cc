@@ -33,6 +33,7 @@ void use_as_problem(const json_t *problem)
     acme_problem_describe(problem, &text);
     must(text.len > 0 && text.len < 400);
     must_be_from(' ', buf_slice(&text));
+    must(acme_problem_limit(problem, "mail.example.test") <= ACME_LIMIT_OF_ACCOUNT);
 }
 
 void use_as_field(slice text)
