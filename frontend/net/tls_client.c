@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/sha.h>
 #include <openssl/x509v3.h>
 
@@ -62,7 +63,8 @@ static enum err contexts_make(struct tls_client *c, const char *authorities_pem,
     c->ssl_ctx = SSL_CTX_new(TLS_method());
     c->legacy_ctx = SSL_CTX_new(TLS_method());
     TRY(legacy_configure(c->legacy_ctx));
-    return client_configure(c->ssl_ctx, authorities_pem, why);
+    TRY(client_configure(c->ssl_ctx, authorities_pem, why));
+    return SSL_CTX_set_ex_data(c->ssl_ctx, 0, c) == 1 ? OK : ERR_NOMEM;
 }
 
 enum err tls_client_new(const char *authorities_pem, struct tls_client **out, struct buf *why)
@@ -105,8 +107,55 @@ void tls_client_free(struct tls_client *c)
     if (c != NULL) {
         SSL_CTX_free(c->ssl_ctx);
         SSL_CTX_free(c->legacy_ctx);
+        for (size_t i = 0; i < TLS_CLIENT_ANCHORS_MAX; i++) {
+            X509_free(c->anchors[i]);
+        }
         mem_free(c);
     }
+}
+
+/* --- the authorities that were needed --- */
+
+static void anchor_note(struct tls_client *c, X509 *anchor)
+{
+    for (size_t i = 0; i < TLS_CLIENT_ANCHORS_MAX; i++) {
+        X509 *known = NULL;
+        if (__atomic_compare_exchange_n(&c->anchors[i], &known, anchor, false, __ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE)) {
+            X509_up_ref(anchor);
+            return;
+        }
+        if (X509_cmp(known, anchor) == 0) {
+            return;
+        }
+    }
+}
+
+static void anchor_bio_drop(BIO **bio)
+{
+    BIO_free(*bio);
+}
+
+static enum err anchor_append(X509 *anchor, struct buf *out)
+{
+    SCOPED(anchor_bio_drop) BIO *bio = BIO_new(BIO_s_mem());
+    const uint8_t *pem;
+    size_t n;
+    if (bio == NULL || PEM_write_bio_X509(bio, anchor) != 1 || BIO_mem_contents(bio, &pem, &n) != 1) {
+        ERR_clear_error();
+        return ERR_NOMEM;
+    }
+    return buf_append(out, pem, n);
+}
+
+enum err tls_client_anchors(const struct tls_client *c, struct buf *out)
+{
+    for (size_t i = 0; i < TLS_CLIENT_ANCHORS_MAX; i++) {
+        X509 *anchor = __atomic_load_n(&c->anchors[i], __ATOMIC_ACQUIRE);
+        if (anchor != NULL) {
+            TRY(anchor_append(anchor, out));
+        }
+    }
+    return OK;
 }
 
 /* --- a chain up to a trusted certificate, and the name in it --- */
@@ -133,7 +182,9 @@ static void store_ctx_drop(X509_STORE_CTX **ctx)
     X509_STORE_CTX_free(*ctx);
 }
 
-static enum tls_verdict verify_chain(X509_STORE *trusted, STACK_OF(X509) * chain, const char *name, const char *other)
+/* If `client` is not NULL, it notes the authority of a good chain. */
+static enum tls_verdict verify_chain(struct tls_client *client, X509_STORE *trusted, STACK_OF(X509) * chain,
+                                     const char *name, const char *other)
 {
     X509 *leaf = sk_X509_value(chain, 0);
     SCOPED(store_ctx_drop) X509_STORE_CTX *ctx = X509_STORE_CTX_new();
@@ -149,10 +200,14 @@ static enum tls_verdict verify_chain(X509_STORE *trusted, STACK_OF(X509) * chain
         }
         return TLS_VERDICT_UNTRUSTED;
     }
-    if (certifies(leaf, name) || certifies(leaf, other)) {
-        return TLS_VERDICT_GOOD;
+    if (!certifies(leaf, name) && !certifies(leaf, other)) {
+        return TLS_VERDICT_OTHER_NAME;
     }
-    return TLS_VERDICT_OTHER_NAME;
+    if (client != NULL) {
+        const STACK_OF(X509) *verified = X509_STORE_CTX_get0_chain(ctx);
+        anchor_note(client, sk_X509_value(verified, sk_X509_num(verified) - 1));
+    }
+    return TLS_VERDICT_GOOD;
 }
 
 /* --- DANE --- */
@@ -235,7 +290,7 @@ static enum tls_verdict verify_by_dane(STACK_OF(X509) * chain, const struct tls_
     }
     enum tls_verdict verdict = TLS_VERDICT_NO_TLSA_MATCH;
     if (collect_anchors(peer, chain, anchors) > 0) {
-        verdict = verify_chain(anchors, chain, peer->name, peer->other_name);
+        verdict = verify_chain(NULL, anchors, chain, peer->name, peer->other_name);
     }
     X509_STORE_free(anchors);
     return verdict;
@@ -250,7 +305,8 @@ enum tls_verdict tls_client_verify(const SSL *ssl, const struct tls_peer *peer)
     } else if (peer->check == TLS_CHECK_DANE) {
         verdict = verify_by_dane(chain, peer);
     } else if (peer->check == TLS_CHECK_PKIX) {
-        verdict = verify_chain(SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)), chain, peer->name, NULL);
+        const SSL_CTX *ctx = SSL_get_SSL_CTX(ssl);
+        verdict = verify_chain(SSL_CTX_get_ex_data(ctx, 0), SSL_CTX_get_cert_store(ctx), chain, peer->name, NULL);
     }
     ERR_clear_error(); /* else a handshake that goes on would take these errors for its own */
     return verdict;

@@ -17,6 +17,9 @@ MUST_CHECK enum err tls_client_new(const char *authorities_pem, struct tls_clien
 /* The same with the certificates themselves. */
 MUST_CHECK enum err tls_client_new_trusting(struct slice pem, struct tls_client **out, struct buf *why);
 void tls_client_free(struct tls_client *c);
+/* Appends, in PEM, the trusted certificates that have verified a server so far, but at most eight. ERR_NOMEM,
+ * ERR_LIMIT. */
+MUST_CHECK enum err tls_client_anchors(const struct tls_client *c, struct buf *out);
 
 /* A TLSA record (RFC 6698, 2.1). */
 struct tlsa {

@@ -32,9 +32,12 @@ struct tls_context {
     struct tls_identity *rsa; /* self-signed */
 };
 
+#define TLS_CLIENT_ANCHORS_MAX 8
+
 struct tls_client {
-    SSL_CTX *ssl_ctx;    /* its store has the authorities */
-    SSL_CTX *legacy_ctx; /* for opportunistic TLS */
+    SSL_CTX *ssl_ctx;                      /* its store has the authorities */
+    SSL_CTX *legacy_ctx;                   /* for opportunistic TLS */
+    X509 *anchors[TLS_CLIENT_ANCHORS_MAX]; /* Atomic. The first authorities at which verified chains have ended. */
 };
 
 /* tls_client.c: whether the certificates that the server has sent prove what `peer` asks for. */

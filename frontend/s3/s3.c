@@ -287,9 +287,9 @@ enum err s3_open(const struct s3_config *cfg, struct bucket **out, struct buf *w
     return OK;
 }
 
-enum err s3_address_get(struct bucket *b, struct arena *arena, struct s3_address *out)
+enum err s3_address_get(struct bucket *b, struct arena *arena, struct s3_address *out, struct buf *why)
 {
-    return s3_client_address(s3_client_of(b), arena, out);
+    return s3_client_address(s3_client_of(b), arena, out, why);
 }
 
 enum err s3_open_signed(const struct s3_address *address, struct s3_signer signer, struct bucket **out, struct buf *why)

@@ -32,9 +32,10 @@ struct s3_signer {
     enum err (*sign)(void *ctx, const struct bucket_signing *request, struct buf *out);
 };
 
-/* Describes a bucket from s3_open, in the arena. ERR_UNSUPPORTED: its proxy needs a password. ERR_NOMEM, and the
- * errors of reading ca_bundle. */
-MUST_CHECK enum err s3_address_get(struct bucket *b, struct arena *arena, struct s3_address *out);
+/* Describes a bucket from s3_open, in the arena. Of a large ca_bundle it gives only the authorities that have verified
+ * the endpoint. ERR_UNSUPPORTED, with a reason: the proxy needs a password, or no such authority is known yet.
+ * ERR_NOMEM. */
+MUST_CHECK enum err s3_address_get(struct bucket *b, struct arena *arena, struct s3_address *out, struct buf *why);
 /* Opens a bucket that supports only put, get and get_range. It retries nothing until the store has answered once, so
  * that a process without a route to the store fails quickly. Fails as s3_open does. */
 MUST_CHECK enum err s3_open_signed(const struct s3_address *address, struct s3_signer signer, struct bucket **out,

@@ -13,6 +13,7 @@
 #include "proto/tls/tls_pem.h"
 
 #define FILE_BYTES_MAX (1024 * 1024)
+#define AUTHORITIES_BYTES_MAX (32 * 1024) /* They must fit into one RPC request, and a node accepts 64 of them. */
 #define SETTLE_MS 10000
 
 void s3_session_unref(struct s3_session **io_session)
@@ -122,6 +123,7 @@ static enum err client_begin(struct s3_client *c, const struct s3_config *cfg, s
     pthread_mutex_init(&c->mutex, NULL);
     pthread_mutex_init(&c->stoppables_mutex, NULL);
     list_init(&c->stoppables);
+    buf_init(&c->anchors, AUTHORITIES_BYTES_MAX);
     TRY(s3_url_parse_proxy(slice_str(cfg->proxy_url), &c->proxy, why));
     return s3_url_parse(slice_str(cfg->url), &c->url, why);
 }
@@ -139,16 +141,43 @@ enum err s3_client_init_signed(struct s3_client *c, const struct s3_address *add
     return session_install(c, s, address->authorities, why);
 }
 
-enum err s3_client_address(struct s3_client *c, struct arena *arena, struct s3_address *out)
+/* Renewed credentials start a session that has verified no server yet. The previous session's authorities apply then.
+ */
+static enum err anchors_get_locked(struct s3_client *c, const struct s3_session *s, struct buf *out)
+{
+    TRY(tls_client_anchors(s->tls, out));
+    if (out->len == 0) {
+        return buf_append_slice(out, buf_slice(&c->anchors));
+    }
+    buf_reset(&c->anchors);
+    return buf_append_slice(&c->anchors, buf_slice(out));
+}
+
+/* A small bundle is passed on whole, because the endpoint's other addresses may need its other authorities. */
+static enum err authorities_get(struct s3_client *c, const struct s3_session *s, struct buf *out, struct buf *why)
+{
+    if (file_read(s->credentials.ca_bundle, out, NULL) == OK) {
+        return OK;
+    }
+    buf_reset(out);
+    pthread_mutex_lock(&c->mutex);
+    const enum err e = anchors_get_locked(c, s, out);
+    pthread_mutex_unlock(&c->mutex);
+    if (e == OK && out->len == 0) {
+        return EXPLAIN(why, ERR_UNSUPPORTED, "it is not known yet which certificate of ca_bundle the endpoint needs");
+    }
+    return e;
+}
+
+enum err s3_client_address(struct s3_client *c, struct arena *arena, struct s3_address *out, struct buf *why)
 {
     SCOPED(s3_session_unref) struct s3_session *s = s3_client_session(c);
-    SCOPED_BUF(authorities, FILE_BYTES_MAX);
-    SCOPED_BUF(ignored, S3_REASON_BYTES_MAX);
+    SCOPED_BUF(authorities, AUTHORITIES_BYTES_MAX);
     if (s->proxy.authorization[0] != '\0') {
-        return ERR_UNSUPPORTED;
+        return EXPLAIN(why, ERR_UNSUPPORTED, "the proxy needs a password, which the nodes do not get");
     }
     if (c->url.tls && s->credentials.ca_bundle[0] != '\0') {
-        TRY(file_read(s->credentials.ca_bundle, &authorities, &ignored));
+        TRY(authorities_get(c, s, &authorities, why));
     }
     const char *pem = arena_slice_str(arena, buf_slice(&authorities));
     const char *storage_class = arena_slice_str(arena, slice_str(s->credentials.storage_class));
@@ -189,6 +218,7 @@ void s3_client_fini(struct s3_client *c)
     mem_free(c->credentials_file);
     mem_free(c->url_text);
     mem_free(c->proxy_text);
+    buf_fini(&c->anchors);
     pthread_mutex_destroy(&c->mutex);
     pthread_mutex_destroy(&c->stoppables_mutex);
 }

@@ -48,6 +48,7 @@ struct s3_client {
     struct s3_session *session;
     uint64_t file_hash;  /* of the content that was last read, even if it was not usable */
     uint64_t settled_ms; /* until then, the writer of that content may not have finished */
+    struct buf anchors;  /* In PEM. The authorities that s3_client_address has last chosen from a large ca_bundle. */
 };
 
 /* Fails as s3_open does. s3_client_fini is needed either way. */
@@ -55,7 +56,8 @@ MUST_CHECK enum err s3_client_init(struct s3_client *c, const struct s3_config *
 /* The same for s3_open_signed. */
 MUST_CHECK enum err s3_client_init_signed(struct s3_client *c, const struct s3_address *address, struct buf *why);
 /* Fails as s3_address_get does. */
-MUST_CHECK enum err s3_client_address(struct s3_client *c, struct arena *arena, struct s3_address *out);
+MUST_CHECK enum err s3_client_address(struct s3_client *c, struct arena *arena, struct s3_address *out,
+                                      struct buf *why);
 void s3_client_fini(struct s3_client *c);
 
 /* Returns how long a request is retried now. */

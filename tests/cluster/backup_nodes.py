@@ -6,12 +6,13 @@ With arguments, the test also stalls a base for three increments, and checks eac
 
 import contextlib
 import itertools
+import pathlib
 import re
 import sys
 import time
 
 from polling import eventually
-from sites_rig import CTL, MIB, Sites
+from sites_rig import CTL, MIB, CountingBucket, Sites
 
 NODES = 5
 MANIFEST = r"/manifests/"
@@ -62,6 +63,16 @@ class Test(Sites):
     def the_nodes_upload(self):
         self.measured("backup", self.primary, self.primary.rotate)
         self.must_be_shared(self.primary)
+
+    def the_nodes_upload_with_a_large_ca_bundle(self):
+        with contextlib.closing(CountingBucket(self.folder.name)) as bucket:
+            bucket.sites = self.bucket.sites
+            credentials = pathlib.Path(bucket.credentials(self.credentials)).read_text()
+            bundle = pathlib.Path(re.search(r"ca_bundle = (.*)", credentials)[1])
+            bundle.write_text(pathlib.Path("/etc/ssl/certs/ca-certificates.crt").read_text() * 2 + bundle.read_text())
+            said = self.primary.says("backup", "rotate", bucket.url("tls"))
+            assert "could not upload" not in said and bucket.shares().get(CTL, 0) < 0.5, (said, bucket.shares())
+        self.bucket.credentials(self.credentials)
 
     def the_standby_nodes_download(self):
         self.measured("first load", self.standby, self.standby.follow)
@@ -158,7 +169,7 @@ class Test(Sites):
         self.tell(self.prepare, self.the_nodes_upload, self.the_standby_nodes_download, self.an_increment_has_one_object_for_each_node,
                   self.a_merge_downloads_no_older_log, self.a_killed_run_keeps_its_bases, self.a_new_chain_causes_no_reload,
                   self.two_nodes_are_down, self.ctl_stands_in_for_nodes_without_access, self.verifiers_share_the_shards,
-                  self.the_promoted_site_has_all_mail)
+                  self.the_promoted_site_has_all_mail, self.the_nodes_upload_with_a_large_ca_bundle)
 
 
 if __name__ == "__main__":

@@ -30,12 +30,12 @@ COMMAND_S = 900
 class CountingBucket(s3_mock.Mock):
     """`transferred` has the bytes of backup files by process: (site, node) or CTL. While `is_closed_to_nodes` is set, only ctl can connect."""
 
-    def __init__(self):
+    def __init__(self, tls_folder=None):
         self.sites = []
         self.owners = {}  # by the client's port
         self.transferred = collections.Counter()
         self.is_closed_to_nodes = False
-        super().__init__()
+        super().__init__(tls_folder)
         self.page_items = 1000
         self.refuse = self.note_caller
 

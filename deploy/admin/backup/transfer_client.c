@@ -152,9 +152,10 @@ static enum err direct_job_run(struct backup_client *l, struct transfer *t, stru
     Pb__BucketAddress bucket = PB__BUCKET_ADDRESS__INIT;
     struct s3_address address;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
-    if (t->like->objects.bucket->sign == NULL || s3_address_get(t->like->objects.bucket, &arena, &address) != OK) {
+    if (t->like->objects.bucket->sign == NULL) {
         return ERR_UNSUPPORTED;
     }
+    TRY(s3_address_get(t->like->objects.bucket, &arena, &address, why));
     bucket.url = (char *)(uintptr_t)address.url;
     bucket.proxy_url = (char *)(uintptr_t)address.proxy_url;
     bucket.virtual_host = address.virtual_host;
