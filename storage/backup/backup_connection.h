@@ -45,6 +45,8 @@ struct backup_connection {
     enum err (*delegate)(const struct backup_connection *l, struct transfer *t, struct buf *why);
     /* Counts the jobs that this process runs itself. It is atomic, and is NULL if there is only one thread. */
     uint32_t *local_transfers;
+    /* Is called if a delegated job has failed, before this process runs the job itself. It may be NULL. */
+    void (*on_fallback)(const struct backup_connection *l, const struct transfer *t, enum err e, struct slice reason);
 };
 
 /* Whether an error of `call` means that the shard cannot answer now, but may do so later. */

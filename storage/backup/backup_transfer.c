@@ -66,14 +66,29 @@ static enum err uploads_sample(const struct transfer *t, struct buf *why)
     return OK;
 }
 
+static enum err delegation_run(const struct backup_connection *l, struct transfer *t, struct buf *why)
+{
+    TRY(l->delegate(l, t, why));
+    return uploads_sample(t, why);
+}
+
+/* Returns true if this process need not repeat the job. */
+static bool delegation_is_final(const struct transfer *t, enum err e)
+{
+    return e == OK || (e == ERR_STALE && t->job.kind == PB__TRANSFER_JOB__KIND__BASE);
+}
+
 static enum err delegation_try(const struct backup_connection *l, struct transfer *t)
 {
-    SCOPED_BUF(ignored, BACKUP_WHY_BYTES_MAX);
+    SCOPED_BUF(reason, BACKUP_WHY_BYTES_MAX);
     if (l->delegate == NULL || t->node == 0 || !backup_set_is_encrypted(t->like)) {
         return ERR_UNSUPPORTED;
     }
-    TRY(l->delegate(l, t, &ignored));
-    return uploads_sample(t, &ignored);
+    const enum err e = delegation_run(l, t, &reason);
+    if (!delegation_is_final(t, e) && l->on_fallback != NULL) {
+        l->on_fallback(l, t, e, buf_slice(&reason));
+    }
+    return e;
 }
 
 static enum err local_run(const struct backup_connection *l, struct transfer *t, transfer_runner run, struct buf *why)
@@ -99,7 +114,7 @@ enum err transfer_dispatch(const struct backup_connection *l, struct transfer *t
         t->job.number = backup_set_number(numbers);
     }
     const enum err e = delegation_try(l, t);
-    if (e == OK || (e == ERR_STALE && t->job.kind == PB__TRANSFER_JOB__KIND__BASE)) {
+    if (delegation_is_final(t, e)) {
         return e;
     }
     transfer_fini(t);

@@ -147,6 +147,7 @@ class Test(Sites):
     def ctl_stands_in_for_nodes_without_access(self):
         self.bucket.is_closed_to_nodes = True
         self.primary.deliver(self.users)
+        assert "could not upload its own data" in self.primary.rotate()
         assert "could not upload its own data" in self.primary.rotate("--full-every", "0")
         self.standby.follow()
         assert set(self.bucket.shares()) == {CTL}, self.bucket.shares()

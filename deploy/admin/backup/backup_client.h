@@ -17,7 +17,7 @@ struct backup_client_shared {
     uint32_t threads_max;      /* For backup_connection.each. */
     uint32_t local_transfers;  /* As backup_connection.local_transfers. */
     bool has_several_nodes;
-    bool has_told_fallback; /* Atomic. The operator has been told that a node has failed to upload. */
+    bool has_told_fallback; /* Atomic. The operator has been told that ctl does a node's transfer. */
 };
 
 struct backup_client {

@@ -152,9 +152,6 @@ static enum err direct_job_run(struct backup_client *l, struct transfer *t, stru
     Pb__BucketAddress bucket = PB__BUCKET_ADDRESS__INIT;
     struct s3_address address;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
-    if (t->like->objects.bucket->sign == NULL) {
-        return ERR_UNSUPPORTED;
-    }
     TRY(s3_address_get(t->like->objects.bucket, &arena, &address, why));
     bucket.url = (char *)(uintptr_t)address.url;
     bucket.proxy_url = (char *)(uintptr_t)address.proxy_url;
@@ -165,22 +162,39 @@ static enum err direct_job_run(struct backup_client *l, struct transfer *t, stru
     return job_run(l, t, &bucket, why);
 }
 
-/* Increments say nothing, because they may run every minute where the nodes are not meant to reach the bucket. */
-static void fallback_tell(struct backup_client *l, const struct transfer *t, enum err e, struct slice reason)
+/* On a sole node, ctl's own process keeps the work away from the server. Only a download must happen on the node. */
+static bool is_job_for_node(const struct backup_client *l, const struct transfer *t)
 {
-    const bool is_of_bucket = e == ERR_PERM || (reason.n > 0 && (e == ERR_UNAVAILABLE || e == ERR_IO || e == ERR_AUTH));
-    if (t->job.kind != PB__TRANSFER_JOB__KIND__BASE || !is_of_bucket ||
+    const struct bucket *bucket = t->like->objects.bucket;
+    return bucket != NULL && bucket->sign != NULL &&
+           (t->job.kind == PB__TRANSFER_JOB__KIND__STAGE || l->shared->has_several_nodes);
+}
+
+static const char *fallback_cause(enum err e)
+{
+    if (e == ERR_PERM) {
+        return "it has recently failed to reach the bucket";
+    }
+    return e == ERR_UNSUPPORTED ? "the cluster's level is too low" : err_text(e);
+}
+
+/* A command reports only its first fallback, because one cause usually affects many jobs. */
+static void fallback_tell(const struct backup_connection *connection, const struct transfer *t, enum err e,
+                          struct slice reason)
+{
+    struct backup_client *l = connection->ctx;
+    const bool uploads = t->job.kind == PB__TRANSFER_JOB__KIND__BASE || t->job.kind == PB__TRANSFER_JOB__KIND__LOGS;
+    if (!is_job_for_node(l, t) || backup_client_is_cancelled(l) ||
         __atomic_exchange_n(&l->shared->has_told_fallback, true, __ATOMIC_RELAXED)) {
         return;
     }
     if (reason.n == 0) {
-        reason = slice_str("it has recently failed to reach the bucket");
+        reason = slice_str(fallback_cause(e));
     }
-    verb_advise(&l->verb, "node %llu could not upload its own data, so ctl does that, which is slower: %.*s",
-                (unsigned long long)t->node, (int)reason.n, (const char *)reason.p);
+    verb_advise(&l->verb, "node %llu could not %s its own data, so ctl does that, which is slower: %.*s",
+                (unsigned long long)t->node, uploads ? "upload" : "download", (int)reason.n, (const char *)reason.p);
 }
 
-/* On a sole node, ctl's own process keeps the work away from the server. Only a download must happen on the node. */
 static enum err connection_delegate(const struct backup_connection *connection, struct transfer *t, struct buf *why)
 {
     struct backup_client *l = connection->ctx;
@@ -188,15 +202,11 @@ static enum err connection_delegate(const struct backup_connection *connection, 
     if (t->like->objects.bucket == NULL) {
         return job_run(l, t, NULL, why);
     }
-    const bool downloads = t->job.kind == PB__TRANSFER_JOB__KIND__STAGE;
-    if (!downloads && !l->shared->has_several_nodes) {
-        return ERR_UNSUPPORTED;
-    }
-    const enum err e = direct_job_run(l, t, why);
-    fallback_tell(l, t, e, slice_sub(buf_slice(why), said, why->len));
-    if (!downloads || e == OK || e == ERR_FULL) {
+    const enum err e = is_job_for_node(l, t) ? direct_job_run(l, t, why) : ERR_UNSUPPORTED;
+    if (t->job.kind != PB__TRANSFER_JOB__KIND__STAGE || e == OK || e == ERR_FULL) {
         return e;
     }
+    fallback_tell(connection, t, e, slice_sub(buf_slice(why), said, why->len));
     buf_truncate(why, said);
     return job_run(l, t, NULL, why);
 }
@@ -205,5 +215,6 @@ enum err transfer_client_open(struct backup_client *l, struct verb *v, uint64_t 
 {
     TRY(backup_client_open(l, v, bytes_per_s));
     l->connection.delegate = connection_delegate;
+    l->connection.on_fallback = fallback_tell;
     return OK;
 }
