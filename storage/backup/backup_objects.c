@@ -163,6 +163,23 @@ enum err backup_objects_get_range(const struct backup_objects *o, const char *na
     return e;
 }
 
+/* Some stores answer a request for a missing key with 403. */
+enum err backup_objects_probe(const struct backup_objects *o, const char *name, uint64_t offset, size_t *out,
+                              struct buf *why)
+{
+    char key[BUCKET_KEY_BYTES];
+    const size_t said = why->len;
+    const struct bucket_range range = {.key = bucket_key_of(o, name, key), .offset = offset, .bytes = 2};
+    SCOPED_BUF(bytes, range.bytes);
+    const enum err e = o->bucket->get_range(o->bucket, range, &bytes, why);
+    if (e == ERR_UNAVAILABLE || e == ERR_TIMEOUT || e == ERR_NOMEM) {
+        return e;
+    }
+    buf_truncate(why, said);
+    *out = e == OK ? bytes.len : 0;
+    return OK;
+}
+
 /* --- many --- */
 
 struct unprefixing {

@@ -68,6 +68,10 @@ MUST_CHECK enum err backup_objects_get(const struct backup_objects *o, const cha
 /* The same for an object that lies within another one, whose name is range.key. */
 MUST_CHECK enum err backup_objects_get_range(const struct backup_objects *o, const char *name,
                                              struct bucket_range range, struct buf *out, struct buf *why);
+/* Downloads at most two bytes to count how many the object has from `offset` on. *out is 0 for an object that is
+ * missing or cannot be read. It fails only if the bucket does not answer. */
+MUST_CHECK enum err backup_objects_probe(const struct backup_objects *o, const char *name, uint64_t offset, size_t *out,
+                                         struct buf *why);
 /* As the bucket's, with names in the place of keys. */
 MUST_CHECK enum err backup_objects_list(const struct backup_objects *o, const struct bucket_listing *listing,
                                         struct buf *why);

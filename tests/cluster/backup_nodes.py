@@ -83,6 +83,13 @@ class Test(Sites):
         self.primary.rotate()
         assert len(self.bucket.keys("PUT")) <= NODES + 2, self.bucket.keys("PUT")
 
+    def objects_that_are_not_listed_yet_are_not_missing(self):
+        self.primary.deliver(self.users)
+        self.bucket.unlisted = "/data/"
+        said = self.primary.rotate()
+        self.bucket.unlisted = ""
+        assert not self.bucket.uploaded_bases() and "missing" not in said, said
+
     def a_merge_downloads_no_older_log(self):
         for i in range(MERGE_SPAN):
             self.primary.deliver(self.users[:2])
@@ -168,6 +175,7 @@ class Test(Sites):
 
     def run(self):
         self.tell(self.prepare, self.the_nodes_upload, self.the_standby_nodes_download, self.an_increment_has_one_object_for_each_node,
+                  self.objects_that_are_not_listed_yet_are_not_missing,
                   self.a_merge_downloads_no_older_log, self.a_killed_run_keeps_its_bases, self.a_new_chain_causes_no_reload,
                   self.two_nodes_are_down, self.ctl_stands_in_for_nodes_without_access, self.verifiers_share_the_shards,
                   self.the_promoted_site_has_all_mail, self.the_nodes_upload_with_a_large_ca_bundle)

@@ -72,6 +72,7 @@ class Mock(socketserver.ThreadingTCPServer):
             also called with "DELETE" for each key of a POST
     trickle if not 0, answers are sent at this many bytes per second
     classes storage classes by key; downloading such an object gets InvalidObjectState, unless its key is in `thawed`
+    unlisted  a regular expression for the keys that listings leave out, as those of a busy store do
     log     the requests that were served
     """
     daemon_threads, request_queue_size = True, 256
@@ -86,6 +87,7 @@ class Mock(socketserver.ThreadingTCPServer):
         self.page_items = PAGE_ITEMS
         self.delay_s = 0.0
         self.trickle = 0
+        self.unlisted = ""
         self.refuse: Callable[[Handler, str, str], tuple[int, str] | None] | None = None
         self.before: Callable[[str, str], object] | None = None
         self.lock, self.faults = threading.Lock(), itertools.cycle(FAULTS)
@@ -235,7 +237,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         """Items come in the order of their names' hashes. The token is the last hash, behind characters that a query must encode."""
         items = {}
         for key, content in self.server.objects.copy().items():
-            if not key.startswith(prefix):
+            if not key.startswith(prefix) or (self.server.unlisted and re.search(self.server.unlisted, key)):
                 continue
             storage_class = self.server.classes.get(key, "STANDARD")
             item = f"<Contents><Key>{escape(key)}</Key><Size>{len(content)}</Size><StorageClass>{storage_class}</StorageClass></Contents>"

@@ -13,6 +13,7 @@ struct expected_file {
     char stem[BACKUP_OBJECT_NAME_BYTES];
     const struct backup_entry *file;
     uint64_t bytes; /* that were listed; only its folder's thread counts them */
+    bool is_present;
 };
 
 struct expected {
@@ -70,13 +71,49 @@ static bool is_checked(const struct presence *p, const struct backup_entry *f)
            u64_max(f->wall_ms, manifest_run_ms(f->name)) >= p->since_ms;
 }
 
-static bool is_present(const struct backup_objects *o, const struct expected_file *f)
+static bool is_listed(const struct backup_objects *o, const struct expected_file *f)
 {
     const uint64_t bytes = backup_parts_bytes(o, f->file);
     if (f->file->bundle != 0) {
         return f->bytes >= f->file->offset + bytes;
     }
     return f->bytes == bytes;
+}
+
+/* A busy store may list a new object only later. So the last byte of each of the file's objects is requested. */
+static enum err file_request(void *user, size_t i, struct buf *why)
+{
+    const struct expected *x = user;
+    const struct backup_objects *o = x->objects;
+    struct expected_file *f = &x->files[i];
+    const bool is_bundled = f->file->bundle != 0;
+    if (f->is_present || o->bucket->get_range == NULL) {
+        return OK;
+    }
+    for (uint64_t at = 0; at < f->file->bytes; at += o->object_bytes) {
+        char name[BACKUP_OBJECT_NAME_BYTES + 24];
+        size_t n;
+        const uint64_t end =
+            (is_bundled ? f->file->offset : 0) + encryption_bytes(u64_min(o->object_bytes, f->file->bytes - at));
+        snprintf(name, sizeof(name), "%s.%llu", f->stem, (unsigned long long)(at / o->object_bytes));
+        TRY(backup_objects_probe(o, name, end - 1, &n, why));
+        if (n == 0 || (n > 1 && !is_bundled)) {
+            return OK;
+        }
+    }
+    f->is_present = true;
+    return OK;
+}
+
+static enum err files_find(struct expected *x, struct buf *why)
+{
+    bool all_listed = true;
+    TRY(backup_parallel(x->objects->threads, x->n, folder_count, x, why));
+    for (struct expected_file *f = x->files; f < x->files + x->n; f++) {
+        f->is_present = is_listed(x->objects, f);
+        all_listed = all_listed && f->is_present;
+    }
+    return all_listed ? OK : backup_parallel(x->objects->threads, x->n, file_request, x, why);
 }
 
 enum err presence_check(const struct presence *p, struct buf *why)
@@ -92,9 +129,9 @@ enum err presence_check(const struct presence *p, struct buf *why)
         }
     }
     qsort(x.files, x.n, sizeof(*x.files), stem_compare);
-    TRY(backup_parallel(x.objects->threads, x.n, folder_count, &x, why));
+    TRY(files_find(&x, why));
     for (const struct expected_file *f = x.files; f < x.files + x.n; f++) {
-        if (is_present(x.objects, f)) {
+        if (f->is_present) {
             continue;
         }
         const enum err e = p->lost == NULL ? ERR_HERE(ERR_CORRUPT) : p->lost(p->ctx, f->file);

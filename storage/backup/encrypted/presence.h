@@ -1,5 +1,5 @@
-/* Finds out by listings whether the objects of files are there, without reading them. Some stores confirm an upload
- * before it is on disk, and forget it in a crash. It blocks. */
+/* Finds out by listings whether the objects of files are there. It requests only objects that are not listed. Some
+ * stores confirm an upload before it is on disk, and forget it in a crash. It blocks. */
 #pragma once
 
 #include "storage/backup/backup_set.h"
