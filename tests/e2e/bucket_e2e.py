@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Backups in a bucket: of a mock, and in the long run of four real engines."""
-# Covers: frontend/s3 storage/backup/** deploy/admin/backup/** deploy/admin/ctl/cmd
+# Covers: frontend/s3 storage/backup/** deploy/admin/backup/** deploy/admin/ctl/cmd deploy/integrations/aws
 
 import collections
 import json
@@ -56,6 +56,25 @@ class Bucket(MockCase):
         self.s3.mode, self.s3.locked = "flaky", True
         self.every_restore(self.url + "/")
         self.assertFalse([r for r in self.s3.log if r.status == 403])
+
+    def test_the_sidecar_for_cloud_roles_writes_credentials_and_handles_sigterm(self):
+        folder = pathlib.Path(self.scratch)
+        script = pathlib.Path(__file__).resolve().parents[2] / "deploy/integrations/aws/renew.sh"
+        keys = f"printf 'AWS_ACCESS_KEY_ID={self.s3.key_id}\\nAWS_SECRET_ACCESS_KEY={self.s3.secret}\\n'"
+        environment = {"PATH": f"{folder}:{os.environ['PATH']}", "AWS_REGION": s3_mock.REGION}
+        (folder / "settings").write_text("use_proxy = false\n")
+        for aws, sign in ((keys, "role"), (f"touch {folder}/stalls; exec sleep 100", "stalls")):
+            (folder / "aws").write_text(f"#!/bin/sh\n{aws}\n")
+            (folder / "aws").chmod(0o755)
+            with subprocess.Popen(["sh", script, folder / "role", folder / "settings"], env=environment) as sidecar:
+                try:
+                    eventually((folder / sign).exists, f"the file {sign}")
+                    sidecar.terminate()
+                    self.assertEqual(sidecar.wait(30), 0)  # Status 0 shows a handler, without which PID 1 would ignore the signal.
+                finally:
+                    sidecar.kill()
+        self.assertIn("use_proxy = false", (folder / "role").read_text())
+        self.assertIn("full backup, verified", self.ctl("backup", "rotate", self.url, credentials_file=str(folder / "role")))
 
     def test_it_is_refused_without_key_or_credentials(self):
         self.assertIn("set backup.key_file", self.ctl("backup", self.url, key_file="", status=1))
