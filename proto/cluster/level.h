@@ -148,6 +148,7 @@
 #define LEVEL_KEPT_LIMIT 12      /* Each account has a limit for the expunged mail that it keeps. */
 #define LEVEL_REMOVED_MAIL 12    /* Only administrators can restore mail that an administrator has removed. */
 #define LEVEL_FORGERIES 12       /* Mail that fails DMARC is filed into Junk by default, and is never authenticated. */
+#define LEVEL_SPAM_RETRIES 12    /* A refused message counts as spam once, however often its user retries it. */
 #define LEVEL_OWN_BLOCKS 12      /* A block of the server's own address does not count as a user's failure. */
 #define LEVEL_REMOVED_SENDERS 12 /* The outgoing mail of a removed user stays in the queue. */
 #define LEVEL_EXPLICIT_MOVES 12  /* A domain changes its tenant only if the request asks for that. */

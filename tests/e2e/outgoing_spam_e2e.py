@@ -173,7 +173,7 @@ class Holds(Case):
 
     def test_the_fifth_spam_holds_the_account_until_its_release(self):
         for count in range(1, 5):
-            self.assertRegex(self.submit(self.far, text=GTUBE), "^554 ")
+            self.assertRegex(self.submit(self.far, text=f"{GTUBE}{count}\r\n"), "^554 ")
             self.assertEqual((self.spam_count(), self.user in self.held_accounts()), (count, False))
         self.assertRegex(self.submit(self.far, text=GTUBE), "^554 ")
         self.assertEqual(self.held_accounts()[self.user], "the limit of 5 spam messages in an hour was reached")
@@ -184,12 +184,22 @@ class Holds(Case):
         self.assertRegex(self.submit(self.far, text=GTUBE), "^554 ")
         self.assertEqual((self.spam_count(), self.user in self.held_accounts()), (1, False))
 
+    def test_a_refused_message_counts_once_for_the_same_recipients(self):
+        for n in range(6):  # A mail program chooses a new boundary for each attempt.
+            self.assertRegex(self.submit(self.far, text=f"--boundary{n}\r\n{GTUBE}"), "^554 ")
+        self.assertEqual((self.spam_count(), self.user in self.held_accounts()), (1, False))
+        self.assertRegex(self.submit(self.far, self.colleague, text=GTUBE), "^554 ")
+        self.assertEqual(self.spam_count(), 2)
+        for _ in range(2):
+            self.assertRegex(self.submit(self.colleague, **LIKELY), "^250 ")
+        self.assertEqual(self.spam_count(), 4)
+
     def test_limit_set_overrides_the_number(self):
         self.server.ctl("limit", "set", self.user, "--spam-hour", "1")
         self.server.ctl("limit", "set", self.colleague, "--spam-hour", "none")
         for user, tries in ((self.user, 1), (self.colleague, 6)):
-            for _ in range(tries):
-                self.assertRegex(self.submit(self.far, user=user, text=GTUBE), "^554 ")
+            for n in range(tries):
+                self.assertRegex(self.submit(self.far, user=user, text=f"{GTUBE}{n}\r\n"), "^554 ")
         self.assertEqual([user in self.held_accounts() for user in (self.user, self.colleague)], [True, False])
         self.assertIn("cannot be used with --total", self.fails(2, "limit", "set", "--all", "--total", "--spam-hour", "3"))
 

@@ -261,7 +261,7 @@ enum err send_limits_take_one(struct backend *b, const struct account_ref *user)
 /* --- spam --- */
 
 static enum err spam_count(struct backend *b, const struct send_limits_config *cfg, struct account_ref user,
-                           const Pb__QueueMessage *message)
+                           const Pb__QueueMessage *message, uint64_t refused_hash)
 {
     struct policy policy = {.each = PB__QUEUE_LIMITS__INIT};
     Pb__OpSpamCount op = PB__OP_SPAM_COUNT__INIT;
@@ -272,6 +272,9 @@ static enum err spam_count(struct backend *b, const struct send_limits_config *c
     op.account = user.id.v;
     op.spam_hour = policy.each.spam_hour;
     op.id = message->id;
+    if (backend_has(b, FEATURE_SPAM_RETRIES)) {
+        op.refused_hash = refused_hash;
+    }
     TRY(backend_account_call(b, &user, rpc_spam_count(&op, &result), slice_str(""), &arena, &reply));
     if (result->held[0] != '\0') {
         send_limits_log_held(message, result->held);
@@ -280,7 +283,7 @@ static enum err spam_count(struct backend *b, const struct send_limits_config *c
 }
 
 void send_limits_count_spam(struct backend *b, const struct send_limits_config *cfg, const struct account_ref *user,
-                            const char *id)
+                            const char *id, uint64_t refused_hash)
 {
     Pb__QueueMessage message = PB__QUEUE_MESSAGE__INIT;
     message.id = (char *)(uintptr_t)id;
@@ -288,7 +291,7 @@ void send_limits_count_spam(struct backend *b, const struct send_limits_config *
     if (!backend_has(b, FEATURE_OUTGOING_SPAM)) {
         return;
     }
-    const enum err e = spam_count(b, cfg, *user, &message);
+    const enum err e = spam_count(b, cfg, *user, &message, refused_hash);
     if (e != OK) {
         log_warn("limit.spam_uncounted", "a user's spam could not be counted towards limits.user_spam_hour",
                  LOG_STR("user", user->name), LOG_STR("id", id), LOG_ERR(e));

@@ -43,9 +43,9 @@ MUST_CHECK enum err send_limits_join(struct backend *b, struct send_ticket *tick
 void send_limits_end_outcomes(struct backend *b, const struct send_ticket *list, enum err status);
 
 /* Counts a user's message that a filter has classified as spam, which may put the account on hold. A failure is only
- * logged, because it must not change the reply to the message. */
+ * logged, because it must not change the reply to the message. `refused_hash` is as in OpSpamCount. */
 void send_limits_count_spam(struct backend *b, const struct send_limits_config *cfg, const struct account_ref *user,
-                            const char *id);
+                            const char *id, uint64_t refused_hash);
 /* Returns the reason why the account is on hold, in the arena, or "". Fails as backend_call does. */
 MUST_CHECK enum err send_limits_read_hold(struct backend *b, struct account_ref user, struct arena *arena,
                                           const char **out);

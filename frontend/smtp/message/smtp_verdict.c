@@ -11,6 +11,7 @@
 #include "frontend/smtp/checks/smtp_sender_lists.h"
 #include "frontend/smtp/envelope/smtp_folder.h"
 #include "frontend/smtp/message/smtp_policy.h"
+#include "frontend/smtp/message/smtp_retry_hash.h"
 #include "frontend/verify/dmarc/dmarc_disposition.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -125,7 +126,8 @@ static enum err query_filters(struct decision *j)
     return OK;
 }
 
-/* Counts a user's spam, and refuses what must not leave. A user's message is never dropped silently. */
+/* Counts a user's spam, and refuses what must not leave. A user's message is never dropped silently. People and mail
+ * programs retry a refused message, so it counts only once. */
 static void handle_user_spam(struct decision *j)
 {
     const struct submit_config *cfg = &j->s->cfg->submit;
@@ -133,15 +135,16 @@ static void handle_user_spam(struct decision *j)
     if (f->action == FILTER_ACCEPT || f->action == FILTER_DEFER) {
         return;
     }
-    if (!f->for_recipient) {
-        send_limits_count_spam(cfg->backend, &cfg->limits, &j->s->account, j->s->envelope.id);
-    }
     if (f->action == FILTER_DISCARD ||
         (f->action == FILTER_JUNK && cfg->on_spam == SUBMIT_SPAM_REJECT && j->s->envelope.n_remotes > 0)) {
         f->action = FILTER_REJECT;
         f->code = 554;
         (void)snprintf(f->enhanced, sizeof(f->enhanced), "5.7.1");
         (void)snprintf(f->text, sizeof(f->text), "message refused as spam");
+    }
+    if (!f->for_recipient) {
+        const uint64_t hash = f->action == FILTER_REJECT ? smtp_retry_hash(&j->s->envelope, j->mail) : 0;
+        send_limits_count_spam(cfg->backend, &cfg->limits, &j->s->account, j->s->envelope.id, hash);
     }
 }
 

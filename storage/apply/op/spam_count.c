@@ -6,6 +6,7 @@
 #include "storage/queue/spam_counter.h"
 
 #define SPAM_ID_BYTES_MAX 64
+#define REFUSED_HASH_FIELD 4
 
 struct spam_count_plan {
     struct op_account *account;
@@ -53,16 +54,25 @@ static enum err spam_count_commit(struct op_context *ox, const void *request, vo
         return pb_pack(&answer.base, result);
     }
     ox->changed = true;
-    TRY(spam_counter_add(&ox->store, p->account->id, ox->head.entry_ms, &count));
+    const enum err e = spam_counter_add(&ox->store, p->account->id, ox->head.entry_ms, req->refused_hash, &count);
+    if (e == ERR_EXISTS) {
+        return pb_pack(&answer.base, result);
+    }
+    TRY(e);
     if (req->spam_hour != 0 && count >= req->spam_hour) {
         TRY(spam_hold_account(ox, req, &answer.held));
     }
     return pb_pack(&answer.base, result);
 }
 
+static uint8_t spam_count_level(struct slice request)
+{
+    return op_highest_field(request) >= REFUSED_HASH_FIELD ? LEVEL_SPAM_RETRIES : LEVEL_OUTGOING_SPAM;
+}
+
 STORAGE_OP(spam_count) = {
     .method = METHOD_SPAM_COUNT,
-    .level = LEVEL_OUTGOING_SPAM,
+    .level_of = spam_count_level,
     .plan_bytes = sizeof(struct spam_count_plan),
     .prepare = spam_count_prepare,
     .commit = spam_count_commit,
