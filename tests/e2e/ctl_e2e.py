@@ -28,6 +28,10 @@ def columns(text):
     return sum(0 if unicodedata.combining(c) else 2 if unicodedata.east_asian_width(c) in "WF" else 1 for c in text)
 
 
+# stdbuf preloads a library, which AddressSanitizer refuses by default.
+WITH_PRELOAD = {**os.environ, "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+
+
 class Ctl(QueueCase):
     def run_ctl(self, *argv, stdout=subprocess.PIPE, where=None):
         return subprocess.run([self.server.program, "ctl", *(where or ["--data", self.server.data]), *argv], stdin=subprocess.DEVNULL,
@@ -64,6 +68,16 @@ class Forms(Ctl):
             self.assertIn("could not be written", self.run_ctl("status", "--json", stdout=full).stderr)
             for argv in ["help"], ["user", "list"], ["user", "list", "--table"], ["queue", "status"], ["backup", "-"]:
                 self.assertEqual([self.run_ctl(*argv, stdout=out).returncode for out in (full, closed)], [1, 1], argv)
+
+    def test_a_closed_pipe_is_silent_whatever_the_size_of_the_output(self):
+        reader, writer = os.pipe()
+        os.close(reader)
+        with open(writer, "w") as closed:
+            for buffering in "-o0", "-oL", "-o4096":  # The last write fails before the output is closed, or when it is.
+                for argv in ["user", "list"], ["user", "list", "--json"], ["queue", "status"]:
+                    r = subprocess.run(["stdbuf", buffering, self.server.program, "ctl", "--data", self.server.data, *argv], stdout=closed,
+                                       stderr=subprocess.PIPE, text=True, timeout=pillarbox.CTL_S, env=WITH_PRELOAD)
+                    self.assertEqual((r.returncode, r.stderr), (1, ""), (buffering, argv))
 
     def test_a_list_that_breaks_off_is_no_json(self):
         proxy = rpc_proxy.Proxy(self.rpc)

@@ -2,7 +2,9 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "deploy/admin/ctl/ctl_columns.h"
 #include "deploy/admin/ctl/ctl_text.h"
@@ -44,6 +46,13 @@ enum err ctl_out_new(enum verb_form form, struct ctl_out **out)
     return OK;
 }
 
+/* A stream remembers that a write has failed, but not why. */
+static bool ctl_out_reader_is_gone(void)
+{
+    struct pollfd out = {.fd = STDOUT_FILENO};
+    return ferror(stdout) && poll(&out, 1, 0) == 1 && (out.revents & (POLLERR | POLLHUP)) != 0;
+}
+
 int ctl_out_close(struct ctl_out *o)
 {
     int error = o->error;
@@ -51,7 +60,7 @@ int ctl_out_close(struct ctl_out *o)
     if (fflush(stdout) != 0) {
         error = errno;
     } else if (ferror(stdout)) {
-        error = EIO;
+        error = ctl_out_reader_is_gone() ? EPIPE : EIO;
     }
     ctl_columns_fini(&o->table);
     buf_fini(&o->cell);
