@@ -5,7 +5,7 @@ import itertools
 import secrets
 
 import case
-from list_case import ListCase, far
+from list_case import PROVEN, ListCase, far
 from pillarbox import DOMAIN
 from polling import eventually
 from sending import make_message, transact
@@ -189,6 +189,18 @@ class Uncounted(Case):
         self.assertRegex(self.write(first), "^250 ")
         self.drain()
         self.assertEqual(len(self.remote.messages_to("direct@far.test")), 1)
+
+
+class Postmaster(Case):
+    def test_a_domain_without_a_postmaster_gets_the_providers(self):
+        helpdesk, = self.people(f"helpdesk-{self.tenant}", 1)
+        self.alias(f"postmaster@{DOMAIN}", helpdesk, f"{self.tenant}@far.test")
+        self.alias(f"postmaster@{self.own}", self.colleague)
+        eventually(lambda: transact(self.smtp(), PROVEN, [f"PostMaster@{self.other}"], make_message(PROVEN)).startswith("250 "), "a 250 reply")
+        self.send("hello", f"postmaster@{self.own}")
+        self.assertRegex(self.write(f"abuse@{self.other}"), "^550 5.1.1 ")
+        self.left_for(f"{self.tenant}@far.test")
+        self.assertEqual(self.counts([helpdesk, self.colleague]), {1: 2})
 
 
 if __name__ == "__main__":

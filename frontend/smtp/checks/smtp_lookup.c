@@ -56,6 +56,11 @@ static enum err answer_remote(const char *address, const char *alias, struct are
     return OK;
 }
 
+static bool is_postmaster(const char *address)
+{
+    return slice_ieq_str(mail_address_split_str(address).local, "postmaster");
+}
+
 /* RFC 5321, 4.5.1: <postmaster> without a domain always means somebody: who is configured, else the postmaster of this
  * host or of a domain that it belongs to, else of any domain here that is no tenant's. */
 static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, struct arena *arena, const char **out)
@@ -77,6 +82,30 @@ static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, 
         }
     }
     *out = "postmaster";
+    return OK;
+}
+
+/* RFC 5321, 4.5.1: every domain must accept mail for its postmaster. If a hosted domain has no such address, this
+ * replaces the address and its answer with those of the provider's postmaster. Anybody can add a pending domain, and
+ * the last resort of find_postmaster may be another customer's postmaster, so neither counts. */
+static enum err postmaster_substitute(struct smtp_session *s, enum resolve_mode mode, struct arena *arena,
+                                      const char **io_address, const Pb__ReadResolveResult **io_answer)
+{
+    const char *postmaster;
+    const Pb__ReadResolveResult *r;
+    if ((*io_answer)->kind != PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER || (*io_answer)->pending ||
+        !is_postmaster(*io_address)) {
+        return OK;
+    }
+    TRY(find_postmaster(s, mode, arena, &postmaster));
+    if (!mail_address_has_at(slice_str(postmaster))) {
+        return OK;
+    }
+    TRY(backend_resolve_with(s->cfg->backend, slice_str(postmaster), mode, arena, &r));
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
+        *io_address = postmaster;
+        *io_answer = r;
+    }
     return OK;
 }
 
@@ -188,6 +217,8 @@ static enum err lookup_path(struct smtp_session *s, const struct smtp_path *to, 
         (*out)->targets[0]->remote_address = (char *)(uintptr_t)to->mailbox;
         (*out)->targets[0]->alias = "";
     }
+    const char *address = to->lookup;
+    TRY(postmaster_substitute(s, mode, arena, &address, out));
     return follow_srs(s, to, returned, arena, out, out_srs_sender);
 }
 
@@ -244,8 +275,14 @@ enum err smtp_lookup_name(struct smtp_session *s, const struct smtp_rcpt *rcpt, 
     if (to.bare) {
         return find_postmaster(s, RESOLVE_CACHED, arena, out);
     }
-    *out = arena_strdup(arena, to.lookup);
-    TRY_ALLOC(*out);
+    const char *name = arena_strdup(arena, to.lookup);
+    TRY_ALLOC(name);
+    if (is_postmaster(name)) {
+        const Pb__ReadResolveResult *r;
+        TRY(backend_resolve(s->cfg->backend, slice_str(name), arena, &r));
+        TRY(postmaster_substitute(s, RESOLVE_CACHED, arena, &name, &r));
+    }
+    *out = name;
     return OK;
 }
 
@@ -254,10 +291,9 @@ enum err smtp_lookup_name(struct smtp_session *s, const struct smtp_rcpt *rcpt, 
 enum err smtp_lookup_providers_postmaster(struct smtp_session *s, const char *address, struct arena *arena,
                                           const char **out)
 {
-    const struct slice local = mail_address_split_str(address).local;
     const bool bare = !mail_address_has_at(slice_str(address));
     const char *postmaster = s->cfg->postmaster;
-    if (bare || slice_ieq_str(local, "postmaster")) {
+    if (bare || is_postmaster(address)) {
         TRY(find_postmaster(s, RESOLVE_CACHED, arena, &postmaster));
     }
     const bool matches = mail_address_has_at(slice_str(postmaster)) &&
