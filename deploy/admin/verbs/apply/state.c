@@ -188,7 +188,41 @@ static enum err document_list_take(struct verb *v, enum state_kind kind, json_t 
     return OK;
 }
 
-/* The parser's own message quotes the text, which may be a password. */
+static bool ends_with_comma(struct slice text)
+{
+    while (text.n > 0 && text.p[text.n - 1] <= ' ') {
+        text.n--;
+    }
+    return text.n > 0 && text.p[text.n - 1] == ',';
+}
+
+/* The parser's own message quotes the text, which may be a password. Its position is behind the unexpected token. */
+static const char *document_mistake(struct slice text, const json_error_t *error)
+{
+    const enum json_error_code code = json_error_code(error);
+    const struct slice read = slice_sub(text, 0, (size_t)error->position);
+    if (code == json_error_duplicate_key) {
+        return "an object repeats a member";
+    }
+    if (code == json_error_invalid_utf8) {
+        return "the text is not UTF-8";
+    }
+    if (read.n == 0 || code == json_error_premature_end_of_input) {
+        return "the text ends too early";
+    }
+    const uint8_t last = read.p[read.n - 1];
+    if (last == '/' || last == '#') {
+        return "comments are not allowed";
+    }
+    if (last == '\'') {
+        return "strings need double quotes";
+    }
+    if ((last == '}' || last == ']') && ends_with_comma(slice_sub(read, 0, read.n - 1))) {
+        return "a comma must not follow the last item";
+    }
+    return "a comma, a colon, a quote or a bracket is missing or misplaced";
+}
+
 enum err verb_state_parse(struct verb *v, struct slice text, struct verb_state *io)
 {
     json_error_t error = {.line = 1};
@@ -198,8 +232,8 @@ enum err verb_state_parse(struct verb *v, struct slice text, struct verb_state *
         document = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     }
     if (document == NULL) {
-        return verb_fail(v, ERR_INVAL, NULL, "the document is not valid JSON, or repeats a member: line %d, column %d",
-                         error.line, error.column);
+        return verb_fail(v, ERR_INVAL, NULL, "the document is not valid JSON: line %d, column %d: %s", error.line,
+                         error.column, document_mistake(text, &error));
     }
     const char *tenant = json_string_value(json_object_get(document, "tenant"));
     if (tenant == NULL) {
