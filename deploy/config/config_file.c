@@ -139,7 +139,29 @@ static const char *mistake_of(const yaml_parser_t *parser, const char *problem)
                                                              : "";
 }
 
-static void parser_explain(struct config_loader *l, const char *file, const yaml_parser_t *parser)
+/* Returns the first of the file's first `lines` lines that has a no-break space in its key or directly behind the key's
+ * colon, or 0. libyaml reads such a line as plain text, and reports an error only on a later line. */
+static size_t no_break_space_find(FILE *f, size_t lines)
+{
+    char text[512];
+    size_t line = 1;
+    bool begins_line = true;
+    if (fseek(f, 0, SEEK_SET) != 0) {
+        return 0;
+    }
+    while (line <= lines && fgets(text, sizeof(text), f) != NULL) {
+        const char *space = strstr(text, "\xc2\xa0");
+        const size_t key_end = strcspn(text, ":#");
+        if (begins_line && space != NULL && (size_t)(space - text) < key_end + (text[key_end] == ':' ? 2u : 0u)) {
+            return line;
+        }
+        begins_line = strchr(text, '\n') != NULL;
+        line += begins_line;
+    }
+    return 0;
+}
+
+static void parser_explain(struct config_loader *l, const char *file, FILE *f, const yaml_parser_t *parser)
 {
     char where[512];
     char text[300];
@@ -149,12 +171,18 @@ static void parser_explain(struct config_loader *l, const char *file, const yaml
         config_problem(l, file, text);
         return;
     }
+    const size_t space_line = no_break_space_find(f, parser->problem_mark.line + 1);
+    if (space_line != 0) {
+        snprintf(where, sizeof(where), "%s:%zu", file, space_line);
+        config_problem(l, where, "the line contains a no-break space (U+00A0); replace it with an ordinary space");
+        return;
+    }
     snprintf(where, sizeof(where), "%s:%zu", file, parser->problem_mark.line + 1);
     snprintf(text, sizeof(text), "%s%s", problem, mistake_of(parser, problem));
     config_problem(l, where, text);
 }
 
-static void file_walk(struct config_loader *l, const char *file, yaml_parser_t *parser)
+static void file_walk(struct config_loader *l, const char *file, FILE *f, yaml_parser_t *parser)
 {
     struct yaml_walk w = {0};
     char where[512];
@@ -162,7 +190,7 @@ static void file_walk(struct config_loader *l, const char *file, yaml_parser_t *
     while (more) {
         yaml_event_t ev;
         if (!yaml_parser_parse(parser, &ev)) {
-            parser_explain(l, file, parser);
+            parser_explain(l, file, f, parser);
             return;
         }
         walk_where(where, sizeof(where), file, &ev);
@@ -212,7 +240,7 @@ enum err config_file_load(struct config_loader *l, const char *file)
         return ERR_NOMEM;
     }
     yaml_parser_set_input_file(&parser, f);
-    file_walk(l, file, &parser);
+    file_walk(l, file, f, &parser);
     yaml_parser_delete(&parser);
     fclose(f);
     if (l->settings == 0) {

@@ -137,6 +137,8 @@ TEST(Config, BrokenYamlIsRefusedWithItsLine)
     l = load("hostname: a\nimap:\n\tlisten: x\n");
     EXPECT_NE(l.why.find(":3: "), std::string::npos) << l.why;
     EXPECT_NE(l.why.find("a tab?"), std::string::npos) << l.why;
+    l = load("# a\u00a0comment\nhostname:\u00a0a\nimap.listen: x\n");
+    EXPECT_NE(l.why.find(":2: the line contains a no-break space"), std::string::npos) << l.why;
     l = load("imap.listen: *:143\n");
     EXPECT_NE(l.why.find("begins with * needs quotes"), std::string::npos) << l.why;
     l = load("hostname: m\xfcller.test\n"); /* Latin-1 */
