@@ -91,6 +91,10 @@ class Import(case.ServerCase):
 
 
 class Runs(Import):
+    def test_a_file_without_rows_is_reported(self):
+        r = self.server.ctl("account", "import", "-", stdin="address,password\n")
+        self.assertIn("the file lists no users or aliases", r.stderr)
+
     def test_the_commands_of_the_page_run_as_they_stand(self):
         with open(os.path.join(self.server.folder, "users.csv"), "w") as f:
             f.write(re.search(r"```csv\n(.*?)```", page(), re.S).group(1))

@@ -349,6 +349,9 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
     if (!job->set.unreadable) {
         e = verb_import_plan(v, job);
     }
+    if (!job->set.unreadable && job->set.n_entries == 0 && job->set.n_messages == 0) {
+        TRY(import_note(&job->set, 0, "the file lists no users or aliases"));
+    }
     import_messages_sort(&job->set);
     TRY(import_messages_limit(&job->set));
     if (messages_are_text(v) || (e != OK && verb_form(v) != FORM_DATA)) {
