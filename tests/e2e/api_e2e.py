@@ -13,6 +13,7 @@ import socket
 import time
 import timeit
 import urllib.request
+from unittest import mock
 
 import api
 import case
@@ -196,6 +197,16 @@ class Billing(Customers):
         self.assertEqual(own.call("POST", user).headers["Allow"], "GET, HEAD, PUT, PATCH, DELETE")
         self.assertNotIn("ctl", own.get("/users/nobody@e.test", 404)["detail"])
         self.assertEqual(self.writes(), before)
+
+    def test_a_gateway_may_decode_a_slash_in_the_last_name_of_a_path(self):
+        own, user = self.provider, "/users/first@slash.test"
+        own.put("/domains/slash.test", {"no_dkim": True})
+        own.put(user, {"password": PASSWORD})
+        own.put(f"{user}/rules/Invoices%2FReceipts", {"subject": "invoice", "flag": True})
+        with mock.patch.object(self.api.description, "check"):  # The document describes the path before a gateway decodes it.
+            own.delete(f"{user}/rules/Invoices/Receipts")
+        self.assertNotIn("Invoices", str(own.get(f"{user}/rules")))
+        self.assertEqual(self.problem(own, "DELETE", f"{user}/unknown", None)[:2], (404, "no_route"))
 
     def test_a_put_takes_what_a_get_gives_and_changes_nothing(self):
         own, user = self.order("r", {"users": 5}), "/users/first@r.test"

@@ -22,8 +22,9 @@ static enum err path_bind(const struct api_request *r, struct verb_binding *b)
 {
     struct slice path = r->path;
     for (struct slice pattern = r->route->path; pattern.n > 0;) {
-        const struct verb_param *p = api_route_placeholder(r->route, piece_cut(&pattern, '/'));
-        const struct slice segment = piece_cut(&path, '/');
+        struct slice wanted;
+        const struct slice segment = api_route_segment_cut(r->route, &pattern, &path, &wanted);
+        const struct verb_param *p = api_route_placeholder(r->route, wanted);
         SCOPED_BUF(value, HTTP_HEAD_BYTES_MAX);
         if (p == NULL) {
             continue;

@@ -100,12 +100,24 @@ static enum err routes_of_verb(struct api_routes *all, const struct verb_def *de
     return OK;
 }
 
+static bool may_take_rest(const struct api_routes *all, const struct api_route *r)
+{
+    for (const struct api_route *other = all->list; other < all->list + all->n; other++) {
+        if (other->path.n > r->path.n && other->path.p[r->path.n] == '/' &&
+            slice_eq(slice_sub(other->path, 0, r->path.n), r->path)) {
+            return false;
+        }
+    }
+    return r->path.p[r->path.n - 1] == '}';
+}
+
 enum err api_routes_add(struct api_routes *all, const struct verb_def *const *table, struct buf *why)
 {
     for (; *table != NULL; table++) {
         TRY(routes_of_verb(all, *table, why));
     }
     for (struct api_route *r = all->list; r < all->list + all->n; r++) {
+        r->takes_rest = may_take_rest(all, r);
         const struct api_route *get = api_routes_find(all, slice_str("GET"), r->path);
         if (api_route_is(r, "PUT") && get != NULL) {
             r->shown = get->def->fields;
@@ -116,6 +128,18 @@ enum err api_routes_add(struct api_routes *all, const struct verb_def *const *ta
 
 /* --- finding --- */
 
+struct slice api_route_segment_cut(const struct api_route *r, struct slice *io_pattern, struct slice *io_path,
+                                   struct slice *out_wanted)
+{
+    const struct slice rest = *io_path;
+    *out_wanted = piece_cut(io_pattern, '/');
+    if (io_pattern->n > 0 || !r->takes_rest) {
+        return piece_cut(io_path, '/');
+    }
+    *io_path = slice_str("");
+    return rest;
+}
+
 /* 0: the path is not the route's. Else it is the higher, the earlier the route has fixed segments. */
 static uint64_t path_rank(const struct api_route *r, struct slice path)
 {
@@ -124,8 +148,8 @@ static uint64_t path_rank(const struct api_route *r, struct slice path)
         return 0;
     }
     for (struct slice pattern = r->path; pattern.n > 0;) {
-        const struct slice wanted = piece_cut(&pattern, '/');
-        const struct slice given = piece_cut(&path, '/');
+        struct slice wanted;
+        const struct slice given = api_route_segment_cut(r, &pattern, &path, &wanted);
         if (is_placeholder(wanted) && given.n > 0) {
             rank = 2 * rank;
         } else if (slice_eq(wanted, given)) {

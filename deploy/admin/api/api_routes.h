@@ -13,6 +13,9 @@ struct api_route {
     struct slice path;  /* with its placeholders */
     bool second_method; /* of its path: the PATCH of "PUT|PATCH" */
     bool second_path;   /* of its verb */
+    /* The last placeholder takes the rest of the path, because some gateways decode %2F. This is false if other routes
+     * continue this one's path. */
+    bool takes_rest;
 
     const struct verb_cell *shown; /* of a PUT: the fields that the GET of its path gives; may be NULL */
 };
@@ -24,6 +27,9 @@ struct api_routes {
 
 /* Adds the routes of a table that ends with NULL. ERR_INVAL with the reason: a descriptor is wrong. */
 MUST_CHECK enum err api_routes_add(struct api_routes *all, const struct verb_def *const *table, struct buf *why);
+/* Removes the next segment from both the route's pattern and a request's path, and returns that of the path. */
+struct slice api_route_segment_cut(const struct api_route *r, struct slice *io_pattern, struct slice *io_path,
+                                   struct slice *out_wanted);
 /* A fixed segment goes before a placeholder. NULL: there is none. */
 const struct api_route *api_routes_find(const struct api_routes *all, struct slice method, struct slice path);
 /* Appends the value of an Allow field, which is empty if no route has the path. */
