@@ -21,6 +21,12 @@ const SWITCHES = {
     for (const role of ['api', 'storage']) assert.equal(setting(s, component(s, role), 'api.url'), `https://${rule.host}`);
     assert.deepEqual(['api.trusted_proxies', 'api.threads'].map((key) => setting(s, component(s, 'api'), key)), ['10.0.6.0/24', '8']);
   }],
+  httpRoute: [{ api: { httpRoute: { enabled: true, host: 'console.example.test', parentRefs: [{ name: 'public', sectionName: 'https' }] } } }, (s) => {
+    const [route] = kind(s, 'HTTPRoute');
+    const [backend] = route.spec.rules[0].backendRefs;
+    assert.ok(named(s, `Service/${backend.name}`).spec.ports.some((p) => p.port === backend.port));
+    for (const role of ['api', 'storage']) assert.equal(setting(s, component(s, role), 'api.url'), `https://${route.spec.hostnames[0]}`);
+  }],
   autoconfig: [{ autoconfig: { enabled: true } }, (s) => {
     assert.deepEqual(['mx', 'mail'].map((service) => named(s, `Service/pillarbox-${service}`).spec.ports.some((p) => p.port === 443)), [false, true]);
   }],
@@ -76,12 +82,13 @@ const SWITCHES = {
     assert.match(named(s, 'ConfigMap/pillarbox-resolver').data['unbound.conf'], /forward-addr: 192.0.2.53/);
   }],
 };
-const everything = Object.assign({}, ...Object.values(SWITCHES).map(([values]) => values));
+const everything = Object.assign({}, ...Object.values(SWITCHES).map(([values]) => values), { api: { ...SWITCHES.ingress[0].api, ...SWITCHES.httpRoute[0].api } });
 
 const REFUSED = [{ hostnme: 'x' }, { hostname: 'two words' }, { storage: { replica: 3 } }, { storage: { replicas: 0 } }, { storage: { replicas: 1025 } },
   { storage: { size: '100' } }, { storage: { config: { cluster: { level_max: 8 } } } }, { acme: { enabled: true } }, { proxy: { enabled: true } },
   { mx: { enabled: 'yes' } }, { lmtp: { networks: ['10.0.0.0/33'] } }, { rspamd: { enabled: 'yes' } }, { frontend: { replicas: 20 } },
-  { image: { tag: 1.0 } }, { api: { url: 'console.example.test' } }, { api: { ingress: { enabled: true } } }];
+  { image: { tag: 1.0 } }, { api: { url: 'console.example.test' } }, { api: { ingress: { enabled: true } } },
+  { api: { httpRoute: { enabled: true, host: 'console.example.test' } } }];
 
 // Pods start only when the Secrets that they mount are there: the chart or cert-manager makes each.
 function secretsAreMade(set) {

@@ -14,7 +14,11 @@ export function loadModules(folder) {
   return { yaml: require('yaml'), tsc, require, folder: path.resolve(folder) };
 }
 
-const PACKAGES = { 'cert-manager.io/v1': '@kubernetes-models/cert-manager', 'monitoring.coreos.com/v1': '@kubernetes-models/prometheus-operator' };
+const PACKAGES = {
+  'cert-manager.io/v1': '@kubernetes-models/cert-manager',
+  'gateway.networking.k8s.io/v1': '@kubernetes-models/gateway-api',
+  'monitoring.coreos.com/v1': '@kubernetes-models/prometheus-operator',
+};
 const modelOf = (doc) => `${PACKAGES[doc.apiVersion] ?? 'kubernetes-models'}/${doc.apiVersion}/${doc.kind}`;
 const nameOf = (entry) => `${entry.file}: ${entry.doc.kind}/${entry.doc.metadata?.name}`;
 

@@ -199,7 +199,7 @@ api:
   replicas: 2
   # If true, the API uses the operator's certificate, and can also change nodes and shards. Leave this off if customers can reach the API.
   operatorRights: false
-  # The console's public URL, such as https://console.example.org. Links sent by mail need it. If empty, the address of the Ingress is used.
+  # The console's public URL, such as https://console.example.org. Links sent by mail need it. If empty, the address of the Ingress or the HTTPRoute is used.
   url: ""
   ingress:
     enabled: false
@@ -210,7 +210,15 @@ api:
     # The Secret that holds the certificate for the Ingress. If empty, the Ingress controller uses its own certificate.
     tlsSecretName: ""
     annotations: {}
-  # The networks from which the Ingress controller connects. If they are not listed, the login limits treat all clients as one client.
+  # Publishes the API through a Gateway, whose listener must terminate TLS.
+  httpRoute:
+    enabled: false
+    # Host name of the HTTPRoute, such as console.example.org.
+    host: ""
+    # The Gateway and its HTTPS listener, such as [{name: public, namespace: gateways, sectionName: https}].
+    parentRefs: []
+    annotations: {}
+  # The networks from which the Ingress controller or the Gateway connects. If they are not listed, the login limits treat all clients as one client.
   trustedProxies: []
   resources:
     requests:

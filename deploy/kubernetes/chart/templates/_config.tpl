@@ -69,7 +69,9 @@
 {{- define "pillarbox.publicApiUrl" -}}
 {{- if not (.Values.rehearsal).enabled -}}
 {{- $ingress := ternary (print "https://" .Values.api.ingress.host) "" .Values.api.ingress.enabled -}}
-{{- .Values.api.url | default (get .Values.api.config "api.url") | default $ingress -}}
+{{- $route := "" -}}
+{{- if (.Values.api.httpRoute).enabled }}{{ $route = print "https://" .Values.api.httpRoute.host }}{{ end -}}
+{{- .Values.api.url | default (get .Values.api.config "api.url") | default $ingress | default $route -}}
 {{- end -}}
 {{- end }}
 

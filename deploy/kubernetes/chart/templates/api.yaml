@@ -128,6 +128,27 @@ spec:
                   name: api
 {{- end }}
 {{- end }}
+{{- with .Values.api.httpRoute }}
+{{- if and .enabled (not ($.Values.rehearsal).enabled) }}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata:
+  {{- include "pillarbox.metadata" (list $ "api") | nindent 2 }}
+  {{- with .annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  parentRefs:
+    {{- toYaml .parentRefs | nindent 4 }}
+  hostnames: [{{ .host | quote }}]
+  rules:
+    - backendRefs:
+        - name: {{ $name }}-api
+          port: 80
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- include "pillarbox.withSettings" (list . "api" (include "pillarbox.api" .)) }}
