@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "frontend/net/client_files.h"
 #include "frontend/net/net_metrics.h"
 #include "frontend/net/peer.h"
 #include "frontend/net/server_internal.h"
@@ -14,6 +15,20 @@
 
 #define RETRY_MS 100
 #define OPERATORS_MAX 64
+
+static bool out_of_resources(int error)
+{
+    return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
+}
+
+static void log_rarely(struct server *s, uint64_t now_ms, int error)
+{
+    if (!net_log_due(&s->accept_logged_ms, now_ms)) {
+        return;
+    }
+    log_error("net.accept", "connections cannot be accepted", LOG_I64("errno", error), LOG_STR("text", strerror(error)),
+              LOG_STR("remedy", out_of_resources(error) ? "raise the limit of open files or of memory" : ""));
+}
 
 /* --- limits --- */
 
@@ -68,13 +83,27 @@ static void limit_reached(const struct server *s)
     }
 }
 
+static enum err file_and_peer_enter(struct server *s, const struct sockaddr_storage *peer)
+{
+    if (!client_files_take(CLIENT_FILE_CONNECTION)) {
+        outage_note(OUTAGE_FILES);
+        log_rarely(s, clock_mono_ms(clock_system()), EMFILE);
+        return ERR_LIMIT;
+    }
+    enum err e = peer_enter(s, peer);
+    if (e != OK) {
+        client_files_release();
+    }
+    return e;
+}
+
 static enum err place_take_limited(struct server *s, const struct sockaddr_storage *peer)
 {
     if (place_take(&s->limited, s->cfg.connections_max) != OK) {
         limit_reached(s);
         return ERR_LIMIT;
     }
-    enum err e = peer_enter(s, peer);
+    enum err e = file_and_peer_enter(s, peer);
     if (e != OK) {
         (void)__atomic_sub_fetch(&s->limited, 1, __ATOMIC_RELAXED);
     }
@@ -99,6 +128,7 @@ void server_accept_released(void *owner, const struct conn_env *env, const struc
         (void)__atomic_sub_fetch(&s->operators, 1, __ATOMIC_RELAXED);
     } else {
         peer_leave(s, peer);
+        client_files_release();
         (void)__atomic_sub_fetch(&s->limited, 1, __ATOMIC_RELAXED);
     }
     (void)__atomic_sub_fetch(&s->connections, 1, __ATOMIC_RELEASE);
@@ -111,20 +141,6 @@ static void accept_refuse(const struct server_listener *listener, int fd)
 }
 
 /* --- accepting --- */
-
-static bool out_of_resources(int error)
-{
-    return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
-}
-
-static void log_rarely(struct server *s, uint64_t now_ms, int error)
-{
-    if (!net_log_due(&s->accept_logged_ms, now_ms)) {
-        return;
-    }
-    log_error("net.accept", "connections cannot be accepted", LOG_I64("errno", error), LOG_STR("text", strerror(error)),
-              LOG_STR("remedy", out_of_resources(error) ? "raise the limit of open files or of memory" : ""));
-}
 
 /* Stops all of this loop's listeners for a moment: trying at once would only burn the processor. */
 static void accept_failed(struct server_loop *sl, int error)

@@ -4,6 +4,7 @@ its limits, and another user does not wait."""
 # Covers: frontend/net frontend/limits frontend/auth
 
 import base64
+import contextlib
 import resource
 import socket
 import struct
@@ -15,6 +16,7 @@ import mail
 import pillarbox
 import timing
 from polling import DEADLINE_S, eventually
+from wire import Smtp
 
 MIB = hostile.MIB
 CONNECTIONS = 10000
@@ -107,6 +109,37 @@ class FewFiles(case.ServerCase):
         self.server.await_log("frontend.files")
         for s in socks:
             s.close()
+
+    def test_spool_files_count_against_the_limit_of_open_files(self):
+        room, pid = self.files - 512, self.server.processes[-1].pid
+        idle = hostile.files(pid)
+        body = mail.made(1, 200_000, "large")
+
+        def begin():
+            c = Smtp.greeted(self.server.ports["smtp"])
+            self.addCleanup(c.close)
+            c.send(f"MAIL FROM:<s@outside.test>\r\nRCPT TO:<{self.address('alice')}>\r\nDATA\r\n")
+            self.assertEqual([c.reply()[0] for _ in range(3)], [250, 250, 354])
+            return c
+
+        def is_greeted():
+            with hostile.dial(self.server.ports["imap"]) as s:
+                return s.recv(200).startswith(b"* OK")
+        senders = [begin() for _ in range(60)]
+        with contextlib.ExitStack() as others:
+            for _ in range(room - len(senders) - 10):
+                others.enter_context(hostile.dial(self.server.ports["imap"])).recv(200)
+            for c in senders:
+                c.send(body)
+            eventually(lambda: "spool.failed" in self.server.logs(), "a spool file to be refused")
+            self.assertFalse(is_greeted())
+            self.assertLess(hostile.files(pid), idle + room + 50)
+            self.assertEqual(self.server.get("/readyz")[0], 200)
+            self.assertEqual({c.ask(b".\r\n")[0] for c in senders} - {250}, {452})
+        eventually(is_greeted, "the descriptors to be free again")
+        self.assertEqual(begin().ask(body + b".\r\n")[0], 250)
+        self.doCleanups()
+        eventually(lambda: hostile.files(pid) < idle + 20, "the connections to be closed")
 
 
 class Commands(hostile.HostileCase):

@@ -29,6 +29,7 @@
 #include "frontend/imap/imap_capability.h"
 #include "proto/base/networks.h"
 #include "frontend/managesieve/managesieve.h"
+#include "frontend/net/client_files.h"
 #include "frontend/net/server.h"
 #include "frontend/pop3/pop3.h"
 #include "frontend/proxy/proxy.h"
@@ -47,7 +48,7 @@
 #define LISTENERS_MAX 64
 #define TEXT_BYTES_MAX 8192
 #define KEY_BYTES_MAX 32
-#define FILES_RESERVED 512 /* listeners of all loops, storage, logs, operators' connections */
+#define FILES_RESERVED 512 /* listeners of all loops, storage, logs, operators' connections, extra spool files */
 
 /* The role, as far as it decides what is started. Storage refuses the last two what they leave out. */
 enum frontend_kind { FRONTEND_WHOLE, FRONTEND_RELAY, FRONTEND_MX };
@@ -470,18 +471,22 @@ static enum err logins_open(struct frontend *f, struct buf *why)
     return auth_open(&ac, &f->auth, why);
 }
 
-/* Limits connections to the number of open files that we may have: a client over the limit is refused, but without
- * a free file it would hang. */
+/* Returns the number of open files that clients' connections and spool files may take together. A client over this
+ * limit is refused, whereas it would hang if the process had no free descriptor. */
+static uint64_t client_files_room(const struct config *c)
+{
+    const uint64_t files = files_limit_raise();
+    return (files > 2 * FILES_RESERVED ? files - FILES_RESERVED : files / 2) - sending_connections_max(c);
+}
+
 static unsigned connections_max(const struct config *c)
 {
-    uint64_t files = files_limit_raise();
-    uint64_t room = files > 2 * FILES_RESERVED ? files - FILES_RESERVED : files / 2;
-    room -= sending_connections_max(c);
+    const uint64_t room = client_files_room(c);
     if (c->connections_max <= room) {
         return (unsigned)c->connections_max;
     }
     log_warn("frontend.files", "the limit of open files allows fewer connections than frontend.connections_max",
-             LOG_U64("files", files), LOG_U64("connections", room),
+             LOG_U64("files", files_limit_raise()), LOG_U64("connections", room),
              LOG_STR("remedy", "raise the hard limit of open files (LimitNOFILE=, ulimit -Hn)"));
     return (unsigned)room;
 }
@@ -623,6 +628,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     f->scripts.dmarc = incoming_local_dmarc(f->config, &f->incoming);
     enum io_backend io;
     TRY(listeners_io_backend(f->config, &io, why));
+    client_files_limit_set(client_files_room(f->config));
     TRY(jobs_start(f, io, why));
     TRY(server_up(f, io, why));
     certificates_acme_begin(f->certificates);

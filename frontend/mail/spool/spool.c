@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "frontend/net/client_files.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
@@ -74,6 +75,7 @@ void spool_fini(struct spool *s)
 {
     if (s->fd >= 0) {
         close(s->fd);
+        client_files_release();
         place_release(s->place, s->file_bytes);
     }
     buf_fini(&s->memory);
@@ -90,14 +92,24 @@ static enum err failure_log(const struct spool *s, int number)
     return ERR_HERE(ERR_IO);
 }
 
+static enum err file_begin(struct spool *s)
+{
+    if (!client_files_take(CLIENT_FILE_SPOOL)) {
+        outage_note(OUTAGE_FILES);
+        return failure_log(s, EMFILE);
+    }
+    s->fd = file_open(s->place->folder);
+    if (s->fd < 0) {
+        const int number = errno;
+        client_files_release();
+        outage_note(OUTAGE_SPOOL);
+        return failure_log(s, number);
+    }
+    return OK;
+}
+
 static enum err file_append(struct spool *s, struct slice bytes)
 {
-    if (s->fd < 0) {
-        s->fd = file_open(s->place->folder);
-    }
-    if (s->fd < 0) {
-        return failure_log(s, errno);
-    }
     for (size_t done = 0; done < bytes.n;) {
         ssize_t n = pwrite(s->fd, bytes.p + done, bytes.n - done, (off_t)(s->file_bytes + done));
         if (n < 0) {
@@ -110,6 +122,9 @@ static enum err file_append(struct spool *s, struct slice bytes)
 
 static enum err memory_to_file(struct spool *s)
 {
+    if (s->fd < 0) {
+        TRY(file_begin(s));
+    }
     enum err e = ERR_FULL;
     enum outage_cause cause = OUTAGE_SPOOL_SIZE;
     if (place_charge(s->place, s->memory.len)) {

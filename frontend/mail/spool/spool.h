@@ -29,7 +29,7 @@ struct spool {
 
 void spool_init(struct spool *s, struct spool_place *place);
 void spool_fini(struct spool *s);
-/* ERR_FULL: the place or its disk has no room. ERR_IO, ERR_NOMEM. */
+/* ERR_FULL: the place or its disk has no room, or the limit of open files is reached. ERR_IO, ERR_NOMEM. */
 MUST_CHECK enum err spool_write(struct spool *s, struct slice bytes);
 uint64_t spool_bytes(const struct spool *s);
 /* Some bytes from the offset on, and none at the end. They lie in the spool, or in `scratch`, whose limit says how many
