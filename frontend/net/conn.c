@@ -151,7 +151,10 @@ static void conn_free(struct conn *c)
     }
     list_remove(&c->node);
     metric_add(&net_metric_connections, -1);
-    c->env->released(c->env->owner, c->env, conn_peer_counted(c));
+    if (!c->displaced) {
+        c->env->vacated(c->env->owner, c->env, conn_peer_counted(c));
+    }
+    c->env->released(c->env->owner);
     mem_free(c);
 }
 

@@ -28,16 +28,19 @@ struct conn_env {
     bool implicit_tls;
     bool legacy_tls;
     bool operators;      /* outside the limits */
+    bool displaces;      /* At a limit, a new connection takes the place of one that waits for its client. */
     const char *refusal; /* the line for a client over a limit; NULL: none */
     uint64_t proxy_ms;   /* a PROXY header comes first, within this time; 0: none does */
     uint64_t handshake_ms;
     uint64_t write_stall_ms;
     size_t out_bytes_high;
     struct conn_budget *budget; /* NULL: none */
-    /* The owner counts connections by their peers; a peer of NULL is one whose PROXY header has not come. Both run on
-     * the loop's thread. moved fails as conn_set_peer does. released: the connection is gone. */
+    /* The owner counts connections by their peers; a peer of NULL is one whose PROXY header has not come. These run on
+     * the loop's thread. moved fails as conn_set_peer does. vacated: the connection no longer counts for the limits.
+     * released comes after vacated, when the connection is gone. */
     enum err (*moved)(void *owner, const struct sockaddr_storage *from, const struct sockaddr_storage *to);
-    void (*released)(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer);
+    void (*vacated)(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer);
+    void (*released)(void *owner);
     void *owner;
 };
 
@@ -89,6 +92,7 @@ struct conn {
     bool crowded : 1;        /* other commands need its fiber: the wait ends now */
     bool was_spliced : 1;    /* another server has served it */
     bool client_awaited : 1; /* it counts in the budget because it waits for its client */
+    bool displaced : 1;      /* another connection has its place, and env->vacated was called */
     bool wants_gone : 1;     /* proto->gone is wanted */
 
     struct fiber *fiber;
@@ -135,6 +139,10 @@ void conn_wake(struct conn *c, unsigned reasons);
 void conn_turn_soon(struct conn *c);
 /* The connection is broken: nothing more can be exchanged. */
 void conn_abort(struct conn *c);
+/* Whether only the client can make the connection go on, so that closing it interrupts no work of the server. */
+bool conn_awaits_client(const struct conn *c);
+/* Aborts the connection, and frees its place at once. */
+void conn_displace(struct conn *c);
 
 /* conn_peer.c */
 /* The peer as conn_env's callbacks take it. */

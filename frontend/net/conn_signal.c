@@ -27,6 +27,22 @@ void conn_abort(struct conn *c)
     conn_turn_soon(c);
 }
 
+bool conn_awaits_client(const struct conn *c)
+{
+    if (c->fiber != NULL) {
+        return (c->waiting & (CONN_WAIT_INPUT | CONN_WAIT_OUTPUT)) != 0;
+    }
+    return c->state != CONN_OPEN || !c->fresh;
+}
+
+void conn_displace(struct conn *c)
+{
+    c->displaced = true;
+    c->env->vacated(c->env->owner, c->env, conn_peer_counted(c));
+    metric_inc(&net_metric_evicted);
+    conn_abort(c);
+}
+
 void conn_drain(struct conn *c)
 {
     if (!c->draining) {

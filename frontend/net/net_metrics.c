@@ -15,7 +15,8 @@ DEFINE(net_metric_refused, METRIC_TYPE_COUNTER, "pillarbox_connections_refused_t
        "Number of client connections refused because a limit was reached.", NULL);
 DEFINE(
     net_metric_evicted, METRIC_TYPE_COUNTER, "pillarbox_connections_evicted_total",
-    "Number of client connections closed because the client stopped reading, or was the slowest when memory was low.",
+    "Number of client connections closed because the client stopped reading, was the slowest when memory was low, or "
+    "had been idle longest when an HTTP listener was full.",
     NULL);
 DEFINE(net_metric_buffer_bytes, METRIC_TYPE_GAUGE, "pillarbox_connection_buffer_bytes",
        "Memory used by connections for downloads, uploads and output that is waiting to be sent.", NULL);

@@ -76,11 +76,13 @@ static enum err listener_init(struct server *s, struct server_listener *l, const
         .implicit_tls = cfg->implicit_tls,
         .legacy_tls = cfg->legacy_tls,
         .operators = cfg->operators,
+        .displaces = cfg->displaces || cfg->operators,
         .proxy_ms = cfg->proxied ? s->cfg.proxy_ms : 0,
         .handshake_ms = s->cfg.handshake_ms,
         .write_stall_ms = s->cfg.write_stall_ms,
         .out_bytes_high = s->cfg.out_bytes_high,
         .moved = server_accept_moved,
+        .vacated = server_accept_vacated,
         .released = server_accept_released,
         .owner = s,
     };
@@ -120,6 +122,7 @@ static enum err loop_init(struct server *s, unsigned index, struct buf *why)
     struct server_loop *sl = &s->loops[index];
     sl->server = s;
     list_init(&sl->conns);
+    list_init(&sl->displaceable);
     loop_timer_init(&sl->retry, server_accept_retry);
     sl->task_start.fn = server_accept_start;
     sl->task_drain.fn = server_accept_drain;

@@ -20,6 +20,7 @@ struct listener_config {
     bool legacy_tls;         /* TLS from 1.0 on, with old ciphers: for a port that takes the same in clear */
     const char *refusal;     /* e.g. "* BYE too many connections\r\n", sent to connections over a limit; may be NULL */
     bool operators;          /* not counted by the limits, so that operators reach a flooded server */
+    bool displaces;          /* At a limit, the longest idle connection is closed instead. `operators` implies this. */
     bool proxied;            /* for balancers only, which begin each connection with a PROXY header */
     bool optional;           /* an address that cannot be bound is left out, with a warning */
 };

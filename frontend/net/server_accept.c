@@ -15,6 +15,7 @@
 
 #define RETRY_MS 100
 #define OPERATORS_MAX 64
+#define OPERATORS_LOOP_MIN 4 /* A loop can close only its own connections, so it may always have this many. */
 
 static bool out_of_resources(int error)
 {
@@ -110,18 +111,91 @@ static enum err place_take_limited(struct server *s, const struct sockaddr_stora
     return e;
 }
 
-static enum err accept_enter(struct server *s, const struct conn_env *env, const struct sockaddr_storage *peer)
+/* --- making room, so that idle connections cannot keep health checks out --- */
+
+/* Returns whichever of the two can be displaced and has been idle longer. `idlest` may be NULL. */
+static struct conn *idler_of(struct conn *idlest, struct conn *c)
 {
+    if (c->displaced || !conn_awaits_client(c) || (idlest != NULL && idlest->active_ms <= c->active_ms)) {
+        return idlest;
+    }
+    return c;
+}
+
+/* ERR_LIMIT: the server is working for all of this loop's operators. */
+static enum err operators_make_room(struct server_loop *sl)
+{
+    struct conn *idlest = NULL;
+    unsigned own = 0;
+    if (__atomic_load_n(&sl->server->operators, __ATOMIC_RELAXED) < OPERATORS_MAX) {
+        return OK;
+    }
+    LIST_FOREACH_SAFE (n, &sl->displaceable) {
+        struct conn *c = LIST_ENTRY(n, struct conn, node);
+        if (c->env->operators && !c->displaced) {
+            own++;
+            idlest = idler_of(idlest, c);
+        }
+    }
+    if (own < OPERATORS_LOOP_MIN) {
+        return OK;
+    }
+    if (idlest == NULL) {
+        return ERR_LIMIT;
+    }
+    conn_displace(idlest);
+    return OK;
+}
+
+static bool counts_for_peer(const struct conn *c, const struct sockaddr_storage *peer)
+{
+    const struct sockaddr_storage *own = conn_peer_counted(c);
+    return own == NULL || peer == NULL ? own == peer : ip_limit_same(own, peer);
+}
+
+/* If the peer is at its own limit, only one of its own connections can make room. */
+static void clients_make_room(struct server_loop *sl, const struct sockaddr_storage *peer)
+{
+    struct server *s = sl->server;
+    struct conn *idlest = NULL;
+    const bool peer_fits = peer_enter(s, peer) == OK;
+    if (peer_fits) {
+        peer_leave(s, peer);
+    }
+    if (peer_fits &&
+        (s->cfg.connections_max == 0 || __atomic_load_n(&s->limited, __ATOMIC_RELAXED) < s->cfg.connections_max)) {
+        return;
+    }
+    LIST_FOREACH_SAFE (n, &sl->displaceable) {
+        struct conn *c = LIST_ENTRY(n, struct conn, node);
+        if (!c->env->operators && (peer_fits || counts_for_peer(c, peer))) {
+            idlest = idler_of(idlest, c);
+        }
+    }
+    if (idlest != NULL) {
+        conn_displace(idlest);
+    }
+}
+
+/* --- entering and leaving --- */
+
+static enum err accept_enter(struct server_loop *sl, const struct conn_env *env, const struct sockaddr_storage *peer)
+{
+    struct server *s = sl->server;
     if (env->operators) {
-        TRY(place_take(&s->operators, OPERATORS_MAX));
+        TRY(operators_make_room(sl));
+        (void)__atomic_add_fetch(&s->operators, 1, __ATOMIC_RELAXED);
     } else {
+        if (env->displaces) {
+            clients_make_room(sl, peer);
+        }
         TRY(place_take_limited(s, peer));
     }
     (void)__atomic_add_fetch(&s->connections, 1, __ATOMIC_RELAXED);
     return OK;
 }
 
-void server_accept_released(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer)
+void server_accept_vacated(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer)
 {
     struct server *s = owner;
     if (env->operators) {
@@ -131,6 +205,11 @@ void server_accept_released(void *owner, const struct conn_env *env, const struc
         client_files_release();
         (void)__atomic_sub_fetch(&s->limited, 1, __ATOMIC_RELAXED);
     }
+}
+
+void server_accept_released(void *owner)
+{
+    struct server *s = owner;
     (void)__atomic_sub_fetch(&s->connections, 1, __ATOMIC_RELEASE);
 }
 
@@ -175,13 +254,14 @@ static void accept_admit(struct server_socket *ss, int fd, const struct sockaddr
     struct server_loop *sl = ss->owner;
     const struct conn_env *env = &ss->listener->env;
     const struct sockaddr_storage *counted = env->proxy_ms != 0 ? NULL : peer;
-    if (accept_enter(sl->server, env, counted) != OK) {
+    if (accept_enter(sl, env, counted) != OK) {
         accept_refuse(ss->listener, fd);
         return;
     }
-    if (conn_new(sl->loop, env, fd, peer, &sl->conns) != OK) {
+    if (conn_new(sl->loop, env, fd, peer, env->displaces ? &sl->displaceable : &sl->conns) != OK) {
         outage_note(OUTAGE_FILES);
-        server_accept_released(sl->server, env, counted);
+        server_accept_vacated(sl->server, env, counted);
+        server_accept_released(sl->server);
         accept_refuse(ss->listener, fd);
     }
 }
@@ -257,6 +337,16 @@ static void take_queued(struct server_socket *ss)
     }
 }
 
+static void conns_signal(struct server_loop *sl, void (*send_to)(struct conn *c))
+{
+    LIST_FOREACH_SAFE (n, &sl->conns) {
+        send_to(LIST_ENTRY(n, struct conn, node));
+    }
+    LIST_FOREACH_SAFE (n, &sl->displaceable) {
+        send_to(LIST_ENTRY(n, struct conn, node));
+    }
+}
+
 void server_accept_drain(struct loop *l, struct loop_task *t)
 {
     struct server_loop *sl = LIST_ENTRY(t, struct server_loop, task_drain);
@@ -269,17 +359,12 @@ void server_accept_drain(struct loop *l, struct loop_task *t)
             io_close(l->io, ss->sock);
         }
     }
-    LIST_FOREACH_SAFE (n, &sl->conns) {
-        conn_drain(LIST_ENTRY(n, struct conn, node));
-    }
+    conns_signal(sl, conn_drain);
     (void)__atomic_sub_fetch(&sl->server->accepting, 1, __ATOMIC_RELEASE);
 }
 
 void server_accept_force(struct loop *l, struct loop_task *t)
 {
     (void)l;
-    struct server_loop *sl = LIST_ENTRY(t, struct server_loop, task_force);
-    LIST_FOREACH_SAFE (n, &sl->conns) {
-        conn_force(LIST_ENTRY(n, struct conn, node));
-    }
+    conns_signal(LIST_ENTRY(t, struct server_loop, task_force), conn_force);
 }

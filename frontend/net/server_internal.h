@@ -41,8 +41,9 @@ struct server_loop {
     bool started;
     struct server_socket *sockets;
     unsigned n_sockets;
-    struct list conns;
-    struct loop_timer retry; /* accepting again after EMFILE */
+    struct list conns;        /* The connections that are not in `displaceable`. */
+    struct list displaceable; /* The connections whose conn_env has `displaces`, oldest first. */
+    struct loop_timer retry;  /* accepting again after EMFILE */
     struct loop_task task_start;
     struct loop_task task_drain;
     struct loop_task task_force;
@@ -82,4 +83,5 @@ void server_accept_force(struct loop *l, struct loop_task *t);
 void server_accept_retry(struct loop *l, struct loop_timer *t);
 MUST_CHECK enum err server_accept_moved(void *owner, const struct sockaddr_storage *from,
                                         const struct sockaddr_storage *to);
-void server_accept_released(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer);
+void server_accept_vacated(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer);
+void server_accept_released(void *owner);

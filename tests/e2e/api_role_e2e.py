@@ -42,6 +42,24 @@ class Life(unittest.TestCase):
             self.assertIn(words, r.stderr)
             self.assertIsNone(pillarbox.DEFECT.search(r.stderr))
 
+    def test_idle_connections_do_not_keep_health_checks_out(self):
+        storage_port = ports.block()[0]
+        server = pillarbox.Server({"storage.admin": f"127.0.0.1:{storage_port}"}, split=True).start()
+        self.addCleanup(server.stop)
+        a = api.Api(server, {"api.connections_max": 20}).start()
+        sources = [f"127.0.0.{n}" for n in range(1, 6)]
+        # The API's listener is first filled by the checker's own address, and then by other addresses.
+        for port, flood in ((server.ports["admin"], sources), (storage_port, sources), (a.admin_port, sources),
+                            (a.port, sources[:1] * 5), (a.port, sources[1:] * 2)):
+            for source in flood:
+                for _ in range(30):
+                    self.addCleanup(socket.create_connection(("127.0.0.1", port), source_address=(source, 0)).close)
+            with urllib.request.urlopen(f"http://127.0.0.1:{port}/readyz", timeout=60) as answer:
+                self.assertEqual(answer.status, 200)
+            metrics = urllib.request.urlopen(f"http://127.0.0.1:{a.admin_port if port == a.port else port}/metrics", timeout=60)
+            with metrics:
+                self.assertRegex(metrics.read().decode(), r"(?m)^pillarbox_connections_evicted_total [1-9]")
+
     def test_a_local_socket_has_the_rights_of_an_api_certificate(self):
         own = os.path.join(self.server.folder, "api-socket")
         self.server.settings["storage.api_socket"] = own

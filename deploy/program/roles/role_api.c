@@ -143,7 +143,8 @@ static enum err api_listeners_make(struct api_role *r, struct buf *why)
 {
     const struct config *c = r->config;
     const struct listener_config admin = {.proto = &admin_server.proto, .user = &r->admin, .operators = true};
-    struct listener_config kind = {.proto = &api_server.proto, .user = r->api, .refusal = HTTP_SERVER_REFUSAL};
+    struct listener_config kind = {
+        .proto = &api_server.proto, .user = r->api, .refusal = HTTP_SERVER_REFUSAL, .displaces = true};
     TRY(api_listeners_add(r, "api.listen", c->api_listen, kind, why));
     kind.proxied = true;
     TRY(api_listeners_add(r, "api.proxy_listen", c->api_proxy_listen, kind, why));

@@ -45,7 +45,6 @@
 #define READERS_A_CPU 4
 #define READERS_MIN 16
 #define READERS_MAX 64 /* a container may have few of its machine's CPUs, and little memory */
-#define ADMIN_CONNECTIONS_MAX 64
 #define ADMIN_FIBERS_MAX 64
 #define ADMIN_TIMEOUT_MS 10000
 #define ADMIN_OUT_BYTES_HIGH (1024 * 1024)
@@ -339,11 +338,10 @@ static enum err admin_start(const struct config *c, struct storage_role *r, stru
     }
     TRY(loop_backend_decide(IO_BACKEND_EPOLL, &io, why));
     r->admin = (struct admin_config){.ready = role_storage_ready, .notes = role_storage_notes, .user = r};
-    struct listener_config listener = {.address = c->storage_admin, .proto = &admin_server.proto, .user = &r->admin};
+    struct listener_config listener = {
+        .address = c->storage_admin, .proto = &admin_server.proto, .user = &r->admin, .operators = true};
     struct server_config cfg = {.backend = io,
                                 .threads = 1,
-                                .connections_max = ADMIN_CONNECTIONS_MAX,
-                                .connections_per_ip_max = ADMIN_CONNECTIONS_MAX,
                                 .fibers_max = ADMIN_FIBERS_MAX,
                                 .handshake_ms = ADMIN_TIMEOUT_MS,
                                 .write_stall_ms = ADMIN_TIMEOUT_MS,
