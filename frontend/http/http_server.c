@@ -284,7 +284,9 @@ enum err http_server_input(struct conn *c, void *session)
     struct http_exchange *x = session;
     for (bool used = true; used;) {
         const enum err e = exchange_step(x, &used);
-        if (e != OK && x->status == 0) {
+        if (e == ERR_NOMEM && x->status == 0) {
+            TRY(exchange_refuse(x, 503, "The server is short of memory."));
+        } else if (e != OK && x->status == 0) {
             TRY(exchange_refuse(x, 500, "The server has failed."));
         }
         if (e != OK || x->closing || conn_gone(c)) {

@@ -33,8 +33,8 @@ struct http_exchange {
     bool closing;        /* the answer says that it is the last */
 };
 
-/* The callbacks run on a fiber, and may block. If one fails, or `serve` gives no answer, the client gets 500 and the
- * connection closes. */
+/* The callbacks run on a fiber, and may block. If one fails, or `serve` gives no answer, the client gets 500 (503 for
+ * ERR_NOMEM) and the connection closes. */
 struct http_server {
     struct conn_proto proto; /* HTTP_SERVER_PROTO; for the listener */
     /* The request is complete. It calls http_respond once. It treats HEAD as GET: the server leaves the body out. */

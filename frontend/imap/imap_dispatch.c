@@ -46,7 +46,7 @@ static void reply_error(struct imap_session *s, struct imap_command *cmd, enum e
         imap_bye(s, "[UNAVAILABLE] Temporarily unavailable, try again later", "unavailable");
         cmd->reply.silent = true;
     }
-    if (e == ERR_CORRUPT || strcmp(text.code, "SERVERBUG") == 0) {
+    if (e == ERR_CORRUPT || e == ERR_NOMEM || strcmp(text.code, "SERVERBUG") == 0) {
         log_error("imap.command", "an IMAP command failed", LOG_STR("command", cmd->descriptor->name),
                   LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
                   LOG_U64("conn", conn_id(s->conn)), LOG_ERR(e));

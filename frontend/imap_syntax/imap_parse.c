@@ -19,7 +19,7 @@ void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *ar
     c->limits = limits;
     c->reason = NULL;
     c->more = false;
-    c->over_limit = false;
+    c->code = NULL;
     c->depth = 0;
     c->enabled = 0;
     c->shared_prefix = NULL;
@@ -36,12 +36,17 @@ bool imap_parse_fail(struct imap_cursor *c, const char *reason)
 
 bool imap_parse_over_limit(struct imap_cursor *c, const char *reason)
 {
-    c->over_limit = true;
+    c->code = "LIMIT";
     return imap_parse_fail(c, reason);
 }
 
+/* A command that is too complex fills the arena. If an allocation fails long before that, the process lacks memory. */
 bool imap_parse_nomem(struct imap_cursor *c)
 {
+    if (c->reason == NULL && c->arena->used_bytes < c->arena->limit_bytes / 8) {
+        c->code = "UNAVAILABLE";
+        return imap_parse_fail(c, "Temporarily unavailable, try again later");
+    }
     return imap_parse_fail(c, "Command is too complex");
 }
 
@@ -357,7 +362,7 @@ static bool decode_name(struct imap_cursor *c, struct slice name, char **out)
     SCOPED_BUF(utf8, MAILBOX_BYTES_MAX);
     enum err e = name_to_utf8(c, name, &utf8);
     if (e != OK && e != ERR_INVAL) {
-        return imap_parse_nomem(c);
+        return e == ERR_LIMIT ? imap_parse_fail(c, "Mailbox name is too long") : imap_parse_nomem(c);
     }
     /* The grammar allows a wrongly encoded name, so the reply must be NO and not BAD: storage does not find the name.
      */

@@ -17,7 +17,7 @@ struct imap_cursor {
     const struct imap_limits *limits;
     const char *reason; /* of the failure, NULL before it */
     bool more;          /* the text ends within a literal that has not come yet: not an error of the client */
-    bool over_limit;    /* The failure is a limit of ours, so the reply is NO [LIMIT] instead of BAD. */
+    const char *code;   /* If the failure is no syntax error, the reply is NO with this response code. Else NULL. */
     uint32_t depth;     /* of nesting, now */
     unsigned enabled;   /* IMAP_ENABLED_* of the session; none after imap_cursor_init */
 

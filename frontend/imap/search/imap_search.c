@@ -66,8 +66,9 @@ bool imap_parse_search_charset(struct imap_cursor *c, struct imap_search *s)
         return imap_parse_nomem(c);
     }
     SCOPED_BUF(none, 16);
-    s->bad_charset = msg_charset_to_utf8(s->charset, slice_make("", 0), &none) != OK;
-    return true;
+    const enum err e = msg_charset_to_utf8(s->charset, slice_make("", 0), &none);
+    s->bad_charset = e != OK;
+    return e != ERR_NOMEM || imap_parse_nomem(c);
 }
 
 bool imap_parse_search(struct imap_cursor *c, struct imap_search *out)

@@ -61,12 +61,13 @@ static bool parse_text(struct imap_cursor *c, struct imap_search *s, ProtobufCBi
     }
     SCOPED_BUF(utf8, TEXT_BYTES_MAX);
     const char *charset = s->charset == NULL ? "utf-8" : s->charset;
-    if (!s->bad_charset && msg_charset_to_utf8(charset, raw, &utf8) != OK) {
-        return imap_parse_fail(c, "Invalid search string");
+    const enum err e = s->bad_charset ? OK : msg_charset_to_utf8(charset, raw, &utf8);
+    if (e != OK) {
+        return e == ERR_NOMEM ? imap_parse_nomem(c) : imap_parse_fail(c, "Invalid search string");
     }
     out->len = utf8.len;
     out->data = arena_dup(c->arena, buf_slice(&utf8).p, utf8.len);
-    return out->data != NULL || imap_parse_fail(c, "Invalid search string");
+    return out->data != NULL || imap_parse_nomem(c);
 }
 
 static bool key_plain(struct imap_cursor *c, struct imap_search *s, const struct key_row *row, Pb__SearchKey *key)

@@ -81,8 +81,8 @@ enum imap_parsed imap_command_parse(struct slice text, enum imap_state state, un
         return IMAP_PARSED_OK;
     }
     out->reply = (struct imap_reply){.status = IMAP_STATUS_BAD, .text = c.reason};
-    if (c.over_limit) {
-        out->reply = (struct imap_reply){.status = IMAP_STATUS_NO, .code = "LIMIT", .text = c.reason};
+    if (c.code != NULL) {
+        out->reply = (struct imap_reply){.status = IMAP_STATUS_NO, .code = c.code, .text = c.reason};
     }
     if (c.more) {
         return IMAP_PARSED_MORE;

@@ -32,6 +32,7 @@ struct imap_error imap_error_of(enum err e, enum imap_error_about about)
         return (struct imap_error){"HASCHILDREN", "Mailbox has children"};
     case ERR_EXPUNGED:
         return (struct imap_error){"EXPUNGEISSUED", "Some of the messages no longer exist"};
+    case ERR_NOMEM:
     case ERR_NOT_LEADER:
     case ERR_UNAVAILABLE:
     case ERR_BACKLOG:
@@ -74,7 +75,6 @@ struct imap_error imap_error_of(enum err e, enum imap_error_about about)
     case ERR_CORRUPT:
         return (struct imap_error){"CORRUPTION", "Stored data is damaged"};
     case OK:
-    case ERR_NOMEM:
     case ERR_IO:
     case ERR_PROTOCOL:
         return (struct imap_error){"SERVERBUG", "Internal error"};

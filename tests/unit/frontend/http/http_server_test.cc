@@ -163,6 +163,9 @@ err serve(struct http_exchange *x)
     if (path == "/fail") {
         return ERR_NOTFOUND;
     }
+    if (path == "/nomem") {
+        return ERR_NOMEM;
+    }
     if (path == "/mute") {
         return OK;
     }
@@ -267,6 +270,12 @@ TEST_F(HttpServer, nothing_is_served_after_a_failure)
         EXPECT_EQ(start == "GET bad" ? "400" : "500", answer(c).substr(0, 3));
         EXPECT_EQ("<eof>", answer(c));
     }
+}
+
+TEST_F(HttpServer, a_lack_of_memory_is_a_temporary_error)
+{
+    Client c = connect("GET /nomem HTTP/1.1\r\nHost: a\r\n\r\n");
+    EXPECT_EQ("503", answer(c).substr(0, 3));
 }
 
 TEST_F(HttpServer, a_field_cannot_add_another)

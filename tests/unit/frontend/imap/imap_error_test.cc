@@ -26,13 +26,13 @@ TEST(ImapError, ClientsHearTheRightCode)
     EXPECT_EQ("CANNOT", code(ERR_PERM));
     EXPECT_EQ("AUTHENTICATIONFAILED", code(ERR_AUTH, IMAP_ABOUT_LOGIN));
     EXPECT_EQ("CORRUPTION", code(ERR_CORRUPT));
-    EXPECT_EQ("SERVERBUG", code(ERR_NOMEM));
+    EXPECT_EQ("SERVERBUG", code(ERR_IO));
 }
 
 TEST(ImapError, WhatMayPassLaterIsUnavailable)
 {
     for (enum err e : {ERR_UNAVAILABLE, ERR_TIMEOUT, ERR_OVERLOAD, ERR_NOT_LEADER, ERR_FULL, ERR_SHUTDOWN, ERR_EXPIRED,
-                       ERR_THROTTLED, ERR_COLD, ERR_BACKLOG}) {
+                       ERR_THROTTLED, ERR_COLD, ERR_BACKLOG, ERR_NOMEM}) {
         EXPECT_EQ("UNAVAILABLE", code(e)) << err_name(e);
     }
 }

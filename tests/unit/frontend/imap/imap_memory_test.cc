@@ -40,7 +40,9 @@ TEST(ImapMemory, ParsingACommand)
             arena_init(&arena, 1 << 20);
             imap_parsed got = imap_command_parse(slice_str(text), IMAP_STATE_SELECTED, 0, nullptr, &imap_limits_default,
                                                  &arena, &cmd);
-            EXPECT_TRUE(got == IMAP_PARSED_OK || cmd.reply.text != nullptr);
+            if (got != IMAP_PARSED_OK) {
+                EXPECT_STREQ("UNAVAILABLE", cmd.reply.code) << text << ": " << cmd.reply.text;
+            }
             arena_fini(&arena);
             return got == IMAP_PARSED_OK ? OK : ERR_NOMEM;
         });
