@@ -153,6 +153,20 @@ class Renames(Accounts):
             self.assertIn(f"settled@example.test: in shard {to}\n", move.communicate()[0])
         self.assertEqual(move.returncode, 0)
 
+    def test_a_move_ends_well_although_another_move_overtakes_it(self):
+        user = self.new_user("overtaken")
+        for detour in (0, 1):  # The other move goes to the same shard, and then to a third one.
+            to = self.ask("user", "show", user)["shard"] % 4 + 1
+            argv = [self.server.program, "ctl", "--data", self.server.data, "account", "move", user, "--to-shard", str(to)]
+            with subprocess.Popen(argv, env=dict(os.environ, PILLARBOX_FAULT="ctl.write:1:stop"), stdout=subprocess.PIPE, text=True) as move:
+                os.waitpid(move.pid, os.WUNTRACED)
+                try:
+                    self.ctl("account", "move", user, "--to-shard", str((to - 1 + detour) % 4 + 1))
+                finally:
+                    move.send_signal(signal.SIGCONT)
+                self.assertIn(f"{user}: in shard {to}\n", move.communicate()[0])
+            self.assertEqual(move.returncode, 0)
+
     def test_a_domain_takes_its_keys_limits_quota_grants_and_routes_along(self):
         self.server.add_domain("old.test")
         user, helper = self.new_user("ute@old.test"), self.new_user("agent")

@@ -171,16 +171,22 @@ static enum err account_locate(struct verb *v, struct watched *w, struct shard_i
     return OK;
 }
 
-/* *out_now: where the account is when the move has ended. */
+/* *out_now: where the account is when the move has ended. If another move, such as one of a split, had taken the
+ * account to a third shard before ours began, then ours starts from there. */
 static enum err move_wait(struct verb *v, struct watched *w, struct shard_id *out_now)
 {
     for (;; backend_pause(POLL_MS)) {
         bool over = false;
         arena_reset(&v->arena);
         TRY(move_poll(v, w, &over));
-        if (over) {
-            return account_locate(v, w, out_now);
+        if (!over) {
+            continue;
         }
+        TRY(account_locate(v, w, out_now));
+        if (out_now->v == w->to || out_now->v == w->from) {
+            return OK;
+        }
+        w->from = out_now->v;
     }
 }
 
@@ -190,7 +196,9 @@ static enum err move_start(struct verb *v, const struct watched *w)
     op.account = w->account.v;
     op.to = w->to;
     verb_audit(v, w->name, arena_printf(&v->arena, "shard=%u", w->from), arena_printf(&v->arena, "shard=%u", w->to));
-    return verb_call(v, (struct shard_id){w->from}, w->account, rpc_move_start(&op));
+    const enum err e = verb_call(v, (struct shard_id){w->from}, w->account, rpc_move_start(&op));
+    /* The call follows the account. The destination refuses it if another move has just brought the account there. */
+    return e == ERR_INVAL ? OK : e;
 }
 
 static enum err account_move(struct verb *v)
