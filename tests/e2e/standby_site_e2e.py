@@ -304,6 +304,17 @@ class Mishaps(SitesCase):
         self.assertEqual(third.subjects("dave"), [])
         self.assertIn("was not promoted from a standby site of", self.first.says("cluster", "late-mail", second.data, status=1))
 
+    def test_a_promotion_does_not_count_journal_copies_as_held(self):
+        self.first.ctl("journal", "set", address("bob"), "--to", "archive@remote.test")
+        self.first.submit("held", "held@remote.test")
+
+        def has_copy():
+            self.first.deliver("copied", "bob")
+            return "archive@remote.test" in self.first.queue()
+        eventually(has_copy, "the journal to take effect")
+        self.rotate()
+        self.assertIn("on hold in the inherited queue: 1.", self.promote(self.standby_site(), "--force"))
+
     def test_full_backups_in_a_row_load_nothing_again(self):
         self.rotate()
         second = self.standby_site()

@@ -6,6 +6,7 @@
 #include "deploy/admin/backup/restore/restore_running.h"
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/calls/map_facts.h"
+#include "deploy/admin/verbs/sending/queue.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
@@ -460,6 +461,24 @@ static enum err promotion_try(struct site *s, const struct promote_asked *asked,
     return status_read(s);
 }
 
+/* Journal copies are in the inherited queue too, but they are sent at once. */
+static void held_mail_say(struct verb *v, uint32_t shards)
+{
+    struct verb_queue_counts counts = {.oldest_ms = 0};
+    for (uint32_t shard = 1; shard <= shards; shard++) {
+        if (verb_queue_count(v, (struct shard_id){shard}, (struct account_id){0}, &counts) != OK) {
+            verb_warn(v, "the held mail in the inherited queue could not be counted (see `pillarbox ctl queue list`)");
+            return;
+        }
+    }
+    if (counts.recipients[PB__QUEUE_ITEM__STATE__HELD] > 0) {
+        verb_say(v,
+                 "recipients on hold in the inherited queue: %llu. The old site may have sent their mail (see "
+                 "`pillarbox ctl queue list`)",
+                 (unsigned long long)counts.recipients[PB__QUEUE_ITEM__STATE__HELD]);
+    }
+}
+
 static void promotion_say(struct site *s, const struct promote_asked *asked, const struct backup_loaded *loaded)
 {
     char time[BACKUP_TIME_BYTES];
@@ -467,10 +486,7 @@ static void promotion_say(struct site *s, const struct promote_asked *asked, con
     verb_say(s->verb, "%s, and has the mail up to %s",
              asked->drill ? "the site serves as a drill, sends nothing" : "the site is promoted, serves", time);
     if (loaded->totals.queued > 0 && !asked->drill) {
-        verb_say(s->verb,
-                 "messages in the inherited queue: %llu. They are held, since the old site may have sent them (see "
-                 "`pillarbox ctl queue list`)",
-                 (unsigned long long)loaded->totals.queued);
+        held_mail_say(s->verb, loaded->shards);
     }
     if (!asked->drill && !loaded->before) {
         verb_say(s->verb, "next: send the traffic here, and start this site's own `backup rotate`");
