@@ -265,6 +265,7 @@ static enum err search_step(const struct folder_search *s, Pb__ReadSearch *req, 
     TRY(uidset_decode(&uids, slice_make(r->uids.data, r->uids.len), r->uids.len));
     *out_found = uidset_count(&uids) > 0;
     req->from_uid = r->next_uid;
+    req->pause_id = r->pause_id;
     return OK;
 }
 
@@ -288,6 +289,7 @@ static enum err fits_message(const struct folder_search *s, const Pb__MailboxInf
     req.account = s->account->id.v;
     req.mailbox = m->mailbox;
     req.key = &both;
+    req.may_pause = true;
     do {
         TRY(search_step(s, &req, &found));
     } while (!found && req.from_uid != 0);

@@ -21,6 +21,7 @@ struct pop3_locks;
 struct process_table;
 struct proxy_table;
 struct search_cache;
+struct search_pauses;
 struct verified_table;
 struct session_table;
 struct text_use;
@@ -49,6 +50,7 @@ struct read_context {
     struct text_use *text;           /* the call's; storage/text/text_query.h */
     struct search_cache *searched;   /* storage/search/search_cache.h */
     struct archive_reader *archive;  /* the call's; storage/archive/archive_read.h */
+    struct search_pauses *search_pauses;   /* storage/search/search_pauses.h */
     struct archive_orders *archive_orders; /* storage/archive/archive_orders.h */
     const struct node_origin *origin;      /* proto/cluster/node_origin.h; may be NULL */
     bool is_background;                    /* A long read should often offer its CPU to other threads. */

@@ -9,7 +9,9 @@
  * Searched are the header, the body's texts, HTML also as its source, and the headers of messages in it, and for TEXT
  * also the MIME headers of parts, with the decoded names of attachments. Of a message with more parts than the parser
  * tells apart (message.h) the whole body is searched undecoded, too. Memory: the key tree in the arena, and about half
- * a MiB of buffers for a message of any size, 2 MiB when its record lacks some of its parts. */
+ * a MiB of buffers for a message of any size, 2 MiB when its record lacks some of its parts.
+ *
+ * A run ends when its time is up. If that happens within its first message, it pauses there (search_pauses.h). */
 #pragma once
 
 #include "proto/base/arena.h"
@@ -17,10 +19,13 @@
 #include "proto/base/clock.h"
 #include "proto/base/uidset.h"
 #include "proto/mail/search_limits.h"
+#include "proto/message/canon.h"
 #include "proto/message/message.h"
+#include "proto/message/view.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/mailbox/keyword.h"
 #include "storage/search/search_cache.h"
+#include "storage/search/search_pauses.h"
 #include "storage/text/text_query.h"
 
 /* Bounds of a text to search for, as given and after casemapping. */
@@ -30,16 +35,20 @@
 /* Runs of UIDs in one result, which must fit a reply frame: 5 bytes each. Longer ones are rare. Gaps add up to at most
  * 2^32, so fewer than 2,100 take four bytes or more; and no budget lets a run have 16,384 messages. */
 #define SEARCH_RUNS_MAX 45000
+/* The limit against expensive searches. A message's text is decoded once, whatever the keys, so only comparing counts
+ * as work. This many keys for its text, and as many for its header, are free, so they can search every message. */
+#define SEARCH_FREE_KEYS 32
+#define SEARCH_WORK_BYTES_MAX (UINT64_C(16) << 30)
 
 struct search_key;
 
-/* When to stop. Every run finishes at least one message, so that a caller who continues reaches the end. */
+/* When to stop. Every run finishes a message or advances within one, so that a caller who continues reaches the end. */
 struct search_budget {
     struct clock *clock;
-    uint64_t end_ms;      /* monotonic: the run ends and says where to continue */
-    uint64_t hard_ms;     /* a first message that lasts longer, and than its size allows for, is ERR_LIMIT */
-    uint64_t deadline_ms; /* nobody waits any more: ERR_TIMEOUT */
-    bool yields;          /* The run often offers its CPU to other threads. */
+    uint64_t end_ms;         /* monotonic: the run ends and says where to continue */
+    uint64_t work_bytes_max; /* Bytes of one message that keys beyond the free ones may compare: ERR_LIMIT. */
+    uint64_t deadline_ms;    /* nobody waits any more: ERR_TIMEOUT */
+    bool yields;             /* The run often offers its CPU to other threads. */
     uint64_t yielded_us;
 };
 
@@ -47,6 +56,30 @@ struct search_result {
     struct uidset uids; /* matches are added; the caller initialises and frees it */
     uint64_t modseq;    /* the greatest among them */
     uint32_t next_uid;  /* where to continue; 0: the search is complete */
+    uint64_t pause_id;  /* Names the pause within the message next_uid. 0: there is none. */
+};
+
+/* The steps in which a MIME part is read. */
+enum search_stage { SEARCH_STAGE_HEADER, SEARCH_STAGE_KIND, SEARCH_STAGE_VIEW, SEARCH_STAGE_SOURCE };
+
+/* How far a pass over the texts of one zone has come. All zeros is its beginning. */
+struct search_pass_position {
+    bool begun;
+    uint32_t part;
+    enum search_stage stage;
+    enum msg_view_kind kind; /* of the part, from SEARCH_STAGE_VIEW on */
+    uint32_t view_bytes;     /* Bytes of the part that `view` has been fed. */
+    struct msg_view view;
+    struct msg_canon canon;
+    size_t kept; /* Bytes at the front of search.mapped that have been searched. */
+};
+
+/* The variables of the loops over a message, so that they can go on after a pause. It points into no transaction. All
+ * zeros is the beginning, and each loop restores that when it ends. */
+struct search_position {
+    uint32_t block_off;        /* Where a paused search_blocks reads on. search.header has the bytes before. */
+    struct msg_parser *parser; /* of search_load_parts */
+    struct search_pass_position pass;
 };
 
 struct search {
@@ -58,7 +91,9 @@ struct search {
     struct text_use *text;             /* may be NULL */
     uint32_t messages;                 /* in the mailbox; only needed with `text` */
     struct search_cache *cache;        /* may be NULL */
-    struct search_cache_key cache_key; /* with `cache`: all but the column */
+    struct search_cache_key cache_key; /* with `cache` or `pauses`: all but the column */
+    struct search_pauses *pauses;      /* NULL: the first message of a run is searched to its end. */
+    uint64_t pause_id;                 /* That of the previous run's result. */
     /* After ERR_CORRUPT: whether the search goes on, and that message does not match. NULL: it ends. */
     bool (*skips_damaged)(const void *ctx);
     const void *ctx;
@@ -81,6 +116,9 @@ struct search {
     uint64_t cost_left; /* bounds the work when the budget has no clock */
     struct text_query *query;
     bool progress; /* a message has been finished */
+    bool overdue;  /* The time is up within the first message, so the run pauses at the next opportunity. */
+    bool paused;   /* It has done so. */
+    struct search_position at;
     uint64_t serial;
     struct buf sections;      /* of a packed record, */
     struct msg_record record; /* decoded */
@@ -101,7 +139,8 @@ MUST_CHECK enum err search_check_depth(struct slice packed);
 MUST_CHECK enum err search_compile(struct search *s, const Pb__SearchKey *key, const struct keyword_table *keywords);
 /* After search_compile: only messages with these UIDs are looked at. ERR_NOMEM. */
 MUST_CHECK enum err search_narrow(struct search *s, const struct uidset *set);
-/* Messages from from_uid on. ERR_LIMIT, ERR_TIMEOUT (search_budget), store errors. */
+/* Messages from from_uid on. ERR_LIMIT, ERR_TIMEOUT (search_budget), ERR_OVERLOAD (too many searches have paused),
+ * store errors. */
 MUST_CHECK enum err search_run(struct search *s, uint32_t from_uid, const struct search_budget *budget,
                                struct search_result *out);
 void search_fini(struct search *s);

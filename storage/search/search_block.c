@@ -51,7 +51,12 @@ static enum err each_block(struct search *s, const struct search_message *m, uin
 {
     struct buf *b = &s->header;
     bool done = false;
-    buf_reset(b);
+    if (s->at.block_off == 0) {
+        buf_reset(b);
+    } else {
+        off = s->at.block_off;
+        s->at.block_off = 0;
+    }
     while (off < end && !done) {
         size_t room = SEARCH_HEADER_BYTES_MAX - b->len;
         uint32_t n = end - off < room ? end - off : (uint32_t)room;
@@ -65,6 +70,10 @@ static enum err each_block(struct search *s, const struct search_message *m, uin
             buf_consume(b, whole);
         } else {
             continue_field(b, take);
+        }
+        if (s->overdue && off < end && !done) {
+            s->at.block_off = off;
+            return search_pause_point(s);
         }
     }
     return OK;

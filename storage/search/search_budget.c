@@ -1,4 +1,4 @@
-/* Counts the cost of a search against its budget. */
+/* The two limits of a search: the time of one request, and the work for one message. */
 #include "proto/base/minmax.h"
 #include "proto/base/thread.h"
 #include "storage/search/search_internal.h"
@@ -14,15 +14,20 @@ enum err search_spend(struct search *s, unsigned cost)
         return OK;
     }
     s->spent = 0;
-    if (s->budget.yields && s->progress) { /* The first message has a time limit that waiting must not use up. */
+    /* A first message that cannot pause must end before the deadline, which waiting must not use up. */
+    if (s->budget.yields && (s->progress || s->pauses != NULL)) {
         thread_yield_often(&s->budget.yielded_us);
     }
     uint64_t now_ms = clock_mono_ms(s->budget.clock);
     if (now_ms >= (s->progress ? s->budget.end_ms : s->budget.deadline_ms)) {
         return ERR_TIMEOUT;
     }
-    if (!s->progress && now_ms >= s->budget.hard_ms) {
-        return ERR_LIMIT;
-    }
+    s->overdue = s->pauses != NULL && now_ms >= s->budget.end_ms;
     return OK;
+}
+
+enum err search_work_add(const struct search *s, struct search_message *m, uint64_t bytes)
+{
+    m->counters.work_bytes += bytes;
+    return m->counters.work_bytes > s->budget.work_bytes_max ? ERR_LIMIT : OK;
 }

@@ -323,6 +323,9 @@ void search_init(struct search *s)
     s->query = NULL;
     s->spent = 0;
     s->progress = false;
+    s->overdue = false;
+    s->paused = false;
+    s->at = (struct search_position){.parser = NULL};
     s->serial = 0;
     buf_init(&s->adjusted, PACK_RECORD_RAW_MAX);
     buf_init(&s->sections, PACK_RECORD_RAW_MAX);
@@ -332,6 +335,13 @@ void search_init(struct search *s)
     buf_init(&s->canonical, SIZE_MAX / 2);
     buf_init(&s->mapped, SIZE_MAX / 2);
     buf_init(&s->parts, SIZE_MAX / 2);
+}
+
+void search_position_reset(struct search_position *at)
+{
+    msg_parser_free(at->parser);
+    msg_view_close(&at->pass.view);
+    *at = (struct search_position){.parser = NULL};
 }
 
 enum err search_compile(struct search *s, const Pb__SearchKey *key, const struct keyword_table *keywords)
@@ -360,6 +370,7 @@ void search_fini(struct search *s)
     s->n_sets = 0;
     text_query_free(s->query);
     s->query = NULL;
+    search_position_reset(&s->at);
     uidset_fini(&s->narrow);
     buf_fini(&s->adjusted);
     buf_fini(&s->sections);

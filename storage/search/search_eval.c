@@ -6,6 +6,8 @@
 #define COST_FIELD 4
 /* A byte of a header block costs about a hundredth of a row. */
 #define BYTES_A_ROW 128
+/* A key for a header field parses and decodes the header by itself, which costs more than comparing as many bytes. */
+#define HEADER_WORK_FACTOR 16
 
 static enum search_answer yes_if(bool b)
 {
@@ -119,6 +121,9 @@ static enum err eval_header(struct search *s, const struct search_key *k, struct
     }
     struct field_key f = {.s = s, .k = k, .answer = SEARCH_NO};
     TRY(search_blocks(s, m, 0, m->record->header_bytes, field_in_block, &f));
+    if (++m->counters.header_keys > SEARCH_FREE_KEYS) {
+        TRY(search_work_add(s, m, (uint64_t)m->record->header_bytes * HEADER_WORK_FACTOR));
+    }
     *out = f.answer;
     return OK;
 }
@@ -264,6 +269,10 @@ static enum err eval(struct search *s, struct search_key *k, struct search_messa
     k->serial = s->serial;
     k->answer = (uint8_t)answer;
     *out = answer;
+    /* A pause keeps the answer. Rows are cheap, and at later levels the scan is on the stack. */
+    if (s->overdue && answer != SEARCH_UNKNOWN && (level == SEARCH_RECORD || level == SEARCH_HEADER)) {
+        return search_pause_point(s);
+    }
     return OK;
 }
 

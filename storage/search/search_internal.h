@@ -36,12 +36,21 @@ struct search_key {
     size_t n_children;
 };
 
+/* What has been done for one message, over all runs. */
+struct search_counters {
+    uint64_t work_bytes;  /* search_work_add */
+    uint32_t header_keys; /* Number of keys that have read the header. */
+    uint8_t zone;         /* The enum text_zone that search_scan has reached. */
+    bool has_parts;       /* search.parts is this message's record. */
+};
+
 /* One message under evaluation. */
 struct search_message {
     uint32_t uid;
     const struct message_row *row;
     bool asked;      /* the index has been, */
     uint64_t answer; /* and this is what it said */
+    struct search_counters counters;
     /* from SEARCH_RECORD on */
     const struct email_row *email;
     struct slice stored;             /* its record */
@@ -86,13 +95,32 @@ static inline size_t search_drop_quotes(uint8_t *p, size_t n)
     return left;
 }
 
-/* Costs are in rows: about 100 ns. ERR_TIMEOUT, ERR_LIMIT: the budget is spent (search_budget). */
+/* Costs are in rows, of about 100 ns, and decide how often the clock is read. ERR_TIMEOUT: the time is up, and the
+ * message is abandoned. ERR_LIMIT: a search without a clock has used up cost_left. */
 #define SEARCH_COST_CLOCK 256
 MUST_CHECK enum err search_spend(struct search *s, unsigned cost);
+/* Counts bytes that keys beyond the free ones have compared. ERR_LIMIT. */
+MUST_CHECK enum err search_work_add(const struct search *s, struct search_message *m, uint64_t bytes);
+
+/* Pauses if the run is overdue: ERR_TIMEOUT unwinds the stack. Call it only directly after a step forward, and where
+ * search.at and the message's counters tell all loops on the stack how to go on. */
+MUST_CHECK static inline enum err search_pause_point(struct search *s)
+{
+    s->paused = s->overdue;
+    return s->paused ? ERR_TIMEOUT : OK;
+}
+
+/* --- search_pauses.c --- */
+/* Moves the state of the paused message to search.pauses. ERR_OVERLOAD: there is no room. ERR_NOMEM. */
+MUST_CHECK enum err search_pause_save(struct search *s, const struct search_message *m, uint64_t *out_id);
+/* Takes the pause search.pause_id, and restores its state if it belongs to this message. io_row is m->row. */
+void search_pause_resume(struct search *s, struct search_message *m, struct message_row *io_row);
 
 /* --- search_compile.c --- */
 /* Makes a search without keys, which search_fini ends. */
 void search_init(struct search *s);
+/* Frees what the position owns, and sets it to the beginning. */
+void search_position_reset(struct search_position *at);
 
 /* --- search_eval.c --- */
 /* Evaluates the whole program; SEARCH_UNKNOWN when the level cannot decide it. */
@@ -144,11 +172,10 @@ struct search_pass {
     struct search_message *m;
     /* Called when search.mapped has new text, with SEARCH_TEXT_END behind each. It consumes what it needs no more. */
     enum err (*take)(struct search_pass *p);
-    struct msg_canon canon;
-    size_t kept;    /* bytes at the front of search.mapped that take has seen */
     bool done;      /* set by take, to end the pass */
     bool addresses; /* address fields come once more, as ADDRESS compares them */
 };
+/* Goes on from search.at.pass. */
 MUST_CHECK enum err search_pass_run(struct search_pass *p, enum text_zone zone);
 
 /* --- search_scan.c --- */

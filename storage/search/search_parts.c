@@ -4,7 +4,6 @@
 #include "storage/search/search_internal.h"
 
 #include "proto/base/minmax.h"
-#include "proto/base/scope.h"
 
 #define RANGE_BYTES ((uint32_t)64 * 1024)
 
@@ -28,27 +27,36 @@ enum err search_unpack(struct search *s, struct search_message *m, enum pack_nee
     return OK;
 }
 
-static void free_parser(struct msg_parser **p)
+static enum err parts_parse(struct search *s, const struct search_message *m)
 {
-    msg_parser_free(*p);
-}
-
-enum err search_load_parts(struct search *s, struct search_message *m)
-{
-    SCOPED(free_parser) struct msg_parser *p = NULL;
-    if (m->record == &s->whole || !msg_record_lacks(m->record, MSG_LACKS_PARTS)) {
-        return OK;
+    if (s->at.parser == NULL) {
+        TRY(msg_parser_new(&limits, &s->at.parser));
     }
-    TRY(msg_parser_new(&limits, &p));
+    struct msg_parser *p = s->at.parser;
     while (msg_parser_at(p) < email_bytes(m->email)) {
         uint32_t left = email_bytes(m->email) - msg_parser_at(p);
         buf_reset(&s->raw);
         TRY(search_read(s, m, msg_parser_at(p), u32_min(left, RANGE_BYTES), &s->raw));
         TRY(msg_parser_feed(p, buf_slice(&s->raw)));
         TRY(search_spend(s, SEARCH_COST_CLOCK));
+        TRY(search_pause_point(s));
     }
     buf_reset(&s->parts);
     TRY(msg_parser_finish(p, &s->parts));
+    msg_parser_free(p);
+    s->at.parser = NULL;
+    return OK;
+}
+
+enum err search_load_parts(struct search *s, struct search_message *m)
+{
+    if (m->record == &s->whole || !msg_record_lacks(m->record, MSG_LACKS_PARTS)) {
+        return OK;
+    }
+    if (!m->counters.has_parts) {
+        TRY(parts_parse(s, m));
+        m->counters.has_parts = true;
+    }
     TRY(msg_record_decode(buf_slice(&s->parts), &s->whole));
     m->record = &s->whole;
     return OK;

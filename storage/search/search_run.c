@@ -5,7 +5,6 @@
 
 #define COST_RECORD 4
 #define RUN_COST_HEADER 32
-#define HARD_MS_PER_MIB UINT64_C(50) /* four times what dense HTML takes */
 
 /* Evaluates level after level until the program is decided. */
 static enum err match_deep(struct search *s, struct email_reader *emails, struct search_message *m,
@@ -19,9 +18,6 @@ static enum err match_deep(struct search *s, struct email_reader *emails, struct
         TRY(search_eval(s, m, SEARCH_HEADER, out));
     }
     if (*out == SEARCH_UNKNOWN) {
-        if (!s->progress) {
-            s->budget.hard_ms += (HARD_MS_PER_MIB * m->row->size) >> 20;
-        }
         TRY(search_unpack(s, m, PACK_NEED_ALL));
         TRY(search_scan(s, m));
         TRY(search_eval(s, m, SEARCH_END, out));
@@ -29,15 +25,23 @@ static enum err match_deep(struct search *s, struct email_reader *emails, struct
     return search_spend(s, m->header_loaded ? RUN_COST_HEADER : COST_RECORD);
 }
 
-static enum err match_message(struct search *s, struct email_reader *emails, uint32_t uid,
-                              const struct message_row *row, bool *out)
+/* After a pause, the levels that were passed decide nothing anew, since their keys have kept their answers. */
+static enum err match_message(struct search *s, struct email_reader *emails, uint32_t uid, struct message_row *row,
+                              struct search_result *r, bool *out)
 {
     struct search_message m = {.uid = uid, .row = row};
     enum search_answer answer = SEARCH_UNKNOWN;
     s->serial++;
+    if (!s->progress && s->pauses != NULL && s->pause_id != 0) {
+        search_pause_resume(s, &m, row);
+    }
     TRY(search_eval(s, &m, SEARCH_ROW, &answer));
     if (answer == SEARCH_UNKNOWN) {
-        TRY(match_deep(s, emails, &m, &answer));
+        const enum err e = match_deep(s, emails, &m, &answer);
+        if (s->paused) {
+            TRY(search_pause_save(s, &m, &r->pause_id));
+        }
+        TRY(e);
     }
     *out = answer == SEARCH_YES;
     return OK;
@@ -63,19 +67,21 @@ static enum err search_walk(struct search *s, struct message_walk *w, struct ema
         if (e != OK) {
             return store_optional(e);
         }
-        e = match_message(s, emails, uid, &row, &yes);
-        if (e == ERR_TIMEOUT && s->progress) {
+        e = match_message(s, emails, uid, &row, r, &yes);
+        if (e == ERR_TIMEOUT && (s->progress || s->paused)) {
             r->next_uid = uid;
             return OK;
         }
-        if (e != ERR_CORRUPT || s->skips_damaged == NULL || !s->skips_damaged(s->ctx)) {
+        if (e == ERR_CORRUPT && s->skips_damaged != NULL && s->skips_damaged(s->ctx)) {
+            search_position_reset(&s->at);
+        } else {
             TRY(e);
         }
         if (yes) {
             TRY(result_add(r, uid, &row));
         }
         s->progress = true;
-        if (r->uids.n >= SEARCH_RUNS_MAX || search_spend(s, 1) != OK) {
+        if (r->uids.n >= SEARCH_RUNS_MAX || s->overdue || search_spend(s, 1) != OK) {
             r->next_uid = uid + 1;
             return OK;
         }
@@ -99,6 +105,9 @@ enum err search_run(struct search *s, uint32_t from_uid, const struct search_bud
     s->budget = *budget;
     s->spent = 0;
     s->progress = false;
+    s->overdue = false;
+    s->paused = false;
+    search_position_reset(&s->at);
     if (from_uid < s->uid_min) {
         from_uid = s->uid_min;
     }
@@ -109,6 +118,7 @@ enum err search_run(struct search *s, uint32_t from_uid, const struct search_bud
     TRY(email_reader_open(&emails, s->store, s->account));
     TRY(message_walk_open(&w, s->store, s->account, s->mailbox, uids, from_uid));
     out->next_uid = 0;
+    out->pause_id = 0;
     enum err e = search_walk(s, &w, &emails, out);
     cursors_release(s);
     return e;

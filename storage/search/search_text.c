@@ -3,7 +3,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
-#include "proto/base/scope.h"
 #include "proto/message/view.h"
 #include "storage/search/search_internal.h"
 
@@ -17,11 +16,11 @@
 static enum err hand_over(struct search_pass *p, size_t bytes_min)
 {
     struct buf *mapped = &p->s->mapped;
-    if (p->done || mapped->len < p->kept + bytes_min) {
+    if (p->done || mapped->len < p->s->at.pass.kept + bytes_min) {
         return OK;
     }
     TRY(p->take(p));
-    p->kept = mapped->len;
+    p->s->at.pass.kept = mapped->len;
     return OK;
 }
 
@@ -42,7 +41,7 @@ static size_t step_bytes(struct slice utf8)
  * linear. */
 static enum err hand_over_gathered(struct search_pass *p)
 {
-    return hand_over(p, size_max(GATHER_BYTES, p->kept));
+    return hand_over(p, size_max(GATHER_BYTES, p->s->at.pass.kept));
 }
 
 static enum err put_text(void *ctx, struct slice utf8)
@@ -50,7 +49,7 @@ static enum err put_text(void *ctx, struct slice utf8)
     struct search_pass *p = ctx;
     while (utf8.n > 0 && !p->done) {
         size_t n = step_bytes(utf8);
-        TRY(search_map(p->s, &p->canon, slice_sub(utf8, 0, n)));
+        TRY(search_map(p->s, &p->s->at.pass.canon, slice_sub(utf8, 0, n)));
         TRY(hand_over_gathered(p));
         utf8 = slice_sub(utf8, n, utf8.n);
     }
@@ -70,7 +69,7 @@ static enum err end_text(struct search_pass *p, struct slice utf8)
         TRY(put_text(p, utf8));
         utf8.n = 0;
     }
-    TRY(search_map_last(p->s, &p->canon, utf8));
+    TRY(search_map_last(p->s, &p->s->at.pass.canon, utf8));
     TRY(buf_append_u8(&p->s->mapped, SEARCH_TEXT_END));
     return hand_over_gathered(p);
 }
@@ -130,25 +129,33 @@ static enum err put_block(void *ctx, struct slice block, bool *out_done)
 
 /* --- bytes of the message --- */
 
+static enum err pass_pause_point(const struct search_pass *p)
+{
+    return p->done ? OK : search_pause_point(p->s);
+}
+
 static enum err put_view(struct search_pass *p, const struct msg_part *part, enum msg_view_kind kind)
 {
-    SCOPED(msg_view_close) struct msg_view view = {.decoder = NULL};
     struct search *s = p->s;
-    uint32_t off = part->body_off;
-    TRY(msg_view_open(&view, kind, part->encoding, part->charset));
-    for (uint32_t left = part->body_bytes; left > 0 && !p->done;) {
-        uint32_t n = u32_min(left, RANGE_BYTES);
+    struct search_pass_position *at = &s->at.pass;
+    if (at->view.decoder == NULL) {
+        TRY(msg_view_open(&at->view, kind, part->encoding, part->charset));
+        at->view_bytes = 0;
+    }
+    while (at->view_bytes < part->body_bytes && !p->done) {
+        uint32_t n = u32_min(part->body_bytes - at->view_bytes, RANGE_BYTES);
         buf_reset(&s->raw);
         buf_reset(&s->decoded);
-        TRY(search_read(s, p->m, off, n, &s->raw));
-        TRY(msg_view_feed(&view, buf_slice(&s->raw), &s->decoded));
+        TRY(search_read(s, p->m, part->body_off + at->view_bytes, n, &s->raw));
+        TRY(msg_view_feed(&at->view, buf_slice(&s->raw), &s->decoded));
         TRY(put_text(p, buf_slice(&s->decoded)));
+        at->view_bytes += n;
         TRY(search_spend(s, SEARCH_COST_CLOCK));
-        off += n;
-        left -= n;
+        TRY(pass_pause_point(p));
     }
     buf_reset(&s->decoded);
-    TRY(msg_view_finish(&view, &s->decoded));
+    TRY(msg_view_finish(&at->view, &s->decoded));
+    msg_view_close(&at->view);
     return end_text(p, buf_slice(&s->decoded));
 }
 
@@ -185,14 +192,18 @@ static enum err kind_by_header(struct search_pass *p, const struct msg_part *par
 /* The source of HTML is a second text: it has the addresses of links, for one. */
 static enum err put_leaf(struct search_pass *p, const struct msg_part *part, struct msg_view_hints hints)
 {
-    enum msg_view_kind kind;
-    if (!msg_view_kind_by_hints(hints, part, &kind)) {
-        TRY(kind_by_header(p, part, &kind));
+    struct search_pass_position *at = &p->s->at.pass;
+    if (at->stage == SEARCH_STAGE_KIND) {
+        if (!msg_view_kind_by_hints(hints, part, &at->kind)) {
+            TRY(kind_by_header(p, part, &at->kind));
+        }
+        at->stage = SEARCH_STAGE_VIEW;
     }
-    if (kind != MSG_VIEW_NONE) {
-        TRY(put_view(p, part, kind));
+    if (at->stage == SEARCH_STAGE_VIEW && at->kind != MSG_VIEW_NONE) {
+        TRY(put_view(p, part, at->kind));
+        at->stage = SEARCH_STAGE_SOURCE;
     }
-    if (kind == MSG_VIEW_HTML && !p->done) {
+    if (at->kind == MSG_VIEW_HTML && !p->done) {
         TRY(put_view(p, part, MSG_VIEW_PLAIN));
     }
     return OK;
@@ -208,11 +219,14 @@ static enum err put_part(struct search_pass *p, uint32_t index, struct msg_view_
     struct msg_part part;
     struct msg_part parent;
     TRY(msg_part_at(p->m->record, index, &part));
-    if (index > 0) {
-        TRY(msg_part_at(p->m->record, part.parent, &parent));
-        if (parent.kind == MSG_PART_MESSAGE) {
+    if (p->s->at.pass.stage == SEARCH_STAGE_HEADER) {
+        if (index > 0) {
+            TRY(msg_part_at(p->m->record, part.parent, &parent));
+        }
+        if (index > 0 && parent.kind == MSG_PART_MESSAGE) {
             TRY(put_header(p, part.header_off, part.header_bytes)); /* text of the outer message's body */
         }
+        p->s->at.pass.stage = SEARCH_STAGE_KIND;
     }
     if (part.kind == MSG_PART_LEAF && !p->done) {
         TRY(put_leaf(p, &part, hints));
@@ -235,15 +249,27 @@ static enum err put_mime_header(struct search_pass *p, uint32_t index)
 
 /* --- zones --- */
 
+static enum err next_part(const struct search_pass *p)
+{
+    p->s->at.pass.part++;
+    p->s->at.pass.stage = SEARCH_STAGE_HEADER;
+    return pass_pause_point(p);
+}
+
 static enum err put_header_zone(struct search_pass *p)
 {
-    TRY(put_header(p, 0, p->m->record->header_bytes));
-    TRY(hand_over(p, 1)); /* a match saves parsing the message */
+    const struct search_pass_position *at = &p->s->at.pass;
+    if (at->part == 0) {
+        TRY(put_header(p, 0, p->m->record->header_bytes));
+        TRY(hand_over(p, 1)); /* a match saves parsing the message */
+        TRY(next_part(p));
+    }
     if (!p->done) {
         TRY(search_load_parts(p->s, p->m));
     }
-    for (uint32_t i = 1; !p->done && i < p->m->record->n_parts; i++) {
-        TRY(put_mime_header(p, i));
+    while (!p->done && at->part < p->m->record->n_parts) {
+        TRY(put_mime_header(p, at->part));
+        TRY(next_part(p));
     }
     return OK;
 }
@@ -253,8 +279,9 @@ static enum err put_body_zone(struct search_pass *p)
     TRY(search_load_parts(p->s, p->m));
     const struct msg_record *r = p->m->record;
     struct msg_view_hints hints = msg_view_hints_of(r);
-    for (uint32_t i = 0; !p->done && i < r->n_parts; i++) {
-        TRY(put_part(p, i, hints));
+    while (!p->done && p->s->at.pass.part < r->n_parts) {
+        TRY(put_part(p, p->s->at.pass.part, hints));
+        TRY(next_part(p));
     }
     /* Parts that even a new record lacks: the body is searched undecoded. */
     if (!p->done && msg_record_lacks(r, MSG_LACKS_PARTS) && r->header_bytes < r->size_bytes) {
@@ -269,11 +296,14 @@ static enum err put_body_zone(struct search_pass *p)
 
 enum err search_pass_run(struct search_pass *p, enum text_zone zone)
 {
-    buf_reset(&p->s->mapped);
-    p->kept = 0;
-    p->canon.pending_n = 0;
+    if (!p->s->at.pass.begun) {
+        buf_reset(&p->s->mapped);
+        p->s->at.pass.begun = true;
+    }
     TRY(zone == TEXT_ZONE_HEADER ? put_header_zone(p) : put_body_zone(p));
-    return hand_over(p, 1);
+    TRY(hand_over(p, 1));
+    search_position_reset(&p->s->at);
+    return OK;
 }
 
 /* --- for the index --- */
@@ -317,6 +347,7 @@ enum err search_source_read(struct search_source *source, const struct email_row
     struct msg_record decoded;
     struct search_message m = {.email = email, .record = &decoded};
     TRY(msg_record_decode(record, &decoded));
+    search_position_reset(&source->search.at); /* The previous read may have failed. */
     source->fn = fn;
     source->ctx = ctx;
     source->search.cost_left = SOURCE_COST_MAX;

@@ -155,9 +155,7 @@ class MimeBombs(hostile.HostileCase):
                      "BODY.PEEK[100000]"):
             c.must(f"FETCH 1 ({item})")
         for key in ("SUBJECT xyz", "BODY middle", "TEXT nothing", "TO example"):
-            status, text, _ = c.ask(f"SEARCH {key}")
-            # The server limits the time for searching one message. With sanitizers on a busy machine, it may reach that limit.
-            self.assertTrue(status == "OK" or (not timing.TIMED and text.startswith("[LIMIT]")), (key, status, text))
+            c.must(f"SEARCH {key}")
         spent = time.monotonic() - begin
         timing.assert_below(max(delivered, spent), ANSWER_S, name)
         # Without the trace fields: as it was.

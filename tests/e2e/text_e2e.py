@@ -3,10 +3,15 @@
 # Covers: proto/message storage/search storage/text/** frontend/sieve/match
 
 import base64
+import os
 import re
+import signal
 import subprocess
+import time
 
 import case
+import pillarbox
+from polling import eventually
 from search_mail import search
 from wire import Imap
 
@@ -78,6 +83,27 @@ class Text(case.ServerCase):
         tags = {label: client.tag() for label in labels}
         client.send(b"".join(b'%s SEARCH CHARSET "%s" ALL\r\n' % (tag, label.encode()) for label, tag in tags.items()))
         self.assertEqual([label for label, tag in tags.items() if client.finish(tag)[0] != "OK"], ["ISO-2022-CN-EXT", "ISO2022CNEXT"])
+
+    def test_a_search_goes_on_within_a_message_although_the_node_stalls(self) -> None:
+        user = self.new_user("stalled")
+        self.deliver(user, mail("text/plain; charset=euc-kr", ("청구서는 발송되었습니다\r\n" * 40000 + "마지막").encode("euc-kr")))
+        client = self.wire_imap(user, "INBOX")
+        typed = "발송되었습니다 마지막".encode()
+        family = [self.server.processes[0].pid, *pillarbox.descendants(self.server.processes[0].pid)]
+
+        def has_paused() -> bool:
+            """The stall almost always falls into one of the searches, which must succeed in any case."""
+            tags = [client.tag() for _ in range(6)]
+            client.send(b"".join(b"%s SEARCH CHARSET UTF-8 BODY {%d+}\r\n%s\r\n" % (tag, len(typed), typed) for tag in tags))
+            time.sleep(0.01)
+            for number, seconds in ((signal.SIGSTOP, 1.1), (signal.SIGCONT, 0)):
+                for pid in family:
+                    os.kill(pid, number)
+                time.sleep(seconds)
+            replies = [client.finish(tag) for tag in tags]
+            self.assertEqual([(status, lines) for status, _, lines in replies], [("OK", [b"* SEARCH 1"])] * len(tags))
+            return re.search(r"(?m)^pillarbox_storage_search_pauses_total [1-9]", self.server.get("/metrics")[1]) is not None
+        eventually(has_paused, "a search to pause")
 
     def test_many_rules_act_on_a_large_mail(self) -> None:
         user = self.user_with("large", "".join(f'if body :contains "word{i}." {{ addflag "k{i}"; }}' for i in range(14)))

@@ -97,7 +97,7 @@ EDGES = {
     "storage/node/balance/": NODE + ["storage/node/balance/", "storage/node/writer/placement.h"],
     "storage/node/requests/": NODE + ["storage/node/cluster/", "storage/node/writer/", "storage/node/requests/",
                                       "storage/node/indexer/indexer.h", "storage/node/scrub/scrub.h", "storage/text/",
-                                      "storage/search/search_cache.h"],
+                                      "storage/search/search_cache.h", "storage/search/search_pauses.h"],
     "storage/node/scrub/": NODE + ["storage/node/scrub/", "storage/check/check.h", "storage/kv/overlay.h"],
     "storage/node/indexer/": NODE + ["storage/node/indexer/", "storage/kv/kv_cache.h", "storage/text/"],
     "storage/node/jobs/": JOBS + ["storage/node/jobs/account_moves.h", "storage/node/jobs/cross_copies.h",

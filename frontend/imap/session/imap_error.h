@@ -23,7 +23,7 @@ struct imap_error {
 #define IMAP_LIMITS_KEYWORDS "A limit was exceeded: 1024 keywords a mailbox, 255 octets each, 64000 together"
 #define IMAP_LIMITS_LIST "A limit was exceeded: the time for matching patterns; use fewer or simpler ones"
 #define IMAP_LIMITS_SEARCH                                                                                             \
-    "A limit was exceeded: 0.9 seconds for one message, or 64 KiB for a search string; use fewer keys"
+    "A limit was exceeded: the work for one large message, or 64 KiB for a search string; use fewer keys"
 #define IMAP_LIMITS_MULTISEARCH "A limit was exceeded: 20000 mailboxes, or those of SEARCH; use fewer mailboxes or keys"
 #define IMAP_LIMITS_SELECT "A limit was exceeded: 4 million separate ranges of UIDs in a mailbox"
 

@@ -25,12 +25,13 @@ static enum err search_step(struct mailbox_search *m, Pb__ReadSearch *req, struc
     TRY(imap_call(m->s, m->account, rpc_search(req, &r), &arena, &reply));
     TRY(imap_get_uids(&r->uids, &found));
     TRY(uidset_union(out, &found));
-    if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
+    if (r->next_uid != 0 && r->next_uid <= req->from_uid && r->pause_id == 0) {
         return ERR_HERE(ERR_CORRUPT); /* it would never end */
     }
     *io_modseq = u64_max(r->modseq, *io_modseq);
     m->highestmodseq = r->highestmodseq;
     req->from_uid = r->next_uid;
+    req->pause_id = r->pause_id;
     return OK;
 }
 
@@ -47,6 +48,7 @@ static enum err search_steps(void *ctx, Pb__SearchKey *key, struct uidset *out, 
     req.mailbox = m->mailbox.v;
     req.key = key;
     req.budget_ms = BUDGET_MS;
+    req.may_pause = true;
     uidset_clear(out);
     for (unsigned i = 0; i < ROUNDS_MAX; i++) {
         TRY(search_step(m, &req, out, &modseq));

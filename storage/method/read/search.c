@@ -1,6 +1,6 @@
 /* ReadSearch: the UIDs that match. When the time budget ends or the result is full, next_uid says where to go on. Each
- * call finishes at least one message. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT (the program is too large, or one message
- * takes longer than a read may), ERR_TIMEOUT. */
+ * call finishes a message or advances within one. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT (the program is too large, or
+ * needs too much work for one message), ERR_OVERLOAD, ERR_TIMEOUT. */
 #include "storage/search/search.h"
 
 #include "proto/base/minmax.h"
@@ -12,8 +12,6 @@
 
 #define BUDGET_MS_DEFAULT 300
 #define BUDGET_MS_MAX 800
-/* A read transaction is shorter than a second, unless one large message takes longer. */
-#define HARD_MS 900
 
 /* Only the time left until the deadline is used: rc's clock may be another one than ours. */
 static struct search_budget search_budget_of(const struct read_context *rc, uint32_t wanted_ms)
@@ -23,7 +21,7 @@ static struct search_budget search_budget_of(const struct read_context *rc, uint
     struct search_budget b = {.clock = clock_system(), .yields = rc->is_background};
     uint64_t now_ms = clock_mono_ms(b.clock);
     b.end_ms = now_ms + u64_min(want_ms, left_ms - left_ms / 8); /* the reply takes time, too */
-    b.hard_ms = now_ms + HARD_MS;
+    b.work_bytes_max = SEARCH_WORK_BYTES_MAX;
     b.deadline_ms = now_ms + left_ms;
     return b;
 }
@@ -76,6 +74,8 @@ static enum err method_search_run(struct read_context *rc, const ProtobufCMessag
     s.skips_damaged = skips_damaged;
     s.ctx = rc;
     s.messages = row.messages;
+    s.pauses = req->may_pause ? rc->search_pauses : NULL;
+    s.pause_id = req->pause_id;
     TRY(use_cache(rc, &s));
     TRY(compile_request(rc, &s, req, &row));
     TRY(search_narrow_by_flags(&s, req->key, &row, req->from_uid, &rest_uid));
@@ -84,6 +84,7 @@ static enum err method_search_run(struct read_context *rc, const ProtobufCMessag
     answer.modseq = found.modseq;
     answer.highestmodseq = row.modseq;
     answer.next_uid = found.next_uid != 0 ? found.next_uid : rest_uid;
+    answer.pause_id = found.pause_id;
     return pb_pack(&answer.base, meta);
 }
 

@@ -27,6 +27,7 @@
 #include "storage/node/requests/node_calls.h"
 #include "storage/node/requests/spare_buffers.h"
 #include "storage/search/search_cache.h"
+#include "storage/search/search_pauses.h"
 
 #define QUEUE_MAX 8192
 #define LOGINS_MAX 1000000                         /* passwords and addresses: 120 MB */
@@ -68,6 +69,7 @@ struct readers {
     struct session_table *sessions;
     struct abuse_sums *sums;
     struct search_cache *search_cache;
+    struct search_pauses *search_pauses;
     struct spare_buffers spare_buffers;
     struct pool *threads;
     /* Under its lock. */
@@ -127,6 +129,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .node = &all->info,
         .arena = &rd->arena,
         .searched = all->search_cache,
+        .search_pauses = all->search_pauses,
         .archive = &rd->archive,
         .archive_orders = n->archive_orders,
         .origin = n->origin,
@@ -377,6 +380,7 @@ static enum err shared_open(struct readers *p)
     TRY(verified_open(LOGINS_MAX, LOGINS_MS, &p->logins));
     TRY(abuse_sums_new(SUMS_ROWS, &p->sums));
     TRY(search_cache_new(SEARCH_CACHE_BYTES, &p->search_cache));
+    TRY(search_pauses_new(&p->search_pauses));
     return session_table_new(&p->sessions);
 }
 
@@ -435,6 +439,7 @@ void readers_close(struct readers *p)
     session_table_free(p->sessions);
     abuse_sums_free(p->sums);
     search_cache_free(p->search_cache);
+    search_pauses_free(p->search_pauses);
     mem_free(p);
 }
 

@@ -227,7 +227,7 @@ Uids Box::hits(const Key &k)
     return f.uids;
 }
 
-Found RunBox::run(const Key &k, uint32_t from, const Limits &l)
+Found RunBox::run(const Key &k, uint32_t from, const Limits &l, uint64_t pause_id)
 {
     Packed p(k);
     Found f;
@@ -249,7 +249,9 @@ Found RunBox::run(const Key &k, uint32_t from, const Limits &l)
     se.mailbox = static_cast<uint32_t>(inbox);
     se.arena = &arena;
     se.cache = cache.get();
-    struct search_budget b = {&clock.base, clock.now + l.ms, clock.now + l.hard_ms, clock.now + l.deadline_ms};
+    se.pauses = pauses.get();
+    se.pause_id = pause_id;
+    struct search_budget b = {&clock.base, clock.now + l.ms, l.work_bytes, clock.now + l.deadline_ms};
     mem_fail_nth(l.fail_nth);
     f.status = search_compile(&se, p.root, &table);
     if (f.status == OK) {
@@ -259,6 +261,7 @@ Found RunBox::run(const Key &k, uint32_t from, const Limits &l)
     mem_fail_nth(0);
     f.messages = se.serial;
     f.next_uid = out.next_uid;
+    f.pause_id = out.pause_id;
     f.modseq = out.modseq;
     for (uint32_t i = 0; i < uidset_count(&out.uids); i++) {
         f.uids.push_back(uidset_at(&out.uids, i));
@@ -275,15 +278,17 @@ Found RunBox::run_all(const Key &k, const Limits &l, int *out_runs)
 {
     Found sum;
     uint32_t from = 0;
+    uint64_t pause_id = 0;
     int runs = 0;
     for (; runs < 10000; runs++) {
-        Found f = run(k, from, l);
+        Found f = run(k, from, l, pause_id);
         sum.status = f.status;
         join(sum, f);
         if (f.status != OK || f.next_uid == 0) {
             break;
         }
-        EXPECT_TRUE(runs == 0 || f.next_uid > from);
+        EXPECT_TRUE(runs == 0 || f.next_uid > from || f.pause_id != 0);
+        pause_id = f.pause_id;
         from = f.next_uid;
     }
     if (out_runs != nullptr) {
@@ -297,6 +302,13 @@ void RunBox::use_cache(size_t bytes_max)
     struct search_cache *c = nullptr;
     ASSERT_EQ(OK, search_cache_new(bytes_max, &c));
     cache.reset(c, search_cache_free);
+}
+
+void RunBox::use_pauses()
+{
+    struct search_pauses *p = nullptr;
+    ASSERT_EQ(OK, search_pauses_new(&p));
+    pauses.reset(p, search_pauses_free);
 }
 
 } // namespace search_test

@@ -77,6 +77,7 @@ struct Found {
     Uids uids;
     uint64_t modseq = 0;
     uint32_t next_uid = 0;
+    uint64_t pause_id = 0;
     uint64_t messages = 0; /* evaluated */
 };
 
@@ -107,7 +108,7 @@ class Box : public ::testing::Test
 
 struct Limits {
     uint64_t ms = UINT64_MAX / 2; /* from the clock's now */
-    uint64_t hard_ms = UINT64_MAX / 2;
+    uint64_t work_bytes = SEARCH_WORK_BYTES_MAX;
     uint64_t deadline_ms = UINT64_MAX / 2;
     uint64_t fail_nth = 0; /* allocation from the compilation on */
 };
@@ -116,7 +117,7 @@ struct Limits {
 class RunBox : public Box
 {
   protected:
-    Found run(const Key &k, uint32_t from = 0, const Limits &l = {});
+    Found run(const Key &k, uint32_t from = 0, const Limits &l = {}, uint64_t pause_id = 0);
 
     /* Goes on until all is looked at. */
     Found run_all(const Key &k, const Limits &l, int *out_runs = nullptr);
@@ -124,7 +125,11 @@ class RunBox : public Box
     /* For run, and empty. */
     void use_cache(size_t bytes_max);
 
+    /* Lets run pause within a message. Earlier pauses are lost. */
+    void use_pauses();
+
     std::shared_ptr<struct search_cache> cache;
+    std::shared_ptr<struct search_pauses> pauses;
     TickClock clock;
     struct arena arena;
     bool fired = false;

@@ -483,6 +483,10 @@ TEST_F(SearchRandom, a_budget_that_ends_anywhere_changes_nothing)
         Limits l;
         int runs = 0;
         l.ms = pick(6);
+        pauses.reset();
+        if (i % 2 == 0) {
+            use_pauses();
+        }
         Found f = run_all(k, l, &runs);
         ASSERT_EQ(OK, f.status);
         ASSERT_EQ(expected(k), f.uids) << "program " << i;

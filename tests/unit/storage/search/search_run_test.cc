@@ -38,31 +38,17 @@ TEST_F(SearchRun, the_budget_ends_inside_of_a_message_that_is_not_the_first)
     EXPECT_EQ((Uids{1, 2, 3}), run_all(k, l).uids);
 }
 
-TEST_F(SearchRun, a_first_message_that_takes_too_long_fails_and_one_nobody_waits_for_as_well)
+/* A caller of release 0.5.0 cannot resume within a message. */
+TEST_F(SearchRun, without_pauses_only_the_deadline_ends_the_first_message)
 {
-    add(make_message(std::string(1 << 20, 'x')));
-    clock.step = 1;
+    add(make_message(std::string(1 << 20, 'x') + "y"));
+    clock.step = 1000;
     Limits l;
     l.ms = 5;
-    l.hard_ms = 50;
-    EXPECT_EQ(ERR_LIMIT, run(text(OP(BODY), "y"), 0, l).status);
-    l.deadline_ms = 40;
+    EXPECT_EQ((Uids{1}), run(text(OP(BODY), "y"), 0, l).uids);
+    l.deadline_ms = 40000;
     EXPECT_EQ(ERR_TIMEOUT, run(text(OP(BODY), "y"), 0, l).status);
     EXPECT_EQ(OK, run(flags(0, 0), 0, l).status);
-}
-
-TEST_F(SearchRun, a_large_message_gets_time_for_its_size)
-{
-    add(make_message(std::string(2 << 20, 'x')));
-    clock.step = 1;
-    ASSERT_EQ(OK, run(text(OP(BODY), "y")).status);
-    uint64_t needed_ms = clock.looks;
-    ASSERT_GT(needed_ms, 110u);
-    Limits l;
-    l.hard_ms = needed_ms - 90;
-    EXPECT_EQ(OK, run(text(OP(BODY), "y"), 0, l).status);
-    l.hard_ms = needed_ms - 110;
-    EXPECT_EQ(ERR_LIMIT, run(text(OP(BODY), "y"), 0, l).status);
 }
 
 /* The deadline of the call was not looked at. */
