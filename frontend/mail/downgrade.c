@@ -17,7 +17,8 @@
 enum treatment {
     TEXT_PASSES,
     TEXT_IS_REPAIRED,
-    TEXT_WAITS /* and so does its header */
+    TEXT_IS_MASKED, /* Its 8-bit octets become "_". */
+    TEXT_WAITS      /* and so does its header */
 };
 
 struct downgrade {
@@ -239,6 +240,32 @@ static void repair_begin(struct downgrade *d, enum msg_encoding encoding)
         (struct msg_encoder){.kind = encoding == MSG_ENC_BASE64 ? MSG_REPAIR_BASE64 : MSG_REPAIR_QUOTED_PRINTABLE};
 }
 
+/* --- uuencode --- */
+
+static bool is_uuencoded(const struct msg_entity *e)
+{
+    struct msg_lex l = msg_lex_make(e->fields.value[MSG_FIELD_CONTENT_TRANSFER_ENCODING]);
+    msg_lex_skip_cfws(&l);
+    struct slice name = msg_lex_token(&l);
+    name = slice_sub(name, slice_istarts_with(name, "x-") ? 2 : 0, name.n);
+    return slice_ieq_str(name, "uuencode") || slice_ieq_str(name, "uue");
+}
+
+/* The encoded file is ASCII. Only the name in its "begin" line can have 8-bit octets, and uuencode cannot escape them.
+ */
+static enum err masked_write(const struct downgrade *d, struct slice bytes)
+{
+    uint8_t masked[1024];
+    for (size_t at = 0; at < bytes.n; at += sizeof(masked)) {
+        const size_t n = size_min(sizeof(masked), bytes.n - at);
+        for (size_t i = 0; i < n; i++) {
+            masked[i] = bytes.p[at + i] < 0x80 ? bytes.p[at + i] : '_';
+        }
+        TRY(emit(d, slice_make(masked, n)));
+    }
+    return OK;
+}
+
 /* --- the walk --- */
 
 static enum err text_end(struct downgrade *d, bool at_delimiter)
@@ -271,6 +298,10 @@ static enum err on_header(void *user, struct msg_entity *e)
         repair_begin(d, c->encoding);
         return emit_header(d, e, e->header);
     }
+    if (c->encoding == MSG_ENC_OTHER && is_uuencoded(e)) { /* Readers undo only one encoding. */
+        d->treatment = d->cfg.keep_signed ? TEXT_PASSES : TEXT_IS_MASKED;
+        return emit_header(d, e, e->header);
+    }
     d->treatment = TEXT_WAITS;
     d->entity = e;
     d->column = 0;
@@ -290,6 +321,9 @@ static enum err on_text(void *user, struct slice bytes)
     struct downgrade *d = user;
     if (d->treatment == TEXT_PASSES) {
         return emit(d, bytes);
+    }
+    if (d->treatment == TEXT_IS_MASKED) {
+        return masked_write(d, bytes);
     }
     return d->treatment == TEXT_WAITS ? waiting_write(d, bytes) : repaired_write(d, bytes);
 }

@@ -4,6 +4,7 @@
  * - A body without an encoding gets quoted-printable or base64. Its header comes first and has to say so, and so such a
  *   body waits in a spool until it has ended.
  * - A body with an encoding, a preamble and an epilogue are repaired line by line as they stream.
+ * - A uuencoded body keeps its encoding. Without `keep_signed`, the 8-bit octets of its "begin" line are replaced.
  * - Header fields are encoded and folded (proto/message/fold.h), also those of parts and attached messages.
  *
  * Resumable at every byte; it blocks only where `write` does, and lets other fibers run during a large part. What the

@@ -7,19 +7,23 @@
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
+#include "proto/message/word.h"
 
 #define PLAIN_BYTES_MAX 900    /* of a word or a parameter, which then fits a line with what stands around it */
 #define ENCODED_WORD_BYTES 75  /* RFC 2047, 2 */
 #define SECTION_OCTETS 20      /* of a parameter's value in one line */
 #define ONE_SECTION_OCTETS 100 /* a value up to this size is not cut, since more readers know that form */
+#define LONG_WORD_OCTETS 600   /* An encoded word with this many octets still fits a line. */
+#define CHARSET_BYTES_MAX 40
 #define ATTRIBUTE_BYTES_MAX 40
 #define DOMAIN_ARENA_BYTES 8192
 
 struct writer {
     struct buf *out;
     const char *charset;
-    bool utf8;       /* 8-bit text may stay */
-    size_t word_max; /* a longer word is encoded */
+    bool utf8;        /* 8-bit text may stay */
+    size_t word_max;  /* a longer word is encoded */
+    bool has_rfc2231; /* The field has a parameter in the form of RFC 2231 already. */
 };
 
 static bool needs_encoding(const struct writer *w, struct slice text)
@@ -29,75 +33,152 @@ static bool needs_encoding(const struct writer *w, struct slice text)
 
 /* --- encoded words --- */
 
-static enum err put_encoded(const struct writer *w, struct slice text)
+/* Some readers decode each word by itself. In other charsets than these, a cut could split a character. */
+static size_t word_octets_max(struct slice charset)
 {
-    size_t octets_max = (ENCODED_WORD_BYTES - strlen("=?") - strlen("?b?") - strlen("?=") - strlen(w->charset)) / 4 * 3;
+    static const char *const prefixes[] = {"utf-8", "us-ascii", "iso-8859", "windows-125", "koi8", "unknown-8bit"};
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
+        if (slice_istarts_with(charset, prefixes[i])) {
+            return (ENCODED_WORD_BYTES - strlen("=?") - strlen("?b?") - strlen("?=") - charset.n) / 4 * 3;
+        }
+    }
+    return LONG_WORD_OCTETS;
+}
+
+static enum err put_encoded(struct slice charset, struct slice text, struct buf *out)
+{
+    const size_t octets_max = word_octets_max(charset);
     for (const char *before = ""; text.n > 0; before = "\r\n ") {
         size_t n = size_min(text.n, octets_max);
         for (size_t back = 0; back < 3 && n < text.n && (text.p[n] & 0xc0) == 0x80; back++) {
             n--; /* a word has whole characters */
         }
-        TRY(buf_printf(w->out, "%s=?%s?b?", before, w->charset));
-        TRY(b64_encode(w->out, slice_sub(text, 0, n)));
-        TRY(buf_append_str(w->out, "?="));
+        TRY(buf_printf(out, "%s=?%.*s?b?", before, (int)charset.n, (const char *)charset.p));
+        TRY(b64_encode(out, slice_sub(text, 0, n)));
+        TRY(buf_append_str(out, "?="));
         text = slice_sub(text, n, text.n);
     }
     return OK;
 }
 
-/* Takes white space and a word off the front. The word is empty at the end. */
-static struct slice take_word(struct slice *io_text, struct slice *out_space)
+/* Returns whether the text begins with an encoded word whose charset can be written again. */
+static bool starts_with_encoded_word(struct slice text, struct msg_word *out)
 {
-    size_t begin = 0;
-    while (begin < io_text->n && msg_is_space(io_text->p[begin])) {
-        begin++;
+    if (!msg_word_read(text, out) || out->charset.n > CHARSET_BYTES_MAX) {
+        return false;
     }
-    size_t end = begin;
-    while (end < io_text->n && !msg_is_space(io_text->p[end])) {
-        end++;
+    for (size_t i = 0; i < out->charset.n; i++) {
+        const uint8_t c = out->charset.p[i];
+        if (c <= ' ' || c >= 0x7f || strchr("()<>@,;\\\"", c) != NULL) {
+            return false;
+        }
     }
-    struct slice word = slice_sub(*io_text, begin, end);
-    *out_space = slice_sub(*io_text, 0, begin);
-    *io_text = slice_sub(*io_text, end, io_text->n);
-    return word;
+    return true;
 }
 
-static bool is_encoded_word(struct slice word)
+static bool has_encoded_word(struct slice text)
 {
-    return word.n >= 8 && word.n <= PLAIN_BYTES_MAX && slice_istarts_with(word, "=?") &&
-           slice_eq_str(slice_sub(word, word.n - 2, word.n), "?=") && utf8_is_ascii(word);
+    struct msg_word word;
+    while (text.n > 0 && !starts_with_encoded_word(text, &word)) {
+        text = slice_sub(text, 1, text.n);
+    }
+    return text.n > 0;
 }
 
-/* Encodes each run of words that need it. Readers drop white space between two encoded words, so that goes into the
- * run. */
+/* An encoded word, or the text up to the next white space or encoded word. */
+struct text_token {
+    struct slice space; /* The white space in front of it. */
+    struct slice text;  /* It is empty at the end. */
+    bool is_encoded;
+    struct msg_word word;
+};
+
+static struct text_token text_token_take(struct slice *io_text)
+{
+    struct text_token t = {.is_encoded = false};
+    size_t n = 0;
+    while (n < io_text->n && msg_is_space(io_text->p[n])) {
+        n++;
+    }
+    t.space = slice_sub(*io_text, 0, n);
+    const struct slice rest = slice_sub(*io_text, n, io_text->n);
+    t.is_encoded = starts_with_encoded_word(rest, &t.word);
+    n = t.is_encoded ? t.word.bytes : 0;
+    while (!t.is_encoded && n < rest.n && !msg_is_space(rest.p[n]) &&
+           !starts_with_encoded_word(slice_sub(rest, n, rest.n), &t.word)) {
+        n++;
+    }
+    t.text = slice_sub(rest, 0, n);
+    *io_text = slice_sub(rest, n, rest.n);
+    return t;
+}
+
+/* An encoded word that has 8-bit octets, or is too long, is written again with the same octets and charset. */
+static enum err put_token(const struct writer *w, const struct text_token *t)
+{
+    if (!t->is_encoded || !needs_encoding(w, t->text)) {
+        return buf_append_slice(w->out, t->text);
+    }
+    SCOPED_BUF(octets, MSG_WORD_OCTETS_MAX);
+    TRY(msg_word_decode(&t->word, &octets));
+    if (octets.len == 0) { /* Without the word, readers would show the white space around it. */
+        return buf_append_str(w->out, "=?utf-8?q?\?=");
+    }
+    return put_encoded(t->word.charset, buf_slice(&octets), w->out);
+}
+
+/* Encodes each run of words that need it. Readers drop white space between two encoded words. So such white space goes
+ * into the run, and a space can be added where a word touches an encoded word. */
 static enum err put_text(const struct writer *w, struct slice text)
 {
     struct slice run = slice_make(NULL, 0);
-    struct slice space;
     bool after_encoded = false;
-    for (struct slice word = take_word(&text, &space); word.n > 0; word = take_word(&text, &space)) {
-        bool encoded = is_encoded_word(word);
-        if (!encoded && needs_encoding(w, word)) {
+    for (;;) {
+        const struct text_token t = text_token_take(&text);
+        const bool touches_previous = t.text.n > 0 && t.space.n == 0 && (after_encoded || run.n > 0);
+        const bool touches_next = text.n > 0 && !msg_is_space(text.p[0]);
+        const struct slice space = touches_previous ? slice_str(" ") : t.space;
+        if (!t.is_encoded && (needs_encoding(w, t.text) || touches_previous || touches_next)) {
             if (run.n == 0) {
                 TRY(buf_append_slice(w->out, space));
-                run.p = after_encoded ? space.p : word.p;
+                run.p = after_encoded ? t.space.p : t.text.p;
             }
-            run.n = (size_t)(word.p + word.n - run.p);
+            run.n = (size_t)(t.text.p + t.text.n - run.p);
             continue;
         }
-        TRY(put_encoded(w, slice_make(run.p, run.n > 0 && encoded ? run.n + space.n : run.n)));
+        if (run.n > 0 && t.is_encoded) {
+            run.n += t.space.n;
+        }
+        TRY(put_encoded(slice_str(w->charset), run, w->out));
         TRY(buf_append_slice(w->out, space));
-        TRY(buf_append_slice(w->out, word));
+        if (t.text.n == 0) {
+            return OK;
+        }
+        TRY(put_token(w, &t));
         run.n = 0;
-        after_encoded = encoded;
+        after_encoded = t.is_encoded;
     }
-    TRY(put_encoded(w, run));
-    return buf_append_slice(w->out, space);
 }
 
 /* --- structured fields --- */
 
-/* The bytes in front of the first of `stops` that is outside of quoted strings and comments. */
+/* Returns the length of the encoded word at the front, so that a comma in it does not end a name. Returns 1 if there is
+ * none, or if it could hide an address or a parameter. */
+static size_t unbroken_bytes(struct slice text)
+{
+    struct msg_word word;
+    if (!starts_with_encoded_word(text, &word)) {
+        return 1;
+    }
+    for (size_t i = 0; i < word.text.n; i++) {
+        if (strchr("@<>;", word.text.p[i]) != NULL) {
+            return 1;
+        }
+    }
+    return word.bytes;
+}
+
+/* The bytes in front of the first of `stops` that is outside of quoted strings, comments and encoded words. */
 static size_t span_until(struct slice text, const char *stops)
 {
     struct msg_lex l = msg_lex_make(text);
@@ -108,7 +189,7 @@ static size_t span_until(struct slice text, const char *stops)
         } else if (*l.p == '(') {
             msg_lex_comment(&l, NULL);
         } else {
-            l.p++;
+            l.p += unbroken_bytes(slice_make(l.p, (size_t)(l.end - l.p)));
         }
     }
     return text.n - (size_t)(l.end - l.p);
@@ -229,14 +310,38 @@ static enum err put_encoded_parameter(const struct writer *w, struct slice attri
     return OK;
 }
 
+/* The value is percent-encoded already, apart from its 8-bit octets. */
+static enum err put_extended_parameter(const struct writer *w, struct slice parameter)
+{
+    for (size_t i = 0; i < parameter.n; i++) {
+        const uint8_t c = parameter.p[i];
+        TRY(c < 0x80 || w->utf8 ? buf_append_u8(w->out, c) : buf_printf(w->out, "%%%02X", c));
+    }
+    return OK;
+}
+
+/* Readers decode encoded words in a quoted value, but not in the form of RFC 2231. */
+static enum err put_parameter_as_words(const struct writer *w, struct slice attribute, struct slice value)
+{
+    TRY(buf_printf(w->out, "\r\n %.*s=\"", (int)attribute.n, (const char *)attribute.p));
+    TRY(put_phrase(w, value));
+    return buf_append_u8(w->out, '"');
+}
+
 static enum err put_parameter(const struct writer *w, struct slice parameter)
 {
     size_t equals = slice_find(parameter, '=');
     struct slice attribute = msg_trim(slice_sub(parameter, 0, equals));
     struct slice value = msg_trim(slice_sub(parameter, equals + 1, parameter.n));
+    if (attribute.n > 0 && attribute.p[attribute.n - 1] == '*') {
+        return put_extended_parameter(w, parameter);
+    }
     if (!needs_encoding(w, value) || attribute.n == 0 || attribute.n > ATTRIBUTE_BYTES_MAX ||
         slice_find(attribute, '*') < attribute.n || slice_ieq_str(attribute, "boundary")) {
         return put_commented(w, parameter);
+    }
+    if (w->has_rfc2231 || has_encoded_word(value)) { /* Readers would join two RFC 2231 forms of one parameter. */
+        return put_parameter_as_words(w, attribute, value);
     }
     SCOPED_BUF(text, value.n);
     TRY(unquote(value, &text));
@@ -245,9 +350,11 @@ static enum err put_parameter(const struct writer *w, struct slice parameter)
 
 static enum err put_parameters(const struct writer *w, struct slice value)
 {
+    struct writer field = *w;
+    field.has_rfc2231 = value.n > 0 && memmem(value.p, value.n, "*=", 2) != NULL;
     while (value.n > 0) {
         size_t n = span_until(value, ";");
-        TRY(put_parameter(w, slice_sub(value, 0, n)));
+        TRY(put_parameter(&field, slice_sub(value, 0, n)));
         TRY(buf_append_slice(w->out, slice_sub(value, n, n + 1)));
         value = slice_sub(value, n + 1, value.n);
     }

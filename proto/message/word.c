@@ -1,3 +1,5 @@
+#include "proto/message/word.h"
+
 #include "proto/base/hex.h"
 #include "proto/base/scope.h"
 #include "proto/message/charset.h"
@@ -6,16 +8,7 @@
 #include "proto/message/message.h"
 #include "proto/message/transfer.h"
 
-#define WORD_BYTES_MAX 4096
-
-/* encoded-word = "=?" charset "?" encoding "?" encoded-text "?=" (RFC 2047, 2; charset may carry "*language", RFC 2231,
- * 5) */
-struct word {
-    struct slice charset;
-    struct slice text;
-    bool is_base64;
-    size_t bytes; /* of the whole word */
-};
+#define WORD_BYTES_MAX (MSG_WORD_OCTETS_MAX - 8)
 
 /* Adjacent words of one charset are one text: mailers cut characters in two. */
 struct run {
@@ -25,7 +18,7 @@ struct run {
 };
 
 /* Every scan stops at the next "?", so that a flood of "=?" costs no more than its length. */
-static bool read_encoded_word(struct slice s, struct word *out)
+bool msg_word_read(struct slice s, struct msg_word *out)
 {
     if (s.n < 8 || s.p[0] != '=' || s.p[1] != '?') {
         return false;
@@ -78,6 +71,14 @@ static size_t decode_b(struct slice s, uint8_t *to)
     return n + msg_base64_finish(&d, to + n);
 }
 
+enum err msg_word_decode(const struct msg_word *w, struct buf *out)
+{
+    uint8_t *to;
+    TRY(buf_reserve(out, w->text.n + 4, &to));
+    buf_commit(out, w->is_base64 ? decode_b(w->text, to) : decode_q(w->text, to));
+    return OK;
+}
+
 static enum err run_end(struct run *r, struct buf *out)
 {
     r->in_words = false;
@@ -107,15 +108,13 @@ static enum err run_open(struct run *r, struct slice charset, struct buf *out)
     return OK;
 }
 
-static enum err put_word(struct run *r, const struct word *w, struct buf *out)
+static enum err put_word(struct run *r, const struct msg_word *w, struct buf *out)
 {
-    uint8_t *to;
-    SCOPED_BUF(raw, WORD_BYTES_MAX + 8);
+    SCOPED_BUF(raw, MSG_WORD_OCTETS_MAX);
     TRY(run_open(r, w->charset, out));
-    TRY(buf_reserve(&raw, w->text.n + 4, &to));
-    size_t n = w->is_base64 ? decode_b(w->text, to) : decode_q(w->text, to);
+    TRY(msg_word_decode(w, &raw));
     r->in_words = true;
-    return msg_charset_feed(&r->charset, slice_make(to, n), out);
+    return msg_charset_feed(&r->charset, buf_slice(&raw), out);
 }
 
 static enum err put_plain(struct slice s, struct buf *out)
@@ -164,9 +163,9 @@ static size_t word_plain_bytes(struct slice s)
 struct slice msg_cut_header(struct slice value, size_t bytes_max)
 {
     for (size_t at = 0; at < bytes_max && value.n > bytes_max;) {
-        struct word w;
+        struct msg_word w;
         const struct slice rest = slice_sub(value, at, value.n);
-        if (!read_encoded_word(rest, &w)) {
+        if (!msg_word_read(rest, &w)) {
             at += word_plain_bytes(rest);
         } else if (w.bytes <= bytes_max - at) {
             at += w.bytes;
@@ -179,9 +178,9 @@ struct slice msg_cut_header(struct slice value, size_t bytes_max)
 
 static enum err decode_next(struct run *r, struct slice *io_s, struct buf *out)
 {
-    struct word w;
+    struct msg_word w;
     size_t gap = r->in_words ? spaces_at(*io_s) : 0;
-    if (read_encoded_word(slice_sub(*io_s, gap, io_s->n), &w)) {
+    if (msg_word_read(slice_sub(*io_s, gap, io_s->n), &w)) {
         *io_s = slice_sub(*io_s, gap + w.bytes, io_s->n);
         return put_word(r, &w, out);
     }

@@ -2,9 +2,11 @@
 """8-bit text and long lines reach every server, and read as before. Python's email package is the reader, and dkimpy the verifier."""
 # Covers: frontend/mail frontend/relay/client
 
+import binascii
 import email
 import email.policy
 import itertools
+import random
 from typing import Any
 
 import case
@@ -43,6 +45,26 @@ def as_read(octets: bytes) -> list[Any]:
     return [(p.get_content_type(), p.get_filename(), p.get_payload(decode=True), [str(p[name]) for name in ("Subject", "To", "References")]) for p in parts]
 
 
+def half_encoded(rng: random.Random) -> bytes:
+    """A message whose subject, names and attachments mix raw 8-bit text with the encodings that should replace it."""
+    def word(*texts: str) -> bytes:
+        text = rng.choice(texts).replace(" ", "_")
+        return rng.choice((b"=?UTF-8?Q?%s?=" % text.encode(), b"=?utf-8?q?%s?=" % text.replace("ü", "=C3=BC").encode(),
+                           b"=?iso-8859-1?Q?%s?=" % binascii.b2a_qp(text.encode("latin-1"))))
+
+    def part() -> bytes:
+        name = rng.choice((b'filename="%s"' % word("Bär 1.pdf", "Maß.pdf"), 'filename="Bär; 1.pdf"'.encode(), "filename*=utf-8''Bär%201.pdf".encode(),
+                           'filename="Bär"; filename*=utf-8\'\'B%C3%A4r'.encode()))
+        content = rng.randbytes(45)
+        encoding, body = rng.choice(((b"base64", binascii.b2a_base64(content, newline=False)), (b"8bit", UMLAUTS), (b"quoted-printable", "ä=C3=B6".encode()),
+                                     (b"x-uuencode", "begin 644 Bär\r\n".encode() + binascii.b2a_uu(content)[:-1] + b"\r\n`\r\nend")))
+        return b"Content-Type: application/pdf\r\nContent-Disposition: attachment; %s\r\nContent-Transfer-Encoding: %s\r\n\r\n%s" % (name, encoding, body)
+
+    subject = b" ".join(rng.choice((word("Schöne Grüße", "für"), "Köln".encode(), b"Re:")) for _ in range(rng.randint(1, 6)))
+    name = rng.choice((b"%s", b'"%s"')) % word("Jörg Müller", "Müller, Jörg")
+    return b"Subject: %s\r\nTo: %s <j@far.test>\r\n" % (subject, name) + MIME + multipart(b"mixed", part(), part())
+
+
 class Downgrade(SendingCase):
     users = ("alice", "bob")
 
@@ -77,6 +99,18 @@ class Downgrade(SendingCase):
                 self.assert_converted(one, octets)
                 self.assertNotIn("BODY", one.parameters)
             self.assert_signed(got)
+
+    def test_half_encoded_mail_reads_as_before(self) -> None:
+        self.server_is()
+        rng = random.Random(1)
+        client, sent = self.submission("alice"), [FROM + half_encoded(rng) for _ in range(40)]
+        sent += [FROM + b"Subject: =?iso-8859-1?Q?f\xfcr_Mai?=\r\n\r\nx\r\n", FROM + b"Subject: =?shift_jis?Q?%s?=\r\n\r\nx\r\n" % ("a" + "日本語" * 20).encode("sjis")]
+        for n, octets in enumerate(sent):
+            client.sendmail(self.address("alice"), [f"half{n}@far.test"], octets)
+        for n, octets in enumerate(sent):
+            got = self.left_for(f"half{n}@far.test").data
+            self.assertEqual(as_read(got), as_read(octets), octets)
+            self.assertTrue(got.replace("begin 644 Bär".encode(), b"").isascii(), got)
 
     def test_what_needs_nothing_or_stays_here_or_has_its_authors_signature_is_not_changed(self) -> None:
         self.server_is()

@@ -130,6 +130,40 @@ TEST(Downgrade, ASubjectReadsAsBefore)
     }
 }
 
+TEST(Downgrade, RandomMixturesOfRawTextAndEncodedWordsReadAsBefore)
+{
+    const string pieces[] = {" ",
+                             " ",
+                             "\t",
+                             "a",
+                             "ä",
+                             "=?",
+                             "?=",
+                             "=?UTF-8?Q?ö_=C3=BC?=",
+                             "=?utf-8?q?a b?=",
+                             "=?utf-8?b?w6Q=?=",
+                             "=?iso-8859-1?q?=E4?=",
+                             "=?utf-8?q?" + repeat("ß", 500) + "?="};
+    std::mt19937 rng(1);
+    for (int round = 0; round < 2000 && !HasFailure(); round++) {
+        string field = "Subject: ä";
+        for (size_t n = rng() % 8; n > 0; n--) {
+            field += pieces[rng() % std::size(pieces)];
+        }
+        field += "x\r\n";
+        const string result = downgraded(field);
+        EXPECT_TRUE(every_server_takes(result)) << field;
+        EXPECT_EQ(field_text(result), field_text(field)) << field;
+    }
+}
+
+TEST(Downgrade, AUuencodedPartKeepsItsEncoding)
+{
+    const string front = "Content-Transfer-Encoding: X-UUE\r\n\r\nbegin 644 ", back = ".txt\r\n#86)C\r\n`\r\nend\r\n";
+    expect_at_every_split(front + "ä" + back, front + "ä" + back, {false, true});
+    expect_at_every_split(front + "ä" + back, front + "__" + back);
+}
+
 TEST(Downgrade, AListWithoutSpacesIsFoldedBetweenItsItems)
 {
     for (const string &item : {string("<0123456789@example.org>"), string("someone@example.org,")}) {
