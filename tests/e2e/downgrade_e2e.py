@@ -164,6 +164,29 @@ class Downgrade(SendingCase):
         for rest in signature, b"X-Padding: 0123456789\r\n" * 3000 + signature:
             self.assertIn(faults, self.submit(FROM + faults + rest + b"\r\nHello.\r\n").data)
 
+    def test_a_repeated_mime_field_is_removed_if_it_has_the_same_value(self) -> None:
+        self.server_is()
+        fields = MIME + b"Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n"
+        got = self.submit(FROM + fields + fields.replace(b" charset=utf-8", b'charset="UTF-8"') + b"\r\n" + UMLAUTS)
+        message = email.message_from_bytes(got.data)
+        self.assertEqual([message.get_all(name) for name in ("MIME-Version", "Content-Type", "Content-Transfer-Encoding")],
+                         [["1.0"], ["text/plain; charset=utf-8"], ["quoted-printable"]])
+        self.assert_signed([got])
+        different = b"Content-Type: text/plain\r\nContent-Type: text/html\r\n"
+        self.assertIn(different, self.submit(FROM + different + b"\r\nHello.\r\n").data)
+
+    def test_a_from_without_a_domain_gets_the_users_address(self) -> None:
+        self.server_is()
+        got = []
+        for front, value, name in ((b"", "root (Cron Daemon)", "root (Cron Daemon)"), (b"", '"Cron\r\n \\"D\\"" <root>', 'Cron "D" <root>'),
+                                   (b"", '"" <>', ""), (b"", "", ""), (b"", "Jörg", "Jörg"), (b"", "=?utf-8?q?J=C3=B6rg?= <root>", "Jörg <root>"),
+                                   (b"\xef\xbb\xbfFrom root Sat Jan  9 21:05:07 2027\r\n", "root\r\nFrom: root", "root")):
+            got.append(self.submit(front + f"From: {value}\r\n\r\nHello.\r\n".encode()))
+            message = email.message_from_bytes(got[-1].data, policy=email.policy.default)
+            self.assertEqual([(a.display_name, a.addr_spec) for field in message.get_all("From") for a in field.addresses], [(name, self.address("alice"))])
+            self.assertIsNone(message["Sender"])
+        self.assert_signed(got)
+
     def test_a_vacation_reply_is_converted_before_it_is_signed(self) -> None:
         self.server_is()
         away, entity = self.new_user("away"), multipart(b"alternative", TEXT + "Grüße".encode())

@@ -226,14 +226,14 @@ inline void fuzz_authors(slice in)
     }
 }
 
-/* A repair at most doubles the header, and never touches the body. */
+/* A repair at most doubles the header and adds an address, and never touches the body. */
 inline void fuzz_repair(slice in)
 {
     const std::string body = "\r\nTo: a\r\nTo: a\r\n";
     const std::string text = std::string(in.p, in.p + in.n) + "\r\n" + body;
     buf out;
-    buf_init(&out, 2 * text.size());
-    must(smtp_repair_header(slice_make(text.data(), text.size()), &out) == OK);
+    buf_init(&out, 2 * text.size() + 16);
+    must(smtp_repair_header(slice_make(text.data(), text.size()), "a@b", &out) == OK);
     must(slice_eq_str(slice_sub(buf_slice(&out), out.len - body.size(), out.len), body.c_str()));
     buf_fini(&out);
 }

@@ -1,11 +1,27 @@
 #include "frontend/smtp/syntax/smtp_repair.h"
 
 #include "frontend/verify/dkim/dkim_coverage.h"
+#include "proto/message/author.h"
+#include "proto/message/lex.h"
 #include "proto/message/message.h"
 
 /* smtp_head.c handles Message-ID and Bcc. */
-static const char *const single_names[] = {"Date", "From",    "Sender",      "Reply-To",  "To",
-                                           "Cc",   "Subject", "In-Reply-To", "References"};
+static const char *const single_names[] = {"Date",
+                                           "From",
+                                           "Sender",
+                                           "Reply-To",
+                                           "To",
+                                           "Cc",
+                                           "Subject",
+                                           "In-Reply-To",
+                                           "References",
+                                           "MIME-Version",
+                                           "Content-Type",
+                                           "Content-Transfer-Encoding",
+                                           "Content-Disposition",
+                                           "Content-ID",
+                                           "Content-Description",
+                                           "Content-Language"};
 #define N_SINGLES (sizeof(single_names) / sizeof(single_names[0]))
 
 struct header_field {
@@ -47,6 +63,29 @@ static bool is_empty_date(const struct header_field *f)
     return f->value.n == 0 && slice_ieq_str(f->name, "Date");
 }
 
+static struct slice skip_spaces_and_quotes(struct slice text)
+{
+    while (text.n > 0 && (msg_is_space(text.p[0]) || text.p[0] == '"')) {
+        text = slice_sub(text, 1, text.n);
+    }
+    return text;
+}
+
+/* A script and its mail library often both write a MIME field, and differ in case, white space and quotes. */
+static bool has_value(const struct header_field *f, struct slice other)
+{
+    if (!slice_istarts_with(f->name, "Content-")) {
+        return slice_eq(f->value, other);
+    }
+    struct slice own = skip_spaces_and_quotes(f->value);
+    other = skip_spaces_and_quotes(other);
+    while (own.n > 0 && other.n > 0 && ascii_lower(own.p[0]) == ascii_lower(other.p[0])) {
+        own = skip_spaces_and_quotes(slice_sub(own, 1, own.n));
+        other = skip_spaces_and_quotes(slice_sub(other, 1, other.n));
+    }
+    return own.n + other.n == 0;
+}
+
 static void find_faults(struct slice text, struct single all[N_SINGLES])
 {
     struct header_field f;
@@ -86,7 +125,7 @@ static enum err write_merged(const struct header_field *first, struct slice rest
 static enum err write_repaired(struct single *s, const struct header_field *f, struct slice rest, struct buf *out)
 {
     const bool merges = slice_ieq_str(f->name, "To") || slice_ieq_str(f->name, "Cc");
-    if (is_empty_date(f) || (s->written && (merges || slice_eq(f->value, s->written_value)))) {
+    if (is_empty_date(f) || (s->written && (merges || has_value(f, s->written_value)))) {
         return OK;
     }
     s->written = true;
@@ -97,14 +136,104 @@ static enum err write_repaired(struct single *s, const struct header_field *f, s
     return buf_append_slice(out, f->line);
 }
 
-enum err smtp_repair_header(struct slice text, struct buf *out)
+/* --- From --- */
+
+/* Returns whether no From field has an address with a domain. Unreadable fields stay, because they are refused later.
+ */
+static bool needs_author(struct slice text)
+{
+    struct header_field f;
+    char address[MSG_AUTHOR_BYTES];
+    for (struct slice rest = text; field_next(&rest, &f);) {
+        if (slice_ieq_str(f.name, "From") && msg_author_next(&f.value, address) != ERR_NOTFOUND) {
+            return false;
+        }
+    }
+    return !dkim_header_covers(text, slice_str("From"));
+}
+
+static bool has_letters(struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        if (!msg_is_space(text.p[i]) && strchr("\"<>(),:;", text.p[i]) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the length of the encoded words at the front. They must not be quoted (RFC 2047, 5). */
+static size_t encoded_name_bytes(struct slice text)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < text.n && strchr("()<>[]:;@\\,\"", text.p[i]) == NULL; i++) {
+        if (i > 0 && text.p[i - 1] == '?' && text.p[i] == '=') {
+            bytes = i + 1;
+        }
+    }
+    return bytes;
+}
+
+static enum err write_quoted_name(struct slice text, struct buf *out)
+{
+    TRY(buf_append_str(out, " \""));
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] == '\\' && i + 1 < text.n && text.p[i + 1] >= ' ') {
+            TRY(buf_append(out, text.p + i, 2));
+            i++;
+        } else if (strchr("\"\\\r\n", text.p[i]) == NULL) {
+            TRY(buf_append_u8(out, text.p[i]));
+        }
+    }
+    return buf_append_u8(out, '"');
+}
+
+/* Writes a From field with the author's address, and with the field's old value as the display name. */
+static enum err write_author(struct slice name, const char *author, struct buf *out)
+{
+    const struct mail_address parts = mail_address_split_str(author);
+    const struct slice encoded = slice_sub(name, 0, encoded_name_bytes(name));
+    const struct slice rest = slice_trim(slice_sub(name, encoded.n, name.n));
+    TRY(buf_append_str(out, encoded.n > 0 ? "From: " : "From:"));
+    TRY(buf_append_slice(out, encoded));
+    if (has_letters(rest)) {
+        TRY(write_quoted_name(rest, out));
+    }
+    TRY(buf_append_str(out, " <"));
+    TRY(mail_address_write(parts.local, parts.domain, MAIL_QUOTE_RFC, out));
+    return buf_append_str(out, ">\r\n");
+}
+
+/* --- the header --- */
+
+/* Returns the length of a leading byte order mark and mbox line. smtp_head.c handles them. */
+static size_t file_prefix_bytes(struct slice text)
+{
+    const size_t mark = slice_istarts_with(text, "\xef\xbb\xbf") ? 3 : 0;
+    const struct slice rest = slice_sub(text, mark, text.n);
+    if (rest.n > 5 && slice_eq_str(slice_sub(rest, 0, 5), "From ") && rest.p[5] > ' ' && rest.p[5] != ':') {
+        return mark + slice_find(rest, '\n') + 1;
+    }
+    return mark;
+}
+
+enum err smtp_repair_header(struct slice text, const char *author, struct buf *out)
 {
     struct single all[N_SINGLES] = {{0}};
     struct header_field f;
+    const size_t prefix_bytes = file_prefix_bytes(text);
+    TRY(buf_append_slice(out, slice_sub(text, 0, prefix_bytes)));
+    text = slice_sub(text, prefix_bytes, text.n);
+    const bool replaces_from = author != NULL && needs_author(text);
     find_faults(text, all);
     while (field_next(&text, &f)) {
         struct single *s = single_find(all, f.name);
-        TRY(s != NULL && s->repairs ? write_repaired(s, &f, text, out) : buf_append_slice(out, f.line));
+        if (s == NULL || !replaces_from || !slice_ieq_str(f.name, "From")) {
+            TRY(s != NULL && s->repairs ? write_repaired(s, &f, text, out) : buf_append_slice(out, f.line));
+        } else if (!s->written) {
+            s->written = true;
+            TRY(write_author(f.value, author, out));
+        }
     }
     return buf_append_slice(out, text);
 }
