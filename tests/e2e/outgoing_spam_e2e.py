@@ -64,6 +64,16 @@ class Case(ListCase):
 class Verdicts(Case):
     settings = {"submission.sent_copy": "true"}
 
+    def test_a_milter_signs_the_converted_message_and_its_own_text_is_converted_too(self):
+        self.at_end(packet("i", 0, "DKIM-Signature", "v=1; d=example.test; h=from"), packet("a"))
+        self.assertRegex(self.submit(self.far, text="Grüße " * 200 + "\r\n"), "^250 ")
+        left = self.left_for(self.far).data
+        self.assertTrue(left.isascii())
+        self.assertEqual(left.partition(b"\r\n\r\n")[2], b"".join(self.outgoing.told("B")))
+        self.at_end(packet("b", "Grüße\r\n".encode()), packet("a"))
+        self.assertRegex(self.submit("footer-" + self.far), "^250 ")
+        self.assertTrue(self.left_for("footer-" + self.far).data.endswith(b"\r\nGr=C3=BC=C3=9Fe\r\n"))
+
     def test_good_mail_leaves_signed_with_the_milters_footer_and_without_a_rating(self):
         self.at_end(packet("b", b"Hello.\r\n-- \r\nA footer.\r\n"), packet("a"))
         self.assertRegex(self.submit(self.far, tell=True), "^250 ")

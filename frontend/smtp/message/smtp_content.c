@@ -89,7 +89,11 @@ static void record_delivered_to(void *session, struct slice address)
 
 static enum err write_downgraded(void *content, struct slice bytes)
 {
-    return write_bytes(content, bytes);
+    struct smtp_content *c = content;
+    if (c->converts_for_filters) {
+        return smtp_inspect_write(&c->inspect, bytes);
+    }
+    return write_bytes(c, bytes);
 }
 
 /* A server on the way would change 8-bit text and long lines, and so break our signature. */
@@ -135,6 +139,7 @@ static enum err prepare_submission(struct smtp_content *c)
     c->head.add_message_id = buf_slice(&c->message_id);
     if (e->n_remotes > 0) {
         TRY(downgrade_begin(c));
+        c->converts_for_filters = c->downgrade != NULL && c->inspected && smtp_session_filters(s) != NULL;
         return submit_content_begin_signed(&c->outgoing);
     }
     return sign_for_journals(c);
@@ -297,6 +302,10 @@ static enum err write_for_inspection(struct smtp_content *c, struct slice bytes)
 
 static enum err pass_on(struct smtp_content *c, struct slice bytes)
 {
+    if (c->converts_for_filters) {
+        TRY(downgrade_feed(c->downgrade, bytes));
+        return smtp_body_charge_memory(&c->body, downgrade_memory(c->downgrade) + smtp_inspect_memory(&c->inspect));
+    }
     if (c->inspected) {
         return write_for_inspection(c, bytes);
     }
@@ -475,9 +484,22 @@ static bool client_has_given_up(const struct smtp_session *s)
     return conn_gone(s->conn) || (s->authenticated && smtp_session_filters(s) != NULL && conn_input_ended(s->conn));
 }
 
+/* A second conversion follows the filters, because they may add 8-bit text or long lines. */
+static enum err end_conversion_for_filters(struct smtp_content *c)
+{
+    TRY(downgrade_finish(c->downgrade));
+    downgrade_free(c->downgrade);
+    c->downgrade = NULL;
+    c->converts_for_filters = false;
+    return downgrade_begin(c);
+}
+
 static enum err check_spooled(struct smtp_content *c)
 {
     struct smtp_status st;
+    if (c->converts_for_filters) {
+        TRY(end_conversion_for_filters(c));
+    }
     if (c->session->role == SMTP_ROLE_SUBMISSION && !c->inspect.verifies && smtp_session_filters(c->session) == NULL &&
         !smtp_inspect_needs_screening(&c->session->envelope)) {
         return write_spooled(c);
