@@ -282,6 +282,8 @@ static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, 
         if (t->forwarder != 0) {
             TRY(rcpt_set_forwarder(&list->all[next], t, named, to->address, to->originator, arena));
             list->all[next].owner = submit_owner_of(t, backend_has(b, FEATURE_PRIVATE_FORWARDS));
+        } else if (list->all[next].foreign_alias != NULL) { /* A DSN shows the ORCPT in place of the target. */
+            TRY(orcpt_of_address(arena, to->address, &list->all[next].orcpt));
         }
     }
     return OK;

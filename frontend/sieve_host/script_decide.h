@@ -18,6 +18,7 @@ struct script_mail {
     const char *reverse_path;
     const char *login;
     const char *submitter; /* the login, also of a message that has come by local redirects; may be NULL */
+    const char *given;     /* The address that the sender gave, if a redirect has brought the message. May be NULL. */
     const char *remote_host;
     const char *remote_ip;
     bool vouched;                    /* the sender is proven, and may be sent notices */

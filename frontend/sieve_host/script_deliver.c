@@ -101,6 +101,7 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
     struct script_mail m = mail_unauthenticated(cfg, d->id, d->reverse_path, mail);
     m.flags = d->flags;
     m.submitter = d->submitter;
+    m.given = d->given;
     m.unproven_authors = d->unproven_authors;
     m.user_spam = d->user_spam;
     m.vouched = (d->flags & (QUEUE_FLAG_NO_DSN | QUEUE_FLAG_OWNER_TOLD)) == 0;

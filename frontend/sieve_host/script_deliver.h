@@ -15,6 +15,7 @@ struct script_delivery {
     uint32_t flags;            /* QUEUE_FLAG_* with which it was queued */
     const char *submitter;     /* likewise; may be NULL */
     uint64_t unproven_authors; /* As in the queued message. */
+    const char *given;         /* As in script_mail. */
     struct account_ref account;
     struct recipient_fields fields;
     struct submit_owner forward_owner;       /* as in script_recipient */

@@ -164,6 +164,18 @@ static void redirects_make_private(const struct script_plan *p, Pb__ForwardPriva
     }
 }
 
+/* A DSN shows the address that the sender gave in place of the redirect's target. */
+static void redirects_set_named(const struct script_plan *p, const struct submit *s)
+{
+    const char *given = slice_str(p->mail->given).n > 0 ? p->mail->given : p->recipient->address;
+    if (slice_ieq_str(slice_str(given), p->host->account->name) || !backend_has(p->host->backend, FEATURE_TRACE)) {
+        return;
+    }
+    for (size_t i = 0; i < s->n_mails; i++) {
+        s->mails[i]->message->named = (char *)(uintptr_t)given;
+    }
+}
+
 enum err script_queue_redirects(struct script_plan *p, struct script_version *v, bool kept)
 {
     const struct script_mail *m = p->mail;
@@ -203,6 +215,7 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     }
     TRY(outcome_take_mails(p, &s, buf_slice(&leaving.header), &v->to, &v->outcome));
     if (p->refusal == NULL) {
+        redirects_set_named(p, &s);
         v->charged = s.charged;
     }
     return OK;

@@ -47,3 +47,17 @@ bool queue_message_is_forwarded_by(const Pb__QueueMessage *m, uint64_t tenant)
     }
     return false;
 }
+
+/* `named` is left out if it equals the originator. The originator of a relayed domain's mail is "@domain". */
+const char *queue_message_given_address(const Pb__QueueMessage *m)
+{
+    const bool forwarded = (m->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_LOCAL)) == QUEUE_FLAG_FORWARDED;
+    const bool redirected = (m->flags & QUEUE_FLAG_REDIRECTED) != 0;
+    if ((m->flags & (QUEUE_FLAG_REMOTE | QUEUE_FLAG_JOURNAL)) != 0) {
+        return "";
+    }
+    if (m->named[0] == '\0' && (forwarded || redirected) && m->originator[0] != '@') {
+        return m->originator;
+    }
+    return m->named;
+}

@@ -260,7 +260,7 @@ class Downgrade(SendingCase):
         self.lmtp().sendmail(f"{name}@far.test", [f"{name}@{domain}"], subject + MIME + TEXT + UMLAUTS, rcpt_options=["NOTIFY=FAILURE"])
         got = self.left_for(f"{name}@far.test")
         report = email.message_from_bytes(got.data, policy=email.policy.SMTP)
-        self.assertEqual((got.sender, outcomes([report])), ("", [("gone@far.test", "failed", "5.1.1")]))
+        self.assertEqual((got.sender, outcomes([report])), ("", [(f"{name}@{domain}", "failed", "5.1.1")]))
         self.assertIn(subject, report.get_payload(2).get_payload(decode=True))
         return got
 

@@ -70,7 +70,9 @@ class Delivery(ListCase):
         self.drain()
         copies = [self.left_for(to) for to in ("signed0@far.test", "signed-redirect@far.test")]
         self.assertEqual([(m.sender, bool(keys)) for m, keys in zip(copies, verify([m.data for m in copies], self.keys))], [(writer, True)] * 2)
-        self.assertIn("gone@far.test", self.stored(writer, 1)[0].as_string())
+        bounce = self.stored(writer, 1)[0].as_string()
+        self.assertIn(f"Final-Recipient: rfc822; {self.address('signed')}", bounce)
+        self.assertNotIn("gone@far.test", bounce)
 
     def test_a_rule_redirects_to_a_list_and_a_members_forward_to_it_causes_no_loop(self):
         owner, member = self.people("passing", 2)

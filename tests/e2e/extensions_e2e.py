@@ -199,7 +199,7 @@ class Promises(SendingCase):
                 for name, to, notify in (("plain", user, []), ("good", user, ["NOTIFY=SUCCESS"]), ("bad", lost, ["NOTIFY=FAILURE"])):
                     client.sendmail(f"{name}{n}@proven.test", [to], make_message(), [], notify)
                 client.sendmail(f"plain{n}@proven.test", [user], make_message(), ["ENVID=" + "e" * 120], ["ORCPT=rfc822;j+C3+B6rg@example.test"])
-            for name, outcome in (("good", (user, "delivered", "2.0.0")), ("bad", ("gone.away@far.test", "failed", "5.1.1"))):
+            for name, outcome in (("good", (user, "delivered", "2.0.0")), ("bad", (lost, "failed", "5.1.1"))):
                 got, told = self.notice(f"{name}{n}@proven.test")
                 self.assertEqual(told, [outcome])
                 self.assertIn(b"Reporting-MTA: dns; mail.example.test\r\n", got.data)

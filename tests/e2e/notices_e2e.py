@@ -84,23 +84,43 @@ class AtOnce(Case):
         user = self.forwarder("spf")
         self.receive("user@proven.test", user)
         self.receive("alias@proven.test", self.alias("list", "gone-list@far.test"))
-        self.sender_is_told("user@proven.test", ("gone-spf@far.test", "5.1.1"))
-        self.sender_is_told("alias@proven.test", ("gone-list@far.test", "5.1.1"))
+        self.sender_is_told("user@proven.test", (user, "5.1.1"))
+        self.sender_is_told("alias@proven.test", (self.address("list"), "5.1.1"))
         self.stored(user, 0)
+
+    def test_a_bounce_names_the_given_address_and_reveals_no_target(self):
+        self.remote.rules.append(Rule("RCPT", "550 5.1.1 <secret@private.test> is unknown", match="<secret"))
+        redirects = self.scripted("hides", 'redirect "secret-r@private.test";')
+        given = [self.alias("pair", "secret-1@private.test", "secret-2@private.test"), self.alias(self.new_user("moved"), "secret-f@private.test"),
+                 redirects, self.alias("front", redirects),
+                 self.alias("chain", self.scripted("secret-user", f'redirect "{self.alias("secret-team", redirects)}";'))]
+        for n, address in enumerate(given):
+            self.receive(f"given{n}@proven.test", address)
+        writer, many = self.new_user("writer"), [self.alias(f"many{n}", f"secret-m{n}@private.test") for n in range(7)]
+        self.submission(writer).sendmail(writer, many + ["gone-direct@far.test"], make_message(writer))
+        for n, address in enumerate(given):
+            self.sender_is_told(f"given{n}@proven.test", (address, "5.1.1"))
+            left = self.left_for(f"given{n}@proven.test").data
+            self.assertIn(f"To:     {address}\r\n".encode(), left)
+            self.assertNotRegex(left, rb"secret|private\.test|Remote-MTA|Server:")
+        client = self.imap(writer)
+        eventually(lambda: len(outcomes(wait_inbox(client))) == 8, "the DSNs")
+        self.assertEqual([to for to, _, _ in outcomes(wait_inbox(client))], ["gone-direct@far.test"] + many)
+        self.assertNotRegex(b"".join(map(bytes, wait_inbox(client))), rb"secret|private\.test")
 
     def test_only_a_signature_of_the_reverse_paths_own_domain_proves_it(self):
         user = self.forwarder("dkim")
         signed = self.key.sign(make_message("author@signed.test", body=CONTENT), "signed.test")
         self.receive("own@signed.test", user, octets=signed)
         self.receive(STRANGER, user, octets=signed)
-        self.sender_is_told("own@signed.test", ("gone-dkim@far.test", "5.1.1"))
+        self.sender_is_told("own@signed.test", (user, "5.1.1"))
         self.owner_is_told(user, "gone-dkim@far.test", "5.1.1")
 
     def test_on_lmtp_a_notify_that_asks_proves_the_sender(self):
         user = self.forwarder("lmtp")
         self.lmtp().sendmail("asks@forged.test", [user], make_message(body=CONTENT), rcpt_options=["NOTIFY=FAILURE"])
         self.lmtp().sendmail("silent@proven.test", [user], make_message(body=CONTENT))
-        self.sender_is_told("asks@forged.test", ("gone-lmtp@far.test", "5.1.1"))
+        self.sender_is_told("asks@forged.test", (user, "5.1.1"))
         self.owner_is_told(user, "gone-lmtp@far.test", "5.1.1")
 
     def test_a_refused_forward_of_anybody_else_goes_to_its_owner_whole(self):
@@ -354,7 +374,7 @@ class Damaged(Case):
         dsn = email.message_from_bytes(self.left_for("told@proven.test").data, policy=email.policy.SMTP)
         notices = [dsn] + [wait_inbox(self.imap(user))[0] for user in forwarders + [redirector]]
         self.assertEqual([outcomes([notice])[0][:2] for notice in notices],
-                         [(to, "failed") for to in ("owner0@far.test", "owner0@far.test", "owner1@far.test", colleague)])
+                         [(to, "failed") for to in (forwarders[0], "owner0@far.test", "owner1@far.test", colleague)])
         self.assertEqual({len(notice.get_payload()) for notice in notices}, {2})
         self.wait_held("nobodys@far.test")
         self.assertEqual(len(self.remote.offered), 1)

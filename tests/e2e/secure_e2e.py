@@ -351,7 +351,9 @@ class PassedOn(Case):
         eventually(lambda: self.messages(self.bob) == 1, "the DSN")
         client = self.imap(self.bob)
         client.select("INBOX")
-        self.assertIn(f"Original-Recipient: rfc822;{team}".encode(), self.body_of(client, 1).replace(b"; ", b";"))
+        self.assertIn(f"Original-Recipient: rfc822;{self.other}".encode(), self.body_of(client, 1))
+        for hidden in team, self.ann, "private@one.test":
+            self.assertNotIn(hidden.encode(), self.body_of(client, 1))
 
     def test_redirects_are_held_whoever_has_sent_the_message(self):
         self.script("rules", 'require "copy"; redirect :copy "thief@one.test";')

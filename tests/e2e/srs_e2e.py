@@ -115,7 +115,7 @@ class ReturnAddresses(SendingCase):
             self.comes_back(sender, "refused@example.test")
         for sender in ("told@outside.test", "t" * 50 + "@outside.test"):
             dsn = self.left_for(sender)
-            self.assertEqual((dsn.sender, b"Final-Recipient: rfc822; gone@far.test" in dsn.data), ("", True))
+            self.assertEqual((dsn.sender, b"Final-Recipient: rfc822; refused@example.test" in dsn.data), ("", True))
         self.assertEqual(self.stored("told", 1)[0].get_content_type(), "multipart/report")
         self.stored("rest", 0)
 

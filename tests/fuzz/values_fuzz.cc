@@ -17,6 +17,7 @@ extern "C" {
 #include "proto/message/detail.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/orcpt.h"
+#include "proto/mail/queue.h"
 }
 
 namespace
@@ -166,6 +167,8 @@ void as_bounce(slice text)
     work.parcel = &parcel;
     work.message = &message;
     for (const int form : {0, 1, 2}) {
+        message.flags = form == 1 ? QUEUE_FLAG_REDIRECTED : 0;
+        message.named = orcpt.data();
         const relay_dsn dsn = {"mail.test", nullptr,   "a@mail.test", {},        0,     &notices, 1,
                                text,        form == 1, false,         form == 2, false, nullptr};
         SCOPED_BUF(out, 16 << 20);

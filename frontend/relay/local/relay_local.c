@@ -15,6 +15,7 @@
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
 #include "proto/mail/flags.h"
+#include "proto/mail/queue_forward.h"
 #include "proto/mail/queue_kind.h"
 
 #define DELIVERY_ARENA_BYTES (1024 * 1024)
@@ -163,6 +164,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .address = work->parcel->rcpts[0]->address,
         .flags = d->flags,
         .submitter = work->message->submitter,
+        .given = queue_message_given_address(work->message),
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
         .forward_owner = forward_owner_of_parcel(work->parcel),
         .unproven_authors = work->message->unproven_authors,

@@ -1,8 +1,10 @@
 #include "frontend/relay/notices/relay_dsn.h"
 
 #include "frontend/mail/brand.h"
+#include "frontend/sieve/sieve.h"
 #include "proto/base/hex.h"
 #include "proto/mail/queue.h"
+#include "proto/mail/queue_forward.h"
 #include "proto/message/cut.h"
 #include "proto/message/field.h"
 #include "proto/message/message.h"
@@ -120,20 +122,25 @@ static enum err put_field(const struct dsn_writer *w, const char *label, struct 
     return put_line(w->out, label, value, w->global);
 }
 
-/* RFC 3461, 6.3: ENVID and ORCPT are returned decoded. */
-static enum err put_xtext_field(const struct dsn_writer *w, const char *label, const char *xtext)
+static struct slice xtext_decode(const char *xtext, uint8_t value[VALUE_BYTES_MAX])
 {
-    uint8_t value[VALUE_BYTES_MAX];
     size_t n = 0;
     struct slice s = slice_str(xtext);
-    for (size_t i = 0; i < s.n && n < sizeof(value); i++) {
+    for (size_t i = 0; i < s.n && n < VALUE_BYTES_MAX; i++) {
         value[n++] = s.p[i];
         if (s.p[i] == '+' && hex_octet(s, i + 1) >= 0) {
             value[n - 1] = (uint8_t)hex_octet(s, i + 1);
             i += 2;
         }
     }
-    return put_field(w, label, slice_make(value, n));
+    return slice_make(value, n);
+}
+
+/* RFC 3461, 6.3: ENVID and ORCPT are returned decoded. */
+static enum err put_xtext_field(const struct dsn_writer *w, const char *label, const char *xtext)
+{
+    uint8_t value[VALUE_BYTES_MAX];
+    return put_field(w, label, xtext_decode(xtext, value));
 }
 
 static enum err put_date(const struct dsn_writer *w, const char *label, uint64_t ms)
@@ -141,6 +148,114 @@ static enum err put_date(const struct dsn_writer *w, const char *label, uint64_t
     char date[40];
     msg_date_format((int64_t)(ms / 1000), date);
     return buf_printf(w->out, "%s%s\r\n", label, date);
+}
+
+/* --- private targets --- */
+
+/* How a DSN shows a recipient. */
+struct shown_rcpt {
+    struct slice address;
+    bool hides_target; /* `address` is the one that the sender gave, and the recipient is a target behind it. */
+    uint8_t memory[VALUE_BYTES_MAX];
+};
+
+/* Returns the address that the sender gave for all recipients of a notice, or "". */
+static const char *given_address_of(const struct relay_dsn *dsn, const Pb__QueueWork *notice)
+{
+    const Pb__QueueMessage *m = notice->message;
+    const bool redirected = (m->flags & QUEUE_FLAG_REDIRECTED) != 0;
+    if (slice_ieq_str(slice_str(dsn->to), m->originator) && (redirected || m->named[0] == '\0')) {
+        return ""; /* The DSN's reader has chosen the recipients. */
+    }
+    if (notice->parcel->domain[0] == '\0' && !redirected) {
+        return ""; /* A copy for a mailbox has the address of its RCPT command. */
+    }
+    return queue_message_given_address(m);
+}
+
+/* If a message does not record the given address, the targets of its aliases have that address as their ORCPT. */
+static bool may_be_alias_target(const Pb__QueueWork *notice)
+{
+    if (notice->parcel->domain[0] == '\0') {
+        return strcmp(reply_of(notice->parcel)->status, QUEUE_STATUS_UNROUTABLE_TARGET) == 0;
+    }
+    return notice->message->forwarder[0] != '\0';
+}
+
+/* Only the owner of a forward or a redirect is told its target. */
+static void rcpt_show(const struct relay_dsn *dsn, const Pb__QueueWork *notice, const Pb__QueueRcpt *rcpt,
+                      struct shown_rcpt *out)
+{
+    struct slice given = slice_str(given_address_of(dsn, notice));
+    if (given.n == 0 && may_be_alias_target(notice)) {
+        const struct slice orcpt = xtext_decode(rcpt->orcpt, out->memory);
+        given = slice_sub(orcpt, slice_find(orcpt, ';') + 1, orcpt.n);
+    }
+    out->hides_target = !dsn->for_owner && given.n > 0 && !slice_ieq_str(given, rcpt->address);
+    out->address = out->hides_target ? given : slice_str(rcpt->address);
+}
+
+/* Sets `out` for a recipient of a notice. Returns false if it would repeat the previous one, as the targets of one
+ * alias do. */
+static bool rcpt_show_once(const struct relay_dsn *dsn, const Pb__QueueWork *notice, size_t i, struct shown_rcpt *out)
+{
+    struct shown_rcpt previous;
+    rcpt_show(dsn, notice, notice->parcel->rcpts[i], out);
+    if (i == 0 || !out->hides_target) {
+        return true;
+    }
+    rcpt_show(dsn, notice, notice->parcel->rcpts[i - 1], &previous);
+    return !slice_eq(previous.address, out->address);
+}
+
+/* Returns a reason that follows from the status code alone. */
+static const char *hidden_reason_of(const char *status)
+{
+    static const struct {
+        const char *code; /* The beginning of the status, without its class. */
+        const char *text;
+    } rows[] = {
+        {".1.1", "the address forwards mail to an address that does not exist"},
+        {".2.2", "the address forwards mail to a mailbox that is full"},
+        {".2.3", "the address forwards mail to a mailbox for which the message is too large"},
+        {".3.4", "the address forwards mail to a server for which the message is too large"},
+        {".4.", "the address forwards mail to a server that could not be reached"},
+        {".7.", "the address forwards mail, and a policy or a security requirement has stopped the message"},
+    };
+    const struct slice code = slice_sub(slice_str(status), 1, strlen(status));
+    if (status[0] == '2') {
+        return "";
+    }
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        const bool is_prefix = rows[i].code[strlen(rows[i].code) - 1] == '.';
+        if (is_prefix ? slice_istarts_with(code, rows[i].code) : slice_eq_str(code, rows[i].code)) {
+            return rows[i].text;
+        }
+    }
+    return "the address forwards mail, and the message could not be delivered to a target of that forward";
+}
+
+/* Returns whether the target of any of the notice's recipients is hidden. */
+static bool notice_hides_target(const struct relay_dsn *dsn, const Pb__QueueWork *notice)
+{
+    struct shown_rcpt shown = {.hides_target = false};
+    for (size_t i = 0; i < notice->parcel->n_rcpts && !shown.hides_target; i++) {
+        rcpt_show(dsn, notice, notice->parcel->rcpts[i], &shown);
+    }
+    return shown.hides_target;
+}
+
+/* The server's name, its reply, and our own words about its domain could all reveal a hidden target. A local mailbox's
+ * reason names no address. */
+static Pb__QueueReply reply_show(const struct relay_dsn *dsn, const Pb__QueueWork *notice)
+{
+    Pb__QueueReply shown = *reply_of(notice->parcel);
+    if ((notice->message->flags & QUEUE_FLAG_LOCAL) == 0 && notice_hides_target(dsn, notice)) {
+        shown.text = (char *)(uintptr_t)(shown.text[0] == '\0' ? "" : hidden_reason_of(shown.status));
+        shown.host = (char *)(uintptr_t) "";
+        shown.remote = false;
+    }
+    return shown;
 }
 
 /* --- the header --- */
@@ -189,14 +304,16 @@ static enum err begin_part(const struct dsn_writer *w, const char *type, const c
 
 static enum err tell_notice(const struct dsn_writer *w, const Pb__QueueWork *notice)
 {
-    const Pb__QueueParcel *parcel = notice->parcel;
-    const Pb__QueueReply *reply = reply_of(parcel);
-    for (size_t i = 0; i < parcel->n_rcpts; i++) {
-        TRY(put_line(w->out, "To:     ", slice_str(parcel->rcpts[i]->address), true));
+    for (size_t i = 0; i < notice->parcel->n_rcpts; i++) {
+        struct shown_rcpt shown;
+        if (rcpt_show_once(w->dsn, notice, i, &shown)) {
+            TRY(put_line(w->out, "To:     ", shown.address, true));
+        }
     }
-    TRY(put_field(w, "Server: ", slice_str(reply->host)));
-    if (reply->text[0] != '\0') {
-        TRY(put_line(w->out, reply->remote ? "Reply:  " : "Reason: ", slice_str(reply->text), true));
+    const Pb__QueueReply reply = reply_show(w->dsn, notice);
+    TRY(put_field(w, "Server: ", slice_str(reply.host)));
+    if (reply.text[0] != '\0') {
+        TRY(put_line(w->out, reply.remote ? "Reply:  " : "Reason: ", slice_str(reply.text), true));
     }
     if (will_retry(notice)) {
         TRY(put_date(w, "Until:  ", notice->expires_ms));
@@ -238,13 +355,28 @@ static enum err put_explanation(const struct dsn_writer *w)
 
 /* --- the part for programs (RFC 3464, 2) --- */
 
-static enum err report_recipient(const struct dsn_writer *w, const Pb__QueueWork *notice, const Pb__QueueRcpt *rcpt)
+/* The ORCPT of a redirect's recipient is not the sender's, and may name the redirect's target. */
+static enum err put_original_recipient(const struct dsn_writer *w, const Pb__QueueRcpt *rcpt,
+                                       const struct shown_rcpt *shown)
+{
+    if (!shown->hides_target || (rcpt->orcpt[0] != '\0' && (w->message->flags & QUEUE_FLAG_REDIRECTED) == 0)) {
+        return put_xtext_field(w, "Original-Recipient: ", rcpt->orcpt);
+    }
+    return put_field(w, utf8_is_ascii(shown->address) ? "Original-Recipient: rfc822;" : "Original-Recipient: utf-8;",
+                     shown->address);
+}
+
+static enum err report_recipient(const struct dsn_writer *w, const Pb__QueueWork *notice, size_t i,
+                                 const Pb__QueueReply *reply)
 {
     const struct action *action = action_of(notice->parcel);
-    const Pb__QueueReply *reply = reply_of(notice->parcel);
-    struct slice address = slice_str(rcpt->address);
+    struct shown_rcpt shown;
+    if (!rcpt_show_once(w->dsn, notice, i, &shown)) {
+        return OK;
+    }
+    const struct slice address = shown.address;
     TRY(buf_append_str(w->out, "\r\n"));
-    TRY(put_xtext_field(w, "Original-Recipient: ", rcpt->orcpt));
+    TRY(put_original_recipient(w, notice->parcel->rcpts[i], &shown));
     TRY(put_field(w, utf8_is_ascii(address) ? "Final-Recipient: rfc822; " : "Final-Recipient: utf-8; ", address));
     TRY(put_field(w, "Action: ", slice_str(action->word)));
     TRY(put_field(w, "Status: ", slice_str(reply->status[0] != '\0' ? reply->status : action->status)));
@@ -273,8 +405,9 @@ static enum err put_report(const struct dsn_writer *w)
     TRY(put_field(w, brand_has_name(w->dsn->brand) ? "X-Trace-Id: " : "X-Pillarbox-Id: ", slice_str(w->message->id)));
     for (size_t i = 0; i < w->dsn->n_notices; i++) {
         const Pb__QueueWork *notice = w->dsn->notices[i];
+        const Pb__QueueReply reply = reply_show(w->dsn, notice);
         for (size_t k = 0; k < notice->parcel->n_rcpts && !is_outdated(w, notice); k++) {
-            TRY(report_recipient(w, notice, notice->parcel->rcpts[k]));
+            TRY(report_recipient(w, notice, k, &reply));
         }
     }
     return OK;
@@ -321,6 +454,20 @@ static enum err put_brief_original(const struct dsn_writer *w)
     return OK;
 }
 
+/* In a chain of redirects, the fields of the earlier ones name targets that the sender must not learn. */
+static enum err put_returned(const struct dsn_writer *w, struct slice returned)
+{
+    struct slice name, value, line;
+    const bool hides =
+        (w->message->flags & QUEUE_FLAG_REDIRECTED) != 0 && notice_hides_target(w->dsn, w->dsn->notices[0]);
+    while (hides && msg_header_next(&returned, &name, &value, &line)) {
+        if (!slice_ieq_str(name, SIEVE_REDIRECTED_FIELD)) {
+            TRY(buf_append_slice(w->out, line));
+        }
+    }
+    return buf_append_slice(w->out, returned);
+}
+
 /* Only a failure returns the content (RFC 3461, 4.3), and none under REQUIRETLS (RFC 8689, 5). Nor is a stranger's
  * content returned, which would leave in our name. */
 static enum err put_original(const struct dsn_writer *w)
@@ -336,7 +483,7 @@ static enum err put_original(const struct dsn_writer *w)
     if (w->dsn->whole && w->gravest->action == PB__QUEUE_ACTION__ACTION_FAILED &&
         (w->message->flags & header_only) == 0) {
         TRY(begin_part(w, "message", w->global ? "global" : "rfc822", !utf8_is_ascii(returned)));
-        return buf_append_slice(w->out, returned);
+        return put_returned(w, returned);
     }
     returned = original_header(w->dsn);
     if (w->global) {
@@ -344,14 +491,15 @@ static enum err put_original(const struct dsn_writer *w)
     } else {
         TRY(begin_part(w, "text", "rfc822-headers", !utf8_is_ascii(returned)));
     }
-    return buf_append_slice(w->out, returned);
+    return put_returned(w, returned);
 }
 
-static bool has_utf8_recipient(const Pb__QueueParcel *parcel)
+static bool has_utf8_recipient(const struct relay_dsn *dsn, const Pb__QueueWork *notice)
 {
-    for (size_t i = 0; i < parcel->n_rcpts; i++) {
-        if (!utf8_is_ascii(slice_str(parcel->rcpts[i]->address)) ||
-            !utf8_is_ascii(slice_str(parcel->rcpts[i]->orcpt))) {
+    for (size_t i = 0; i < notice->parcel->n_rcpts; i++) {
+        struct shown_rcpt shown;
+        rcpt_show(dsn, notice, notice->parcel->rcpts[i], &shown);
+        if (!utf8_is_ascii(shown.address) || !utf8_is_ascii(slice_str(notice->parcel->rcpts[i]->orcpt))) {
             return true;
         }
     }
@@ -366,7 +514,7 @@ enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out)
     w.global = (w.message->flags & QUEUE_FLAG_UTF8) != 0 || !utf8_is_ascii(slice_str(dsn->to));
     for (size_t i = 0; i < dsn->n_notices; i++) {
         const Pb__QueueParcel *parcel = dsn->notices[i]->parcel;
-        w.global = w.global || has_utf8_recipient(parcel);
+        w.global = w.global || has_utf8_recipient(dsn, dsn->notices[i]);
         if (action_of(parcel) < w.gravest) {
             w.gravest = action_of(parcel);
         }

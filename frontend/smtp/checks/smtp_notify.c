@@ -4,8 +4,10 @@
 #include "frontend/smtp/session/smtp_verify.h"
 #include "proto/base/log.h"
 #include "proto/mail/queue.h"
+#include "proto/mail/queue_forward.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
+#include "proto/message/orcpt.h"
 
 #define NOTIFY_ANY (QUEUE_NOTIFY_SUCCESS | QUEUE_NOTIFY_FAILURE | QUEUE_NOTIFY_DELAY)
 
@@ -140,7 +142,12 @@ static enum err add_missed(struct failures *all, const struct smtp_rcpt *r, cons
 {
     Pb__Failure unknown = failure_of("5.1.1", "there is no such user");
     if (m->elsewhere) {
-        return add_failure(all, r, m->address, failure_of("5.4.4", "no mail can be sent to this address"));
+        struct smtp_rcpt alias = *r; /* The sender's DSN shows the ORCPT in place of the target. */
+        if (r->dsn.orcpt[0] == '\0') {
+            TRY(orcpt_of_address(all->arena, r->address, &alias.dsn.orcpt));
+        }
+        return add_failure(all, &alias, m->address,
+                           failure_of(QUEUE_STATUS_UNROUTABLE_TARGET, "no mail can be sent to this address"));
     }
     if (!all->envelope->skips_removed) {
         return add_failure(all, r, m->address, unknown);

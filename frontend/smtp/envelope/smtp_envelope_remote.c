@@ -6,6 +6,7 @@
 #include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/orcpt.h"
+#include "proto/message/utf8.h"
 
 #define IDN_SCRATCH_BYTES 8192
 #define USER_ALIAS_MAILS_MAX 4
@@ -40,10 +41,12 @@ enum err smtp_envelope_add_user_mail(struct smtp_envelope *e)
 }
 
 /* Each mail of a submission repeats the signatures, and mail programs give up on a 452. So later aliases join the
- * user's first mail, without a Delivered-To; a loop through them is found one round later. */
+ * user's first mail, without a Delivered-To; a loop through them is found one round later. Their ORCPT records the
+ * alias, which works only for an address in ASCII. */
 static bool may_have_own_mail(const struct smtp_envelope *e, const struct smtp_rcpt *r)
 {
-    return e->n_mails <= USER_ALIAS_MAILS_MAX || e->mails[e->n_mails - 1].delivered_to == r->address;
+    return e->n_mails <= USER_ALIAS_MAILS_MAX || e->mails[e->n_mails - 1].delivered_to == r->address ||
+           !utf8_is_ascii(mail_address_split_str(r->address).local);
 }
 
 /* What a user sends through an alias is queued as that user's. What other customers pass on has a mail of its own,
@@ -180,8 +183,10 @@ enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcp
         return ERR_LIMIT;
     }
     TRY(mail_join(e, e->user != NULL ? users_mail(e, r, t) : unauthenticated_mail(e, r, t, remote.domain), &remote));
-    if (t->forwarder != 0 && e->mails[remote.mail].delivered_to == NULL && remote.dsn.orcpt[0] == '\0') {
-        TRY(orcpt_of_address(e->arena, r->address, &remote.dsn.orcpt)); /* nothing else says whose forward it is */
+    const bool is_target =
+        t->forwarder != 0 || (t->alias[0] != '\0' && !slice_ieq_str(slice_str(r->address), remote.address));
+    if (is_target && e->mails[remote.mail].delivered_to == NULL && remote.dsn.orcpt[0] == '\0') {
+        TRY(orcpt_of_address(e->arena, r->address, &remote.dsn.orcpt)); /* Nothing else records the given address. */
     }
     remote.alias = arena_strdup(e->arena, t->alias);
     TRY_ALLOC(remote.alias);

@@ -193,14 +193,15 @@ static enum err cause_check(struct verb *v, struct cause_search *s, char *given,
     return OK;
 }
 
-/* Where a message has no `named`, the target of a forward has an ORCPT. */
+/* The target of a forward has an ORCPT if the message has no `named`, or if a script has redirected it to the forward.
+ */
 static enum err causes_find(struct verb *v, struct cause_search *s, const Pb__QueueItem *item, uint64_t *io)
 {
     for (size_t i = 0; i < item->parcel->n_rcpts; i++) {
         const Pb__QueueRcpt *rcpt = item->parcel->rcpts[i];
         char *given = item->message->named;
         bool caused = false;
-        if (given[0] == '\0') {
+        if (given[0] == '\0' || (item->message->flags & QUEUE_FLAG_REDIRECTED) != 0) {
             TRY(orcpt_address(&v->arena, rcpt->orcpt, &given));
         }
         if (!may_have_passed_user(item->message, given, s->user) || slice_ieq_str(slice_str(given), rcpt->address)) {
