@@ -16,6 +16,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/mail/outcome.h"
+#include "proto/message/utf8.h"
 
 #define DEFAULT_REFUSAL "the recipient refuses this message"
 #define FORWARD_NOTICE_S (24 * 3600)
@@ -151,25 +152,32 @@ static const struct sieve_action *find_reject(const struct sieve_result *result)
     return NULL;
 }
 
-/* Lines are joined, and each character that a reply cannot have becomes a question mark. */
-static enum err refusal_text(struct slice reason, struct arena *arena, const char **out)
+/* Joins the reason's lines. Unless `utf8` is set, each character outside ASCII becomes a question mark, and a reason
+ * that loses too many characters is replaced by the default. */
+static enum err refusal_text(struct slice reason, bool utf8, struct arena *arena, const char **out)
 {
     char text[REFUSAL_BYTES_MAX + 1];
     size_t n = 0;
-    reason = slice_trim(reason);
-    for (size_t i = 0; i < reason.n && n < REFUSAL_BYTES_MAX; i++) {
-        uint8_t c = reason.p[i];
-        if (c > ' ' && c <= '~') {
-            text[n++] = (char)c;
-        } else if (c >= 0xc0) {
-            text[n++] = '?';
-        } else if (c <= ' ' && n > 0 && text[n - 1] != ' ') {
-            text[n++] = ' ';
+    size_t lost = 0;
+    for (reason = slice_trim(reason); reason.n > 0;) {
+        const size_t bytes = utf8_character_bytes(reason);
+        struct slice c = slice_sub(reason, 0, bytes);
+        reason = slice_sub(reason, size_max(bytes, 1), reason.n);
+        if (bytes == 0 || (bytes > 1 && !utf8)) {
+            c = slice_str("?");
+            lost++;
+        } else if (c.p[0] <= ' ' || c.p[0] == 0x7f) {
+            c = slice_str(n > 0 && text[n - 1] != ' ' ? " " : "");
         }
+        if (n + c.n > REFUSAL_BYTES_MAX) {
+            break;
+        }
+        memcpy(text + n, c.p, c.n);
+        n += c.n;
     }
     text[n] = '\0';
     *out = DEFAULT_REFUSAL;
-    if (n > 0) {
+    if (n > 4 * lost) {
         *out = arena_strdup(arena, text);
     }
     TRY_ALLOC(*out);
@@ -211,7 +219,7 @@ static enum err write_forward_refusal(struct deciding *d, const struct sieve_act
 static enum err write_notice_of_reject(struct deciding *d, const struct sieve_action *reject,
                                        struct sieve_generated *out)
 {
-    if (d->recipient->refusable || d->recipient->junk || d->mail->reverse_path[0] == '\0') {
+    if (d->recipient->junk || d->mail->reverse_path[0] == '\0') {
         return ERR_NOTFOUND;
     }
     if (d->recipient->forward_owner.account != 0) {
@@ -237,26 +245,49 @@ static enum err commit_notice_of_reject(struct deciding *d, const struct sieve_a
 
 /* Sets the reason for the SMTP reply or the DSN. Neither can be held, so they get the default reason if the owner's
  * text may not leave. */
-static enum err decide_refusal_text(struct deciding *d, const struct sieve_action *reject)
+static enum err decide_refusal_text(struct deciding *d, const struct sieve_action *reject, bool *out_may_leave)
 {
-    bool may_leave = true;
+    *out_may_leave = true;
     if (script_reply_kind(reject) == OUTGOING_REPLY) {
-        TRY(script_queue_may_add_text(&d->plan, &may_leave));
+        TRY(script_queue_may_add_text(&d->plan, out_may_leave));
     }
-    return refusal_text(may_leave ? reject->reason : slice_str(DEFAULT_REFUSAL), d->lasting, &d->decision.refusal);
+    return refusal_text(*out_may_leave ? reject->reason : slice_str(DEFAULT_REFUSAL), d->recipient->refuses_by_dsn,
+                        d->lasting, &d->decision.refusal);
 }
 
-/* If a notice with the owner's reason is refused, the sender gets a notice with the default reason instead. */
+/* An SMTP reply cannot carry a reason outside ASCII. `reject` then prefers a notice to the reply, and `ereject` does
+ * not (RFC 5429, 2.2). But if a forward has led the message here, the notice would reveal the forward's target. */
+static enum err prefers_notice(const struct deciding *d, const struct sieve_action *reject, bool *out)
+{
+    enum identity identity = IDENTITY_NONE;
+    if (!reject->ereject && !utf8_is_ascii(reject->reason) && !d->recipient->refuses_by_dsn &&
+        d->recipient->forward_owner.account == 0) {
+        TRY(identity_find(d->mail->cfg->backend, &d->account, d->facts.to, &identity));
+    }
+    *out = identity != IDENTITY_NONE;
+    return OK;
+}
+
+/* If a notice with the owner's reason is refused, the sender gets the default reason instead. */
 static enum err decide_refusal(struct deciding *d)
 {
     const struct sieve_action *reject = find_reject(&d->result);
     size_t pending_before = d->decision.n_pending_ids;
+    bool may_leave;
+    bool by_notice = false;
     if (reject == NULL) {
         return OK;
     }
-    TRY(decide_refusal_text(d, reject));
+    TRY(decide_refusal_text(d, reject, &may_leave));
+    if (may_leave) {
+        TRY(prefers_notice(d, reject, &by_notice));
+    }
+    if (d->recipient->refusable && !by_notice) {
+        return OK;
+    }
     TRY(commit_notice_of_reject(d, reject, script_reply_kind(reject)));
-    if (d->plan.refusal != NULL) {
+    d->decision.refusal_by_notice = by_notice && d->decision.n_pending_ids > pending_before;
+    if (d->plan.refusal != NULL && !d->recipient->refusable) {
         struct sieve_action plain = *reject;
         plain.reason = slice_str(DEFAULT_REFUSAL);
         TRY(commit_notice_of_reject(d, &plain, OUTGOING_SYSTEM_REPLY));

@@ -42,6 +42,7 @@ struct script_recipient {
     struct upload_commit_shard commit_shard; /* of the caller's request */
     bool alone;                              /* nobody else gets the message, so its header may be changed in place */
     bool refusable;                          /* the caller can tell the sender of a reject itself */
+    bool refuses_by_dsn;                     /* With `refusable`: the caller writes a DSN, whose reason may be UTF-8. */
     size_t room_bytes;                       /* for the outcome in the caller's request; a larger one becomes a pending
                                               * delivery */
     size_t pending_max;                      /* that the request has left; a script that needs more has a problem */
@@ -60,8 +61,9 @@ struct script_decision {
     size_t n_pending_ids;
     size_t room_bytes;           /* that it takes */
     bool stores;                 /* some mailbox gets a copy */
-    const char *refusal;         /* not NULL: it is rejected, for this reason, which is one line of ASCII */
+    const char *refusal;         /* not NULL: it is rejected, for this reason, which is one line */
     bool refusal_sent;           /* the last pending delivery tells the sender of it */
+    bool refusal_by_notice;      /* Only that notice has the readable reason, so the SMTP reply must be 250. */
     struct send_ticket *tickets; /* for send_limits_end_outcomes, after the caller's request */
 };
 

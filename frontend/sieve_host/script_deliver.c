@@ -114,6 +114,7 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
                                        .commit_shard = d->commit_shard,
                                        .alone = true,
                                        .refusable = true,
+                                       .refuses_by_dsn = true,
                                        .room_bytes = ROOM_BYTES,
                                        .pending_max = SCRIPT_PENDING_MAX,
                                        .has_vacation = d->has_vacation};

@@ -40,7 +40,7 @@ struct script_delivery {
 
 /* Delivers a message that begins with its Return-Path, by one SEND. Also ERR_STALE (settles), and the
  * recipient's own refusal, such as ERR_QUOTA. ERR_PERM: the script rejects the message, nothing is committed,
- * and *out_reason is one line of ASCII in the arena. */
+ * and *out_reason is one line of UTF-8 in the arena. */
 MUST_CHECK enum err script_deliver(const struct script_config *cfg, const struct script_delivery *d,
                                    struct spooled_message *mail, struct arena *arena, const char **out_reason);
 

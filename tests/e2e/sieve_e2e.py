@@ -396,7 +396,7 @@ class Sending(SieveCase):
         self.assertEqual(len(self.left(target)), 3)
 
     def test_reject_answers_in_the_reply_if_that_is_for_nobody_else(self):
-        script = 'require "reject"; reject text:\nNo thanks,\n250 Jörg\n.\n;'
+        script = 'require "ereject"; ereject text:\nNo thanks,\n250 Jörg\n.\n;'
         first, second, other, sender = self.ruled(script), self.ruled(script), self.new_user(fresh(DOMAIN)), fresh("proven.test")
         self.assertEqual(transact(self.smtp(), sender, [first], note(first)), "550 5.7.1 No thanks, 250 J?rg")
         self.assertRegex(transact(self.smtp(), sender, [first, second], note(first)), "^550 5.7.1 No thanks")
@@ -405,6 +405,20 @@ class Sending(SieveCase):
         self.assertRegex(transact(lmtp, sender, [first, other], note(first)), "^550 5.7.1 No thanks")
         self.assertEqual(lmtp.getreply()[0], 250)
         self.assertEqual((self.left(sender), self.where(first), self.where(other)), ([], {}, {"INBOX": 1}))
+
+    def test_a_reason_outside_ascii_reaches_a_proven_sender_in_a_notice(self):
+        reason = "Этот ящик закрыт"
+        user, second = (self.ruled(f'require "reject"; reject "{reason}";') for _ in range(2))
+        for recipients in [user], [user, second]:
+            sender = fresh("proven.test")
+            self.assertRegex(transact(self.smtp(), sender, recipients, note(user)), "^250 ")
+            texts = [email.message_from_bytes(m.data).get_payload(0).get_payload(decode=True).decode() for m in self.left(sender)]
+            self.assertEqual([reason in text for text in texts], [True] * len(recipients))
+        refused, forged = "550 5.7.1 the recipient refuses this message", fresh()
+        self.assertEqual(transact(self.smtp(), forged, [user], note(user)), refused)
+        self.server.ctl("access", "set", second, "--protocols", "imap")
+        eventually(lambda: transact(self.smtp(), fresh("proven.test"), [second], note(second)) == refused, "the restriction")
+        self.assertEqual((self.left(forged), self.where(user), self.where(second)), ([], {}, {}))
 
     def test_beside_other_recipients_only_a_sender_who_is_vouched_for_hears_of_a_reject(self):
         user, other = self.ruled('require "ereject"; ereject "No thanks.";'), self.new_user(fresh(DOMAIN))

@@ -136,11 +136,11 @@ class Colleagues(LocalCase):
 
     def test_a_colleagues_reject_is_told_to_the_sender(self) -> None:
         writer = self.user("writer")
-        grumpy = self.user("grumpy", 'reject "Not today.";')
+        grumpy = self.user("grumpy", 'reject "Not today. Grüße";')
         self.write(self.user("passer", f'redirect "{grumpy}";'), writer)
-        report = self.wait_mail(writer).as_string()
+        report = self.wait_mail(writer).as_bytes().decode()
         self.assertIn("Status: 5.7.1", report)
-        self.assertIn("Not today.", report)
+        self.assertIn("Not today. Grüße", report)
         self.assertEqual(self.stored(grumpy), [])
 
     def test_a_refusal_in_another_shard_is_told_to_the_sender(self) -> None:

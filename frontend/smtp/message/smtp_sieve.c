@@ -124,15 +124,15 @@ static void answer_for_forwarders(struct smtp_session *s, const struct script_ma
     }
 }
 
-static bool is_rejected(const struct smtp_target *t)
+static bool is_rejected_in_reply(const struct smtp_target *t)
 {
-    return t->sieve != NULL && t->sieve->refusal != NULL;
+    return t->sieve != NULL && t->sieve->refusal != NULL && !t->sieve->refusal_by_notice;
 }
 
 static const char *refusal_of_rcpt(const struct smtp_envelope *e, const struct smtp_rcpt *r)
 {
     for (uint32_t i = 0; i < r->n; i++) {
-        if (!is_rejected(&e->targets[r->targets[i]])) {
+        if (!is_rejected_in_reply(&e->targets[r->targets[i]])) {
             return NULL;
         }
     }
