@@ -124,10 +124,23 @@ enum err queued_seal_save(const struct submit_content *content, struct arena *ar
     return OK;
 }
 
+/* Our own Authentication-Results field is the first of a verified message. */
+static struct slice results_of_header(struct slice header)
+{
+    struct slice name, value, field;
+    while (msg_header_next(&header, &name, &value, &field)) {
+        if (slice_ieq_str(name, "Authentication-Results")) {
+            return slice_trim(value);
+        }
+    }
+    return slice_str("");
+}
+
 enum err queued_seal_restore(const Pb__QueueSigning *saved, struct slice header, struct arena *arena,
                              struct arc_result *out_arc, struct slice *out_results)
 {
-    const struct slice results = slice_make(saved->results.data, saved->results.len);
+    const struct slice results =
+        saved->results.len > 0 ? slice_make(saved->results.data, saved->results.len) : results_of_header(header);
     if (!is_one_value(results)) {
         return OK;
     }
@@ -161,7 +174,7 @@ static enum err forward_seal(const struct signing *s)
     submit_content_begin_sealed(s->content, m->id);
     TRY(seal_take_added_id(s));
     TRY(submit_content_take(s->content, s->mail));
-    submit_content_seal(s->content, m->id, m->originator, &room, s->prefix);
+    (void)submit_content_seal(s->content, m->id, m->originator, &room, s->prefix);
     return OK;
 }
 

@@ -1,5 +1,6 @@
-/* Signs or seals queued mail of an MX frontend, which has no keys. An intruder may have written the message and its
- * QueueSigning. Storage vouches only for the originator and the account. Only on a fiber. */
+/* Signs or seals queued mail of an MX frontend, which has no keys, and seals forwards whose seals did not fit into
+ * their request. An intruder may have written the message and its QueueSigning. Storage vouches only for the originator
+ * and the account. Only on a fiber. */
 #pragma once
 
 #include "frontend/mail/spool/spooled_message.h"
@@ -22,6 +23,7 @@ struct submit_content;
 
 /* Describes the seal of a verified message, so that a relay can add it later. ERR_NOMEM. */
 MUST_CHECK enum err queued_seal_save(const struct submit_content *content, struct arena *arena, Pb__QueueSigning *out);
-/* The reverse. Both outputs stay as they are if the saved results are not safe to sign. ERR_NOMEM. */
+/* The reverse. If `saved` has no results, they are taken from `header`. Both outputs stay as they are if the results
+ * are not safe to sign. ERR_NOMEM. */
 MUST_CHECK enum err queued_seal_restore(const Pb__QueueSigning *saved, struct slice header, struct arena *arena,
                                         struct arc_result *out_arc, struct slice *out_results);

@@ -469,16 +469,30 @@ static bool may_seal(const struct submit *s, const struct submit_mail *mail)
     return !forgery_is_aligned(s->unproven_authors, mail_address_domain(mail->originator));
 }
 
-static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail, Pb__QueueMessage *m)
+/* Leaves the seal to a relay. If the request has no room for our results, the relay reads them from the message. */
+static enum err row_ask_for_seal(struct submit *s, struct row *row)
 {
+    const struct submit_content *c = s->content;
+    row->message.signing = &row->signing;
+    TRY(queued_seal_save(c, s->arena, &row->signing));
+    if (c->results.n > size_min(s->seal_bytes_max, QUEUED_SEAL_RESULTS_BYTES_MAX)) {
+        row->signing.results.len = 0;
+    }
+    s->seal_bytes_max -= row->signing.results.len;
+    return OK;
+}
+
+static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail, struct row *row)
+{
+    Pb__QueueMessage *m = &row->message;
     SCOPED_BUF(prefix, QUEUE_PREFIX_BYTES_MAX);
     TRY(prefix_put_trace(s, mail, &prefix));
     if (!utf8_is_ascii(buf_slice(&prefix))) {
         m->flags |= QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8;
     }
     TRY(buf_append_slice(&prefix, buf_slice(&s->content->signatures)));
-    if (may_seal(s, mail)) {
-        submit_content_seal(s->content, s->id, mail->originator, &s->seal_bytes_max, &prefix);
+    if (may_seal(s, mail) && !submit_content_seal(s->content, s->id, mail->originator, &s->seal_bytes_max, &prefix)) {
+        TRY(row_ask_for_seal(s, row));
     }
     m->prefix = (ProtobufCBinaryData){.len = prefix.len, .data = arena_dup(s->arena, buf_slice(&prefix).p, prefix.len)};
     TRY_ALLOC(m->prefix.data);
@@ -486,18 +500,6 @@ static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail,
 }
 
 /* --- what an MX frontend leaves to a relay --- */
-
-static enum err row_ask_for_seal(struct submit *s, struct row *row)
-{
-    const struct submit_content *c = s->content;
-    if (c->results.n > size_min(s->seal_bytes_max, QUEUED_SEAL_RESULTS_BYTES_MAX)) {
-        submit_content_log_unsealed(c, s->id, row->message.originator, ERR_LIMIT);
-        return OK;
-    }
-    s->seal_bytes_max -= c->results.n;
-    row->message.signing = &row->signing;
-    return queued_seal_save(c, s->arena, &row->signing);
-}
 
 /* Storage cannot check the recipient of returned mail, so no domain of ours may vouch for it. */
 static enum err row_set_signing(struct submit *s, const struct submit_mail *mail, struct row *row)
@@ -625,7 +627,7 @@ static enum err add_row(struct submit *s, const struct submit_mail *mail, const 
         row->mail.n_served = mail->n_served;
     }
     if (mail->list_origin == NULL) { /* Otherwise the relay signs for each member. */
-        TRY(row_set_prefix(s, mail, &row->message));
+        TRY(row_set_prefix(s, mail, row));
         TRY(row_set_signing(s, mail, row));
     }
     if (backend_has(s->cfg->backend, FEATURE_OUTGOING_SPAM)) {

@@ -108,7 +108,8 @@ enum err submit_content_add_id(struct submit_content *c, const char *id, const c
 
 /* --- seals --- */
 
-void submit_content_log_unsealed(const struct submit_content *c, const char *id, const char *originator, enum err e)
+/* Logs that the message leaves without a seal, unless e is OK. */
+static void log_unsealed(const struct submit_content *c, const char *id, const char *originator, enum err e)
 {
     if (e != OK) {
         log_warn("smtp.not_sealed", "a message is forwarded without ARC signature headers", LOG_STR("id", id),
@@ -119,28 +120,28 @@ void submit_content_log_unsealed(const struct submit_content *c, const char *id,
 void submit_content_begin_sealed(struct submit_content *c, const char *id)
 {
     if (c->dkim == NULL && c->verdicts != NULL && c->verdicts->arc.sealable && c->cfg->signer != NULL) {
-        submit_content_log_unsealed(c, id, "", dkim_message_new_forward(c->cfg->signer, &c->dkim));
+        log_unsealed(c, id, "", dkim_message_new_forward(c->cfg->signer, &c->dkim));
         c->seals = c->dkim != NULL;
     }
 }
 
-static enum err append_set(const struct submit_content *c, const char *originator, size_t *io_room, struct buf *prefix)
-{
-    struct slice set;
-    TRY(dkim_message_seal(c->dkim, mail_address_domain(originator), &c->verdicts->arc, c->results, &set));
-    if (set.n > *io_room) {
-        return ERR_LIMIT;
-    }
-    *io_room -= set.n;
-    return buf_append_slice(prefix, set);
-}
-
-void submit_content_seal(const struct submit_content *c, const char *id, const char *originator, size_t *io_room,
+bool submit_content_seal(const struct submit_content *c, const char *id, const char *originator, size_t *io_room,
                          struct buf *prefix)
 {
-    if (c->seals) {
-        submit_content_log_unsealed(c, id, originator, append_set(c, originator, io_room, prefix));
+    struct slice set = slice_str("");
+    if (!c->seals) {
+        return true;
     }
+    enum err e = dkim_message_seal(c->dkim, mail_address_domain(originator), &c->verdicts->arc, c->results, &set);
+    if (e == OK && set.n > *io_room) {
+        return false;
+    }
+    if (e == OK) {
+        *io_room -= set.n;
+        e = buf_append_slice(prefix, set);
+    }
+    log_unsealed(c, id, originator, e);
+    return true;
 }
 
 /* --- messages at hand --- */

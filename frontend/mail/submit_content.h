@@ -88,8 +88,6 @@ bool submit_redirect_is_logins(const struct submit_redirect *r, const struct spo
 bool submit_headers_sign_alike(struct slice a, struct slice b);
 
 /* Appends the ARC set of the originator's domain, if the message is sealed and the domain has a key. *io_room: how many
- * bytes the sets may still take. */
-void submit_content_seal(const struct submit_content *c, const char *id, const char *originator, size_t *io_room,
+ * bytes the sets may still take. Returns false if the set does not fit. Other failures are only logged. */
+bool submit_content_seal(const struct submit_content *c, const char *id, const char *originator, size_t *io_room,
                          struct buf *prefix);
-/* Logs that the message leaves without one, unless e is OK. */
-void submit_content_log_unsealed(const struct submit_content *c, const char *id, const char *originator, enum err e);

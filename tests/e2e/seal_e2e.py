@@ -207,11 +207,11 @@ class Seals(SendingCase):
             client.sendmail(STRANGER, ["random@" + DOMAIN], b"From: a@outside.test\r\n" + b"".join(fields) + b"\r\n" + body)
         self.assertEqual(chains([m.data for m in self.remote.wait_messages(33, to="random@far.test")], self.keys), ["pass"] * 33)
 
-    def test_forwards_whose_seals_find_no_room_leave_without(self) -> None:
+    def test_forwards_whose_seals_find_no_room_are_sealed_by_the_relay(self) -> None:
         many = b"".join(b"DKIM-Signature: d=%s.test; s=%s\r\n" % (b"d" * 60 + b".ddd" * 40, b"s" * 60) for _ in range(8))
         got = self.forwarded(many + MESSAGE, *[DOMAIN] * 26)
-        self.assertEqual(set(chains(got, self.keys)), {"pass", "none"})
-        eventually(lambda: "smtp.not_sealed" in self.server.logs(), "the event in the log")
+        self.assertEqual(set(chains(got, self.keys)), {"pass"})
+        self.assertEqual(len({re.findall(rb"(?s)ARC-Authentication-Results:.*?\r\n(?=\S)", m)[0] for m in got}), 1)
 
 
 if __name__ == "__main__":

@@ -45,7 +45,7 @@ enum err relay_content_sign(struct relay_parcel *p)
     if (e != ERR_CORRUPT && e != ERR_LIMIT && e != ERR_INVAL && e != ERR_FULL && e != ERR_IO) {
         return e;
     }
-    log_warn("relay.not_signed", "a message that an MX frontend has queued cannot be DKIM-signed", LOG_STR("id", m->id),
+    log_warn("relay.not_signed", "a queued message cannot be DKIM-signed or sealed", LOG_STR("id", m->id),
              LOG_STR("user", m->originator), LOG_ERR(e));
     if (m->signing->kind == PB__QUEUE_SIGNING__KIND__REPLY) {
         m->reverse_path = "";
