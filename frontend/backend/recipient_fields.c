@@ -18,15 +18,14 @@ static const char *with_a_labels(const char *address, struct arena *arena)
     return ascii;
 }
 
-static enum err choose_original_to(const char *address, const char *orcpt, struct arena *arena, const char **out)
+enum err recipient_fields_original_to(const char *address, const char *orcpt, struct arena *arena, const char **out)
 {
     char *recorded = NULL;
     if (orcpt[0] != '\0') {
         TRY(orcpt_address(arena, orcpt, &recorded));
     }
     const bool usable = recorded != NULL && mail_address_valid(slice_str(recorded), MAIL_ADDRESS_REMOTE);
-    const char *original = with_a_labels(usable ? recorded : address, arena);
-    *out = strcmp(original, address) != 0 ? original : NULL;
+    *out = with_a_labels(usable ? recorded : address, arena);
     return OK;
 }
 
@@ -84,7 +83,10 @@ enum err recipient_fields_choose(const Pb__ResolvedTarget *t, const char *addres
     SCOPED_BUF(detail, SPELLING_BYTES_MAX);
     TRY(choose_detail(t, address, &detail));
     struct recipient_fields f = {NULL, NULL};
-    TRY(choose_original_to(address, orcpt, arena, &f.original_to));
+    TRY(recipient_fields_original_to(address, orcpt, arena, &f.original_to));
+    if (strcmp(f.original_to, address) == 0) {
+        f.original_to = NULL;
+    }
     if (detail.len > 0 || !utf8_is_ascii(name.domain) || mail_local_scan(name.local) != name.local.n) {
         TRY(spell_delivered_to(t, buf_slice(&detail), arena, &f.delivered_to));
     }

@@ -16,6 +16,9 @@ struct recipient_fields {
  * becomes X-Original-To. The results are allocated in the arena. Fails with ERR_NOMEM or ERR_LIMIT. */
 MUST_CHECK enum err recipient_fields_choose(const Pb__ResolvedTarget *t, const char *address, const char *orcpt,
                                             struct arena *arena, struct recipient_fields *out);
+/* Returns only the address for X-Original-To. Fails with ERR_NOMEM. */
+MUST_CHECK enum err recipient_fields_original_to(const char *address, const char *orcpt, struct arena *arena,
+                                                 const char **out);
 /* Chooses the fields for an account that was not found by resolving an address. */
 MUST_CHECK enum err recipient_fields_of_account(const char *name, const char *address, struct arena *arena,
                                                 struct recipient_fields *out);

@@ -62,6 +62,15 @@ class Addresses(LocalCase):
         self.assertNotIn(b"hidden", self.check(named))
         self.check(hidden, shop, shop)
 
+    def test_the_copy_of_a_catch_all_names_each_of_its_addresses_and_no_other_users(self):
+        self.server.ctl("domain", "add", "office.test", "--no-dkim")
+        desk, boss, hidden = (self.new_user(f"{name}@office.test") for name in ("desk", "boss", "hidden"))
+        self.server.ctl("alias", "add", "@office.test", desk)
+        self.server.ctl("alias", "add", "--forward", hidden, hidden, desk)
+        self.smtp().sendmail(STRANGER, [hidden, "emil@office.test", boss, "fritz@office.test", "Emil@office.test"], TEXT)
+        self.assertNotIn(b"@office.test", self.check(desk, "emil@office.test, fritz@office.test"))
+        self.check(boss)
+
     def test_of_two_forwarders_the_copy_names_neither(self):
         hidden, boss, assistant = map(self.user, ("hidden-first", "second-boss", "second-assistant"))
         for user in hidden, boss:

@@ -333,6 +333,9 @@ static enum err add_rcpt(struct smtp_envelope *e, const char *address, const cha
     }
     r.lmtp_orcpt = e->per_rcpt && options->given_orcpt.n > 0 ? arena_slice_str(e->arena, options->given_orcpt) : "";
     TRY_ALLOC(r.lmtp_orcpt);
+    for (size_t i = 0; i < to->n_aliases; i++) {
+        r.catch_all = r.catch_all || to->aliases[i][0] == '@';
+    }
     if (list_name != NULL) {
         TRY(rcpt_leave_to_relay(e, &r, list_name));
     } else {

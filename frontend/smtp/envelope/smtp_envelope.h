@@ -138,6 +138,7 @@ struct smtp_rcpt {
     bool full;        /* a submission has accepted it although all its mailboxes were full */
     char *domain;     /* The domain of the address, as the directory stores it. Empty if it is not ours. */
     bool forwards;    /* It follows the forward of some user. */
+    bool catch_all;   /* A catch-all has accepted the address. */
     bool quarantined; /* A milter has quarantined the message, or has refused or deleted this recipient. */
     bool in_header;   /* With `forwards`: To or Cc names the address. It is set before scripts run. */
 };

@@ -6,6 +6,7 @@
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/checks/smtp_sender.h"
 #include "frontend/smtp/checks/smtp_srs.h"
+#include "frontend/smtp/message/smtp_paths.h"
 #include "frontend/smtp/message/smtp_sieve.h"
 #include "frontend/smtp/message/smtp_verdict.h"
 #include "frontend/smtp/syntax/smtp_people_copy.h"
@@ -550,6 +551,7 @@ static enum err sign_and_commit(struct smtp_content *c)
         TRY(add_forward_id(c));
     }
     TRY(submit_content_end(&c->outgoing));
+    TRY(smtp_paths_list_caught(&c->session->envelope));
     if (backend_has(c->session->cfg->backend, FEATURE_TRACE)) { /* without memory the mail is not traced */
         c->session->envelope.message_id =
             arena_slice_str(c->session->envelope.arena, trace_id_bare(smtp_head_id(&c->head)));

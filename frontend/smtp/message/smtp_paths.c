@@ -1,10 +1,13 @@
 #include "frontend/smtp/message/smtp_paths.h"
 
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
 #include "proto/message/address.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 
 #define ADDRESS_PART_BYTES 512 /* A longer part is cut, and then equals no recipient. */
+#define CAUGHT_BYTES_MAX 8192  /* The first address may be longer than the field allows. */
 
 static void mark_named_rcpts(struct smtp_envelope *e, struct slice address_list)
 {
@@ -54,6 +57,73 @@ static const struct smtp_reach *find_reach(const struct smtp_envelope *e, const 
     }
     return NULL;
 }
+
+/* --- catch-alls --- */
+
+/* The address of a user who forwards to the target may be blind, and does not count. */
+static bool is_address_of(const struct smtp_envelope *e, const struct smtp_rcpt *r, const struct smtp_target *t)
+{
+    const struct smtp_reach *reach = find_reach(e, r, t);
+    return reach != NULL && reach->route <= SMTP_ROUTE_ALIAS;
+}
+
+static bool is_caught(const struct smtp_envelope *e, const struct smtp_target *t)
+{
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+        if (r->catch_all && is_address_of(e, r, t)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Appends the RCPT's address, unless the list has it or has no room for it. */
+static enum err caught_append(struct smtp_envelope *e, const struct smtp_rcpt *r, struct buf *io_list)
+{
+    const char *address;
+    TRY(recipient_fields_original_to(r->address, r->lmtp_orcpt, e->arena, &address));
+    for (struct slice rest = buf_slice(io_list); rest.n > 0;) {
+        if (slice_ieq_str(slice_trim(piece_take(&rest, ',')), address)) {
+            return OK;
+        }
+    }
+    const size_t bytes = strlen(", ") + strlen(address);
+    if (io_list->len + bytes > DELIVERY_ADDRESS_BYTES_MAX || e->bytes + bytes > SMTP_TARGET_BYTES_MAX) {
+        return OK;
+    }
+    e->bytes += bytes;
+    return buf_printf(io_list, ", %s", address);
+}
+
+static enum err caught_list(struct smtp_envelope *e, struct smtp_target *t)
+{
+    SCOPED_BUF(list, CAUGHT_BYTES_MAX);
+    TRY(buf_append_str(&list, t->fields.original_to != NULL ? t->fields.original_to : t->address));
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+        if (is_address_of(e, r, t)) {
+            TRY(caught_append(e, r, &list));
+        }
+    }
+    const char *text = arena_slice_str(e->arena, buf_slice(&list));
+    TRY_ALLOC(text);
+    if (t->fields.original_to == NULL) {
+        e->bytes += strlen(t->address);
+    }
+    t->fields.original_to = text;
+    return OK;
+}
+
+enum err smtp_paths_list_caught(struct smtp_envelope *e)
+{
+    for (struct smtp_target *t = e->targets; t < e->targets + e->n_targets; t++) {
+        if (t->several_rcpts && is_caught(e, t)) {
+            TRY(caught_list(e, t));
+        }
+    }
+    return OK;
+}
+
+/* --- scripts --- */
 
 static struct submit_owner find_forward_owner(const struct smtp_envelope *e, const struct smtp_target *t)
 {

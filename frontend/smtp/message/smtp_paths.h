@@ -8,6 +8,10 @@
 /* Sets `in_header` on the RCPTs that follow a forward and that To or Cc names. */
 void smtp_paths_find_in_header(struct smtp_envelope *e, struct slice header);
 
+/* Gives a target that a catch-all leads to all its addresses in X-Original-To, as far as they fit. Call this once, when
+ * the targets are final. ERR_NOMEM. */
+MUST_CHECK enum err smtp_paths_list_caught(struct smtp_envelope *e);
+
 /* Sets the recipient's addresses, fields and forward owner. `io_addresses` must have room for a pointer for each RCPT,
  * and must outlive the recipient. Errors are those of the buffer. */
 MUST_CHECK enum err smtp_paths_describe(const struct smtp_envelope *e, const struct smtp_target *t,
