@@ -81,9 +81,6 @@ static unsigned offer_to_servers(const struct smtp_session *s)
 struct smtp_offer smtp_queue_offer(const struct smtp_session *s)
 {
     struct smtp_offer offer = {0};
-    if (!s->extended) {
-        return offer;
-    }
     if (s->role == SMTP_ROLE_SUBMISSION) {
         offer.what = SMTP_OFFER_ESMTP | offer_to_users(s);
         offer.now_ms = backend_wall_ms(s->cfg->backend);

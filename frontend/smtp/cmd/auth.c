@@ -2,6 +2,7 @@
 
 #include "frontend/backend/access_check.h"
 #include "frontend/smtp/session/smtp_session.h"
+#include "frontend/smtp/smtp_state.h"
 #include "proto/base/assert.h"
 #include "proto/base/b64.h"
 #include "proto/base/log.h"
@@ -156,6 +157,9 @@ static enum err auth_run(struct smtp_session *s, struct slice args)
     if (first == SASL_NONE) {
         return smtp_reply(s, 504, "5.5.4", "unknown mechanism");
     }
+    if (s->state == SMTP_STATE_START) { /* Submission does not need the client's name. */
+        smtp_session_greet(s, slice_str(""), true);
+    }
     sasl_init(&s->sasl, first);
     if (initial.n == 0) {
         return auth_challenge(s);
@@ -178,10 +182,10 @@ static const char *auth_keyword_more(const struct smtp_session *s)
 SMTP_CMD(auth) = {
     .name = "AUTH",
     .roles = SMTP_ROLE_SUBMISSION,
-    .states = SMTP_STATE_READY,
+    .states = SMTP_STATE_START | SMTP_STATE_READY,
     .args = SMTP_ARGS_REQUIRED,
     .syntax = "mechanism",
-    .order = "EHLO first, and no transaction",
+    .order = "AUTH is not allowed during a transaction",
     .last = true,
     .keyword = "AUTH " SASL_MECHANISMS,
     .offered = auth_offered,

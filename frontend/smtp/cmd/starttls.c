@@ -33,16 +33,20 @@ static enum err starttls_run(struct smtp_session *s, struct slice args)
                  LOG_STR("ip", conn_peer_ip(s->conn)), LOG_ERR(err));
         return err;
     }
+    const bool extended = s->extended || s->state == SMTP_STATE_START;
     smtp_session_forget(s);
+    if (s->role != SMTP_ROLE_LMTP) { /* Some clients omit the second EHLO. They continue without a name. */
+        smtp_session_greet(s, slice_str(""), extended);
+    }
     return OK;
 }
 
 SMTP_CMD(starttls) = {
     .name = "STARTTLS",
     .roles = SMTP_ROLES_ALL,
-    .states = SMTP_STATE_READY,
+    .states = SMTP_STATE_START | SMTP_STATE_READY,
     .args = SMTP_ARGS_NONE,
-    .order = "EHLO first, and no transaction",
+    .order = "STARTTLS is not allowed during a transaction",
     .last = true,
     .keyword = "STARTTLS",
     .offered = starttls_offered,

@@ -638,11 +638,36 @@ TEST_F(SmtpSession, StarttlsForgetsWhatWasSaidInTheClear)
     EXPECT_NE(s.send("EHLO c\r\n").find("250-STARTTLS\r\n"), std::string::npos);
     EXPECT_EQ(s.send("STARTTLS\r\n"), "220 2.0.0 go ahead\r\n");
     EXPECT_TRUE(s.c.tls);
-    EXPECT_EQ(code_of(s.send(mail)), 503);
+    EXPECT_STREQ(s.state<smtp_session>()->helo, "");
     EXPECT_EQ(s.send("EHLO c\r\n").find("STARTTLS"), std::string::npos);
     EXPECT_EQ(code_of(s.send("STARTTLS\r\n")), 503);
     EXPECT_EQ(codes(s.talk({mail, to_alice, "DATA\r\n", "x\r\n.\r\n"})), "250 250 354 250");
     EXPECT_NE(delivered.at(0).body.find("with ESMTPS (TLSv1.3"), std::string::npos);
+}
+
+TEST_F(SmtpSession, GreetingsMayBeOmittedAroundStarttlsAndParametersMayFollowHelo)
+{
+    const std::string login = "AUTH PLAIN AGFsaWNlQGV4YW1wbGUudGVzdABzZWNyZXQ=\r\n";
+    const std::string from = "MAIL FROM:<alice@example.test> SIZE=10 BODY=8BITMIME\r\n";
+    const std::string ehlo = "EHLO c\r\n", helo = "HELO c\r\n", starttls = "STARTTLS\r\n";
+    using Steps = std::vector<std::string>;
+    for (Steps steps : {Steps{ehlo, starttls, login}, Steps{starttls, login}, Steps{login}, Steps{helo, login},
+                        Steps{ehlo, starttls}, Steps{starttls}, Steps{helo}}) {
+        Session s(steps.back() == login ? submission_proto : smtp_proto, &cfg);
+        s.c.tls_listener = true;
+        s.open();
+        s.talk(steps);
+        EXPECT_EQ(codes(s.talk({from, to_alice, "DATA\r\n", "x\r\n.\r\n"})), "250 250 354 250") << steps.front();
+    }
+}
+
+TEST_F(SmtpSession, ACommandBehindStarttlsWithoutAGreetingEndsTheSession)
+{
+    Session s(submission_proto, &cfg);
+    s.c.tls_listener = true;
+    s.open();
+    EXPECT_EQ(code_of(s.send("STARTTLS\r\nAUTH LOGIN\r\n")), 554);
+    EXPECT_TRUE(s.c.closed);
 }
 
 TEST_F(SmtpSession, ALoginInTheClearDoesNotOutliveStarttls)
