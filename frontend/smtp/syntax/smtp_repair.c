@@ -1,9 +1,11 @@
 #include "frontend/smtp/syntax/smtp_repair.h"
 
 #include "frontend/verify/dkim/dkim_coverage.h"
+#include "proto/base/scope.h"
 #include "proto/message/author.h"
 #include "proto/message/lex.h"
 #include "proto/message/message.h"
+#include "proto/message/word.h"
 
 /* smtp_head.c handles Message-ID and Bcc. */
 static const char *const single_names[] = {"Date",
@@ -138,14 +140,21 @@ static enum err write_repaired(struct single *s, const struct header_field *f, s
 
 /* --- From --- */
 
-/* Returns whether no From field has an address with a domain. Unreadable fields stay, because they are refused later.
- */
+/* Text with an "@" that is no address could be meant to pass for one. */
+static bool is_only_name(struct slice value)
+{
+    char address[MSG_AUTHOR_BYTES];
+    SCOPED_BUF(text, 4 * SMTP_REPAIR_BYTES_MAX);
+    return msg_header_decode(value, &text) == OK && !mail_address_has_at(buf_slice(&text)) &&
+           msg_author_next(&value, address) == ERR_NOTFOUND;
+}
+
+/* Returns whether all From fields are only names. Any other field stays, and is checked as it came. */
 static bool needs_author(struct slice text)
 {
     struct header_field f;
-    char address[MSG_AUTHOR_BYTES];
     for (struct slice rest = text; field_next(&rest, &f);) {
-        if (slice_ieq_str(f.name, "From") && msg_author_next(&f.value, address) != ERR_NOTFOUND) {
+        if (slice_ieq_str(f.name, "From") && !is_only_name(f.value)) {
             return false;
         }
     }
@@ -166,10 +175,11 @@ static bool has_letters(struct slice text)
 static size_t encoded_name_bytes(struct slice text)
 {
     size_t bytes = 0;
-    for (size_t i = 0; i < text.n && strchr("()<>[]:;@\\,\"", text.p[i]) == NULL; i++) {
-        if (i > 0 && text.p[i - 1] == '?' && text.p[i] == '=') {
-            bytes = i + 1;
-        }
+    struct msg_word word;
+    struct slice rest = text;
+    while (msg_word_read(rest, &word) && mail_local_scan(slice_sub(rest, 0, word.bytes)) == word.bytes) {
+        bytes = (size_t)(rest.p - text.p) + word.bytes;
+        rest = slice_trim(slice_sub(rest, word.bytes, rest.n));
     }
     return bytes;
 }

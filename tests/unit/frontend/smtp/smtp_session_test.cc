@@ -666,8 +666,7 @@ TEST_F(SmtpSession, ACommandBehindStarttlsWithoutAGreetingEndsTheSession)
     Session s(submission_proto, &cfg);
     s.c.tls_listener = true;
     s.open();
-    EXPECT_EQ(code_of(s.send("STARTTLS\r\nAUTH LOGIN\r\n")), 554);
-    EXPECT_TRUE(s.c.closed);
+    EXPECT_TRUE(code_of(s.send("STARTTLS\r\nAUTH LOGIN\r\n")) == 554 && s.c.closed);
 }
 
 TEST_F(SmtpSession, ALoginInTheClearDoesNotOutliveStarttls)
