@@ -1,6 +1,7 @@
 #include "frontend/smtp/message/smtp_content.h"
 
 #include "frontend/mail/screen/forgery.h"
+#include "frontend/mail/submit_downgrade.h"
 #include "frontend/net/fiber.h"
 #include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
@@ -90,11 +91,7 @@ static void record_delivered_to(void *session, struct slice address)
 
 static enum err write_downgraded(void *content, struct slice bytes)
 {
-    struct smtp_content *c = content;
-    if (c->converts_for_filters) {
-        return smtp_inspect_write(&c->inspect, bytes);
-    }
-    return write_bytes(c, bytes);
+    return write_bytes(content, bytes);
 }
 
 /* A server on the way would change 8-bit text and long lines, and so break our signature. */
@@ -140,7 +137,6 @@ static enum err prepare_submission(struct smtp_content *c)
     c->head.add_message_id = buf_slice(&c->message_id);
     if (e->n_remotes > 0) {
         TRY(downgrade_begin(c));
-        c->converts_for_filters = c->downgrade != NULL && c->inspected && smtp_session_filters(s) != NULL;
         return submit_content_begin_signed(&c->outgoing);
     }
     return sign_for_journals(c);
@@ -303,10 +299,6 @@ static enum err write_for_inspection(struct smtp_content *c, struct slice bytes)
 
 static enum err pass_on(struct smtp_content *c, struct slice bytes)
 {
-    if (c->converts_for_filters) {
-        TRY(downgrade_feed(c->downgrade, bytes));
-        return smtp_body_charge_memory(&c->body, downgrade_memory(c->downgrade) + smtp_inspect_memory(&c->inspect));
-    }
     if (c->inspected) {
         return write_for_inspection(c, bytes);
     }
@@ -463,12 +455,32 @@ static enum err check_filtered_authors(struct smtp_content *c, const struct smtp
     return submit_content_set_author(&c->outgoing, s->account.name, authors.domain);
 }
 
+/* A milter must sign what will leave. The message passes `downgrade` afterwards too, since filters may add text. */
+static enum err convert_for_filters(struct smtp_content *c)
+{
+    bool needed = false;
+    if (c->downgrade != NULL) {
+        TRY(submit_downgrade_needed(&c->inspect.mail, &needed));
+    }
+    if (!needed) {
+        return OK;
+    }
+    SCOPED(spooled_fini) struct spooled_message other = {.body.fd = -1};
+    spooled_init(&other, smtp_session_spool(c->session));
+    TRY(submit_downgrade(&c->inspect.mail, c->session->envelope.options.utf8, &other));
+    const struct spooled_message original = c->inspect.mail;
+    c->inspect.mail = other;
+    other = original;
+    return OK;
+}
+
 static enum err filter_spooled(struct smtp_content *c, struct smtp_status *out)
 {
     const bool filters_user = c->session->authenticated && smtp_session_filters(c->session) != NULL;
     SCOPED(smtp_people_copy_fini) struct smtp_people_copy before = {0};
     TRY(smtp_inspect_finish(&c->inspect));
     if (filters_user) {
+        TRY(convert_for_filters(c));
         TRY(smtp_people_copy_init(&before, buf_slice(&c->inspect.mail.header)));
     }
     *out = smtp_verdict(c->session, &c->inspect.mail, smtp_inspect_verdicts(&c->inspect));
@@ -485,22 +497,9 @@ static bool client_has_given_up(const struct smtp_session *s)
     return conn_gone(s->conn) || (s->authenticated && smtp_session_filters(s) != NULL && conn_input_ended(s->conn));
 }
 
-/* A second conversion follows the filters, because they may add 8-bit text or long lines. */
-static enum err end_conversion_for_filters(struct smtp_content *c)
-{
-    TRY(downgrade_finish(c->downgrade));
-    downgrade_free(c->downgrade);
-    c->downgrade = NULL;
-    c->converts_for_filters = false;
-    return downgrade_begin(c);
-}
-
 static enum err check_spooled(struct smtp_content *c)
 {
     struct smtp_status st;
-    if (c->converts_for_filters) {
-        TRY(end_conversion_for_filters(c));
-    }
     if (c->session->role == SMTP_ROLE_SUBMISSION && !c->inspect.verifies && smtp_session_filters(c->session) == NULL &&
         !smtp_inspect_needs_screening(&c->session->envelope)) {
         return write_spooled(c);

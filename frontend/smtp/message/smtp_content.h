@@ -21,7 +21,6 @@ struct smtp_content {
     struct smtp_inspect inspect;
     struct smtp_binary binary;   /* under BINARYMIME */
     struct downgrade *downgrade; /* of a user's message that leaves; else NULL */
-    bool converts_for_filters;   /* `downgrade` writes to `inspect`, so that a milter signs what will leave. */
     struct smtp_body body;
     struct submit_content outgoing;
     struct buf date; /* the fields that may be added */
