@@ -18,7 +18,6 @@
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/row.h"
 #include "storage/method/method.h"
-#include "storage/method/pop3_locks.h"
 
 #define OP_BYTES_MAX ((size_t)64 * 1024)
 #define REPLY_BYTES_MAX ((size_t)1 << 20)
@@ -48,7 +47,6 @@ struct shard {
     struct volume *volume;
     struct storage_fsm *fsm;
     uint8_t prefix[5];
-    struct pop3_locks *pop3;
     struct arena arena;
     struct write writes[SHARD_BATCH];
     uint32_t n_writes;
@@ -139,7 +137,6 @@ struct shard *shard_open(enum shard_kv kind)
     }
     MICRO_OK(kv_checked_open(s->kv, &s->kv));
     MICRO_OK(kv_checked_start(s->kv));
-    MICRO_OK(pop3_locks_new(&s->pop3));
     open_volume(s);
     create_account(s);
     s->clock.ms += HOUR_MS;
@@ -150,7 +147,6 @@ void shard_close(struct shard *s)
 {
     volume_close(s->volume);
     storage_fsm_free(s->fsm);
-    pop3_locks_free(s->pop3);
     kv_close(s->kv);
     if (s->folder[0] != '\0') {
         remove_lmdb(s);
@@ -220,7 +216,6 @@ void shard_read(struct shard *s, enum method m, const ProtobufCMessage *request,
                               .term = 1,
                               .now_ms = s->clock.ms,
                               .deadline_ms = s->clock.ms + 1000,
-                              .pop3 = s->pop3,
                               .arena = &s->arena};
     memcpy(rc.prefix, s->prefix, sizeof(rc.prefix));
     buf_reset(meta);

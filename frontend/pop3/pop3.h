@@ -1,8 +1,8 @@
 /* POP3 (RFC 1939) with CAPA (2449), STLS (2595), SASL PLAIN (5034), PIPELINING, RESP-CODES and AUTH-RESP-CODE (2449,
  * 3206). A listener's user pointer is a struct pop3_server_config that outlives the server; it is only read.
  *
- * A session sees INBOX as it was at login. It holds the maildrop's lock, a lease in storage that it renews. DELE marks;
- * only QUIT deletes, and only under the live lease; any other end of the session deletes nothing. */
+ * A session sees INBOX as it was at login, and several sessions may use one maildrop at a time. DELE marks a message,
+ * and only QUIT deletes it. Any other end of the session deletes nothing. */
 #pragma once
 
 #include <stdint.h>
@@ -30,7 +30,6 @@ struct pop3_server_config {
     uint32_t errors_max;           /* wrong commands, then the end */
     uint32_t auth_failures_max;    /* of a connection */
     uint32_t messages_max;         /* of a maildrop; only the oldest ones are served */
-    uint32_t lock_renew_ms;        /* how often the lease is renewed, also while idle or in the middle of RETR */
     uint64_t login_ms;             /* from the banner to a login */
     uint64_t idle_ms;              /* autologout (RFC 1939, 3: 10 minutes at least) */
     bool mark_seen;                /* QUIT sets \Seen on the messages that RETR has sent */

@@ -67,7 +67,6 @@ static enum err send_collected(struct sender *t)
     t->collects = false;
     TRY(send_ok(t));
     for (uint64_t at = 0; at < spool_bytes(&t->spool); at += piece.n) {
-        TRY(pop3_session_keep_lock(t->s));
         TRY(spool_read(&t->spool, at, &scratch, &piece));
         for (size_t i = 0; i < piece.n; i += WRITE_BYTES) {
             TRY(send_octets(t, slice_sub(piece, i, i + WRITE_BYTES)));
@@ -181,7 +180,6 @@ static enum err send_next(struct sender *t, uint32_t bytes)
 static enum err send_all(struct sender *t, uint32_t bytes)
 {
     do {
-        TRY(pop3_session_keep_lock(t->s));
         TRY(send_next(t, bytes));
     } while (t->offset < t->size && !t->stuff.done);
     if (!t->started) {
@@ -229,7 +227,7 @@ static enum err send_conclude(const struct sender *t, enum err err)
     if (err == OK || (t->started && !t->collects)) {
         return err;
     }
-    if (err == ERR_LOCKED || (err != ERR_EXPUNGED && uidset_add(&s->drop.unsent, t->uid) != OK)) {
+    if (err != ERR_EXPUNGED && uidset_add(&s->drop.unsent, t->uid) != OK) {
         return pop3_reply_close(s, err);
     }
     return pop3_reply_err(s, err);

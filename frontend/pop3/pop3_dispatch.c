@@ -51,12 +51,6 @@ static enum err run_command(struct pop3_session *s, struct slice line)
     if ((c->args == POP3_ARGS_NONE && n > 0) || (c->args == POP3_ARGS_REQUIRED && args.n == 0)) {
         return bad_arguments(s, c);
     }
-    if (s->state == POP3_STATE_TRANSACTION) {
-        enum err err = pop3_session_keep_lock(s);
-        if (err != OK) {
-            return pop3_reply_close(s, err);
-        }
-    }
     enum err err = c->run(s, args);
     if (s->state != POP3_STATE_AUTHORIZATION) {
         s->active_ms = pop3_session_mono_ms(s); /* a long download was no silence */

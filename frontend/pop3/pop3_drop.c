@@ -14,8 +14,6 @@
 #define CALL_BYTES_MAX (2 * 1024 * 1024)
 #define PAGE_BYTES_MAX (96 * 1024)
 #define PAGE_COLUMNS (FETCH_COL_SIZE | FETCH_COL_LINES | FETCH_COL_POP3)
-/* How often one operation renews a lease that a leader change took away. */
-#define LEASE_TRIES_MAX 5
 
 /* What a message was imported with. It has the UID and the size too, so that all can be sorted together. */
 struct pop3_origin {
@@ -210,8 +208,10 @@ void pop3_drop_unmark_all(struct pop3_drop *d)
     }
 }
 
+/* The ids of accounts and mailboxes and a mailbox's UIDs are never reused, so the request can name only the messages
+ * that the session has listed. */
 static enum err expunge_call(const struct pop3_drop *d, struct backend *b, struct account_ref *a,
-                             const struct uidset *uids, const struct pop3_lock *lock)
+                             const struct uidset *uids)
 {
     SCOPED_REPLY(reply);
     Pb__OpExpunge req = PB__OP_EXPUNGE__INIT;
@@ -222,9 +222,11 @@ static enum err expunge_call(const struct pop3_drop *d, struct backend *b, struc
     req.mailbox = d->mailbox;
     req.uids.data = (uint8_t *)buf_slice(&encoded).p;
     req.uids.len = encoded.len;
-    req.pop3_term = lock->term;
-    req.pop3_shard = lock->shard.v;
-    return backend_account_call(b, a, rpc_expunge(&req, NULL), slice_make(NULL, 0), &arena, &reply);
+    const enum err err = backend_account_call(b, a, rpc_expunge(&req, NULL), slice_make(NULL, 0), &arena, &reply);
+    if (err == ERR_NOTFOUND) { /* The mailbox has been deleted together with its messages. */
+        return OK;
+    }
+    return err;
 }
 
 /* Up to OP_UIDS_MAX marked messages from *io_index on. */
@@ -239,35 +241,14 @@ static enum err drop_collect(const struct pop3_drop *d, uint32_t *io_index, stru
     return OK;
 }
 
-/* Storage refused the lease's term: there is a new leader, and the lease must be renewed there. */
-static bool lease_is_stale(enum err e)
-{
-    return e == ERR_STALE || e == ERR_LOCKED || e == ERR_PERM;
-}
-
-static enum err drop_expunge(const struct pop3_drop *d, struct backend *b, struct account_ref *a,
-                             const struct uidset *uids, struct pop3_lock *lock, uint64_t now_ms)
-{
-    enum err err = OK;
-    for (int i = 0; i < LEASE_TRIES_MAX; i++) {
-        TRY(pop3_lock_keep(lock, b, a, now_ms, 0));
-        err = expunge_call(d, b, a, uids, lock);
-        if (!lease_is_stale(err)) {
-            return err;
-        }
-    }
-    return err;
-}
-
 /* One operation: the marked messages from *io_index on. */
-static enum err commit_some(struct pop3_drop *d, struct backend *b, struct account_ref *a, struct pop3_lock *lock,
-                            uint64_t now_ms, uint32_t *io_index)
+static enum err commit_some(struct pop3_drop *d, struct backend *b, struct account_ref *a, uint32_t *io_index)
 {
     uint32_t first = *io_index;
     SCOPED_UIDSET(uids);
     TRY(drop_collect(d, io_index, &uids));
     if (uids.n > 0) {
-        TRY(drop_expunge(d, b, a, &uids, lock, now_ms));
+        TRY(expunge_call(d, b, a, &uids));
     }
     for (uint32_t i = first; i < *io_index; i++) {
         if (d->deleted[i] != 0) {
@@ -277,11 +258,10 @@ static enum err commit_some(struct pop3_drop *d, struct backend *b, struct accou
     return OK;
 }
 
-enum err pop3_drop_commit(struct pop3_drop *d, struct backend *b, struct account_ref *a, struct pop3_lock *lock,
-                          struct clock *clock)
+enum err pop3_drop_commit(struct pop3_drop *d, struct backend *b, struct account_ref *a)
 {
     for (uint32_t next = 0; d->n_deleted > 0 && next < d->n;) {
-        TRY(commit_some(d, b, a, lock, clock_mono_ms(clock), &next));
+        TRY(commit_some(d, b, a, &next));
     }
     return OK;
 }

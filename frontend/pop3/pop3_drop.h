@@ -6,8 +6,6 @@
 #include <stdint.h>
 
 #include "frontend/backend/backend.h"
-#include "frontend/pop3/pop3_lock.h"
-#include "proto/base/clock.h"
 #include "proto/base/uidset.h"
 
 #define POP3_OWN_UIDL_BYTES 16
@@ -43,10 +41,9 @@ void pop3_drop_unmark_all(struct pop3_drop *d);
 /* Sets \Seen on the messages that were retrieved and are not to be deleted (fiber). */
 MUST_CHECK enum err pop3_drop_set_seen(const struct pop3_drop *d, struct backend *b, struct account_ref *a);
 
-/* Removes the marked messages, at most 1,000 an operation, each under a lease renewed just before (fiber). Those done
- * are unmarked; an error leaves the rest. */
-MUST_CHECK enum err pop3_drop_commit(struct pop3_drop *d, struct backend *b, struct account_ref *a,
-                                     struct pop3_lock *lock, struct clock *clock);
+/* Removes the marked messages, at most 1,000 in each operation (fiber). A message that is gone already counts as
+ * removed. The removed messages are unmarked, so after an error the others still have their marks. */
+MUST_CHECK enum err pop3_drop_commit(struct pop3_drop *d, struct backend *b, struct account_ref *a);
 
 /* Our own unique-id (RFC 1939, 7): hex digits of UIDVALIDITY and UID, which are never used again for another message.
  */

@@ -13,12 +13,12 @@ struct pop3_status pop3_status_of(enum err e)
     case ERR_AUTH:
     case ERR_AUTHZ:
         return (struct pop3_status){"[AUTH] ", "authentication failed"};
-    case ERR_LOCKED:
+    case ERR_LOCKED: /* The source of a remote account has locked the maildrop, or the account is frozen. */
         return (struct pop3_status){"[IN-USE] ", "maildrop is locked by another session"};
     case ERR_NOTFOUND:
     case ERR_EXPUNGED:
     case ERR_STALE:
-        return (struct pop3_status){"", "the message is gone"};
+        return (struct pop3_status){"", "the message has been deleted or moved since this session began"};
     case ERR_PROTOCOL:
         return (struct pop3_status){"", "protocol violation"};
     case ERR_FULL:

@@ -20,7 +20,6 @@ void pop3_server_config_init(struct pop3_server_config *cfg)
     cfg->errors_max = 20;
     cfg->auth_failures_max = 5;
     cfg->messages_max = 1000000;
-    cfg->lock_renew_ms = 20 * 1000;
     cfg->login_ms = 60 * 1000;
     cfg->idle_ms = 600 * 1000;
     metric_register(&metric_connections);
@@ -122,25 +121,14 @@ static enum err server_input(struct conn *c, void *session)
     return OK;
 }
 
-/* A tick of the idle timer. RFC 1939, 3: autologout closes without a response and without deleting. */
-static enum err server_tick(struct pop3_session *s)
+/* RFC 1939, 3: the autologout closes the connection without a response, and deletes nothing. */
+static enum err server_timeout(const struct pop3_session *s)
 {
-    if (s->state != POP3_STATE_TRANSACTION) {
-        return ERR_TIMEOUT;
-    }
-    if (pop3_session_mono_ms(s) - s->active_ms >= s->cfg->idle_ms) {
+    if (s->state == POP3_STATE_TRANSACTION) {
         log_info("pop3.autologout", "idle session ended", LOG_STR("user", s->account.name),
                  LOG_STR("ip", conn_peer_ip(s->conn)));
-        return ERR_TIMEOUT;
     }
-    /* The timer ticks every lock_renew_ms. Half of it as the age means that each tick renews the lock, unless a command
-     * has just done so. */
-    enum err err =
-        pop3_lock_keep(&s->lock, s->cfg->backend, &s->account, pop3_session_mono_ms(s), s->cfg->lock_renew_ms / 2);
-    if (err != OK) {
-        return pop3_reply_close(s, err);
-    }
-    return OK;
+    return ERR_TIMEOUT;
 }
 
 static enum err server_event(struct conn *c, void *session, enum conn_event ev)
@@ -149,7 +137,7 @@ static enum err server_event(struct conn *c, void *session, enum conn_event ev)
     (void)c;
     switch (ev) {
     case CONN_EVENT_TIMEOUT:
-        return server_tick(s);
+        return server_timeout(s);
     case CONN_EVENT_DRAIN: /* a login that waits for its response may end first */
         if (s->take_line != NULL) {
             return OK;
@@ -161,13 +149,11 @@ static enum err server_event(struct conn *c, void *session, enum conn_event ev)
     return OK;
 }
 
-/* The session is over, by QUIT or by a cut: a lock that is still held is given back at once, so that the user's next
- * session does not find it. */
 static void server_close(struct conn *c, void *session)
 {
     struct pop3_session *s = session;
+    (void)c;
     if (s->cfg != NULL) {
-        pop3_lock_release_later(&s->lock, s->cfg->backend, &s->account, conn_loop(c));
         client_leave(s->cfg->clients, &s->client);
     }
     sasl_fini(&s->sasl);

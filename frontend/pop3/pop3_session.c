@@ -8,8 +8,6 @@
 
 METRIC_COUNTER(metric_logins, "pillarbox_pop3_logins_total", "Number of successful POP3 logins.");
 METRIC_COUNTER(metric_login_failures, "pillarbox_pop3_login_failures_total", "Number of failed POP3 logins.");
-METRIC_COUNTER(metric_in_use, "pillarbox_pop3_in_use_total",
-               "Number of POP3 logins refused because the maildrop was locked.");
 
 enum err pop3_session_enter(struct pop3_session *s, enum pop3_state state)
 {
@@ -27,17 +25,9 @@ enum err pop3_session_enter(struct pop3_session *s, enum pop3_state state)
     return pop3_reply_close(s, ERR_INVAL);
 }
 
-struct clock *pop3_session_clock(const struct pop3_session *s)
-{
-    if (s->cfg->clock != NULL) {
-        return s->cfg->clock;
-    }
-    return clock_system();
-}
-
 uint64_t pop3_session_mono_ms(const struct pop3_session *s)
 {
-    return clock_mono_ms(pop3_session_clock(s));
+    return clock_mono_ms(s->cfg->clock != NULL ? s->cfg->clock : clock_system());
 }
 
 bool pop3_session_auth_allowed(const struct pop3_session *s)
@@ -45,33 +35,19 @@ bool pop3_session_auth_allowed(const struct pop3_session *s)
     return s->cfg->auth != NULL && auth_allowed(s->cfg->auth, s->conn);
 }
 
-enum err pop3_session_keep_lock(struct pop3_session *s)
+/* A proxied session has no maildrop here. */
+static enum err session_begin(struct pop3_session *s, const struct proxy *proxy)
 {
-    return pop3_lock_keep(&s->lock, s->cfg->backend, &s->account, pop3_session_mono_ms(s), s->cfg->lock_renew_ms);
-}
-
-static enum err fill_drop(struct pop3_session *s)
-{
-    struct backend *b = s->cfg->backend;
-    TRY(pop3_lock_take(&s->lock, b, &s->account, pop3_session_mono_ms(s)));
-    TRY(pop3_drop_open(&s->drop, b, &s->account, s->cfg->messages_max));
-    return backend_session_begin(b, &s->account, s->conn);
-}
-
-static enum err open_drop(struct pop3_session *s)
-{
-    enum err err = fill_drop(s);
-    if (err != OK) {
-        pop3_drop_fini(&s->drop);
-        pop3_lock_release(&s->lock, s->cfg->backend, &s->account);
+    if (proxy == NULL) {
+        TRY(pop3_drop_open(&s->drop, s->cfg->backend, &s->account, s->cfg->messages_max));
     }
-    return err;
+    return backend_session_begin(s->cfg->backend, &s->account, s->conn);
 }
 
 /* auth_login has left the user's name in s->account, if it may be logged. */
 static enum err refuse_login(struct pop3_session *s, enum err why)
 {
-    metric_inc(why == ERR_LOCKED ? &metric_in_use : &metric_login_failures);
+    metric_inc(&metric_login_failures);
     log_info("pop3.login_failed", "login failed", LOG_STR("user", s->account.name),
              LOG_STR("ip", conn_peer_ip(s->conn)), LOG_ERR(why));
     s->user[0] = '\0';
@@ -94,10 +70,13 @@ static enum err log_in(struct pop3_session *s, struct auth_request request, stru
 {
     request.protocol = LOGIN_POP3;
     TRY(proxy_login(s->cfg->proxies, s->cfg->auth, s->conn, &request, &s->account, out_proxy));
-    if (*out_proxy != NULL) {
-        return backend_session_begin(s->cfg->backend, &s->account, s->conn);
+    TRY(client_login(s->cfg->clients, &s->client, s->account.id));
+    const enum err err = session_begin(s, *out_proxy);
+    if (err != OK) {
+        pop3_drop_fini(&s->drop);
+        client_logout(s->cfg->clients, &s->client);
     }
-    return open_drop(s);
+    return err;
 }
 
 static enum err pop3_pass_on(struct pop3_session *s, struct proxy **io_proxy)
@@ -126,8 +105,7 @@ enum err pop3_session_login(struct pop3_session *s, struct auth_request request)
     log_info("pop3.login", "logged in", LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
              LOG_U64("messages", s->drop.n), LOG_U64("octets", s->drop.octets));
     s->active_ms = pop3_session_mono_ms(s);
-    /* From now on the idle timer is there to renew the lock. The autologout looks at active_ms (server_tick). */
-    conn_set_idle_ms(s->conn, s->cfg->lock_renew_ms);
+    conn_set_idle_ms(s->conn, s->cfg->idle_ms);
     return conn_printf(s->conn, "+OK maildrop has %u messages (%llu octets)\r\n", (unsigned)s->drop.n,
                        (unsigned long long)s->drop.octets);
 }

@@ -5,7 +5,6 @@
 #include "frontend/net/line.h"
 #include "frontend/pop3/pop3.h"
 #include "frontend/pop3/pop3_drop.h"
-#include "frontend/pop3/pop3_lock.h"
 #include "frontend/pop3/pop3_readahead.h"
 #include "frontend/pop3/pop3_reply.h"
 
@@ -33,7 +32,6 @@ struct pop3_session {
     uint64_t active_ms; /* the last command; before the login: the banner */
     char user[256];     /* of USER; "" = none */
     struct account_ref account;
-    struct pop3_lock lock;
     struct pop3_drop drop;
     struct pop3_readahead ahead;
 };
@@ -68,14 +66,11 @@ MUST_CHECK enum err pop3_dispatch_long(struct pop3_session *s);
 /* The only way the state changes. A command that enters a state which may not follow has a fault: it is logged, the
  * client hears -ERR, and the error ends the session. */
 MUST_CHECK enum err pop3_session_enter(struct pop3_session *s, enum pop3_state state);
-struct clock *pop3_session_clock(const struct pop3_session *s);
 uint64_t pop3_session_mono_ms(const struct pop3_session *s);
 /* Password commands may run now (TLS, or allowed without). */
 bool pop3_session_auth_allowed(const struct pop3_session *s);
-/* Renews the lock when it is due. ERR_LOCKED: lost. */
-MUST_CHECK enum err pop3_session_keep_lock(struct pop3_session *s);
 
-/* Logs in, locks, opens the maildrop, enters TRANSACTION and replies; or replies why not, unless sasl_is_refused
+/* Logs in, opens the maildrop, enters TRANSACTION and replies; or replies why not, unless sasl_is_refused
  * afterwards. The password is the caller's to wipe. */
 MUST_CHECK enum err pop3_session_login(struct pop3_session *s, struct auth_request request);
 

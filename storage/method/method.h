@@ -17,7 +17,6 @@ struct node_origin;
 struct archive_reader;
 struct guest;
 struct node_info;
-struct pop3_locks;
 struct process_table;
 struct proxy_table;
 struct search_cache;
@@ -36,8 +35,7 @@ struct read_context {
     uint64_t now_ms;  /* monotonic */
     uint64_t deadline_ms;
     uint64_t wall_ms;
-    bool unconfirmed;        /* the snapshot may lack the latest writes: an answer that cannot bear this is ERR_STALE */
-    struct pop3_locks *pop3; /* the leader's leases; storage/method/pop3_locks.h */
+    bool unconfirmed; /* the snapshot may lack the latest writes: an answer that cannot bear this is ERR_STALE */
     struct verified_table *logins;   /* logins that frontends have verified; storage/method/read/login.c */
     struct session_table *sessions;  /* sessions that frontends have reported; storage/method/session_table.h */
     struct proxy_table *proxies;     /* the leases of proxied sessions; storage/method/proxy_table.h */

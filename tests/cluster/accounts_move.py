@@ -90,7 +90,7 @@ class Device:
         c.close()
 
     def pop(self):
-        """Deletes the first message by POP3. A move may end its lock."""
+        """Deletes the first message by POP3."""
         c = Pop3(self.doors[self.number % 2].ports["pop3"])
         c.line()
         for line in (f"USER {address(self.user)}", f"PASS {password(self.user)}"):

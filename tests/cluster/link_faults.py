@@ -30,7 +30,7 @@ COPY_MANY = 1280  # more than an entry takes: in steps
 # proto/rpc/method_table.h
 CREATE, DELETE, RENAME, SUBSCRIBE, RECENT = 32, 33, 34, 35, 36
 DELIVER, APPEND, STORE, EXPUNGE, COPY, MOVE = 48, 49, 50, 51, 52, 53
-STAGE_BEGIN, STAGE_CHUNK, POP3_LOCK = 64, 65, 176
+STAGE_BEGIN, STAGE_CHUNK = 64, 65
 
 
 class World:
@@ -334,17 +334,6 @@ def pop3_ask(p, *commands):
         assert answer.startswith(b"+OK"), (command, answer)
 
 
-def pop3_login(w):
-    """Its lock is no other session's when the reply is lost. (Arriving again after QUIT it would hold for its lease.)"""
-    p = Pop3(w.server.ports["pop3"])
-    p.line()
-    yield {POP3_LOCK}
-    pop3_ask(p, f"USER {w.address(w.users[3])}", f"PASS {w.server.passwords[w.address(w.users[3])]}")
-    yield
-    pop3_ask(p, "QUIT")
-    p.close()
-
-
 def pop3_quit(w):
     c = maildrop(w)
     p = Pop3(w.server.ports["pop3"])
@@ -360,7 +349,7 @@ def pop3_quit(w):
 
 CASES = (lmtp, lmtp_of_many, lmtp_large, smtp_of_many, smtp_large_of_many, append, append_large, append_large_begun,
          append_large_in_pieces, store, store_and_back, copy, copy_in_steps, move, move_and_back, expunge, create,
-         create_and_delete, rename, rename_inbox, delete, subscribe, select_recent, pop3_login, pop3_quit)
+         create_and_delete, rename, rename_inbox, delete, subscribe, select_recent, pop3_quit)
 
 
 def run_case(w, case, fault):

@@ -271,31 +271,20 @@ class Logins(hostile.HostileCase):
             s.close()
         self.imap("bob").logout()
 
-    def test_sessions_that_fight_for_one_maildrop_have_one_winner(self):
+    def test_sessions_that_race_to_delete_one_message_all_succeed_and_delete_no_other(self):
         user = self.new_user(f"drop{int(time.monotonic() * 1e6)}")
-        self.deliver(user, mail.made(1))
-
-        def takes_the_lock():
-            with self.wire_pop3() as c:
-                c.ask(f"USER {user}")
-                return c.ask(f"PASS {self.password(user)}").startswith(b"+OK") and c.ask("STAT").startswith(b"+OK 1 ")
+        for i in range(2):
+            self.deliver(user, mail.made(i))
 
         def run():
-            holder = self.wire_pop3(user)
-            socks = hostile.dial_many(self.server.ports["pop3"], 60, source="127.0.0.3")  # whose logins nothing throttles
-            for s in socks:
-                s.recv(4096)
-                s.sendall(b"USER %s\r\nPASS %s\r\n" % (user.encode(), self.password(user).encode()) + b"DELE 1\r\nQUIT\r\n")
-            for octets, closed in hostile.answers(socks, DEADLINE_S).values():
-                self.assertIn(b"[IN-USE]", octets)
-                self.assertIsNotNone(closed)
-            self.let_go(socks)
-            self.assertTrue(holder.ask("STAT").startswith(b"+OK 1 "))
-            self.assertTrue(holder.ask("QUIT").startswith(b"+OK"))
-            # The lock is free at once, also after a cut.
-            for _ in range(5):
-                with timing.within(1, "the release of the lock"):
-                    eventually(takes_the_lock, "the release of the lock", deadline_s=case.POP3_UNLOCK_S)
+            sessions = [self.wire_pop3(user) for _ in range(20)]
+            for c in sessions:
+                c.send(b"DELE 1\r\nQUIT\r\n")
+            for c in sessions:
+                self.assertEqual([c.line()[:3], c.line()[:3]], [b"+OK", b"+OK"])
+                c.close()
+            with self.wire_pop3(user) as c:
+                self.assertTrue(c.ask("STAT").startswith(b"+OK 1 "))
         self.attack(run)
 
 

@@ -209,22 +209,11 @@ class Operating(case.ServerCase):
     def three(self, user, password):
         """A session of each protocol, IMAP in IDLE."""
         self.server.passwords[user] = password
-        imap, pop3, submission = self.wire_imap(user, "INBOX"), self.pop3_once_unlocked(user), self.submission(user)
+        imap, pop3, submission = self.wire_imap(user, "INBOX"), self.wire_pop3(user), self.submission(user)
         imap.send(b"i1 IDLE\r\n")
         self.assertTrue(imap.line().startswith(b"+"))
         eventually(lambda: len(self.sessions(user)) == 3, "the sessions to be listed")
         return imap, pop3, submission
-
-    def pop3_once_unlocked(self, user):
-        """A session that was ended gives its lock back a moment after its last reply."""
-        def log_in():
-            c = self.wire_pop3()
-            c.ask(f"USER {user}")
-            reply = c.ask(f"PASS {self.password(user)}")
-            return b"[IN-USE]" not in reply and (c, reply)
-        c, reply = eventually(log_in, "the release of the lock", deadline_s=case.POP3_UNLOCK_S)
-        self.assertTrue(reply.startswith(b"+OK"), reply)
-        return c
 
     def ended(self, imap, pop3, submission):
         self.assertEqual(imap.line(), b"* BYE This login has ended, log in again")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""POP3 as Python's poplib speaks it and octet by octet: the lock, deletions only at QUIT, and bad input."""
+"""POP3 as Python's poplib speaks it and octet by octet: concurrent sessions, deletions only at QUIT, and bad input."""
 # Covers: frontend/pop3 frontend/pop3/cmd
 
 import base64
@@ -9,7 +9,6 @@ import time
 
 import case
 import mail
-from polling import eventually
 from wire import Closed
 
 
@@ -83,26 +82,38 @@ class Maildrop(case.ServerCase):
         c = self.filled(2)
         c.dele(1)
         c.close()
-
-        def log_in():
-            try:
-                return self.pop3(self.user)
-            except poplib.error_proto:
-                return None
-        c = eventually(log_in, "the release of the dropped session's lock", deadline_s=case.POP3_UNLOCK_S)
+        c = self.pop3(self.user)
         self.assertEqual(c.stat()[0], 2)
         c.dele(1)
         c.rset()
         c.quit()
         self.assertEqual(self.pop3(self.user).stat()[0], 2)
 
-    def test_a_second_session_is_locked_out_until_the_first_ends(self):
-        first = self.filled(1)
-        with self.assertRaises(poplib.error_proto) as e:
-            self.pop3(self.user)
-        self.assertIn("IN-USE", str(e.exception))
+    def test_sessions_share_a_maildrop_and_delete_only_what_their_clients_marked(self):
+        phone, desk = self.filled(4), self.pop3(self.user)
+        ids = [line.split()[1] for line in phone.uidl()[1]]
+        desk.dele(1)
+        desk.quit()
+        with self.assertRaisesRegex(poplib.error_proto, "has been deleted"):
+            phone.retr(1)
+        self.assertTrue(b"".join(l + b"\r\n" for l in phone.retr(3)[1]).endswith(mail.made(2)))
+        phone.dele(1)
+        phone.dele(3)
+        phone.quit()
+        self.assertEqual([line.split()[1] for line in self.pop3(self.user).uidl()[1]], [ids[1], ids[3]])
+
+    def test_a_session_deletes_nothing_from_the_inbox_that_has_replaced_its_own(self):
+        first, second, imap = self.filled(2), self.pop3(self.user), self.wire_imap(self.user)
+        imap.must("RENAME INBOX Old")
+        for i in range(2):
+            self.deliver(self.user, mail.made(10 + i))
+        first.dele(1)
         first.quit()
-        self.assertEqual(self.pop3(self.user).stat()[0], 1)
+        self.assertIn(b"(MESSAGES 1)", imap.must("STATUS Old (MESSAGES)")[0])
+        imap.must("DELETE Old")
+        second.dele(2)
+        second.quit()
+        self.assertEqual(self.pop3(self.user).stat()[0], 2)
 
     def test_mail_that_comes_during_a_session_is_seen_by_the_next(self):
         c = self.filled(1)
@@ -188,6 +199,17 @@ class Maildrop(case.ServerCase):
             except (ConnectionError, Closed):
                 pass
         self.assertTrue(self.wire_pop3(self.user).ask("NOOP").startswith(b"+OK"))
+
+
+class SessionLimit(case.ServerCase):
+    settings = {"abuse.user_sessions_max": "2"}
+
+    def test_pop3_sessions_count_towards_the_users_limit(self):
+        user = self.new_user("limited")
+        self.pop3(user)
+        self.pop3(user)
+        with self.assertRaisesRegex(poplib.error_proto, "SYS/TEMP"):
+            self.pop3(user)
 
 
 if __name__ == "__main__":

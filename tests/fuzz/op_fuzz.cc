@@ -22,7 +22,6 @@ extern "C" {
 #include "storage/method/read.h"
 #include "storage/method/method.h"
 #include "storage/method/node_info.h"
-#include "storage/method/pop3_locks.h"
 }
 
 #include "tests/fuzz/proto_build.hh"
@@ -220,14 +219,12 @@ void read(Shard *s, method m, const std::string &request)
     rc.deadline_ms = 31000;
     rc.node = &info;
     rc.arena = &a;
-    must(pop3_locks_new(&rc.pop3) == OK);
     must(verified_open(100, 1000, &rc.logins) == OK);
     enum err status = storage_method_run(&rc, m, slice_make(request.data(), request.size()), &meta, &attach);
     /* These methods read the log, and this shard has none. */
     must(!fatal(status) || !s->sound || m == METHOD_BACKUP_LOG || m == METHOD_BACKUP_FOLLOWER_LOG ||
          m == METHOD_BACKUP_EFFECTS);
     must(RPC_HEAD_BYTES + meta.len + attach.len <= RPC_FRAME_BYTES_MAX);
-    pop3_locks_free(rc.pop3);
     verified_close(rc.logins);
     buf_fini(&meta);
     buf_fini(&attach);

@@ -60,16 +60,9 @@ slice body_bytes;
 
 err storage(const backend_request &r, std::string *meta, std::string *attach)
 {
-    std::string bytes(16, 't');
     uint8_t number[MESSAGES * 4];
     uint8_t sizes[MESSAGES * 4];
-    if (r.call.method == METHOD_POP3_LOCK) {
-        Pb__ReadPop3LockResult out = PB__READ_POP3_LOCK_RESULT__INIT;
-        out.token.data = reinterpret_cast<uint8_t *>(&bytes[0]);
-        out.token.len = 16;
-        out.lease_ms = 60000;
-        *meta = pack(out);
-    } else if (r.call.method == METHOD_SELECT) {
+    if (r.call.method == METHOD_SELECT) {
         Pb__ReadSelectResult out = PB__READ_SELECT_RESULT__INIT;
         Pb__MailboxInfo info = PB__MAILBOX_INFO__INIT;
         info.uidnext = MESSAGES + 1;

@@ -17,7 +17,6 @@ socket.setdefaulttimeout(120)
 imaplib._MAXLINE = 10 * 1000 * 1000
 poplib._MAXLINE = 100 * 1000
 LONG_S = 1
-POP3_UNLOCK_S = 50  # a longer wait would also succeed if the lock of a maildrop merely expired
 NO_WARNINGS = {"quota.warn_percent": "0", "quota.full_percent": "0"}  # for tests that count the mail of full mailboxes
 
 

@@ -25,8 +25,7 @@ static enum err quit_update(struct pop3_session *s)
     if (s->cfg->mark_seen) {
         quit_set_seen(s);
     }
-    enum err err = pop3_drop_commit(&s->drop, s->cfg->backend, &s->account, &s->lock, pop3_session_clock(s));
-    pop3_lock_release(&s->lock, s->cfg->backend, &s->account);
+    enum err err = pop3_drop_commit(&s->drop, s->cfg->backend, &s->account);
     metric_add(&metric_deleted, (int64_t)(marked - s->drop.n_deleted));
     log_info("pop3.quit", "session ended", LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
              LOG_U64("marked", marked), LOG_U64("deleted", marked - s->drop.n_deleted), LOG_ERR(err));

@@ -1,5 +1,5 @@
-/* OpExpunge: removes messages, for good unless the leader keeps what is expunged. pop3_term: the QUIT of a POP3 session
- * counts only under the leadership, and in the shard, that gave the session its lock (else ERR_STALE). before_modseq:
+/* OpExpunge: removes messages, for good unless the leader keeps what is expunged. pop3_term: an entry from release
+ * 0.5.0 counts only in the term and the shard that gave its POP3 session a lock (else ERR_STALE). before_modseq:
  * autoexpunge has chosen the messages by the name of their mailbox, which must not have changed since (else ERR_STALE).
  * removal: the kept rows are marked, so that only administrators can undelete them. */
 #include "storage/apply/account/lazy_expunge.h"

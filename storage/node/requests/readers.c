@@ -13,7 +13,6 @@
 #include "storage/method/activity.h"
 #include "storage/method/directory_replica.h"
 #include "storage/method/method.h"
-#include "storage/method/pop3_locks.h"
 #include "storage/method/session_table.h"
 #include "storage/node/archive/cold_reads.h"
 #include "storage/node/cluster/forward.h"
@@ -64,7 +63,6 @@ struct readers {
     struct log_pins log_pins;
     struct facts facts;
     struct node_info info;
-    struct pop3_locks *pop3;
     struct verified_table *logins;
     struct session_table *sessions;
     struct abuse_sums *sums;
@@ -119,7 +117,6 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .now_ms = clock_mono_ms(n->clock),
         .deadline_ms = r->deadline_ms,
         .wall_ms = clock_wall_ms(n->clock),
-        .pop3 = all->pop3,
         .logins = all->logins,
         .sessions = all->sessions,
         .proxies = n->proxies,
@@ -376,7 +373,6 @@ static void reader_end(void *owner, void *memory)
 static enum err shared_open(struct readers *p)
 {
     metric_register(&metric_cold);
-    TRY(pop3_locks_new(&p->pop3));
     TRY(verified_open(LOGINS_MAX, LOGINS_MS, &p->logins));
     TRY(abuse_sums_new(SUMS_ROWS, &p->sums));
     TRY(search_cache_new(SEARCH_CACHE_BYTES, &p->search_cache));
@@ -435,7 +431,6 @@ void readers_close(struct readers *p)
     spare_buffers_fini(&p->spare_buffers);
     log_pins_fini(&p->log_pins);
     verified_close(p->logins);
-    pop3_locks_free(p->pop3);
     session_table_free(p->sessions);
     abuse_sums_free(p->sums);
     search_cache_free(p->search_cache);

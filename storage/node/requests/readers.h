@@ -1,6 +1,6 @@
 /* This module runs the reader threads. They answer read requests from short-lived snapshots of the store, and check
  * the writes that must be validated before they are proposed. The module also owns the in-memory tables that read
- * methods use, such as POP3 locks, cached logins, sessions, the search cache and paused searches.
+ * methods use, such as cached logins, sessions, the search cache and paused searches.
  *
  * Guarantees: The chunks of an account's upload are checked in order of arrival. An account runs one search at a
  * time, and searches never occupy all threads of a pool that has several. The module does not confirm leadership

@@ -16,12 +16,14 @@ extern "C" {
 namespace
 {
 
+constexpr const char *kGone = "-ERR the message has been deleted or moved since this session began\r\n";
+
 struct test_clock {
     struct clock base;
     uint64_t ms;
 };
 
-/* One account's INBOX and its lease. */
+/* One account's INBOX. */
 class Pop3Session : public testing::Test
 {
   protected:
@@ -56,8 +58,6 @@ class Pop3Session : public testing::Test
         }
         EXPECT_EQ(r.account.v, 1u);
         switch (r.call.method) {
-        case METHOD_POP3_LOCK:
-            return lock(reinterpret_cast<const Pb__ReadPop3Lock *>(r.call.request), r.timeout_ms, meta);
         case METHOD_SELECT:
             return select(meta);
         case METHOD_FETCH:
@@ -69,29 +69,6 @@ class Pop3Session : public testing::Test
         default:
             return ERR_UNSUPPORTED;
         }
-    }
-    err lock(const Pb__ReadPop3Lock *r, uint32_t timeout_ms, std::string *meta)
-    {
-        std::string token(reinterpret_cast<const char *>(r->token.data), r->token.len);
-        locks++;
-        if (!holder.empty() && holder != token) {
-            return ERR_LOCKED;
-        }
-        if (r->unlock) {
-            unlocks++;
-            unlock_timeout_ms = timeout_ms;
-            holder.clear();
-        } else {
-            holder = token.empty() ? std::string(15, 't') + std::to_string(++tokens % 10) : token;
-        }
-        Pb__ReadPop3LockResult out = PB__READ_POP3_LOCK_RESULT__INIT;
-        std::string given = holder.empty() ? std::string(16, '-') : holder;
-        out.token.data = reinterpret_cast<uint8_t *>(&given[0]);
-        out.token.len = given.size();
-        out.term = term;
-        out.lease_ms = 60000;
-        *meta = pack(out);
-        return OK;
     }
     err select(std::string *meta)
     {
@@ -179,14 +156,7 @@ class Pop3Session : public testing::Test
     }
     err expunge(const Pb__OpExpunge *r)
     {
-        if (term_moves > 0) { /* another leader, which knows no leases, between the renewal and the entry */
-            term_moves--;
-            term++;
-            holder = thief;
-        }
-        if (r->pop3_term != term || holder.empty()) {
-            return ERR_STALE;
-        }
+        EXPECT_EQ(r->mailbox, 77u);
         uidset set;
         uidset_init(&set);
         err e = uidset_decode(&set, slice_make(r->uids.data, r->uids.len), 100000);
@@ -222,16 +192,13 @@ class Pop3Session : public testing::Test
     std::map<uint32_t, std::string> inbox;
     std::map<uint32_t, Pb__Pop3Entry> imported;
     std::map<int, err> errors;
-    std::string holder, thief; /* thief: who has the lock after the term moved */
-    uint64_t term = 4;
     uint32_t page_rows = 2;
     err page_error = OK;    /* of FETCH with content */
     uint32_t empty_uid = 0; /* comes without its content */
     int pages = 0;
     size_t page_octets = 0;
     std::function<void()> on_body;
-    uint32_t unlock_timeout_ms = 0;
-    int locks = 0, unlocks = 0, tokens = 0, body_reads = 0, body_octets = 0, expunges = 0, term_moves = 0;
+    int body_reads = 0, body_octets = 0, expunges = 0;
 };
 
 } // namespace
@@ -266,7 +233,6 @@ TEST_F(Pop3Session, ASessionIsTheSameAtEverySplit)
               "+OK 13 octets\r\nA: b\r\n\r\n.\r\n"
               "+OK bye\r\n");
     EXPECT_EQ(inbox.size(), 3u);
-    EXPECT_EQ(holder, "") << "QUIT gives the lock back";
 }
 
 TEST_F(Pop3Session, EveryCommandInEveryStateIsAnsweredByItsDescriptor)
@@ -336,7 +302,6 @@ TEST_F(Pop3Session, APipelinedQuitDeletesNothingThatHasNotLeft)
     EXPECT_EQ(s.send("RETR 1\r\nDELE 1\r\nQUIT\r\n").find("bye"), std::string::npos);
     s.close();
     EXPECT_EQ(inbox.size(), 3u);
-    EXPECT_EQ(holder, "");
 }
 
 TEST_F(Pop3Session, ARetrWithoutMemoryEndsTheSessionBeforeItsDele)
@@ -361,7 +326,6 @@ TEST_F(Pop3Session, DeletionHappensAtQuitAndOnlyThere)
         s.close(); /* cut off */
     }
     EXPECT_EQ(inbox.size(), 3u);
-    EXPECT_EQ(holder, "") << "a cut session gives its lock back";
     Session s(pop3_proto, &cfg);
     login(&s);
     s.talk({"DELE 2\r\n", "DELE 1\r\n", "RSET\r\n"});
@@ -405,101 +369,17 @@ TEST_F(Pop3Session, AListingOfSeveralWritesHasEachLineOnce)
     EXPECT_EQ(s.send("LIST\r\n"), want + ".\r\n");
 }
 
-TEST_F(Pop3Session, TheLockIsExclusive)
+TEST_F(Pop3Session, SessionsShareAMaildropAndKeepTheirOwnNumbers)
 {
     Session a(pop3_proto, &cfg);
-    login(&a);
     Session b(pop3_proto, &cfg);
-    b.open();
-    EXPECT_EQ(b.talk({"USER alice@example.test\r\n", "PASS secret\r\n"}),
-              "+OK and the password?\r\n-ERR [IN-USE] maildrop is locked by another session\r\n");
-    EXPECT_EQ(b.send("STAT\r\n"), "-ERR log in first\r\n");
-    a.send("QUIT\r\n");
-    EXPECT_NE(b.talk({"USER alice@example.test\r\n", "PASS secret\r\n"}).find("+OK maildrop"), std::string::npos);
-}
-
-TEST_F(Pop3Session, TheLeaseIsRenewedWhileTheSessionLives)
-{
-    Session s(pop3_proto, &cfg);
-    login(&s);
-    EXPECT_EQ(s.c.idle_ms, cfg.lock_renew_ms);
-    int before = locks;
-    for (int i = 0; i < 5; i++) {
-        time.ms += cfg.lock_renew_ms;
-        EXPECT_EQ(s.event(CONN_EVENT_TIMEOUT), "");
-    }
-    EXPECT_EQ(locks, before + 5);
-    EXPECT_FALSE(s.c.closed);
-    holder = "another session's";
-    time.ms += cfg.lock_renew_ms;
-    EXPECT_EQ(s.send("NOOP\r\n"), "-ERR [IN-USE] maildrop is locked by another session\r\n");
-    EXPECT_TRUE(s.c.closed);
-    s.close();
-    EXPECT_EQ(holder, "another session's");
-}
-
-/* The call is repeated when its reply was lost with the link (backend.c). */
-TEST_F(Pop3Session, ARepeatedCallForTheLockFindsItsOwnLease)
-{
-    Session s(pop3_proto, &cfg);
-    login(&s);
-    EXPECT_EQ(holder.size(), 16u);
-    EXPECT_EQ(tokens, 0); /* no lease whose token only the lost reply had */
-    std::string first = holder;
-    s.send("QUIT\r\n");
-    Session again(pop3_proto, &cfg);
-    login(&again);
-    EXPECT_NE(holder, first);
-}
-
-TEST_F(Pop3Session, AShortOutageDoesNotEndTheSessionALongOneDoes)
-{
-    Session s(pop3_proto, &cfg);
-    login(&s);
-    errors[METHOD_POP3_LOCK] = ERR_UNAVAILABLE;
-    time.ms += 30000;
-    EXPECT_EQ(s.send("NOOP\r\n"), "+OK nothing done\r\n");
-    time.ms += 31000;
-    EXPECT_EQ(s.send("NOOP\r\n").substr(0, 15), "-ERR [SYS/TEMP]");
-    EXPECT_TRUE(s.c.closed);
-}
-
-TEST_F(Pop3Session, ALeaderChangeBeforeTheDeletionIsSurvived)
-{
-    Session s(pop3_proto, &cfg);
-    login(&s);
-    s.send("DELE 1\r\n");
-    term_moves = 2;
-    EXPECT_EQ(s.send("QUIT\r\n"), "+OK bye\r\n");
-    EXPECT_EQ(inbox.count(3), 0u);
-}
-
-TEST_F(Pop3Session, ALockThatAnotherSessionTookFromTheNewLeaderIsLostAndNothingDeleted)
-{
-    Session s(pop3_proto, &cfg);
-    login(&s);
-    s.send("DELE 1\r\n");
-    term_moves = 1;
-    thief = "another session's";
-    EXPECT_EQ(s.send("QUIT\r\n"), "-ERR [IN-USE] some marked messages were not deleted\r\n");
-    EXPECT_EQ(inbox.size(), 3u);
-    EXPECT_EQ(holder, thief);
-}
-
-TEST_F(Pop3Session, ALeaderChangeWhileTheSessionWaitsIsFollowedByTheNextRenewal)
-{
-    Session s(pop3_proto, &cfg);
-    login(&s);
-    std::string mine = holder;
-    s.send("DELE 1\r\n");
-    term++;
-    holder.clear();
-    time.ms += cfg.lock_renew_ms;
-    s.event(CONN_EVENT_TIMEOUT);
-    EXPECT_EQ(holder, mine) << "taken again under the same token";
-    EXPECT_EQ(s.send("QUIT\r\n"), "+OK bye\r\n");
-    EXPECT_EQ(inbox.count(3), 0u);
-    EXPECT_EQ(expunges, 1);
+    login(&a);
+    login(&b);
+    EXPECT_EQ(a.talk({"DELE 1\r\n", "QUIT\r\n"}), "+OK marked for QUIT\r\n+OK bye\r\n");
+    EXPECT_EQ(b.send("RETR 1\r\n"), kGone);
+    EXPECT_EQ(b.send("UIDL 2\r\n"), "+OK 2 00000abc00000005\r\n");
+    EXPECT_EQ(b.talk({"DELE 1\r\n", "QUIT\r\n"}), "+OK marked for QUIT\r\n+OK bye\r\n");
+    EXPECT_EQ(inbox.size(), 2u);
 }
 
 TEST_F(Pop3Session, AFailedDeletionIsSaid)
@@ -518,13 +398,9 @@ TEST_F(Pop3Session, AutologoutSaysAndDeletesNothing)
     Session s(pop3_proto, &cfg);
     login(&s);
     s.send("DELE 1\r\n");
-    std::string out;
-    for (int i = 0; i < 100 && !s.c.closed; i++) {
-        time.ms += cfg.lock_renew_ms;
-        out += s.event(CONN_EVENT_TIMEOUT);
-    }
+    EXPECT_EQ(s.c.idle_ms, cfg.idle_ms);
+    EXPECT_EQ(s.event(CONN_EVENT_TIMEOUT), "");
     EXPECT_TRUE(s.c.closed);
-    EXPECT_EQ(out, "");
     EXPECT_EQ(inbox.size(), 3u);
 }
 
@@ -653,7 +529,7 @@ TEST_F(Pop3Session, ALineByTheByteDoesNotPutAutologoutOff)
 
 TEST_F(Pop3Session, EveryErrorAtLoginKeepsTheClientOut)
 {
-    for (int method : {METHOD_POP3_LOCK, METHOD_SELECT, METHOD_FETCH}) {
+    for (int method : {METHOD_SELECT, METHOD_FETCH}) {
         for (unsigned i = 1; i <= ERR_MAX; i++) {
             errors.clear();
             errors[method] = err_from_wire(i);
@@ -662,7 +538,6 @@ TEST_F(Pop3Session, EveryErrorAtLoginKeepsTheClientOut)
             std::string out = s.talk({"USER alice@example.test\r\n", "PASS secret\r\n"});
             EXPECT_NE(out.find("-ERR"), std::string::npos) << err_name(err_from_wire(i));
             EXPECT_EQ(s.state<pop3_session>()->state, POP3_STATE_AUTHORIZATION);
-            EXPECT_EQ(holder, "") << "the lock is not left behind";
         }
     }
 }
@@ -673,7 +548,7 @@ TEST_F(Pop3Session, AMessageGoneMeanwhileIsSaidAndOneCutShortCutsTheConnection)
     login(&s);
     std::string big = inbox[900];
     inbox.erase(3);
-    EXPECT_EQ(s.send("RETR 1\r\n"), "-ERR the message is gone\r\n");
+    EXPECT_EQ(s.send("RETR 1\r\n"), kGone);
     EXPECT_FALSE(s.c.closed);
     auto all = fake().call;
     fake().call = [&](const backend_request &r, std::string *meta, std::string *attach) {
@@ -737,7 +612,6 @@ TEST_F(Pop3Session, NoAllocationFailureDeletesWhatWasNotMarked)
     bool fired = true;
     for (uint64_t nth = 1; fired && nth < 5000; nth++) {
         inbox = {{3, "A\r\n"}, {5, "B\r\n"}};
-        holder.clear();
         Session s(pop3_proto, &cfg);
         s.open();
         mem_fail_nth(nth);
@@ -751,17 +625,6 @@ TEST_F(Pop3Session, NoAllocationFailureDeletesWhatWasNotMarked)
         ASSERT_EQ(inbox.count(3), said ? 0u : 1u) << nth << "\n" << out;
     }
     EXPECT_FALSE(fired);
-}
-
-TEST_F(Pop3Session, ACutSessionGivesItsLockBackBeforeAStopGivesUp)
-{
-    Session s(pop3_proto, &cfg);
-    login(&s);
-    s.close();
-    EXPECT_EQ(unlocks, 1);
-    EXPECT_EQ(holder, "");
-    EXPECT_GT(unlock_timeout_ms, 0u) << "not the 30 s of other calls";
-    EXPECT_LT(unlock_timeout_ms, 5000u) << "a frontend that stops waits for 5 s";
 }
 
 TEST_F(Pop3Session, DrainSaysSo)
@@ -986,5 +849,5 @@ TEST_F(Pop3Ahead, WhatAPageCannotGiveIsReadAsUsual)
     inbox.erase(6 * 3); /* by an IMAP session */
     EXPECT_EQ(retr(&s, 4), want(4));
     EXPECT_EQ(retr(&s, 5), want(5));
-    EXPECT_EQ(retr(&s, 6), "-ERR the message is gone\r\n");
+    EXPECT_EQ(retr(&s, 6), kGone);
 }

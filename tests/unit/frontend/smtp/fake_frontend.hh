@@ -470,9 +470,6 @@ err backend_call(backend *, const backend_request *req, arena *, backend_reply *
     case METHOD_ACCOUNT:
         d = &pb__read_account_result__descriptor;
         break;
-    case METHOD_POP3_LOCK:
-        d = &pb__read_pop3_lock_result__descriptor;
-        break;
     case METHOD_SELECT:
         d = &pb__read_select_result__descriptor;
         break;

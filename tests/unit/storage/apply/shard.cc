@@ -143,7 +143,6 @@ Shard::Shard(uint32_t number, uint32_t replica, struct kv *use) : shard{number}
     cfg.dedupe_ms = 900000;
     EXPECT_EQ(OK, storage_fsm_new(&cfg, &fsm));
     storage_fsm_bind(fsm, &bound);
-    EXPECT_EQ(OK, pop3_locks_new(&pop3));
     EXPECT_EQ(OK, verified_open(100, 1000000, &logins));
     EXPECT_EQ(OK, session_table_new(&sessions));
     EXPECT_EQ(OK, proxy_table_new(&proxies));
@@ -153,7 +152,6 @@ Shard::Shard(uint32_t number, uint32_t replica, struct kv *use) : shard{number}
 
 Shard::~Shard()
 {
-    pop3_locks_free(pop3);
     verified_close(logins);
     session_table_free(sessions);
     proxy_table_free(proxies);
@@ -267,7 +265,6 @@ Result Shard::read(enum method m, const ProtobufCMessage *req)
     rc.unconfirmed = unconfirmed;
     rc.wall_ms = now_ms;
     rc.deadline_ms = mono_ms + 1000;
-    rc.pop3 = pop3;
     rc.logins = logins;
     rc.sessions = sessions;
     rc.proxies = proxies;

@@ -34,7 +34,6 @@ extern "C" {
 #include "storage/mailbox/row.h"
 #include "storage/method/abuse_sums.h"
 #include "storage/method/method.h"
-#include "storage/method/pop3_locks.h"
 #include "storage/method/proxy_table.h"
 #include "storage/method/session_table.h"
 }
@@ -214,7 +213,6 @@ class Shard
     uint8_t prefix[5];
     struct storage_fsm *fsm = nullptr;
     struct repl_fsm bound;
-    struct pop3_locks *pop3 = nullptr;
     struct verified_table *logins = nullptr;
     struct proxy_table *proxies = nullptr;
     struct session_table *sessions = nullptr;

@@ -1,6 +1,3 @@
-#include <atomic>
-#include <thread>
-
 extern "C" {
 #include "storage/apply/context/dedupe.h"
 #include "storage/apply/context/event_log.h"
@@ -242,44 +239,6 @@ TEST_F(Mailbox, flagsets_add_up)
     EXPECT_TRUE(flagset_has_keyword(&a, 54));
     flagset_union(&a, &b);
     EXPECT_TRUE(flagset_has_keyword(&a, 199));
-}
-
-TEST(Pop3Locks, are_shared_by_threads)
-{
-    struct pop3_locks *locks = nullptr;
-    std::atomic<int> holders[7] = {};
-    ASSERT_EQ(OK, pop3_locks_new(&locks));
-    std::vector<std::thread> threads;
-    for (uint32_t n = 0; n < 4; n++) {
-        threads.emplace_back([&] {
-            for (uint32_t i = 0; i < 3000; i++) {
-                struct u128 token;
-                if (pop3_locks_take(locks, {i % 7 + 1}, slice_make(nullptr, 0), {{1}, 1}, i, &token) == OK) {
-                    EXPECT_EQ(0, holders[i % 7]++);
-                    holders[i % 7]--;
-                    pop3_locks_release(locks, {i % 7 + 1}, slice_make(token.b, 16));
-                }
-            }
-        });
-    }
-    for (auto &t : threads) {
-        t.join();
-    }
-    pop3_locks_free(locks);
-}
-
-TEST(Pop3Locks, a_lease_of_another_shard_or_term_is_none)
-{
-    struct pop3_locks *locks = nullptr;
-    struct u128 token;
-    struct slice none = slice_make(nullptr, 0);
-    ASSERT_EQ(OK, pop3_locks_new(&locks));
-    ASSERT_EQ(OK, pop3_locks_take(locks, {1}, none, {{1}, 2}, 0, &token));
-    EXPECT_EQ(ERR_LOCKED, pop3_locks_take(locks, {1}, none, {{1}, 2}, 1, &token));
-    EXPECT_EQ(OK, pop3_locks_take(locks, {1}, none, {{2}, 2}, 2, &token)) << "the account has moved to another shard";
-    EXPECT_EQ(ERR_LOCKED, pop3_locks_take(locks, {1}, none, {{2}, 2}, 3, &token));
-    EXPECT_EQ(OK, pop3_locks_take(locks, {1}, none, {{2}, 3}, 4, &token));
-    pop3_locks_free(locks);
 }
 
 TEST(EventLog, keeps_the_newest_when_nobody_reads)

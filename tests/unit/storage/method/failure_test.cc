@@ -867,20 +867,4 @@ TEST_F(MethodFailure, a_failed_allocation_comes_back_as_its_error)
     }
 }
 
-/* The lease is given, but the reply cannot be made, so no client knows its token. */
-TEST_F(MethodFailure, a_pop3_lock_that_could_not_be_told_is_not_held)
-{
-    Pb__ReadPop3Lock take = PB__READ_POP3_LOCK__INIT;
-    take.account = kAlice;
-    Case c = {METHOD_POP3_LOCK, ask(&s, METHOD_POP3_LOCK, take)};
-    bool fired = true;
-    for (uint64_t n = 1; fired && n < 100; n++) {
-        Result r;
-        fired = fail_once(c, true, n, &r);
-        ASSERT_EQ(fired ? ERR_NOMEM : OK, r.status) << n;
-    }
-    EXPECT_FALSE(fired);
-    EXPECT_EQ(ERR_LOCKED, c.run().status);
-}
-
 } // namespace

@@ -71,7 +71,6 @@ TEST_F(Methods, every_read_method_is_there)
         ASSERT_EQ(OK, kv_begin(s.kv, false, &t));
         rc.txn = t;
         rc.arena = &arena;
-        rc.pop3 = s.pop3;
         memcpy(rc.prefix, s.prefix, 5);
         const bool of_a_thread = m == METHOD_QUEUE_TAKE || m == METHOD_QUEUE_RELAYS || m == METHOD_LOAD_REPORT ||
                                  m == METHOD_BALANCE || m == METHOD_BACKUP_TRANSFER;
@@ -446,46 +445,20 @@ TEST_F(Methods, many_logins_are_told_at_once_and_those_of_others_are_left_out)
     EXPECT_EQ(PB__READ_LOGIN_RESULT__MATCH__SAME, UNPACK(Pb__ReadLoginResult, pb__read_login_result, r)->match);
 }
 
-TEST_F(Methods, the_pop3_lock_is_one_lease_with_a_token)
+TEST_F(Methods, every_session_of_an_older_frontend_gets_the_pop3_lock)
 {
-    Pb__ReadPop3Lock q = PB__READ_POP3_LOCK__INIT;
-    q.account = kAlice;
-    Result r = s.read(METHOD_POP3_LOCK, &q.base);
-    ASSERT_EQ(OK, r.status);
-    auto l = UNPACK(Pb__ReadPop3LockResult, pb__read_pop3_lock_result, r);
-    std::string token = str(l->token);
-    EXPECT_EQ(16u, token.size());
-    EXPECT_EQ(s.term, l->term);
-    EXPECT_EQ(60000u, l->lease_ms);
-    EXPECT_EQ(ERR_LOCKED, s.read(METHOD_POP3_LOCK, &q.base).status);
-    s.mono_ms += 50000;
-    q.token = bin(token);
-    EXPECT_EQ(OK, s.read(METHOD_POP3_LOCK, &q.base).status); /* renewed */
-    s.mono_ms += 50000;
-    Pb__ReadPop3Lock other = PB__READ_POP3_LOCK__INIT;
-    other.account = kAlice;
-    EXPECT_EQ(ERR_LOCKED, s.read(METHOD_POP3_LOCK, &other.base).status);
-    std::string wrong(16, 'w');
-    other.token = bin(wrong);
-    other.unlock = true;
-    EXPECT_EQ(OK, s.read(METHOD_POP3_LOCK, &other.base).status); /* ignored */
-    other.unlock = false;
-    EXPECT_EQ(ERR_LOCKED, s.read(METHOD_POP3_LOCK, &other.base).status);
-    s.mono_ms += 60001; /* it ended */
-    EXPECT_EQ(OK, s.read(METHOD_POP3_LOCK, &other.base).status);
-    EXPECT_EQ(ERR_LOCKED, s.read(METHOD_POP3_LOCK, &q.base).status);
-    s.term++; /* another leadership: both may try */
-    EXPECT_EQ(OK, s.read(METHOD_POP3_LOCK, &q.base).status);
-    q.unlock = true;
-    EXPECT_EQ(OK, s.read(METHOD_POP3_LOCK, &q.base).status);
-    EXPECT_EQ(OK, s.read(METHOD_POP3_LOCK, &other.base).status);
-    q.unlock = false;
-    q.account = 99;
-    EXPECT_EQ(ERR_NOTFOUND, s.read(METHOD_POP3_LOCK, &q.base).status);
-    std::string odd("odd");
-    q.account = kAlice;
-    q.token = bin(odd);
-    EXPECT_EQ(ERR_INVAL, s.read(METHOD_POP3_LOCK, &q.base).status);
+    for (char session : {'a', 'b'}) {
+        const std::string token(16, session);
+        Pb__ReadPop3Lock q = PB__READ_POP3_LOCK__INIT;
+        q.account = kAlice;
+        q.token = bin(token);
+        Result r = s.read(METHOD_POP3_LOCK, &q.base);
+        ASSERT_EQ(OK, r.status);
+        auto l = UNPACK(Pb__ReadPop3LockResult, pb__read_pop3_lock_result, r);
+        EXPECT_EQ(token, str(l->token));
+        EXPECT_EQ(0u, l->term);
+        EXPECT_EQ(60000u, l->lease_ms);
+    }
 }
 
 TEST_F(Methods, status_and_map_tell_what_the_node_says)
