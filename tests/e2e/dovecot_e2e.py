@@ -137,6 +137,19 @@ alice2 UID FETCH 1:* (FLAGS) (VANISHED)
 alice2 EXAMINE Letters (QRESYNC ($VALIDITY $MODSEQ 1:4))
 alice2 EXAMINE Letters (QRESYNC ($VALIDITY $MODSEQ 1:7 (1,2 1,2)))
 alice2 EXAMINE Letters (QRESYNC (1 $MODSEQ))
+alice CREATE Race
+alice APPEND Race {NOTE} {NOTE} {NOTE} {NOTE}
+alice SELECT Race
+alice3 SELECT Race
+alice UID MOVE 2 INBOX
+alice UNSELECT
+alice3 FETCH 1:3 (UID FLAGS)
+alice3 FETCH 2 (BODY.PEEK[TEXT])
+alice3 STORE 1:2 +FLAGS (\Flagged)
+alice3 SEARCH SUBJECT note
+alice3 SORT (SUBJECT) UTF-8 ALL
+alice3 THREAD ORDEREDSUBJECT UTF-8 ALL
+alice3 COPY 1:2 INBOX
 carol CREATE News
 carol2 SELECT INBOX
 carol2 {NOTIFY}
@@ -275,7 +288,16 @@ DIFFERENCES = {
         r"bob STORE 2 +FLAGS (\Deleted)": (r"* 2 FETCH (FLAGS (\Recent))", ""),
         "bob EXPUNGE": ("NO [NOPERM]", "OK")},
     "Dovecot repeats RECENT after an expunge. The client can count that by itself.": {
+        "alice UID MOVE 2 INBOX": ("", "* 3 RECENT"),
         "bob UID MOVE 2 INBOX": ("", "* 1 RECENT")},
+    "Pillarbox has no data of a message that another session has expunged, so it leaves the message out and says so (RFC 5530, 3).": {
+        "alice3 FETCH 1:3 (UID FLAGS)": ("OK [EXPUNGEISSUED]", "* 2 FETCH (UID 2 FLAGS ()) | OK"),
+        "alice3 FETCH 2 (BODY.PEEK[TEXT])": ("", "* 2 FETCH (BODY[TEXT] NIL)"),
+        r"alice3 STORE 1:2 +FLAGS (\Flagged)": ("OK [EXPUNGEISSUED]", r"* 2 FETCH (FLAGS (\Flagged)) | OK"),
+        "alice3 SORT (SUBJECT) UTF-8 ALL": ("* SORT 1 3 4 | OK [EXPUNGEISSUED]", "* SORT 2 1 3 4 | OK"),
+        "alice3 THREAD ORDEREDSUBJECT UTF-8 ALL": ("* THREAD (1 (3)(4)) | OK [EXPUNGEISSUED]", "* THREAD (2)(1 (3)(4)) | OK")},
+    "COPY may copy the messages that another session has not expunged (RFC 2180, 4.4.2).": {
+        "alice3 COPY 1:2 INBOX": ("OK [COPYUID 1 2]", "NO [EXPUNGEISSUED]")},
     "A revocation ends a session that has the folder open. RFC 4314, 5.1.1 also allows to go on with the rights of SELECT.": {
         "bob FETCH 1 (BODY.PEEK[TEXT])": ("closed", "* 1 FETCH (BODY[TEXT] Hello.\r\n) | OK")},
 }
@@ -308,7 +330,7 @@ class Sessions:
     def answer(self, line: str) -> Counter[str]:
         name, command = line.split(" ", 1)
         if name not in self.clients:
-            user = name.rstrip("2")
+            user = name.rstrip("23")
             self.clients[name] = Imap(self.port, timeout=60)
             self.clients[name].login(f"{user}@{pillarbox.DOMAIN}", f"pw-{user}")
         client, responses = self.clients[name], []

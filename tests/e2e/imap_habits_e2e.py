@@ -120,10 +120,10 @@ class Races(Habits):
         a.must("EXPUNGE")
         return b
 
-    def test_store_says_no_without_silent_and_ok_with_it(self):
+    def test_store_changes_the_other_messages_and_succeeds(self):
         b = self.gone(3, "1")
         status, text, untagged = b.ask(r"STORE 1:3 +FLAGS (\Flagged)")
-        self.assertEqual((status, text.split()[0]), ("NO", "[EXPUNGEISSUED]"))
+        self.assertEqual((status, text.split()[0]), ("OK", "[EXPUNGEISSUED]"))
         self.assertEqual([r[:9] for r in untagged], [b"* 2 FETCH", b"* 3 FETCH"])
         self.assertEqual(b.ask(r"STORE 1:3 +FLAGS.SILENT (\Draft)")[0], "OK")
         untagged = b.must("FETCH 2:3 FLAGS")
@@ -180,10 +180,10 @@ class Races(Habits):
             [line] = c.must(command)
             self.assertRegex(line, response)
 
-    def test_fetch_of_what_is_gone_says_no_but_by_uid_it_is_no_error(self):
+    def test_fetch_of_what_is_gone_is_no_error(self):
         b = self.gone(3, "2")
         status, text, untagged = b.ask("FETCH 1:2 BODY.PEEK[]")
-        self.assertEqual((status, text.split()[0], len(untagged)), ("NO", "[EXPUNGEISSUED]", 1))
+        self.assertEqual((status, text.split()[0], len(untagged)), ("OK", "[EXPUNGEISSUED]", 1))
         status, text, untagged = b.ask("UID FETCH 2 BODY.PEEK[]")
         self.assertEqual((status, text.split()[0]), ("OK", "[EXPUNGEISSUED]"))
         self.assertEqual(untagged, [b"* 2 EXPUNGE"])

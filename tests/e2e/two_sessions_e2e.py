@@ -103,17 +103,16 @@ class TwoSessions(case.ServerCase):
     def test_expunge_is_not_told_during_fetch_store_and_search(self):
         self.a.must(r"STORE 1 +FLAGS.SILENT (\Deleted)")
         self.a.must("EXPUNGE")
-        for command in ("FETCH 1:3 (FLAGS)", r"STORE 2 +FLAGS (\Seen)", "SEARCH ALL"):
-            status, _, untagged = self.b.ask(command)
-            self.assertIn(status, ("OK", "NO"))
-            self.assertFalse([r for r in untagged if b"EXPUNGE" in r], command)
+        for command in ("FETCH 1:3 (FLAGS)", "FETCH 1:3 (ENVELOPE BODY[TEXT])", r"STORE 1:2 +FLAGS (\Seen)", "SEARCH ALL",
+                        "SORT (SUBJECT) UTF-8 ALL", "THREAD REFERENCES UTF-8 ALL"):
+            self.assertFalse([r for r in self.b.must(command) if b"EXPUNGE" in r], command)
         self.assertIn(b"* 1 EXPUNGE", self.b.must("NOOP"))
 
     def test_content_of_a_message_that_is_gone_is_expungeissued(self):
         self.a.must(r"STORE 1 +FLAGS.SILENT (\Deleted)")
         self.a.must("EXPUNGE")
         status, text, untagged = self.b.ask("FETCH 1 (BODY.PEEK[])")
-        self.assertTrue((status == "NO" and "EXPUNGEISSUED" in text) or not [r for r in untagged if b"BODY[]" in r], (status, text))
+        self.assertEqual((status, text.split()[0], untagged), ("OK", "[EXPUNGEISSUED]", []))
 
     def test_a_mailbox_that_is_deleted_ends_its_sessions(self):
         self.a.must("CREATE Doomed")

@@ -84,17 +84,12 @@ static enum err fetch_announce(struct imap_session *s, struct imap_command *cmd,
     if (run->unknown_cte) {
         return imap_no(cmd, "UNKNOWN-CTE", "Unknown Content-Transfer-Encoding");
     }
-    static const char code[] = "EXPUNGEISSUED";
-    static const char text[] = "Some of the messages no longer exist";
     if (missing == 0 && !run->expunged) {
         return OK;
     }
-    s->dirty = true; /* the hint about that may still be on its way */
-    /* RFC 3501, 6.4.8: UIDs that are not there are no error, and clients show a NO to their users. */
-    if (cmd->uid) {
-        return imap_ok(cmd, code, text);
-    }
-    return imap_no(cmd, code, text);
+    s->dirty = true; /* The hint about the expunge may still be on its way. */
+    /* After a NO, clients show an error or discard the responses for the other messages (RFC 2180, 4.1). */
+    return imap_ok(cmd, "EXPUNGEISSUED", "Some of the messages no longer exist");
 }
 
 static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)

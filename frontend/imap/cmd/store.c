@@ -215,11 +215,10 @@ static enum err store_finish(struct imap_session *s, struct imap_command *cmd, c
     if (failed > 0) {
         return reply_modified(s, cmd, &totals->failed);
     }
-    /* RFC 2180, 4.2.1: with .SILENT it is enough that the others were stored. */
-    const struct store_args *a = cmd->args;
-    if (totals->stored < wanted && !cmd->uid && !a->silent) {
-        /* ImapTest does not look at the code: it knows this case by the words "have been deleted". */
-        return imap_no(cmd, "EXPUNGEISSUED", "Some of the messages have been deleted");
+    /* RFC 2180, 4.2 suggests a NO, but Dovecot answers OK, and libraries raise an exception at a NO. UID STORE reports
+     * the expunge itself. */
+    if (totals->stored < wanted && !cmd->uid) {
+        return imap_ok(cmd, "EXPUNGEISSUED", "Some of the messages no longer exist");
     }
     return OK;
 }
