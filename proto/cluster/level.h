@@ -144,6 +144,8 @@
 #define LEVEL_PROTOCOL_EXCEPTIONS 12 /* A user's restrictions can leave some protocols to the domain's rule. */
 #define LEVEL_JOURNAL_EVENTS 12      /* The trace marks the events of journal copies. */
 
+#define LEVEL_UIDVALIDITY_FLOOR 12 /* An account's UIDVALIDITY values exceed those of its address's earlier users. */
+
 #define LEVEL_ATOMIC_COPY 12     /* A COPY in several steps shows its messages only when the last step commits. */
 #define LEVEL_KEPT_LIMIT 12      /* Each account has a limit for the expunged mail that it keeps. */
 #define LEVEL_REMOVED_MAIL 12    /* Only administrators can restore mail that an administrator has removed. */

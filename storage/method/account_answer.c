@@ -51,6 +51,7 @@ enum err account_answer(struct read_context *rc, struct account_id a, uint64_t h
     answer.used_bytes = row.used_bytes;
     answer.used_messages = row.used_messages;
     answer.modseq = row.modseq;
+    answer.uidvalidity = row.uidvalidity;
     answer.kept_messages = kept.messages;
     answer.kept_bytes = kept.bytes;
     answer.index_off = index_off;

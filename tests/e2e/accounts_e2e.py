@@ -129,7 +129,7 @@ class Renames(Accounts):
             self.assertEqual(self.aliases("example.test")[alias], [new])
             if not killed:
                 break
-        self.assertEqual((killed, n), (False, 4))
+        self.assertEqual((killed, n), (False, 5))
 
     def test_a_renamed_account_can_move(self):
         new = self.inherit(self.new_user("mover"), "moved@example.test")
@@ -308,7 +308,7 @@ class Removals(Accounts):
 
     def test_a_removal_that_is_cut_short_defers_mail_and_leaves_the_address_taken(self):
         user = self.new_user("going")
-        self.assertTrue(self.killed_at_write(2, "user", "remove", user), "the name is left")
+        self.assertTrue(self.killed_at_write(3, "user", "remove", user), "the name is left")
         self.assertRegex(transact(self.smtp(), "", [user], MESSAGE), "^451 ")
         self.assertEqual(self.server.ctl("user", "add", user, stdin="password\n", check=False).returncode, 1)
         self.ctl("user", "remove", user)
@@ -327,7 +327,7 @@ class Removals(Accounts):
 
     def test_a_slow_removal_leaves_the_next_holder_of_the_address_its_name(self):
         user = self.new_user("slow")
-        with self.stopped_at_write(2, "user", "remove", user):
+        with self.stopped_at_write(3, "user", "remove", user):
             self.ctl("user", "remove", user)
             self.deliver(self.new_user("slow"), MESSAGE)
         self.assertIn(user, self.names("example.test"))
@@ -336,7 +336,7 @@ class Removals(Accounts):
     def test_a_restore_within_a_slow_removal_leaves_no_account_without_a_name(self):
         user = self.new_user("between")
         self.ctl("alias", "add", "--forward", user, user, "between@far.test")
-        with self.stopped_at_write(2, "user", "remove", user):
+        with self.stopped_at_write(3, "user", "remove", user):
             self.ctl("user", "restore", user)
         self.assertIn(user, self.removed())
         self.ctl("user", "restore", user)
@@ -344,7 +344,7 @@ class Removals(Accounts):
 
         user = self.new_user("late")
         with contextlib.ExitStack() as removal:
-            removal.enter_context(self.stopped_at_write(2, "user", "remove", user))
+            removal.enter_context(self.stopped_at_write(3, "user", "remove", user))
             with self.stopped_at_write(3, "user", "restore", user):
                 removal.close()
         self.assertIn(user, self.names("example.test"))
@@ -367,7 +367,7 @@ class Removals(Accounts):
         user = self.new_user("cut")
         self.deliver(user, MESSAGE)
         self.ctl("identity", "add", user, "boss@example.test")
-        self.assertTrue(self.killed_at_write(2, "user", "remove", user), "the name is left")
+        self.assertTrue(self.killed_at_write(3, "user", "remove", user), "the name is left")
         for n in itertools.count(1):
             name = self.inherit(user, f"cut{n}@example.test")
             killed = self.killed_at_write(n, "user", "restore", user, "--as", name)
@@ -380,6 +380,65 @@ class Removals(Accounts):
                 break
             self.ctl("user", "remove", user := name)
         self.assertEqual(n, 4)
+
+
+class NextUsers(Accounts):
+    """A mail program must not take the mail of an address's next user for mail that it has already."""
+
+    def uidvalidities(self, user, create=0):
+        self.server.passwords.setdefault(user, "pw-next")
+        with self.wire_imap(user) as c:
+            for i in range(create):  # These folders put the account's counter ahead of the clock.
+                c.must(f"CREATE f{i}/a/b/c/d/e/f/g/h/i")
+            lines = c.must('LIST "" * RETURN (STATUS (UIDVALIDITY))')
+        return sorted(int(value) for value in re.findall(rb"UIDVALIDITY (\d+)", b"".join(lines)))
+
+    def add(self, user):
+        self.server.ctl("user", "add", user, stdin="pw-next\n")
+        return user
+
+    def test_an_account_that_is_created_again_has_higher_values(self):
+        self.domain("again.test")
+        user = self.add("again@again.test")
+        for leave in (["user", "remove", user], ["user", "remove", user, "--erase"], ["user", "rename", user, "away@again.test", "--no-alias"]):
+            old = self.uidvalidities(user, create=40)
+            self.ctl(*leave)
+            self.assertGreater(self.uidvalidities(self.add(user))[0], old[-1], leave)
+
+    def test_users_who_are_created_in_bulk_have_higher_values_after_their_domain_was_removed(self):
+        highest = 0
+        for _ in range(2):
+            self.domain("bulk.test")
+            self.server.ctl("user", "add-many", "bulk.test", "3", stdin="pw-next\n")
+            values = self.uidvalidities(self.names("bulk.test")[1], create=10)
+            self.assertGreater(values[0], highest)
+            highest = values[-1]
+            self.ctl("domain", "remove", "bulk.test", "--recursive")
+
+    def test_a_user_who_arrives_at_a_used_address_gets_higher_values(self):
+        self.domain("from.test")
+        self.domain("to.test")
+        for name in "renamed", "restored", "merged":
+            old, new = self.add(f"{name}@from.test"), self.add(f"{name}@to.test")
+            highest = self.uidvalidities(new, create=2)[-1]
+            self.ctl("user", "remove", new)
+            if name == "renamed":
+                self.ctl("user", "rename", old, new, "--no-alias")
+            elif name == "restored":
+                self.ctl("user", "remove", old)
+                self.ctl("user", "restore", old, "--as", new)
+            else:
+                self.ctl("domain", "rename", "from.test", "to.test")
+            self.assertGreater(self.uidvalidities(new)[0], highest, name)
+
+    def test_a_user_who_returns_to_an_address_keeps_the_values(self):
+        user = self.add("returns@example.test")
+        before = self.uidvalidities(user)
+        self.ctl("user", "rename", user, "abroad@example.test")
+        self.ctl("user", "rename", "abroad@example.test", user)
+        self.ctl("user", "remove", user)
+        self.ctl("user", "restore", user)
+        self.assertEqual(self.uidvalidities(user), before)
 
 
 class Expiry(Accounts):

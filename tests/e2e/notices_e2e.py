@@ -278,7 +278,7 @@ class Leavers(Case):
     def test_an_interrupted_removal_keeps_no_other_member_from_the_mail(self):
         going, stays = self.in_shard("going", 1), self.in_shard("staying", 2)
         shift = self.alias("shift", going, stays)
-        with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:3"):
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:4"):
             self.assertNotEqual(self.server.ctl("user", "remove", going, check=False).returncode, 0)
         self.assertRegex(transact(self.smtp(), STRANGER, [going], make_message()), "^451 ")
         self.receive(STRANGER, shift)

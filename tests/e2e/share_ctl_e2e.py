@@ -199,7 +199,7 @@ class Leavers(Renaming):
         owner, guest, plain = (self.new_user(name) for name in ("owner", "guest", "plain"))
         self.ctl("share", "add", owner, guest, "INBOX")
         for user in guest, plain:
-            self.assertTrue(self.killed(2, "user", "remove", user))
+            self.assertTrue(self.killed(3, "user", "remove", user))
         with mock.patch.dict(os.environ, self.clock.environment):
             for hours in range(1, 7):  # a try that comes before the purge puts it off, until its dedupe record has expired
                 self.server.kill9()

@@ -270,5 +270,6 @@ enum err account_op_make(struct op_context *ox, const Pb__OpAccountCreate *req)
     TRY(pack_credentials(ox, given, &secret.credentials));
     TRY(secret_put(&ox->store, a->id, &secret));
     TRY(make_remote(ox, a, req->source));
+    folder_floor_set(ox, a, req->uidvalidity_floor);
     return make_folders(ox, a);
 }

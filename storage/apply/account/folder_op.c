@@ -1,5 +1,7 @@
 #include "storage/apply/account/folder_op.h"
 
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "storage/apply/account/folder_event.h"
 #include "storage/apply/account/folder_use.h"
 #include "storage/apply/account/lazy_expunge.h"
@@ -26,6 +28,59 @@ enum err folder_next_uidvalidity(const struct op_context *ox, struct op_account 
     a->row.uidvalidity = (uint32_t)next;
     *out = a->row.uidvalidity;
     return OK;
+}
+
+/* The limit leaves the account enough values for new folders. */
+static uint32_t floor_in_effect(const struct op_context *ox, uint32_t floor)
+{
+    if (ox->head.level < LEVEL_UIDVALIDITY_FLOOR) {
+        return 0;
+    }
+    return u32_min(floor, IMPORTED_UIDVALIDITY_HIGH);
+}
+
+void folder_floor_set(const struct op_context *ox, struct op_account *a, uint32_t floor)
+{
+    a->row.uidvalidity = u32_max(a->row.uidvalidity, floor_in_effect(ox, floor));
+}
+
+static enum err mailbox_renew_below(struct op_context *ox, struct op_account *a, uint32_t mailbox, uint32_t floor)
+{
+    struct mailbox_row row;
+    struct op_mailbox *m;
+    TRY(store_required(mailbox_get_live(&ox->store, a->id, mailbox, &row)));
+    if (row.uidvalidity > floor) {
+        return OK;
+    }
+    TRY(op_mailbox_add(ox, a, mailbox, &row, &m));
+    m->row.modseq = a->modseq;
+    m->dirty = true;
+    return folder_next_uidvalidity(ox, a, &m->row.uidvalidity);
+}
+
+enum err folder_floor_renew(struct op_context *ox, struct op_account *a, uint32_t floor)
+{
+    struct tree_item item;
+    bool remote;
+    enum err e;
+    SCOPED(tree_scan_close) struct tree_scan all = {.store = NULL};
+    floor = floor_in_effect(ox, floor);
+    if (floor == 0) {
+        return OK;
+    }
+    folder_floor_set(ox, a, floor);
+    TRY(remote_is_remote(&ox->store, a->id, &remote));
+    if (remote) { /* Its folders must keep the source's values. */
+        return OK;
+    }
+    (void)op_modseq(ox, a);
+    tree_scan_open(&all, &ox->store, a->id, 0);
+    while ((e = tree_scan_next(&all, &item)) == OK) {
+        if (item.entry.mailbox != 0) {
+            TRY(mailbox_renew_below(ox, a, item.entry.mailbox, floor));
+        }
+    }
+    return store_optional(e);
 }
 
 enum err folder_room(const struct op_context *ox, const struct op_account *a, size_t n)

@@ -7,6 +7,12 @@
 MUST_CHECK enum err folder_room(const struct op_context *ox, const struct op_account *a, size_t n);
 /* A UIDVALIDITY that no mailbox of the account has had. The caller has asked folder_room. */
 MUST_CHECK enum err folder_next_uidvalidity(const struct op_context *ox, struct op_account *a, uint32_t *out);
+/* Makes the account's future UIDVALIDITY values exceed `floor`, which stands for the earlier users of its address.
+ * This function and the next do nothing below LEVEL_UIDVALIDITY_FLOOR. */
+void folder_floor_set(const struct op_context *ox, struct op_account *a, uint32_t floor);
+/* Also gives a new UIDVALIDITY to each folder whose value does not exceed `floor`, unless the account is remote. The
+ * operation must not have loaded any mailbox. */
+MUST_CHECK enum err folder_floor_renew(struct op_context *ox, struct op_account *a, uint32_t floor);
 /* The node whose rights count for new folders on a path: the nearest mailbox above its last component, or the root
  * (RFC 4314, 4). depth: the components that exist. */
 MUST_CHECK enum err folder_nearest(struct op_context *ox, const struct op_account *a, const struct name_path *path,

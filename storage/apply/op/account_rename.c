@@ -10,6 +10,7 @@
  * A switched account forgets its source, which may have another customer under the new address. */
 #include "proto/message/mail_address.h"
 #include "storage/apply/account/account_op.h"
+#include "storage/apply/account/folder_op.h"
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/secret.h"
 
@@ -41,8 +42,8 @@ static enum err account_rename_prepare(struct op_context *ox, const void *reques
 
 static enum err account_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
+    const Pb__OpAccountRename *req = request;
     const struct account_rename_plan *p = plan;
-    (void)request;
     (void)result;
     if (p->same) {
         return OK;
@@ -54,6 +55,7 @@ static enum err account_rename_commit(struct op_context *ox, const void *request
         p->remote->source = (char *)(uintptr_t) "";
         TRY(remote_put(&ox->store, p->account->id, p->remote));
     }
+    TRY(folder_floor_renew(ox, p->account, req->uidvalidity_floor));
     if (p->with_domain) { /* the name goes first, so that account_op_secret_put finds no change of domain */
         TRY(secret_put(&ox->store, p->account->id, &(struct secret){.name = p->secret.name}));
     }

@@ -4,6 +4,7 @@
  * From LEVEL_PRUNE on, an account that gets another address is local and forgets its source, which may have another
  * customer under that address. */
 #include "storage/apply/account/account_op.h"
+#include "storage/apply/account/folder_op.h"
 #include "storage/apply/account/purge_queue.h"
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/remote.h"
@@ -14,6 +15,7 @@ struct account_restore_plan {
     struct op_account *account;
     struct account_secret secret;
     Pb__Remote *remote; /* NULL: it stays as it is */
+    bool renamed;
 };
 
 static enum err account_restore_prepare(struct op_context *ox, const void *request, void *plan)
@@ -32,7 +34,8 @@ static enum err account_restore_prepare(struct op_context *ox, const void *reque
     if (ox->head.level >= LEVEL_PRUNE) {
         TRY(name_casefold_same(ox->arena, p->secret.name, slice_str(req->name), &same));
     }
-    if (!same) {
+    p->renamed = !same;
+    if (p->renamed) {
         TRY(remote_get(&ox->store, p->account->id, ox->head.entry_ms, ox->arena, &p->remote));
     }
     return account_op_secret_renamed(ox, p->account, req->name, NULL, &p->secret);
@@ -40,8 +43,8 @@ static enum err account_restore_prepare(struct op_context *ox, const void *reque
 
 static enum err account_restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
+    const Pb__OpAccountRestore *req = request;
     const struct account_restore_plan *p = plan;
-    (void)request;
     (void)result;
     (void)op_modseq(ox, p->account);
     p->account->row.state = ACCOUNT_LIVE;
@@ -49,6 +52,11 @@ static enum err account_restore_commit(struct op_context *ox, const void *reques
         p->remote->source = (char *)(uintptr_t) "";
         p->remote->remote = false;
         TRY(remote_put(&ox->store, p->account->id, p->remote));
+    }
+    if (p->renamed) {
+        TRY(folder_floor_renew(ox, p->account, req->uidvalidity_floor));
+    } else { /* The old values still mean the same messages at this address, so clients can keep their caches. */
+        folder_floor_set(ox, p->account, req->uidvalidity_floor);
     }
     TRY(hold_resume(&ox->store, p->account->id));
     TRY(restorable_del(&ox->store, p->account->id));

@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/default_namespace.h"
 #include "deploy/admin/verbs/directory/limits.h"
+#include "deploy/admin/verbs/accounts/uidvalidity_floor.h"
 #include "frontend/auth/auth.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -146,6 +147,7 @@ static enum err accounts_make(struct verb *v, const struct verb_batch_item *item
         previous = &rows[i];
         verb_batch_audit(v, &rows[i]);
     }
+    TRY(verb_uidvalidity_floors_fill(v, rows, n));
     op.accounts = list;
     op.n_accounts = n;
     return verb_call(v, items[0].shard, (struct account_id){0}, rpc_account_create_many(&op));

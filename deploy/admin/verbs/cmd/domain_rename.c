@@ -19,7 +19,7 @@
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
-#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 #include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/leaver.h"
 #include "deploy/admin/verbs/users/rename.h"

@@ -1,7 +1,7 @@
 #include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 
 static const struct verb_param forward_remove_params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "Address of the user."},

@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/context/resource.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
-#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 
 #define FORWARD_TARGETS_MAX 20
 

@@ -13,6 +13,7 @@
 #include "deploy/admin/verbs/tokens/moves.h"
 #include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/transition/transition.h"
+#include "deploy/admin/verbs/accounts/uidvalidity_floor.h"
 #include "deploy/admin/verbs/users/leaver.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
@@ -145,6 +146,7 @@ static enum err account_revive(struct verb *v, const struct restoring *r)
     const struct account_ref owner = owner_of(r);
     op.account = r->found->account;
     op.name = r->name;
+    TRY(verb_uidvalidity_floor_get(v, r->name, owner.id, &op.uidvalidity_floor));
     for (int i = 0; i < LOCKED_TRIES; i++) {
         struct verb_unshared unshared;
         TRY(verb_unshared_find(v, &owner, r->found->name, &unshared));

@@ -30,6 +30,7 @@
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/users/properties.h"
 #include "deploy/admin/verbs/aliases/alias_store.h"
+#include "deploy/admin/verbs/accounts/uidvalidity_floor.h"
 
 #define CHANGES_OF_PASSWORD (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_DIGEST)
 
@@ -232,6 +233,7 @@ static enum err reserved_make(struct verb *v, const struct round *r, size_t i)
     TRY(verb_quota_reserved(v, row.name, found->account, &row.quota_bytes));
     TRY(row_fill(v, r->job, &r->reserved[i], &row));
     TRY(verb_namespace_inherit(v, NULL, &row));
+    TRY(verb_uidvalidity_floor_get(v, row.name, found->account, &row.uidvalidity_floor));
     verb_batch_audit(v, &row);
     return verb_call(v, found->shard, found->account, rpc_account_create(&row));
 }

@@ -6,7 +6,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/setting.h"
 #include "deploy/admin/verbs/tokens/token.h"
-#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 #include "deploy/admin/verbs/transition/postponed.h"
 #include "deploy/admin/verbs/transition/rejoin.h"
 #include "deploy/admin/verbs/transition/send_rights.h"

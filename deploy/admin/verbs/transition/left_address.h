@@ -1,6 +1,6 @@
-/* A removed user's address has a mark in the directory (alias_mark.h), which outlasts the account. It tells the next
- * holder of the address that there was an earlier one, without a question to every shard. Addresses are as they are
- * stored. The functions do not reset the arena. */
+/* A removed user's address has a mark in the directory (directory/alias_mark.h), which outlasts the account. It tells
+ * the next holder of the address that there was an earlier one, without a question to every shard. Addresses are as
+ * they are stored. The functions do not reset the arena. */
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"

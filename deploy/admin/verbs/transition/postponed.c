@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 #include "storage/mailbox/pb.h"
 
 /* No alias has such a name, because an address has no space. */

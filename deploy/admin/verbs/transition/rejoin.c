@@ -6,7 +6,7 @@
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/delimiters.h"
 #include "deploy/admin/verbs/directory/names.h"
-#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 #include "deploy/admin/verbs/transition/postponed.h"
 #include "deploy/admin/verbs/transition/send_rights.h"
 #include "proto/message/mail_address.h"

@@ -6,7 +6,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/journal/journal.h"
 #include "deploy/admin/verbs/tokens/kept.h"
-#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 #include "deploy/admin/verbs/transition/left_address.h"
 #include "deploy/admin/verbs/transition/postponed.h"
 #include "deploy/admin/verbs/transition/redirects.h"

@@ -7,6 +7,7 @@
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/transition/transition.h"
+#include "deploy/admin/verbs/accounts/uidvalidity_floor.h"
 #include "deploy/admin/verbs/users/left_rights.h"
 #include "proto/message/mail_address.h"
 
@@ -64,6 +65,7 @@ static enum err account_create_with(struct verb *v, char *name, Pb__Credentials 
         TRY(first.store(v, name));
     }
     TRY(verb_namespace_inherit(v, NULL, &create));
+    TRY(verb_uidvalidity_floor_get(v, name, (struct account_id){create.account}, &create.uidvalidity_floor));
     const char *words = verb_quota_words(v, create.quota_bytes, create.quota_messages);
     if (words != NULL && cred->disabled) {
         words = arena_printf(&v->arena, "%s disabled=yes", words);

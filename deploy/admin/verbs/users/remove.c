@@ -8,6 +8,7 @@
 #include "deploy/admin/verbs/sending/queue.h"
 #include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/transition/transition.h"
+#include "deploy/admin/verbs/accounts/uidvalidity_floor.h"
 #include "deploy/admin/verbs/users/rename.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -96,6 +97,8 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     if (removal->saved->len == 0) {
         TRY(verb_transition_begin(v, removal));
     }
+    TRY(verb_account_read(v, shard, account, &row)); /* The rename may have changed the name and the UIDVALIDITY. */
+    TRY(verb_uidvalidity_floor_put(v, account, row));
     op.directory = (ProtobufCBinaryData){removal->saved->len, removal->saved->base};
     op.account = t->account;
     op.erase = r->erase;

@@ -15,6 +15,7 @@
 #include "deploy/admin/verbs/directory/source.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/tokens/moves.h"
+#include "deploy/admin/verbs/accounts/uidvalidity_floor.h"
 #include "proto/message/mail_address.h"
 #include "proto/base/scope.h"
 
@@ -256,6 +257,8 @@ enum err verb_rename_in_shard(struct verb *v, const char *name, Pb__DomainRename
     op.domain_rename = of_domain;
     snprintf(owner.name, sizeof(owner.name), "%s", name);
     TRY(verb_unshared_find(v, &owner, row->name, &unshared));
+    TRY(verb_uidvalidity_floor_get(v, name, account, &op.uidvalidity_floor));
+    TRY(verb_uidvalidity_floor_put(v, account, row));
     TRY(verb_exchange(v, &x));
     *out = unshared;
     return OK;
@@ -280,6 +283,11 @@ enum err verb_rename_with_domain(struct verb *v, const struct verb_rename *r, st
     op.account = account.v;
     op.name = (char *)(uintptr_t)r->to;
     op.domain_rename = r->of_domain;
+    const struct slice local = mail_address_split(slice_str(row->name)).local;
+    const char *address = arena_printf(&v->arena, "%.*s%s", (int)local.n, (const char *)local.p, r->to);
+    TRY_ALLOC(address);
+    TRY(verb_uidvalidity_floor_get(v, address, account, &op.uidvalidity_floor));
+    TRY(verb_uidvalidity_floor_put(v, account, row));
     return verb_exchange(v, &x);
 }
 

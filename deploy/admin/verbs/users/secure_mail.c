@@ -2,7 +2,7 @@
 #include "deploy/admin/verbs/accounts/share.h"
 #include "deploy/admin/verbs/aliases/forward.h"
 #include "deploy/admin/verbs/sieve/sieve_running.h"
-#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 #include "deploy/admin/verbs/users/secure.h"
 #include "deploy/admin/verbs/users/team.h"
 #include "deploy/admin/verbs/users/vacation.h"

@@ -240,4 +240,21 @@ TEST_F(Restore, a_new_name_ends_sessions_once)
     EXPECT_EQ(2u, now->credentials->since);
 }
 
+TEST_F(Restore, a_uidvalidity_floor_counts_only_from_its_level_on)
+{
+    constexpr uint32_t floor = 4000000000;
+    Pb__OpAccountRename op = PB__OP_ACCOUNT_RENAME__INIT;
+    op.account = kAlice;
+    op.uidvalidity_floor = floor;
+    for (const int level : {LEVEL_UIDVALIDITY_FLOOR - 1, LEVEL_UIDVALIDITY_FLOOR}) {
+        std::string name = std::to_string(level) + "@example.test";
+        op.name = name.data();
+        s.level = static_cast<uint8_t>(level);
+        ASSERT_EQ(OK, s.apply(METHOD_ACCOUNT_RENAME, &op.base, kAlice).status);
+        Result r = s.select(kAlice, "INBOX");
+        auto inbox = UNPACK(Pb__ReadSelectResult, pb__read_select_result, r);
+        EXPECT_EQ(level == LEVEL_UIDVALIDITY_FLOOR, inbox->info->uidvalidity > floor);
+    }
+}
+
 } // namespace

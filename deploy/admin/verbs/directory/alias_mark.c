@@ -1,4 +1,4 @@
-#include "deploy/admin/verbs/transition/alias_mark.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 
 #include <inttypes.h>
 
