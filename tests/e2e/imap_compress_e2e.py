@@ -146,12 +146,12 @@ class Sessions(Compressing):
         c.must(b"APPEND " + shared + b"".join(b" {%d+}\r\n%s" % (len(m), m) for m in (long, long, long, message)))
         c.must(b"SELECT " + shared)
         c.must("SORT RETURN (SAVE MIN) (SIZE) UTF-8 ALL")
-        self.assertEqual(c.must("FETCH $ (BINARY[1] PREVIEW)"), [b'* 4 FETCH (BINARY[1] ~{2}\r\nhi PREVIEW "hi")'])
+        self.assertEqual(c.must("FETCH $ (BINARY[1] PREVIEW)"), [b'* 4 FETCH (PREVIEW "hi" BINARY[1] ~{2}\r\nhi)'])
         self.assertNotIn(b"Seen", c.must("FETCH 4 FLAGS")[0])
         c.must("NOTIFY SET (selected (MessageNew (uid PREVIEW (LAZY) BINARY.SIZE[1]) MessageExpunge))")
         owner.append("INBOX", message)
         self.assertEqual(c.response(), b"* 5 EXISTS")
-        self.assertRegex(c.response(), rb'^\* 5 FETCH \(UID 5 PREVIEW "hi" BINARY.SIZE\[1\] 2 MODSEQ \(\d+\)\)$')
+        self.assertRegex(c.response(), rb'^\* 5 FETCH \(UID 5 PREVIEW "hi" MODSEQ \(\d+\) BINARY.SIZE\[1\] 2\)$')
 
     def test_commands_renew_the_limit(self):
         c = self.compressed()

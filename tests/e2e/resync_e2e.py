@@ -155,7 +155,7 @@ class Qresync(Case):
 
     def test_a_fetch_that_sets_seen_names_the_uid(self):
         self.fill(1)
-        self.assertRegex(self.client("ENABLE QRESYNC", "SELECT INBOX").must("FETCH 1 BODY[TEXT]")[0], rb"UID 1 MODSEQ \(\d+\)\)$")
+        self.assertRegex(self.client("ENABLE QRESYNC", "SELECT INBOX").must("FETCH 1 BODY[TEXT]")[0], rb"UID 1 MODSEQ \(\d+\) BODY")
 
 
 class Notify(Case):
@@ -164,7 +164,7 @@ class Notify(Case):
         c = self.client(f"NOTIFY SET (selected (MessageNew (BODY[TEXT] FLAGS) MessageExpunge FlagChange)) (personal {ALL})", "SELECT INBOX")
         for uid in (2, 3):
             self.other.append("INBOX", MAIL, "(\\Draft) ")
-            self.hears(c, "* 2 EXISTS", f"* 2 FETCH (UID {uid} BODY[TEXT] {{3}}\r\nb\r\n FLAGS (\\Draft))")
+            self.hears(c, "* 2 EXISTS", f"* 2 FETCH (UID {uid} FLAGS (\\Draft) BODY[TEXT] {{3}}\r\nb\r\n)")
             self.other.must(f"UID STORE {uid - 1} FLAGS (\\Deleted)")
             self.hears(c, f"* 1 FETCH (UID {uid - 1} FLAGS (\\Deleted))")
             self.other.must("EXPUNGE")
@@ -259,7 +259,7 @@ class Notify(Case):
         self.other.must("CREATE &AOQ-")
         self.hears(c, '* LIST (\\HasNoChildren) "/" "ä"')
         self.fill(1)
-        self.hears(c, "* 1 EXISTS", '* 1 FETCH (UID 1 PREVIEW "b" BINARY.SIZE[1] 3 MODSEQ n)')
+        self.hears(c, "* 1 EXISTS", '* 1 FETCH (UID 1 PREVIEW "b" MODSEQ n BINARY.SIZE[1] 3)')
         self.other.must("MOVE 1 &AOQ-")
         self.hears(c, '* STATUS "ä" (MESSAGES 1 UIDNEXT 2 UIDVALIDITY n UNSEEN 1 HIGHESTMODSEQ n)', "* VANISHED 1", "* OK [HIGHESTMODSEQ n] Highest")
 

@@ -1,5 +1,7 @@
 #include "frontend/imap/content/imap_fetch_parse.h"
 
+#include <string.h>
+
 #include "proto/base/assert.h"
 
 const struct imap_fetch_item *imap_fetch_item_find(struct slice name)
@@ -22,6 +24,19 @@ static uint64_t item_bit(const struct imap_fetch_item *item)
     return UINT64_C(1) << i;
 }
 
+/* Programs look for UID, FLAGS and the like only before the first literal, because Dovecot sends them there. So these
+ * short items precede content, envelopes and body structures. Each group keeps the order of the request. */
+static void args_insert(struct imap_fetch *f, const struct imap_fetch_arg *arg)
+{
+    size_t at = f->n;
+    if (arg->section == NULL && (arg->columns & FETCH_COL_WHOLE) == 0) {
+        at = f->n_short++;
+    }
+    memmove(f->args + at + 1, f->args + at, (f->n - at) * sizeof(*f->args));
+    f->args[at] = *arg;
+    f->n++;
+}
+
 bool imap_fetch_add(struct imap_cursor *c, struct imap_fetch *f, const struct imap_fetch_item *item)
 {
     struct imap_fetch_arg arg = {.item = item, .columns = item->columns};
@@ -36,7 +51,7 @@ bool imap_fetch_add(struct imap_cursor *c, struct imap_fetch *f, const struct im
     if (f->args == NULL) {
         return false;
     }
-    f->args[f->n++] = arg;
+    args_insert(f, &arg);
     f->plain_items |= bit;
     f->columns |= arg.columns;
     f->content = f->content || arg.content;

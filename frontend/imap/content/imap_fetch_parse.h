@@ -9,6 +9,7 @@ struct imap_fetch {
     struct imap_partial partial;
     struct imap_fetch_arg *args;
     size_t n;
+    size_t n_short;       /* Number of short items. They come first in `args`. */
     uint64_t plain_items; /* a bit for each item of imap_fetch_table that is in `args` without a section */
     uint32_t columns;
     bool content;

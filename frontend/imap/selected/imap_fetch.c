@@ -29,20 +29,24 @@ static bool wants(const struct imap_fetch *f, const struct imap_fetch_item *item
     return false;
 }
 
-static void format_extra(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+static void format_unless_wanted(struct imap_fetch_run *run, const struct imap_fetch *f,
+                                 const struct imap_fetch_item *item, const struct imap_row *row)
 {
     static const struct imap_fetch_arg none = {.item = NULL};
-    if (!wants(f, &imap_fetch_flags)) {
+    if (!wants(f, item)) {
+        item->format(run, &none, row);
         imap_out_char(run->out, ' ');
-        imap_fetch_flags.format(run, &none, row);
     }
-    if (imap_enabled(run->s, IMAP_ENABLED_CONDSTORE) && !wants(f, &imap_fetch_uid)) { /* RFC 7162, 3.2.4 */
-        imap_out_char(run->out, ' ');
-        imap_fetch_uid.format(run, &none, row);
-    }
-    if (imap_enabled(run->s, IMAP_ENABLED_CONDSTORE) && !wants(f, &imap_fetch_modseq)) {
-        imap_out_char(run->out, ' ');
-        imap_fetch_modseq.format(run, &none, row);
+}
+
+/* Writes the items that report the \Seen flag which this FETCH has set. A space follows each, because the content that
+ * has set the flag comes next. */
+static void format_seen(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+{
+    format_unless_wanted(run, f, &imap_fetch_flags, row);
+    if (imap_enabled(run->s, IMAP_ENABLED_CONDSTORE)) { /* RFC 7162, 3.2.4 */
+        format_unless_wanted(run, f, &imap_fetch_uid, row);
+        format_unless_wanted(run, f, &imap_fetch_modseq, row);
     }
 }
 
@@ -76,6 +80,9 @@ bool imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, c
         if (i > 0) {
             imap_out_char(o, ' ');
         }
+        if (i == f->n_short && row->seen_now) {
+            format_seen(run, f, row);
+        }
         f->args[i].item->format(run, &f->args[i], row);
         if (run->unreadable) {
             run->unreadable = false;
@@ -84,9 +91,6 @@ bool imap_fetch_format(struct imap_fetch_run *run, const struct imap_fetch *f, c
             }
             (void)output_retract(o, o->total + o->used - 1); /* the space */
         }
-    }
-    if (row->seen_now) {
-        format_extra(run, f, row);
     }
     imap_out_bytes(o, ")\r\n", 3);
     return true;

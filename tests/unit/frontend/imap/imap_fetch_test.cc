@@ -73,6 +73,8 @@ TEST_F(ImapFetch, RepeatedItemsComeOnce)
     EXPECT_EQ("FLAGS UID", names());
     ASSERT_TRUE(items("(BODY[] BODY[1] BODY BODY.PEEK[TEXT])"));
     EXPECT_EQ("BODY[] BODY[1] BODY BODY[TEXT]", names());
+    ASSERT_TRUE(items("(BODY[] UID ENVELOPE FLAGS BODY[1] RFC822.SIZE)"));
+    EXPECT_EQ("UID FLAGS RFC822.SIZE BODY[] ENVELOPE BODY[1]", names());
 }
 
 TEST_F(ImapFetch, OnlyWhatIsAskedForIsRead)
@@ -182,10 +184,11 @@ TEST_F(ImapFetch, AMessageJustSeenTellsItsFlags)
     row.flags = FLAG_SEEN;
     row.modseq = 5;
     row.seen_now = true;
-    EXPECT_EQ("* 2 FETCH (UID 7 FLAGS (\\Seen))\r\n", format("UID", row));
-    EXPECT_EQ("* 2 FETCH (FLAGS (\\Seen))\r\n", format("FLAGS", row));
+    row.envelope = slice_str("(NIL)"); /* It stands for the content. */
+    EXPECT_EQ("* 2 FETCH (UID 7 FLAGS (\\Seen) ENVELOPE (NIL))\r\n", format("(ENVELOPE UID)", row));
+    EXPECT_EQ("* 2 FETCH (FLAGS (\\Seen) ENVELOPE (NIL))\r\n", format("(FLAGS ENVELOPE)", row));
     session.enabled = IMAP_ENABLED_CONDSTORE;
-    EXPECT_EQ("* 2 FETCH (UID 7 FLAGS (\\Seen) MODSEQ (5))\r\n", format("UID", row));
+    EXPECT_EQ("* 2 FETCH (FLAGS (\\Seen) UID 7 MODSEQ (5) ENVELOPE (NIL))\r\n", format("ENVELOPE", row));
 }
 
 TEST_F(ImapFetch, StructuresAreCopied)
