@@ -141,12 +141,12 @@ void conn_turn_soon(struct conn *c);
 void conn_abort(struct conn *c);
 /* Whether only the client can make the connection go on, so that closing it interrupts no work of the server. */
 bool conn_awaits_client(const struct conn *c);
-/* Aborts the connection, and frees its place at once. */
-void conn_displace(struct conn *c);
 
 /* conn_peer.c */
 /* The peer as conn_env's callbacks take it. */
 const struct sockaddr_storage *conn_peer_counted(const struct conn *c);
+/* Aborts the connection, and frees its place at once. */
+void conn_displace(struct conn *c);
 /* Tells a client that it is over a limit. One try, never waiting: one that does not take its line goes without. */
 void conn_refuse(const struct conn_env *env, int fd);
 /* Takes the PROXY header from raw if all of it is there, which ends peer_pending. A bad header, or a client over its

@@ -33,6 +33,14 @@ enum err conn_set_peer(struct conn *c, const struct sockaddr_storage *peer)
     return OK;
 }
 
+void conn_displace(struct conn *c)
+{
+    c->displaced = true;
+    c->env->vacated(c->env->owner, c->env, conn_peer_counted(c));
+    metric_inc(&net_metric_evicted);
+    conn_abort(c);
+}
+
 void conn_refuse(const struct conn_env *env, int fd)
 {
     metric_inc(&net_metric_refused);

@@ -35,14 +35,6 @@ bool conn_awaits_client(const struct conn *c)
     return c->state != CONN_OPEN || !c->fresh;
 }
 
-void conn_displace(struct conn *c)
-{
-    c->displaced = true;
-    c->env->vacated(c->env->owner, c->env, conn_peer_counted(c));
-    metric_inc(&net_metric_evicted);
-    conn_abort(c);
-}
-
 void conn_drain(struct conn *c)
 {
     if (!c->draining) {
