@@ -40,7 +40,7 @@ struct search_key {
 struct search_counters {
     uint64_t work_bytes;  /* search_work_add */
     uint32_t header_keys; /* Number of keys that have read the header. */
-    uint8_t zone;         /* The enum text_zone that search_scan has reached. */
+    uint32_t zone;        /* The enum text_zone that search_scan has reached. */
     bool has_parts;       /* search.parts is this message's record. */
 };
 
