@@ -151,8 +151,11 @@ static size_t no_break_space_find(FILE *f, size_t lines)
     }
     while (line <= lines && fgets(text, sizeof(text), f) != NULL) {
         const char *space = strstr(text, "\xc2\xa0");
-        const size_t key_end = strcspn(text, ":#");
-        if (begins_line && space != NULL && (size_t)(space - text) < key_end + (text[key_end] == ':' ? 2u : 0u)) {
+        size_t key_end = strcspn(text, ":#");
+        if (text[key_end] == ':') { /* The character after the colon counts too. */
+            key_end += 2;
+        }
+        if (begins_line && space != NULL && (size_t)(space - text) < key_end) {
             return line;
         }
         begins_line = strchr(text, '\n') != NULL;

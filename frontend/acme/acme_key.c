@@ -18,7 +18,10 @@
 static enum err succeeded(bool ok)
 {
     ERR_clear_error();
-    return ok ? OK : ERR_NOMEM;
+    if (!ok) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 /* RFC 7515, 2: without padding. */

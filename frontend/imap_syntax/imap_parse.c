@@ -361,8 +361,11 @@ static bool decode_name(struct imap_cursor *c, struct slice name, char **out)
     }
     SCOPED_BUF(utf8, MAILBOX_BYTES_MAX);
     enum err e = name_to_utf8(c, name, &utf8);
+    if (e == ERR_LIMIT) {
+        return imap_parse_fail(c, "Mailbox name is too long");
+    }
     if (e != OK && e != ERR_INVAL) {
-        return e == ERR_LIMIT ? imap_parse_fail(c, "Mailbox name is too long") : imap_parse_nomem(c);
+        return imap_parse_nomem(c);
     }
     /* The grammar allows a wrongly encoded name, so the reply must be NO and not BAD: storage does not find the name.
      */

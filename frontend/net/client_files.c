@@ -1,11 +1,13 @@
 #include "frontend/net/client_files.h"
 
+#include "proto/base/minmax.h"
+
 static uint64_t client_files_max = UINT32_MAX; /* atomic */
 static uint64_t client_files_open;             /* atomic */
 
 void client_files_limit_set(uint64_t files)
 {
-    __atomic_store_n(&client_files_max, files < UINT32_MAX ? files : UINT32_MAX, __ATOMIC_RELAXED);
+    __atomic_store_n(&client_files_max, u64_min(files, UINT32_MAX), __ATOMIC_RELAXED);
 }
 
 bool client_files_take(enum client_file kind)

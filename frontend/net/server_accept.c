@@ -150,7 +150,10 @@ static enum err operators_make_room(struct server_loop *sl)
 static bool counts_for_peer(const struct conn *c, const struct sockaddr_storage *peer)
 {
     const struct sockaddr_storage *own = conn_peer_counted(c);
-    return own == NULL || peer == NULL ? own == peer : ip_limit_same(own, peer);
+    if (own == NULL || peer == NULL) {
+        return own == peer;
+    }
+    return ip_limit_same(own, peer);
 }
 
 /* If the peer is at its own limit, only one of its own connections can make room. */

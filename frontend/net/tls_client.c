@@ -64,7 +64,10 @@ static enum err contexts_make(struct tls_client *c, const char *authorities_pem,
     c->legacy_ctx = SSL_CTX_new(TLS_method());
     TRY(legacy_configure(c->legacy_ctx));
     TRY(client_configure(c->ssl_ctx, authorities_pem, why));
-    return SSL_CTX_set_ex_data(c->ssl_ctx, 0, c) == 1 ? OK : ERR_NOMEM;
+    if (SSL_CTX_set_ex_data(c->ssl_ctx, 0, c) != 1) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 enum err tls_client_new(const char *authorities_pem, struct tls_client **out, struct buf *why)

@@ -27,7 +27,10 @@ enum err pop3_session_enter(struct pop3_session *s, enum pop3_state state)
 
 uint64_t pop3_session_mono_ms(const struct pop3_session *s)
 {
-    return clock_mono_ms(s->cfg->clock != NULL ? s->cfg->clock : clock_system());
+    if (s->cfg->clock != NULL) {
+        return clock_mono_ms(s->cfg->clock);
+    }
+    return clock_mono_ms(clock_system());
 }
 
 bool pop3_session_auth_allowed(const struct pop3_session *s)

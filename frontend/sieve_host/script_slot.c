@@ -137,7 +137,10 @@ static enum err slot_grow(struct script_slot *t)
         count_give(&pool->growing);
     }
     t->refused = !t->large;
-    return t->large ? OK : ERR_OVERLOAD;
+    if (!t->large) {
+        return ERR_OVERLOAD;
+    }
+    return OK;
 }
 
 enum err script_slot_expect(size_t bytes)

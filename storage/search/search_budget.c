@@ -29,5 +29,8 @@ enum err search_spend(struct search *s, unsigned cost)
 enum err search_work_add(const struct search *s, struct search_message *m, uint64_t bytes)
 {
     m->counters.work_bytes += bytes;
-    return m->counters.work_bytes > s->budget.work_bytes_max ? ERR_LIMIT : OK;
+    if (m->counters.work_bytes > s->budget.work_bytes_max) {
+        return ERR_LIMIT;
+    }
+    return OK;
 }

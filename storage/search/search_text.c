@@ -131,7 +131,10 @@ static enum err put_block(void *ctx, struct slice block, bool *out_done)
 
 static enum err pass_pause_point(const struct search_pass *p)
 {
-    return p->done ? OK : search_pause_point(p->s);
+    if (p->done) {
+        return OK;
+    }
+    return search_pause_point(p->s);
 }
 
 static enum err put_view(struct search_pass *p, const struct msg_part *part, enum msg_view_kind kind)

@@ -417,10 +417,13 @@ static enum err parse_line(struct append *ap, struct imap_append_args *io)
     }
     imap_cursor_init(&c, buf_slice(&ap->s->frame.text), ap->cmd->arena, &ap->s->cfg->limits);
     c.enabled = ap->s->enabled;
-    if (!imap_parse_append_line(&c, &io->grammar, &io->steps)) {
-        return c.code != NULL ? append_refuse(ap, c.code, c.reason) : refuse_syntax(ap, c.reason);
+    if (imap_parse_append_line(&c, &io->grammar, &io->steps)) {
+        return OK;
     }
-    return OK;
+    if (c.code != NULL) {
+        return append_refuse(ap, c.code, c.reason);
+    }
+    return refuse_syntax(ap, c.reason);
 }
 
 static void append_fini(struct append *ap)

@@ -62,8 +62,11 @@ static bool parse_text(struct imap_cursor *c, struct imap_search *s, ProtobufCBi
     SCOPED_BUF(utf8, TEXT_BYTES_MAX);
     const char *charset = s->charset == NULL ? "utf-8" : s->charset;
     const enum err e = s->bad_charset ? OK : msg_charset_to_utf8(charset, raw, &utf8);
+    if (e == ERR_NOMEM) {
+        return imap_parse_nomem(c);
+    }
     if (e != OK) {
-        return e == ERR_NOMEM ? imap_parse_nomem(c) : imap_parse_fail(c, "Invalid search string");
+        return imap_parse_fail(c, "Invalid search string");
     }
     out->len = utf8.len;
     out->data = arena_dup(c->arena, buf_slice(&utf8).p, utf8.len);

@@ -228,7 +228,7 @@ static const char *hidden_reason_of(const char *status)
     }
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         const bool is_prefix = rows[i].code[strlen(rows[i].code) - 1] == '.';
-        if (is_prefix ? slice_istarts_with(code, rows[i].code) : slice_eq_str(code, rows[i].code)) {
+        if (slice_eq_str(code, rows[i].code) || (is_prefix && slice_istarts_with(code, rows[i].code))) {
             return rows[i].text;
         }
     }

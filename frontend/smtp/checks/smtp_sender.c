@@ -84,7 +84,10 @@ static enum err check_passed_on(struct smtp_session *s, const struct smtp_head_p
         return ERR_PERM;
     }
     TRY(identity_is_other_customer(s->cfg->backend, &s->account, people->from, spf_domain, &other));
-    return other ? OK : ERR_PERM;
+    if (!other) {
+        return ERR_PERM;
+    }
+    return OK;
 }
 
 /* An author in a pending domain is foreign to other customers. A message without From gets the login as its author. */

@@ -345,7 +345,11 @@ static enum err release_header(struct smtp_content *c, bool complete, struct sli
     const struct slice held = buf_slice(&c->held);
     const char *author = c->session->envelope.n_remotes > 0 ? c->session->account.name : NULL;
     c->holds_header = false;
-    TRY(complete ? smtp_repair_header(held, author, &text) : buf_append_slice(&text, held));
+    if (complete) {
+        TRY(smtp_repair_header(held, author, &text));
+    } else {
+        TRY(buf_append_slice(&text, held));
+    }
     buf_fini(&c->held);
     TRY(buf_append_slice(&text, rest));
     return filter_content(c, buf_slice(&text));

@@ -67,7 +67,10 @@ static enum err spam_count_commit(struct op_context *ox, const void *request, vo
 
 static uint8_t spam_count_level(struct slice request)
 {
-    return op_highest_field(request) >= REFUSED_HASH_FIELD ? LEVEL_SPAM_RETRIES : LEVEL_OUTGOING_SPAM;
+    if (op_highest_field(request) >= REFUSED_HASH_FIELD) {
+        return LEVEL_SPAM_RETRIES;
+    }
+    return LEVEL_OUTGOING_SPAM;
 }
 
 STORAGE_OP(spam_count) = {

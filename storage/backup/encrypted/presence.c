@@ -113,7 +113,10 @@ static enum err files_find(struct expected *x, struct buf *why)
         f->is_present = is_listed(x->objects, f);
         all_listed = all_listed && f->is_present;
     }
-    return all_listed ? OK : backup_parallel(x->objects->threads, x->n, file_request, x, why);
+    if (all_listed) {
+        return OK;
+    }
+    return backup_parallel(x->objects->threads, x->n, file_request, x, why);
 }
 
 enum err presence_check(const struct presence *p, struct buf *why)
