@@ -34,7 +34,7 @@ struct journal_line {
 };
 
 struct journals {
-    /* The caller sets these five. */
+    /* The caller sets the members from `cfg` to `signs`. */
     const struct submit_config *cfg;
     struct arena *arena;
     const char *reverse_path;

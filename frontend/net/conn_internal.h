@@ -35,9 +35,9 @@ struct conn_env {
     uint64_t write_stall_ms;
     size_t out_bytes_high;
     struct conn_budget *budget; /* NULL: none */
-    /* The owner counts connections by their peers; a peer of NULL is one whose PROXY header has not come. These run on
-     * the loop's thread. moved fails as conn_set_peer does. vacated: the connection no longer counts for the limits.
-     * released comes after vacated, when the connection is gone. */
+    /* These callbacks let the owner count connections by their peers, and run on the loop's thread. A peer is NULL
+     * until its PROXY header has arrived. `moved` fails as conn_set_peer does. `vacated` takes the connection out of
+     * the limits, and `released` follows when the connection is gone. */
     enum err (*moved)(void *owner, const struct sockaddr_storage *from, const struct sockaddr_storage *to);
     void (*vacated)(void *owner, const struct conn_env *env, const struct sockaddr_storage *peer);
     void (*released)(void *owner);
@@ -92,7 +92,7 @@ struct conn {
     bool crowded : 1;        /* other commands need its fiber: the wait ends now */
     bool was_spliced : 1;    /* another server has served it */
     bool client_awaited : 1; /* it counts in the budget because it waits for its client */
-    bool displaced : 1;      /* another connection has its place, and env->vacated was called */
+    bool displaced : 1;      /* A newer connection has replaced this one, and env->vacated was called. */
     bool wants_gone : 1;     /* proto->gone is wanted */
 
     struct fiber *fiber;

@@ -233,7 +233,7 @@ static enum err chain_includes_mark(struct graph *g, bool io_marked[NODES_MAX])
     return includes_mark(g, globals, io_marked);
 }
 
-/* Chooses the first stopped name that no script has, so that a repeat of an interrupted run chooses the same one. */
+/* Chooses the name NAME.suspended-N with the lowest free N, so a repeated command chooses the same name. */
 static enum err stopped_name_choose(const struct graph *g, const char *name, const char **out)
 {
     const char *stopped;

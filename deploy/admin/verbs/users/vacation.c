@@ -106,7 +106,7 @@ static const char *vacation_words(struct verb *v, const Pb__Vacation *x)
                         x->from_s, x->until_s, strlen(x->subject) + strlen(x->text));
 }
 
-/* The reply counts as written by the user until both its text and a non-empty subject have been replaced. */
+/* The reply counts as the user's own as long as it still has the user's text, or the user's non-empty subject. */
 static bool vacation_is_by_user(struct verb *v, const char *user, const Pb__Vacation *old, const Pb__Vacation *made)
 {
     const bool same_subject = strcmp(old->subject, made->subject) == 0;
