@@ -155,6 +155,7 @@
 #define LEVEL_REMOVED_SENDERS 12 /* The outgoing mail of a removed user stays in the queue. */
 #define LEVEL_EXPLICIT_MOVES 12  /* A domain changes its tenant only if the request asks for that. */
 #define LEVEL_HELD_FORWARDS 12   /* A tenant's hold also stops the mail that its aliases and users pass on. */
+#define LEVEL_QUOTED_RULES 12    /* A rule matches a display name with and without quotes. */
 #define LEVEL_INHERITED_ONCE 12  /* Queued mail that two sites deliver after a failover reaches a mailbox once. */
 #define LEVEL_TOKEN_CREATORS 12  /* A token has no more access than the person who created it. */
 #define LEVEL_SUSPENSIONS 12  /* A mailbox's forward, scripts and shares can be suspended until they are confirmed. */
