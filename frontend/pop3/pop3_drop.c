@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "frontend/limits/account_usage.h"
 #include "proto/base/bytes.h"
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
@@ -24,8 +25,12 @@ struct pop3_origin {
     uint32_t uidl_bytes;
 };
 
+/* Counts the messages in the lists of each account's sessions, which take about 10 bytes each. */
+static struct account_usage listed_messages = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
 void pop3_drop_fini(struct pop3_drop *d)
 {
+    account_usage_refund(&listed_messages, d->account, d->cap);
     if (d->origins != NULL) {
         buf_fini(&d->uidls);
     }
@@ -38,8 +43,15 @@ void pop3_drop_fini(struct pop3_drop *d)
     *d = (struct pop3_drop){0};
 }
 
-static enum err drop_reserve(struct pop3_drop *d, uint32_t n)
+static enum err drop_reserve(struct pop3_drop *d, uint32_t messages, uint32_t messages_max)
 {
+    const uint32_t n = u32_min(messages, messages_max);
+    const struct account_usage_limits limits = {.account_max = (size_t)messages_max * POP3_FULL_DROPS_MAX,
+                                                .total_max = SIZE_MAX};
+    if (n == 0) {
+        return OK;
+    }
+    TRY(account_usage_charge(&listed_messages, d->account, n, limits));
     d->uids = mem_calloc(n, sizeof(*d->uids));
     d->sizes = mem_calloc(n, sizeof(*d->sizes));
     d->deleted = mem_calloc(n, sizeof(*d->deleted));
@@ -66,10 +78,11 @@ static enum err select_inbox(struct pop3_drop *d, struct backend *b, struct acco
     if (r == NULL || r->info == NULL) {
         return ERR_HERE(ERR_CORRUPT);
     }
+    d->account = a->id;
     d->mailbox = r->info->mailbox;
     d->uidvalidity = r->info->uidvalidity;
     *out_uidnext = r->info->uidnext;
-    return drop_reserve(d, u32_min(r->info->messages, messages_max));
+    return drop_reserve(d, r->info->messages, messages_max);
 }
 
 /* For the message that is being added. */

@@ -9,10 +9,13 @@
 #include "proto/base/uidset.h"
 
 #define POP3_OWN_UIDL_BYTES 16
+/* The sessions of one account in a process may together list this many times `messages_max` messages. */
+#define POP3_FULL_DROPS_MAX 8
 
 struct pop3_origin;
 
 struct pop3_drop { /* zeroed = empty */
+    struct account_id account;
     uint64_t mailbox;
     uint32_t uidvalidity;
     uint32_t n;
@@ -28,7 +31,8 @@ struct pop3_drop { /* zeroed = empty */
     struct buf uidls;            /* with `origins`: the imported unique-ids */
 };
 
-/* Fills an empty drop (fiber) with the messages_max oldest messages. On an error it is empty again. */
+/* Fills an empty drop (fiber) with the messages_max oldest messages. On an error it is empty again.
+ * Returns ERR_OVERLOAD if the account's other sessions already list too many messages. */
 MUST_CHECK enum err pop3_drop_open(struct pop3_drop *d, struct backend *b, struct account_ref *a,
                                    uint32_t messages_max);
 void pop3_drop_fini(struct pop3_drop *d);

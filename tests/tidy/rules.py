@@ -26,6 +26,7 @@ BELOW_MIGRATION = ["proto/", "storage/", "frontend/", "deploy/config/", READERS,
 MAILDIR = ["proto/", "storage/mailbox/", "frontend/imap_syntax/", READERS + "maildir/format/"]
 # What the folders of a layered component may include besides each other.
 IMAP = ["proto/", "frontend/net/", "frontend/backend/", "frontend/imap_syntax/", "frontend/limits/client_limits.h", "frontend/auth/",
+        "frontend/limits/account_usage.h",
         "frontend/mail/spool/spooled_message.h", "frontend/sieve/sieve.h", "frontend/sieve_host/", "frontend/proxy/proxy.h"]
 SMTP = ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/", "frontend/auth/auth.h", "frontend/auth/sasl.h", "frontend/verify/",
         "frontend/sign/", "frontend/abuse/", "frontend/filter/", "frontend/report/", "frontend/sieve/calls/generated_call.h",
@@ -150,7 +151,7 @@ EDGES = {
     **layers("frontend/smtp/", SMTP, "syntax", "envelope", "session", "checks", "message"),
     "frontend/smtp/": SMTP + ["frontend/smtp/"],
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/auth.h", "frontend/auth/sasl.h",
-                       "frontend/proxy/proxy.h", "frontend/mail/spool/spool.h", "frontend/pop3/"],
+                       "frontend/proxy/proxy.h", "frontend/mail/spool/spool.h", "frontend/limits/account_usage.h", "frontend/pop3/"],
     "frontend/health/": ["proto/", "frontend/net/", "frontend/http/http_server.h", "frontend/health/"],
     "frontend/": ["proto/", "frontend/"],
     "deploy/admin/account_files/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",

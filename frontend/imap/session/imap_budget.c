@@ -1,11 +1,8 @@
 #include "frontend/imap/session/imap_budget.h"
 
-#include <pthread.h>
-
+#include "frontend/limits/account_usage.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/hash.h"
-#include "proto/base/hmap.h"
-#include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/outage.h"
 
@@ -16,17 +13,7 @@ METRIC_GAUGE(metric_used, "pillarbox_imap_budget_used_bytes",
 METRIC_COUNTER(metric_refused, "pillarbox_imap_budget_refusals_total",
                "Number of times that a session was refused memory because imap.memory_budget was exhausted.");
 
-/* An account that holds memory. Its id is its hash. */
-struct holder {
-    struct hmap_node node;
-    size_t bytes;
-};
-
-static struct {
-    pthread_mutex_t lock;
-    struct hmap holders;
-    size_t bytes;
-} budget = {.lock = PTHREAD_MUTEX_INITIALIZER};
+static struct account_usage granted_bytes = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 void imap_budget_metrics_register(void)
 {
@@ -51,62 +38,13 @@ size_t imap_budget_grant_bytes_max(const struct imap_server_config *cfg)
     return total_bytes_max(cfg, SIZE_MAX) / 2;
 }
 
-/* --- with the lock held --- */
-
-static struct holder *holder_find(struct account_id account)
-{
-    struct hmap_node *n = hmap_first(&budget.holders, account.v);
-    return n == NULL ? NULL : HMAP_ENTRY(n, struct holder, node);
-}
-
-static struct holder *holder_new(struct account_id account)
-{
-    struct holder *h = mem_zalloc(sizeof(*h));
-    if (h != NULL && hmap_insert(&budget.holders, &h->node, account.v) != OK) {
-        mem_free(h);
-        return NULL;
-    }
-    return h;
-}
-
-static enum err charge(struct account_id account, size_t more, size_t total_max)
-{
-    struct holder *h = holder_find(account);
-    size_t held = h == NULL ? 0 : h->bytes;
-    if (budget.bytes + more > total_max || held + more > total_max / 2) {
-        return ERR_OVERLOAD;
-    }
-    if (h == NULL && (h = holder_new(account)) == NULL) {
-        return ERR_NOMEM;
-    }
-    h->bytes += more;
-    budget.bytes += more;
-    metric_add(&metric_used, (int64_t)more);
-    return OK;
-}
-
-static void refund(struct account_id account, size_t less)
-{
-    struct holder *h = holder_find(account);
-    h->bytes -= less;
-    budget.bytes -= less;
-    metric_add(&metric_used, -(int64_t)less);
-    if (h->bytes == 0) {
-        hmap_remove(&budget.holders, &h->node);
-        mem_free(h);
-    }
-}
-
-/* --- grants --- */
-
 static void grant_shrink(struct imap_grant *grant, size_t bytes)
 {
     if (bytes == grant->bytes) {
         return;
     }
-    (void)pthread_mutex_lock(&budget.lock); /* cannot fail: not recursive, initialised */
-    refund(grant->account, grant->bytes - bytes);
-    (void)pthread_mutex_unlock(&budget.lock);
+    account_usage_refund(&granted_bytes, grant->account, grant->bytes - bytes);
+    metric_add(&metric_used, -(int64_t)(grant->bytes - bytes));
     grant->bytes = bytes;
 }
 
@@ -121,13 +59,11 @@ enum err imap_budget_try(const struct imap_server_config *cfg, struct account_id
     if (bytes > total_max / 2) {
         return ERR_LIMIT;
     }
-    (void)pthread_mutex_lock(&budget.lock);
-    enum err e = charge(account, bytes - grant->bytes, total_max);
-    (void)pthread_mutex_unlock(&budget.lock);
-    if (e == OK) {
-        *grant = (struct imap_grant){.account = account, .bytes = bytes};
-    }
-    return e;
+    const struct account_usage_limits limits = {.account_max = total_max / 2, .total_max = total_max};
+    TRY(account_usage_charge(&granted_bytes, account, bytes - grant->bytes, limits));
+    metric_add(&metric_used, (int64_t)(bytes - grant->bytes));
+    *grant = (struct imap_grant){.account = account, .bytes = bytes};
+    return OK;
 }
 
 enum err imap_budget_take(const struct imap_server_config *cfg, struct account_id account, size_t bytes,

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <list>
 
 extern "C" {
 #include "frontend/pop3/pop3.h"
@@ -596,6 +597,23 @@ TEST_F(Pop3Session, AHugeMaildropServesItsOldestMessages)
     Session s(pop3_proto, &cfg);
     login(&s);
     EXPECT_EQ(s.send("STAT\r\n"), "+OK 2 27\r\n");
+}
+
+TEST_F(Pop3Session, TheSessionsOfOneAccountListALimitedNumberOfMessages)
+{
+    cfg.messages_max = 2;
+    std::list<Session> sessions;
+    for (int i = 0; i < POP3_FULL_DROPS_MAX; i++) {
+        login(&sessions.emplace_back(pop3_proto, &cfg));
+    }
+    Session refused(pop3_proto, &cfg);
+    refused.open();
+    const std::string out = refused.talk({"USER alice@example.test\r\n", "PASS secret\r\n"});
+    EXPECT_NE(out.find("-ERR [SYS/TEMP] overloaded"), std::string::npos) << out;
+    sessions.pop_front();
+    Session admitted(pop3_proto, &cfg);
+    login(&admitted);
+    EXPECT_EQ(admitted.send("STAT\r\n"), "+OK 2 27\r\n");
 }
 
 TEST_F(Pop3Session, AnEmptyMaildropIsFine)
