@@ -4,6 +4,7 @@
 #include "frontend/filter/breaker.h"
 #include "frontend/filter/filter_server.h"
 #include "frontend/filter/rspamd.h"
+#include "frontend/net/client_files.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
@@ -249,6 +250,25 @@ static struct filter_outcome outcome_of_failure(const struct filter *one, const 
                                    .note = "no answer"};
 }
 
+/* A lack of descriptors always defers the mail. Otherwise a flood of connections could get mail past a filter that
+ * fails open. */
+static struct filter_outcome filter_scan(struct filters *f, struct filter *one, const struct filter_mail *mail,
+                                         const char *client_name)
+{
+    struct filter_outcome outcome = {.action = FILTER_ACCEPT, .by = one->kind->name};
+    if (!client_files_take(CLIENT_FILE_FILTER)) {
+        outage_note(OUTAGE_FILES);
+        return outcome_of_failure(one, mail, FILTER_DEFER);
+    }
+    const enum err e = filter_query(f, one, mail, client_name, &outcome);
+    client_files_release();
+    outage_update(one, mail, e);
+    if (e != OK) {
+        return outcome_of_failure(one, mail, outcome.action);
+    }
+    return outcome;
+}
+
 void filters_scan(struct filters *f, const struct filter_mail *mail, struct filter_outcome *out)
 {
     char client_name[DNS_NAME_BYTES_MAX + 1] = ""; /* Rspamd gives mail without one 3.5 points */
@@ -259,12 +279,7 @@ void filters_scan(struct filters *f, const struct filter_mail *mail, struct filt
     }
     *out = (struct filter_outcome){.action = FILTER_ACCEPT, .by = ""};
     for (size_t i = 0; i < f->n && out->action < FILTER_DEFER; i++) {
-        struct filter_outcome one = {.action = FILTER_ACCEPT, .by = f->list[i].kind->name};
-        enum err e = filter_query(f, &f->list[i], mail, client_name, &one);
-        outage_update(&f->list[i], mail, e);
-        if (e != OK) {
-            one = outcome_of_failure(&f->list[i], mail, one.action);
-        }
+        struct filter_outcome one = filter_scan(f, &f->list[i], mail, client_name);
         if (one.action == FILTER_GREYLIST && mail->user != NULL) {
             one.action = FILTER_ACCEPT;
         }

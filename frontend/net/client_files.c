@@ -12,8 +12,7 @@ void client_files_limit_set(uint64_t files)
 
 bool client_files_take(enum client_file kind)
 {
-    const uint64_t extra = kind == CLIENT_FILE_SPOOL ? CLIENT_FILES_SPOOL_EXTRA : 0;
-    const uint64_t max = __atomic_load_n(&client_files_max, __ATOMIC_RELAXED) + extra;
+    const uint64_t max = __atomic_load_n(&client_files_max, __ATOMIC_RELAXED) + kind;
     if (__atomic_add_fetch(&client_files_open, 1, __ATOMIC_RELAXED) <= max) {
         return true;
     }

@@ -1,11 +1,13 @@
 #include "frontend/proxy/proxy_session.h"
 
+#include "frontend/net/client_files.h"
 #include "frontend/net/loop.h"
 #include "frontend/source/source.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/outage.h"
 #include "proto/base/scope.h"
 
 /* The source logs out idle clients. This is for a source that has vanished, and is longer than any usual autologout. */
@@ -65,6 +67,7 @@ void proxy_drop(struct proxy **io_proxy)
         return;
     }
     dial_free(proxy->splice.dial);
+    client_files_release();
     proxy_lease_release(proxy->lease);
     buf_fini(&proxy->answer);
     mem_free(proxy);
@@ -107,8 +110,13 @@ enum err proxy_session_open(struct proxies *p, const struct proxy_wish *wish, st
 {
     SCOPED_BUF(why, SOURCE_WHY_BYTES);
     size_t user_bytes = strlen(wish->account->name) + 1;
+    if (!client_files_take(CLIENT_FILE_CONNECTION)) {
+        outage_note(OUTAGE_FILES);
+        return ERR_OVERLOAD;
+    }
     struct proxy *proxy = mem_zalloc(sizeof(*proxy) + user_bytes);
     if (proxy == NULL) {
+        client_files_release();
         return ERR_OVERLOAD;
     }
     proxy->conn = wish->conn;

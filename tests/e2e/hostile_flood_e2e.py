@@ -5,7 +5,6 @@ its limits, and another user does not wait."""
 
 import base64
 import contextlib
-import resource
 import socket
 import struct
 import time
@@ -13,7 +12,6 @@ import time
 import case
 import hostile
 import mail
-import pillarbox
 import timing
 from polling import DEADLINE_S, eventually
 from wire import Smtp
@@ -84,17 +82,8 @@ class FewFiles(case.ServerCase):
 
     @classmethod
     def setUpClass(cls):
-        hostile.raise_files()
-        usual = pillarbox.die_with_parent
-
-        def limited():
-            usual()
-            resource.setrlimit(resource.RLIMIT_NOFILE, (400, cls.files))
-        pillarbox.die_with_parent = limited
-        try:
+        with hostile.few_files(cls.files):
             super().setUpClass()
-        finally:
-            pillarbox.die_with_parent = usual
 
     def test_the_soft_limit_is_raised_and_what_does_not_fit_is_refused_with_words(self):
         room = self.files - 512

@@ -12,16 +12,19 @@ import smtplib
 import socket
 import struct
 import tempfile
+import threading
 import unittest
 from typing import Any
 
 import case
+import hostile
 import milter
 import pillarbox
 import ports
 from milter import Milter, packet
 from polling import eventually
 from sending import transact
+from wire import Smtp
 
 STRANGER = "stranger@far.test"
 HEAD = b"From: stranger@far.test\r\nX-Twice: one\r\nSubject:  folded\r\n\tline\r\nX-Twice: two\r\n"
@@ -193,6 +196,34 @@ class FailingOpen(Case):
         self.assertTrue(self.stored()[0].endswith(MESSAGE))
         scripted.script(lambda message, _: packet("+", "<x@far.test>") + packet("a") if message == "E" else None)
         self.assertRegex(self.send(), FAILED)
+
+
+class FewFiles(Case):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.make_folder()
+        cls.settings = {"milter.servers": f"unix:{cls.folder}/milter", "milter.on_failure": "accept", "frontend.connections_per_ip_max": 10000}
+        with hostile.few_files(1100):
+            super().setUpClass()
+
+    def test_mail_is_deferred_if_no_descriptor_is_left_for_the_filter(self) -> None:
+        scripted, released = Milter(f"{self.folder}/milter"), threading.Event()
+        self.addCleanup(scripted.close)
+        self.addCleanup(released.set)
+        scripted.script(lambda letter, _: packet("a") if letter == "E" and released.wait() else None)
+        scripted.is_parallel = True
+        senders = [self.enterContext(Smtp.greeted(self.server.ports["smtp"])) for _ in range(65)]
+        for c in senders:
+            c.send(f"MAIL FROM:<{STRANGER}>\r\nRCPT TO:<{self.user}>\r\nDATA\r\n")
+            self.assertEqual([c.reply()[0] for _ in range(3)], [250, 250, 354])
+        for s in hostile.take_all_connections(self.server.ports["imap"]):
+            self.enterContext(s)
+        for c in senders[1:]:
+            c.send(MESSAGE + b".\r\n")
+        eventually(lambda: len(scripted.told("E")) == 64, "the filter to have all messages")
+        self.assertEqual(senders[0].ask(MESSAGE + b".\r\n")[0], 451)
+        released.set()
+        self.assertEqual({c.reply()[0] for c in senders[1:]}, {250})
 
 
 MARKER = b"a harmless marker that only this test calls a virus"

@@ -12,6 +12,7 @@ import time
 import unittest
 
 import dovecot
+import hostile
 import pillarbox
 import timing
 from polling import eventually
@@ -188,6 +189,25 @@ class Sessions(ProxyCase):
             self.server.ctl(*command, user[0], stdin=stdin)
             self.assertTrue(client.closed())
             eventually(lambda: not self.at_source(user[0]), "the end at the source")
+
+
+class FewFiles(ProxyCase):
+    settings = {"frontend.connections_per_ip_max": 10000}
+
+    @classmethod
+    def setUpClass(cls):
+        with hostile.few_files(1100):
+            super().setUpClass()
+
+    def test_a_proxied_session_counts_as_two_open_files(self):
+        address, password = self.remote_user("files")
+        self.imap(address, password)
+        waiting = self.connect(Imap, "imap")
+        others = [self.enterContext(s) for s in hostile.take_all_connections(self.server.ports["imap"])]
+        self.assertEqual(len(others), 1100 - 512 - 3)
+        self.assertEqual(waiting.ask(f'LOGIN "{address}" "{password}"')[0], "NO")
+        others.pop().close()
+        eventually(lambda: waiting.ask(f'LOGIN "{address}" "{password}"')[0] == "OK", "a descriptor to be free")
 
 
 class Freezes(ProxyCase):

@@ -4,6 +4,7 @@ connections from another address.
 The attackers come from 127.0.0.2, so that limits of one address do not reach the user's 127.0.0.1.
 """
 
+import contextlib
 import errno
 import multiprocessing
 import os
@@ -34,6 +35,34 @@ def raise_files():
     if soft != hard:
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     return resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+
+
+@contextlib.contextmanager
+def few_files(files):
+    """Servers that are started within this block may open so many files, after they have raised their soft limit."""
+    raise_files()
+    usual = pillarbox.die_with_parent
+
+    def limited():
+        usual()
+        resource.setrlimit(resource.RLIMIT_NOFILE, (400, files))
+    pillarbox.die_with_parent = limited
+    try:
+        yield
+    finally:
+        pillarbox.die_with_parent = usual
+
+
+def take_all_connections(port):
+    """Connects to an IMAP port until the server refuses, and returns the sockets that it has greeted."""
+    sockets = []
+    for _ in range(2000):
+        s = dial(port)
+        if not s.recv(200).startswith(b"* OK"):
+            s.close()
+            return sockets
+        sockets.append(s)
+    raise AssertionError("the server accepts every connection")
 
 
 def program():

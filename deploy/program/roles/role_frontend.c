@@ -471,7 +471,7 @@ static enum err logins_open(struct frontend *f, struct buf *why)
     return auth_open(&ac, &f->auth, why);
 }
 
-/* Returns the number of open files that clients' connections and spool files may take together. A client over this
+/* Returns the number of open files that clients may take together (client_files.h). A client over this
  * limit is refused, whereas it would hang if the process had no free descriptor. */
 static uint64_t client_files_room(const struct config *c)
 {
