@@ -198,6 +198,19 @@ class Staff(recovery_e2e.Case):
         done = self.admin.post("/user-imports", {"file": text, "staff": True, "update": True, "prune_aliases": True, "force": True, "skip_bad": True})
         self.assertEqual(([p["line"] for p in done["problems"]], sorted(self.aliases())), ([2], ["carl.x", "dora.x"]))
 
+    def test_a_row_with_a_problem_is_skipped_as_a_whole(self):
+        def imported(*rows):
+            text = "Name;E-mail;Aliases;Quota\n" + "".join(f"{name};{name}@{self.domain};{aliases};{quota}\n" for name, aliases, quota in rows)
+            return self.admin.post("/user-imports", {"file": text, "invite": True, "update": True, "prune_aliases": True, "force": True, "skip_bad": True})
+        # The alias "ann" is a user already.
+        done = imported(("bob", "ann,b,sales", ""), ("gil", "sales,#REF!", ""), ("cy", "sales,c", ""), ("di", "sales", ""), ("eve", "sales", ""))
+        self.assertIn(f"bob@{self.domain} is left out, because its alias ann@", str(done["notes"]))
+        stored = {"sales": ["cy", "di", "eve"], "c": ["cy"]}
+        self.assertEqual((sorted(self.mailboxes()), self.aliases()), (["ann", "cy", "di", "eve"], stored))
+        # An existing user whose row is skipped neither gains nor loses an alias.
+        imported(("cy", "ann,new", ""), ("di", "sales", "much"), ("eve", "", ""), ("fay", "sales", ""))
+        self.assertEqual({alias: sorted(targets) for alias, targets in self.aliases().items()}, {**stored, "sales": ["cy", "di", "fay"]})
+
     def test_the_first_hundred_problems_are_listed(self):
         for rows in ["no address"] * 5000, [f"x@other{n}.test" for n in range(150)]:
             request = {"file": "\n".join(["E-mail", *rows]), "invite": True}

@@ -90,6 +90,7 @@ struct import_entry {
     const char *rules;           /* The column IMPORT_RULES as import_rules_text returns it. NULL if not given. */
     const char *invite_to;       /* the private address in a staff list; may be NULL */
     struct import_list inactive; /* the targets of its rows that are not active; only if the options follow a panel */
+    struct import_list aliases;  /* The addresses in its rows' cells of aliases. Only a staff list fills this. */
     char **targets;
     size_t n_targets;
     struct property_value values[PROPERTY_N];

@@ -177,7 +177,7 @@ static enum err inactive_merge(struct import_set *s, const struct import_row *r,
     return OK;
 }
 
-static enum err aliases_merge(struct import_set *s, const struct import_row *r, const struct import_entry *e)
+static enum err aliases_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
 {
     struct slice list = r->cells[FIELD_ALIASES];
     for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
@@ -185,9 +185,13 @@ static enum err aliases_merge(struct import_set *s, const struct import_row *r, 
         struct import_entry *alias;
         TRY(import_name(s, r, item, &address));
         TRY(import_entry_get(s, address, r->line, &alias));
-        if (alias != e) {
-            alias->only_alias = true;
-            TRY(target_add(s, r->line, alias, e->address));
+        if (alias == e) {
+            continue;
+        }
+        alias->only_alias = true;
+        TRY(target_add(s, r->line, alias, e->address));
+        if (s->options.staff) {
+            TRY(import_text_append(s, alias->address, &e->aliases.items, &e->aliases.n));
         }
     }
     return OK;

@@ -505,6 +505,7 @@ static void job_fini(struct verb_import *job)
     hmap_fini(&job->holders.by_address);
     hmap_fini(&job->holders.by_id);
     buf_fini(&job->holders.list);
+    buf_fini(&job->missing);
     buf_fini(&job->removals);
     import_set_fini(&job->set);
 }
@@ -601,6 +602,7 @@ static enum err account_import_run(struct verb *v)
     hmap_init(&job.holders.by_address);
     hmap_init(&job.holders.by_id);
     buf_init(&job.holders.list, IMPORT_FILE_BYTES_MAX);
+    buf_init(&job.missing, IMPORT_FILE_BYTES_MAX);
     buf_init(&job.removals, IMPORT_FILE_BYTES_MAX);
     TRY(level_check(v));
     TRY(import_source_find(v, &job));

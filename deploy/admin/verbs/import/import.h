@@ -146,6 +146,7 @@ struct verb_import {
     struct verb_import_domain *domains; /* and of the domain; both in the set's arena */
     struct verb_progress progress;
     struct verb_import_holders holders;
+    struct buf missing;  /* The imported aliases that the file lacks, as Pb__DirectoryItem. */
     struct buf removals; /* of aliases */
     struct verb_import_counts counts;
 };
@@ -289,6 +290,8 @@ MUST_CHECK enum err verb_import_rename(struct verb *v, struct verb_import *job, 
 
 /* Finds each entry's alias or forward, and those that are to be removed. It comes after verb_import_holders_place. */
 MUST_CHECK enum err verb_import_aliases_find(struct verb *v, struct verb_import *job);
+/* Plans the removal of the imported aliases that the file lacks. Call it once it is known which entries are bad. */
+MUST_CHECK enum err verb_import_missing_aliases_end(struct verb *v, struct verb_import *job);
 /* Makes the entries bad with which a list would be too large. It comes after the entries' changes are decided. */
 MUST_CHECK enum err verb_import_lists_check(struct verb *v, struct verb_import *job);
 MUST_CHECK enum err verb_import_aliases_remove(struct verb *v, struct verb_import *job);
@@ -325,6 +328,16 @@ void verb_import_readers_warn(struct verb *v, const struct verb_import *job);
 /* Fails if a mailbox would be renamed by an id that may be a row number. Call it after verb_import_holders_place.
  * Reports its failure. */
 MUST_CHECK enum err verb_import_renumbering_check(struct verb *v, struct verb_import *job);
+
+/* --- import_rows.c --- */
+
+/* Whether the entry is an alias that people's rows in a staff list name. */
+bool verb_import_is_row_alias(const struct verb_import *job, const struct import_entry *e);
+/* Makes each person in a staff list bad who has a bad alias. */
+MUST_CHECK enum err verb_import_rows_leave_out(struct verb_import *job);
+/* Changes the targets of such an alias so that it neither gains nor loses a person who is left out. A new alias may be
+ * left without targets. Call it once it is known which people are bad. */
+MUST_CHECK enum err verb_import_row_alias_trim(struct verb *v, struct verb_import *job, struct import_entry *e);
 
 /* --- import_staff.c: these do nothing unless the file is a staff list --- */
 

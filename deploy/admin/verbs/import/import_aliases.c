@@ -177,6 +177,33 @@ static enum err missing_alias_end(struct verb *v, struct verb_import *job, const
     return removal_add(v, job, item, (struct removal){.origin = item->origin}, "is not in the file");
 }
 
+static enum err missing_alias_keep(struct verb_import *job, const Pb__DirectoryItem *item)
+{
+    Pb__DirectoryItem copy = PB__DIRECTORY_ITEM__INIT;
+    struct verb_targets targets;
+    TRY(targets_keep(job, item, &targets));
+    copy.name = arena_strdup(&job->set.arena, item->name);
+    TRY_ALLOC(copy.name);
+    copy.account = item->account;
+    copy.origin = item->origin;
+    copy.targets = targets.list;
+    copy.n_targets = targets.n;
+    return buf_append(&job->missing, &copy, sizeof(copy));
+}
+
+enum err verb_import_missing_aliases_end(struct verb *v, struct verb_import *job)
+{
+    for (size_t at = 0; at < job->missing.len; at += sizeof(Pb__DirectoryItem)) {
+        Pb__DirectoryItem item;
+        memcpy(&item, job->missing.base + at, sizeof(item));
+        arena_reset(&v->arena);
+        if (job->follows || !leads_to_bad_entry(v, job, &item)) {
+            TRY(missing_alias_end(v, job, &item));
+        }
+    }
+    return OK;
+}
+
 /* e may be NULL. */
 static enum err alias_end(struct verb *v, struct verb_import *job, const struct import_entry *e,
                           const Pb__DirectoryItem *item)
@@ -191,10 +218,10 @@ static enum err alias_end(struct verb *v, struct verb_import *job, const struct 
         return removal_add(v, job, item, (struct removal){.origin = item->origin}, "was left over from a rename");
     }
     if (!job->prunes_aliases || item->origin != PB__ALIAS_ORIGIN__ORIGIN_IMPORT ||
-        (e != NULL && e->named && item->account == 0) || (!job->follows && leads_to_bad_entry(v, job, item))) {
+        (e != NULL && e->named && item->account == 0)) {
         return OK;
     }
-    return missing_alias_end(v, job, item);
+    return missing_alias_keep(job, item);
 }
 
 /* --- all --- */
@@ -248,6 +275,7 @@ static enum err alias_visit(struct verb *v, const Pb__DirectoryItem *item, void 
 
 enum err verb_import_aliases_find(struct verb *v, struct verb_import *job)
 {
+    buf_reset(&job->missing);
     buf_reset(&job->removals);
     for (size_t i = 0; i < job->set.n_domains; i++) {
         const char *domain = job->domains[i].stored;

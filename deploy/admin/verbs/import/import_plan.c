@@ -330,21 +330,6 @@ static enum err logins_decide(struct verb_import *job, struct import_entry *e)
     return OK;
 }
 
-/* Whether the entry is a new alias from the rows of a staff list, and none of those rows gives a user. */
-static bool is_alias_of_nobody(const struct verb_import *job, const struct import_entry *e)
-{
-    if (!job->set.options.staff || !e->only_alias || job->found[e->index].is_alias) {
-        return false;
-    }
-    for (size_t i = 0; i < e->n_targets; i++) {
-        const struct import_entry *owner = import_entry_find(&job->set, e->targets[i]);
-        if (owner == NULL || job->found[owner->index].is_user || !(owner->bad || verb_import_is_only_inactive(owner))) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static enum err inactive_note(struct verb_import *job, const struct import_entry *e)
 {
     if (job->follows) {
@@ -379,13 +364,12 @@ static enum err targets_note(struct verb_import *job, const struct import_entry 
     return OK;
 }
 
-static enum err entry_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
+static enum err entry_check(struct verb *v, struct verb_import *job, struct import_entry *e)
 {
     struct verb_import_found *found = &job->found[e->index];
     TRY(verb_import_invitee_decide(v, job, e));
     TRY(verb_import_person_check(v, job, e));
-    bool to_itself = verb_import_names_itself(v, e);
-    const char *problem = entry_problem(v, e, found, to_itself);
+    const char *problem = entry_problem(v, e, found, verb_import_names_itself(v, e));
     if (found->unrecognised && job->prune) {
         problem = UNRECOGNISED;
     }
@@ -393,12 +377,19 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
         e->bad = true;
         return import_bad(&job->set, e->line, "%s %s", e->address, problem);
     }
+    return OK;
+}
+
+static enum err entry_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    const bool to_itself = verb_import_names_itself(v, e);
     if (!found->is_user && verb_import_is_only_inactive(e)) {
         found->changes = found->differ = 0;
         return inactive_note(job, e);
     }
-    if (is_alias_of_nobody(job, e)) {
-        return import_note(&job->set, e->line, "the alias %s is left out together with its user", e->address);
+    if (verb_import_is_row_alias(job, e)) {
+        TRY(verb_import_row_alias_trim(v, job, e));
     }
     found->lacking = properties_present(e->values) & ~(PROPERTIES_IN_ACCOUNT | found->stored);
     if (e->password == NULL && !found->is_user) { /* panels give names to aliases too */
@@ -431,11 +422,27 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
     return differences_note(job, e, found->changes);
 }
 
-static enum err entries_decide(struct verb *v, struct verb_import *job)
+static enum err entries_check(struct verb *v, struct verb_import *job)
+{
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        struct import_entry *e = import_entry_at(&job->set, i);
+        arena_reset(&v->arena);
+        if (!e->bad) {
+            TRY(import_go_on(entry_check(v, job, e)));
+        }
+    }
+    return verb_import_rows_leave_out(job);
+}
+
+/* Decides either the aliases of a staff list's rows, or all other entries. */
+static enum err some_entries_decide(struct verb *v, struct verb_import *job, bool row_aliases)
 {
     for (size_t i = 0; i < job->set.n_entries; i++) {
         struct import_entry *e = import_entry_at(&job->set, i);
         const struct verb_import_domain *d = &job->domains[e->domain->index];
+        if (verb_import_is_row_alias(job, e) != row_aliases) {
+            continue;
+        }
         arena_reset(&v->arena);
         if (!e->bad) {
             TRY(import_go_on(entry_decide(v, job, e)));
@@ -443,6 +450,14 @@ static enum err entries_decide(struct verb *v, struct verb_import *job)
         e->bad = e->bad || (d->stored == NULL && !d->create && d->n_wanted > 0);
     }
     return OK;
+}
+
+/* A row's aliases come last, because their targets depend on which people are left out. */
+static enum err entries_decide(struct verb *v, struct verb_import *job)
+{
+    TRY(entries_check(v, job));
+    TRY(some_entries_decide(v, job, false));
+    return some_entries_decide(v, job, true);
 }
 
 enum err verb_import_compare(struct verb *v, struct verb_import *job)
@@ -463,6 +478,7 @@ enum err verb_import_compare(struct verb *v, struct verb_import *job)
     TRY(e);
     TRY(entries_decide(v, job));
     TRY(verb_import_rules_plan(v, job));
+    TRY(verb_import_missing_aliases_end(v, job));
     TRY(verb_import_lists_check(v, job));
     return verb_import_holders_decide(job);
 }
