@@ -35,6 +35,12 @@ class Usual(TeamsCase):
             admin.delete(f"/teams/{team}@a.test/members/ann")
         self.assertEqual(self.teams(admin), {"desk": []})
 
+    def test_a_refused_member_is_named_and_no_team_is_made(self):
+        admin = self.office("typo.test", "ann")
+        for member, status in ("bbo@typo.test", 404), ("bbo", 404), ("bob@tpyo.test", 403):
+            self.assertIn(member, admin.post("/teams/help@typo.test/members", {"members": ["ann", member]}, status)["detail"])
+        admin.get("/users/help@typo.test", 404)
+
     def test_a_users_mailbox_becomes_a_team_only_on_request(self):
         admin = self.office("hr.test", "ann", "bob", "deputy", "hr")
         admin.put("/users/hr@hr.test/shares/deputy", {"all": True})
@@ -104,6 +110,22 @@ class Usual(TeamsCase):
 
 
 class Many(TeamsCase):
+    def test_a_team_that_would_be_too_large_is_not_changed(self):
+        admin = self.office("large.test")
+        users = [f"user{n}@large.test" for n in range(503)]
+        self.server.ctl("account", "import", "-", "--format", "csv", stdin="address,password\n" + "".join(f"{user},{HASH}\n" for user in users))
+
+        def refusal(*words):
+            return self.server.ctl("team", "add", "all@large.test", *words, check=False).stderr
+        self.assertIn("would have 503", refusal(*users))
+        self.assertIn("at most 50000", refusal(*users[:500], *(word for n in range(100) for word in ("--folder", f"F{n}"))))
+        admin.get("/users/all@large.test", 404)
+        self.server.ctl("team", "add", "all@large.test", *users[:3])
+        self.assertIn("would have 501", refusal(*users[2:501]))
+        self.assertEqual(len(self.teams(admin)["all"]), 3)
+        self.server.ctl("team", "add", "all@large.test", *users[:500], users[0])
+        self.assertEqual(len(admin.items("/teams/all@large.test/members")), 500)
+
     def test_one_page_passes_over_many_users(self):
         admin = self.office("many.test", "ann")
         rows = "".join(f"user{n}@many.test,{HASH}\n" for n in range(25_000))

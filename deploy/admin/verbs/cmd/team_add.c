@@ -1,6 +1,7 @@
 /* A team's mailbox is an ordinary account whose password nobody knows. Each step can be repeated, and so can the
  * command. */
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/access/scope.h"
 #include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/accounts/batch.h"
 #include "deploy/admin/verbs/accounts/mailboxes.h"
@@ -15,6 +16,7 @@
 #include "deploy/admin/verbs/users/team.h"
 #include "frontend/auth/auth.h"
 #include "frontend/backend/dot_levels.h"
+#include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/message/mail_address.h"
 #include "storage/mailbox/name.h"
@@ -52,6 +54,19 @@ static const struct verb_cell team_add_fields[] = {
     {NULL},
 };
 
+/* The request may have hundreds of members, so each failure names the member. */
+static enum err member_find(struct verb *v, const char *team, const char *given, const char **out)
+{
+    bool seen = true;
+    if (mail_address_has_at(slice_str(given))) {
+        TRY(verb_in_view(v, given, &seen));
+    }
+    if (!seen) {
+        return verb_fail_on(v, ERR_PERM, "member", given, "this address or domain is not one of yours");
+    }
+    return verb_share_grantee(v, "member", team, given, out);
+}
+
 /* Before anything is made. It leaves the members' stored addresses in the list. */
 static enum err members_find(struct verb *v, const char *team, struct verb_texts members)
 {
@@ -61,13 +76,69 @@ static enum err members_find(struct verb *v, const char *team, struct verb_texts
     TRY(verb_share_other_domain(v, team, &other));
     for (size_t i = 0; i < members.n; i++) {
         const char *name;
-        TRY(verb_share_grantee(v, "member", team, members.list[i], &name));
+        TRY(member_find(v, team, members.list[i], &name));
         if (strcmp(name, GRANTEE_ANYONE_NAME) == 0 || verb_name_same(v, name, team) ||
             (strcmp(mail_address_domain(name), domain) != 0 && strcmp(mail_address_domain(name), other) != 0)) {
             return verb_fail_on(v, ERR_INVAL, "member", name,
                                 "a team member must be another user of %s, which is the team's domain", domain);
         }
         members.list[i] = (char *)(uintptr_t)name;
+    }
+    return OK;
+}
+
+/* What the team's mailbox has once the members are added. */
+struct team_size {
+    struct verb_targets grantees;
+    size_t folders;
+    size_t other_rights; /* Number of the rights of grantees who are not in the request. */
+};
+
+static enum err team_folder_count(struct verb *v, const Pb__MailboxInfo *mailbox, void *user)
+{
+    (void)v;
+    (void)mailbox;
+    ((struct team_size *)user)->folders++;
+    return OK;
+}
+
+/* The size has the request's members already. ERR_NOTFOUND: the team is new. */
+static enum err existing_size_add(struct verb *v, const char *address, struct team_size *io)
+{
+    const Pb__ResolvedTarget *user;
+    struct account_ref team;
+    struct share_right *rights;
+    size_t n;
+    const size_t requested = io->grantees.n;
+    TRY(verb_account_find(v, address, &user));
+    TRY(verb_share_user(v, address, &team));
+    TRY(verb_mailboxes(v, team.shard, team.id, NULL, team_folder_count, io));
+    TRY(shares_get(v->backend, &team, NULL, &v->arena, &rights, &n));
+    for (size_t i = 0; i < n; i++) {
+        TRY(verb_targets_add(v, &io->grantees, rights[i].identifier));
+        io->other_rights += verb_targets_find(v, &io->grantees, rights[i].identifier) >= requested;
+    }
+    return OK;
+}
+
+/* Storage adds one member at a time, so its refusal would leave a part of the team. */
+static enum err team_size_check(struct verb *v, const char *address, struct verb_texts members, size_t named_folders)
+{
+    struct team_size size = {.folders = 0};
+    TRY(verb_targets_add_all(v, &size.grantees, &(struct verb_targets){members.list, members.n}));
+    const size_t requested = size.grantees.n;
+    TRY(store_optional(existing_size_add(v, address, &size)));
+    if (size.grantees.n > RIGHTS_GRANTEES_MAX) {
+        return verb_fail(v, ERR_LIMIT, "member",
+                         "a team can have at most %u members, and this one would have %zu; nothing was changed",
+                         RIGHTS_GRANTEES_MAX, size.grantees.n);
+    }
+    /* A member also has a right for the folders that are created later. */
+    if (size.other_rights + requested * (size_max(size.folders, named_folders) + 1) > RIGHTS_ROWS_MAX) {
+        return verb_fail(v, ERR_LIMIT, "member",
+                         "the number of a team's members times the number of its folders can be at most %u; nothing "
+                         "was changed",
+                         RIGHTS_ROWS_MAX);
     }
     return OK;
 }
@@ -186,13 +257,29 @@ static enum err member_add(struct verb *v, struct account_ref *team, const char 
     return verb_identity_grant(v, member, team->name);
 }
 
+/* A member's own limits show only now, so that failure says how far the command has come. */
+static enum err members_add(struct verb *v, struct account_ref *team, struct verb_texts members)
+{
+    size_t revoked = 0;
+    for (size_t i = 0; i < members.n; i++) {
+        const enum err e = member_add(v, team, members.list[i], &revoked);
+        if (e == ERR_LIMIT) {
+            return verb_fail_on(v, e, "member", members.list[i],
+                                "this user has reached a limit on shared folders or sender addresses, so only the "
+                                "members before it in the request were added to the team");
+        }
+        TRY(e);
+    }
+    verb_identity_await(revoked);
+    return OK;
+}
+
 static enum err team_add_run(struct verb *v)
 {
     const struct verb_texts members = verb_texts(v, "member");
     const struct verb_texts folders = verb_texts(v, "folder");
     struct account_ref team;
     bool created = false;
-    size_t revoked = 0;
     char *address;
     for (size_t i = 0; i < folders.n; i++) {
         if (dot_level_is_in(folders.list[i])) {
@@ -204,16 +291,14 @@ static enum err team_add_run(struct verb *v)
     TRY(verb_require(v, FEATURE_SHARES));
     TRY(verb_name(v, verb_text(v, "address"), &address));
     TRY(members_find(v, address, members));
+    TRY(team_size_check(v, address, members, folders.n));
     TRY(account_ensure(v, address, members, &created));
     TRY(verb_share_user(v, address, &team));
     TRY(verb_team_mark(v, team.name, created));
     for (size_t i = 0; i < folders.n; i++) {
         TRY(verb_mailbox_ensure(v, &team, folders.list[i]));
     }
-    for (size_t i = 0; i < members.n; i++) {
-        TRY(member_add(v, &team, members.list[i], &revoked));
-    }
-    verb_identity_await(revoked);
+    TRY(members_add(v, &team, members));
     if ((verb_rights(v, VERB_RIGHTS_WRITE) & RIGHT_READ) == 0 && verb_mailbox_is_unread(v, team.name, "")) {
         verb_unread_warn(v, team.name);
     }
