@@ -99,6 +99,16 @@ class Audit(Tenants):
         self.assertIn("name=(hidden)", [line["after"] for line in self.lines(self.a, "mover@a.test", 3)])
         self.assertNotIn("b.test", json.dumps(self.a.items("/audit?subject=mover@a.test")))
         self.assertNotIn("a.test", json.dumps(self.b.items("/audit")))
+        self.assertEqual([bool(client.items("/audit?domain=a.test&search=moved@b")) for client in (self.a, self.provider)], [False, True])
+
+    def test_a_search_finds_parts_of_each_field_across_pages(self):
+        for n in range(3):
+            self.b.put(f"/aliases/sought{n}@b.test", {"targets": [f"needle{n % 2}@far.test"]})
+        self.lines(self.b, "sought2@b.test")
+        for query, found in ("SOUGHT&limit=1", [2, 1, 0]), ("needle0&limit=1", [2, 0]), ("needle2", []):
+            self.assertEqual([line["subject"] for line in self.b.items("/audit?search=" + query)], [f"sought{n}@b.test" for n in found])
+        self.assertEqual({line["who"] for line in self.b.items("/audit?search=provider")}, {"provider"})
+        self.assertEqual(self.a.items("/audit?search=sought"), [])
 
     def test_a_later_owner_of_a_name_sees_nothing_earlier(self):
         self.order("c", "c.test")

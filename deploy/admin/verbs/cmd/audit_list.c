@@ -17,6 +17,7 @@
 #define PAGE_CALLS_MAX 20 /* a page of a search ends after these, also if it is short */
 #define STATE_BYTES_MAX (16 * 1024)
 #define HIDDEN "(hidden)"
+#define PROVIDER_LOGIN "provider"
 
 static const struct verb_param audit_list_params[] = {
     {"subject", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "List only changes to this user, alias or other object."},
@@ -26,6 +27,8 @@ static const struct verb_param audit_list_params[] = {
     {"by_link", PARAM_FLAG, PARAM_OPTION,
      "List only changes that were made by using an invitation link, a password reset link, or a link that confirms a "
      "recovery address."},
+    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
+     "List only changes whose author, command, subject or state contains this text.", .label = "TEXT"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
@@ -147,7 +150,7 @@ static enum err line_hide(struct verb *v, Pb__AuditLine *line)
     if (line->audit->by_customer) {
         TRY(customer_login_hide(v, change->scope, line->audit));
     } else {
-        line->audit->login = (char *)(uintptr_t) "provider";
+        line->audit->login = (char *)(uintptr_t)PROVIDER_LOGIN;
         line->audit->client = none;
     }
     if (states_are_own(line->audit->verb)) {
@@ -159,19 +162,9 @@ static enum err line_hide(struct verb *v, Pb__AuditLine *line)
 
 /* --- pages --- */
 
-static enum err line_give(struct verb *v, Pb__AuditLine *line)
+static void line_give(struct verb *v, const Pb__AuditLine *line)
 {
     char request[2 * sizeof(struct u128) + 1] = "";
-    if (line->audit == NULL || line->change == NULL || line->change->scope == NULL ||
-        line->request.len != sizeof(struct u128)) {
-        return ERR_HERE(ERR_CORRUPT);
-    }
-    if (verb_is_scoped(v) && !line->audit->by_customer && strcmp(line->change->after, VERB_JOURNAL_MARK_WORDS) == 0) {
-        return OK; /* The line's subject is the target of a provider's journal. */
-    }
-    if (verb_is_scoped(v)) {
-        TRY(line_hide(v, line));
-    }
     const Pb__AuditChange *change = line->change;
     hex_encode(pb_slice(line->request), request);
     VERB_ROW(v, {"time", .number = line->ms}, {"who", .text = line->audit->login}, {"verb", .text = line->audit->verb},
@@ -179,7 +172,6 @@ static enum err line_give(struct verb *v, Pb__AuditLine *line)
              {"domain", .text = change->scope->domain}, {"tenant", .text = change->scope->tenant_name},
              {"client", .text = line->audit->client}, {"host", .text = line->audit->host}, {"peer", .text = line->peer},
              {"request", .text = request});
-    return OK;
 }
 
 /* The request, and the texts that it points to, which outlast the arena. */
@@ -248,34 +240,78 @@ static enum err reading_begin(struct verb *v, struct audit_reading *r)
 /* These are the verbs of api_recovery.c that use a link up. */
 static bool line_is_by_link(const Pb__AuditLine *line)
 {
-    return line->audit != NULL &&
-           (strcmp(line->audit->verb, "recovery password") == 0 || strcmp(line->audit->verb, "recovery confirm") == 0);
+    return strcmp(line->audit->verb, "recovery password") == 0 || strcmp(line->audit->verb, "recovery confirm") == 0;
 }
 
-static bool line_is_listed(struct verb *v, const Pb__AuditLine *line)
+static bool line_has_text(const Pb__AuditLine *line, const char *text)
 {
-    return !verb_given(v, "by_link") || line_is_by_link(line);
+    const Pb__AuditChange *change = line->change;
+    const char *const parts[] = {line->audit->login, line->audit->verb, change->subject, change->before, change->after};
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+        if (strcasestr(parts[i], text) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Also hides what a customer does not see. The search is repeated after that, so that it reveals no hidden name. Hiding
+ * asks the directory, so lines that cannot match are spared it. */
+static enum err line_select(struct verb *v, Pb__AuditLine *line, bool *out_listed)
+{
+    const char *search = verb_text_or(v, "search", "");
+    if (line->audit == NULL || line->change == NULL || line->change->scope == NULL ||
+        line->request.len != sizeof(struct u128)) {
+        return ERR_HERE(ERR_CORRUPT);
+    }
+    /* The subject of such a line is the target of a provider's journal. */
+    const bool is_secret =
+        verb_is_scoped(v) && !line->audit->by_customer && strcmp(line->change->after, VERB_JOURNAL_MARK_WORDS) == 0;
+    const bool may_match = line_has_text(line, search) || strcasestr(PROVIDER_LOGIN, search) != NULL;
+    if (is_secret || !may_match || (verb_given(v, "by_link") && !line_is_by_link(line))) {
+        *out_listed = false;
+        return OK;
+    }
+    if (verb_is_scoped(v)) {
+        TRY(line_hide(v, line));
+    }
+    *out_listed = line_has_text(line, search);
+    return OK;
+}
+
+/* Replaces the lines that are not to be listed by NULL. */
+static enum err page_filter(struct verb *v, const Pb__ReadAuditResult *page)
+{
+    for (size_t i = 0; i < page->n_lines; i++) {
+        bool listed;
+        TRY(line_select(v, page->lines[i], &listed));
+        if (!listed) {
+            page->lines[i] = NULL;
+        }
+    }
+    return OK;
 }
 
 /* Returns how many of the page's lines it takes to list `wanted` of them, or all if the page has too few. */
-static size_t lines_needed(struct verb *v, const Pb__ReadAuditResult *page, size_t wanted)
+static size_t lines_needed(const Pb__ReadAuditResult *page, size_t wanted)
 {
     size_t n = 0;
     for (; n < page->n_lines && wanted > 0; n++) {
-        if (line_is_listed(v, page->lines[n])) {
+        if (page->lines[n] != NULL) {
             wanted--;
         }
     }
     return n;
 }
 
-/* Reads a page with at most `wanted` lines to list. Storage cannot filter by link, so that search reads full pages.
- * A page that goes too far is read again with a lower limit, because storage returns a cursor only for its end. */
+/* Reads a page with at most `wanted` lines to list. Storage cannot filter by link or text, so those searches read full
+ * pages. A page that goes too far is read again with a lower limit, because storage returns a cursor only for its end.
+ */
 static enum err reading_fetch(struct verb *v, struct audit_reading *r, size_t wanted, const Pb__ReadAuditResult **out)
 {
     const Pb__ReadAuditResult *page;
     size_t limit = VERB_PAGE_ROWS_MAX;
-    if (!verb_given(v, "by_link")) {
+    if (!verb_given(v, "by_link") && !verb_given(v, "search")) {
         limit = u64_min(wanted, limit);
     }
     do {
@@ -286,7 +322,8 @@ static enum err reading_fetch(struct verb *v, struct audit_reading *r, size_t wa
         if (page->next.len > sizeof(r->cursor) || page->n_lines > limit) {
             return ERR_HERE(ERR_CORRUPT);
         }
-        limit = lines_needed(v, page, wanted);
+        TRY(page_filter(v, page));
+        limit = lines_needed(page, wanted);
     } while (limit < page->n_lines);
     *out = page;
     return OK;
@@ -297,8 +334,8 @@ static enum err reading_step(struct verb *v, struct audit_reading *r, size_t *io
     const Pb__ReadAuditResult *page;
     TRY(reading_fetch(v, r, *io_left, &page));
     for (size_t i = 0; i < page->n_lines; i++) {
-        if (line_is_listed(v, page->lines[i])) {
-            TRY(line_give(v, page->lines[i]));
+        if (page->lines[i] != NULL) {
+            line_give(v, page->lines[i]);
             --*io_left;
         }
     }
