@@ -104,6 +104,17 @@ class Usual(RulesCase):
                 self.assertEqual(got, ["Archive", "Archive", "INBOX"], (member, written))
                 self.assertEqual(self.rules()["rules"][0][member], form.format(written))
 
+    def test_a_display_name_matches_with_and_without_quotes(self):
+        senders = 'Bank Team <info@bank.test>', '"Bank Team" <info@bank.test>', 'Shop <info@bank.test>'
+        for text in senders[:2]:
+            self.assertEqual(self.rule("r", **{"from": text}, folder="Archive")["rules"][0]["from"], text)
+            self.assertEqual([self.arrives_in("From", sender) for sender in senders], ["Archive", "Archive", "INBOX"], text)
+
+    def test_a_star_before_a_domain_stands_for_all_its_addresses(self):
+        for member, field in ("from", "From"), ("from_is", "From"), ("to", "To"), ("to_is", "Cc"):
+            self.rule("r", **{member: "*@other.test"}, folder="Archive")
+            self.assertEqual([self.arrives_in(field, a) for a in ("x@other.test", "x@another.test")], ["Archive", "INBOX"], member)
+
     def test_no_other_spelling_widens_a_rule(self):
         for text, sender in ("xn--mller-kva", "Müller <a@far.test>"), ("\u00ad", "a@far.test"):
             self.rule("r", **{"from": text}, folder="Archive")
@@ -255,6 +266,14 @@ class Rare(RulesCase):
         self.rule("more", 409, **ARCHIVE)
         self.write()
         self.assertEqual(self.folders(), {"Archive": 1})
+
+
+class BelowLevel12(RulesCase):
+    settings = {"cluster.level_max": "11"}
+
+    def test_format_3_is_not_written(self):
+        self.assertEqual(len(self.rule("r", **{"from": "Bank <info@müller.test>"}, folder="Archive")["rules"]), 1)
+        self.assertIn("format 2.", self.text(OWN))
 
 
 class BelowLevel11(RulesCase):

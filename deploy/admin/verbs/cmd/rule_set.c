@@ -55,7 +55,11 @@ static const char *part_given(const struct verb *v, enum rule_part part)
     if (rule_part_is_bool(part)) {
         return verb_number(v, name) != 0 ? RULE_YES : NULL;
     }
-    return verb_text(v, name);
+    const char *text = verb_text(v, name);
+    if (part >= RULE_FROM && part <= RULE_TO_IS && strncmp(text, "*@", 2) == 0) {
+        return text + 1; /* People write a domain so, and the lists of senders accept it. */
+    }
+    return text;
 }
 
 static enum err parts_take(struct verb *v, struct rule *io)
@@ -164,7 +168,7 @@ static enum err rule_set_edit(struct verb_sieve *s, struct verb_rules *io)
         TRY(rule_append(v, io));
     }
     TRY(parts_take(v, &rules->list[at]));
-    if (rules->format_1_only && (verb_given(v, "from_is") || verb_given(v, "to_is"))) {
+    if (rules->format_max == 1 && (verb_given(v, "from_is") || verb_given(v, "to_is"))) {
         return ERR_UNSUPPORTED; /* before a folder is created for the rule */
     }
     if (verb_given(v, "forward")) {

@@ -96,6 +96,29 @@ enum err rule_keys_of_text(struct arena *a, struct slice text, struct rule_keys 
     return OK;
 }
 
+enum err rule_keys_add_name_spelling(struct arena *a, struct rule_keys *io)
+{
+    const size_t n = io->n;
+    const size_t bracket = slice_find(io->list[0], '<');
+    struct slice name = slice_trim(slice_sub(io->list[0], 0, bracket));
+    const char *quote = "\"";
+    if (name.n > 2 && name.p[0] == '"' && name.p[name.n - 1] == '"') {
+        name = slice_sub(name, 1, name.n - 1);
+        quote = "";
+    }
+    if (bracket == io->list[0].n || name.n == 0 || slice_find(name, '"') < name.n) {
+        return OK;
+    }
+    for (size_t i = 0; i < n; i++) {
+        const struct slice rest = slice_sub(io->list[i], slice_find(io->list[i], '<'), io->list[i].n);
+        const char *key = arena_printf(a, "%s%.*s%s %.*s", quote, (int)name.n, (const char *)name.p, quote, (int)rest.n,
+                                       (const char *)rest.p);
+        TRY_ALLOC(key);
+        io->list[io->n++] = slice_str(key);
+    }
+    return OK;
+}
+
 enum err rule_keys_of_address(struct arena *a, const char *address, struct rule_keys *out)
 {
     SCOPED_BUF(local, KEY_BYTES_MAX);

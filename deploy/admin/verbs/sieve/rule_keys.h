@@ -6,7 +6,7 @@
 
 #include "proto/base/arena.h"
 
-#define RULE_KEYS_MAX 3
+#define RULE_KEYS_MAX 6
 
 /* The first key is the text as the user wrote it. */
 struct rule_keys {
@@ -17,6 +17,9 @@ struct rule_keys {
 /* For a text that a field contains, and that may be an address, a domain or a part of one. The keys are stored in the
  * arena or in the text. ERR_NOMEM. */
 MUST_CHECK enum err rule_keys_of_text(struct arena *a, struct slice text, struct rule_keys *out);
+/* For the keys of rule_keys_of_text. If they have the form `Name <address`, this adds each with the name in quotes, or
+ * without the quotes that it has, since senders write both (RFC 5322, section 3.4). ERR_NOMEM. */
+MUST_CHECK enum err rule_keys_add_name_spelling(struct arena *a, struct rule_keys *io);
 /* For a valid address, which is compared in the spelling that Sieve's `address` test gives it, or for "@domain", whose
  * keys have no "@". ERR_NOMEM. */
 MUST_CHECK enum err rule_keys_of_address(struct arena *a, const char *address, struct rule_keys *out);

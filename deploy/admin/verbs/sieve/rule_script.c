@@ -8,8 +8,9 @@
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
 
-#define FIRST_LINE(format)                                                                                             \
-    "# Simple rules, format " #format ". Once this script is edited, the console only shows it.\r\n"
+#define FIRST_LINE_START "# Simple rules, format "
+#define FIRST_LINE FIRST_LINE_START "%u. Once this script is edited, the console only shows it.\r\n"
+#define FORMAT_NEWEST 3u
 
 /* Without "variables" and "encoded-character", only quotes and backslashes mean something in a string. */
 static const char script_head[] =
@@ -105,17 +106,35 @@ static enum err string_write(struct buf *out, const char *before, const char *te
     return buf_append_str(out, after);
 }
 
-static enum err condition_keys(enum rule_part part, const char *text, bool format_1_only, struct arena *arena,
-                               struct rule_keys *out)
+static unsigned format_limit(const struct rules *rules)
 {
+    if (rules->format_max == 0) {
+        return FORMAT_NEWEST;
+    }
+    return rules->format_max;
+}
+
+/* Raises *io_format to the format that the keys need. */
+static enum err condition_keys(enum rule_part part, const char *text, unsigned format_max, struct arena *arena,
+                               unsigned *io_format, struct rule_keys *out)
+{
+    struct rule_keys keys = {.list = {slice_str(text)}, .n = 1};
     if (part_is_exact(part)) {
-        return rule_keys_of_address(arena, text, out);
+        TRY(rule_keys_of_address(arena, text, &keys));
+    } else if (format_max >= 2 && part != RULE_SUBJECT) {
+        TRY(rule_keys_of_text(arena, slice_str(text), &keys));
     }
-    if (format_1_only || part == RULE_SUBJECT) {
-        *out = (struct rule_keys){.list = {slice_str(text)}, .n = 1};
-        return OK;
+    const size_t in_format_2 = keys.n;
+    if (format_max >= 3 && (part == RULE_FROM || part == RULE_TO)) {
+        TRY(rule_keys_add_name_spelling(arena, &keys));
     }
-    return rule_keys_of_text(arena, slice_str(text), out);
+    if (keys.n > in_format_2) {
+        *io_format = 3;
+    } else if (keys.n > 1 && *io_format < 2) {
+        *io_format = 2;
+    }
+    *out = keys;
+    return OK;
 }
 
 static enum err keys_write(const struct rule_keys *keys, struct buf *out)
@@ -158,18 +177,17 @@ static enum err condition_write(enum rule_part part, const char *text, const str
     return string_write(out, ",\r\n                 environment :is ", item, " \"yes\")");
 }
 
-/* Sets *io_format_2 if the rule needs that format. */
-static enum err conditions_write(const struct rule *rule, bool format_1_only, struct buf *out, bool *io_format_2)
+/* Raises *io_format to the format that the rule needs. */
+static enum err conditions_write(const struct rule *rule, unsigned format_max, struct buf *out, unsigned *io_format)
 {
     SCOPED_ARENA(arena, SCRIPT_TEXT_BYTES_MAX);
     const char *before = rule->parts[RULE_ANY] != NULL ? "if anyof (" : "if allof (";
     for (enum rule_part part = RULE_FROM; part <= RULE_LIST; part++) {
         if (rule->parts[part] != NULL) {
             struct rule_keys keys;
-            TRY(condition_keys(part, rule->parts[part], format_1_only, &arena, &keys));
+            TRY(condition_keys(part, rule->parts[part], format_max, &arena, io_format, &keys));
             TRY(buf_append_str(out, before));
             TRY(condition_write(part, rule->parts[part], &keys, &arena, out));
-            *io_format_2 = *io_format_2 || keys.n > 1;
             before = ",\r\n          ";
         }
     }
@@ -222,19 +240,21 @@ static enum err comments_write(const struct rule *rule, struct buf *out)
 enum err rule_script_write(const struct rules *rules, struct folder_namespace ns, struct buf *out)
 {
     SCOPED_BUF(body, out->limit_bytes);
-    bool format_2 = false;
+    unsigned format = 1;
     for (const struct rule *rule = rules->list; rule < rules->list + rules->n; rule++) {
-        format_2 = format_2 || rule->parts[RULE_FROM_IS] != NULL || rule->parts[RULE_TO_IS] != NULL;
-        if (format_2 && rules->format_1_only) {
+        if (format < 2 && (rule->parts[RULE_FROM_IS] != NULL || rule->parts[RULE_TO_IS] != NULL)) {
+            format = 2;
+        }
+        if (format > format_limit(rules)) {
             return ERR_UNSUPPORTED;
         }
         TRY(comments_write(rule, &body));
         if (rule->parts[RULE_ENABLED] != NULL) {
-            TRY(conditions_write(rule, rules->format_1_only, &body, &format_2));
+            TRY(conditions_write(rule, format_limit(rules), &body, &format));
             TRY(actions_write(rule, ns, &body));
         }
     }
-    TRY(buf_append_str(out, format_2 ? FIRST_LINE(2) : FIRST_LINE(1)));
+    TRY(buf_printf(out, FIRST_LINE, format));
     TRY(buf_append_str(out, script_head));
     return buf_append_slice(out, buf_slice(&body));
 }
@@ -282,9 +302,20 @@ static enum err text_compare(const struct rules *rules, struct slice text)
     return ERR_INVAL;
 }
 
+static unsigned format_of_text(struct slice text)
+{
+    if (slice_istarts_with(text, FIRST_LINE_START "1.")) {
+        return 1;
+    }
+    if (slice_istarts_with(text, FIRST_LINE_START "2.")) {
+        return 2;
+    }
+    return FORMAT_NEWEST;
+}
+
 enum err rule_script_read(struct slice text, struct arena *arena, struct rules *out)
 {
-    struct rules rules = {.format_1_only = slice_istarts_with(text, FIRST_LINE(1))};
+    struct rules rules = {.format_max = format_of_text(text)};
     enum rule_part part;
     for (struct slice rest = text; rest.n > 0;) {
         const size_t end = slice_find(rest, '\n');

@@ -4,8 +4,9 @@
  * exactly that text again. So an edited script is never taken for rules, and rules never do more than they show.
  * Stored scripts depend on each byte that is written here: other code for the same rule needs another first line.
  *
- * Format 2 adds exact addresses, and the second spelling of internationalised domains. It is written only for rules
- * that need it, so that a release which knows only format 1 still recognises all other scripts. */
+ * Format 2 adds exact addresses, and the second spelling of internationalised domains. Format 3 adds the second
+ * spelling of a display name. Each script has the lowest format that its rules need, so that an earlier release still
+ * recognises as many scripts as possible. */
 #pragma once
 
 #include "proto/mail/namespace.h"
@@ -47,7 +48,7 @@ struct rule {
 struct rules {
     struct rule list[RULES_MAX];
     size_t n;
-    bool format_1_only; /* The script must have format 1, in which domains match only as they are written. */
+    unsigned format_max; /* The highest format that the script may have. 0 means any. */
 };
 
 /* Why the rule cannot be written, and the part at fault; NULL if it can. */

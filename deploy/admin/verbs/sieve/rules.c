@@ -213,15 +213,20 @@ static enum err script_make(struct verb_sieve *s, const struct rules *rules, str
     return e;
 }
 
-/* A program of the previous release would take a script of format 2 for one that was edited. */
+/* A program of an earlier release would take a script of a later format for one that was edited. */
 static enum err script_format_choose(struct verb *v, struct rules *io)
 {
-    const enum err e = verb_require(v, FEATURE_EXACT_RULES);
-    io->format_1_only = e == ERR_UNSUPPORTED;
-    if (io->format_1_only) {
-        return OK;
+    static const enum feature features[] = {FEATURE_EXACT_RULES, FEATURE_QUOTED_RULES};
+    io->format_max = 1;
+    for (size_t i = 0; i < sizeof(features) / sizeof(features[0]); i++) {
+        const enum err e = verb_require(v, features[i]);
+        if (e == ERR_UNSUPPORTED) {
+            return OK;
+        }
+        TRY(e);
+        io->format_max++;
     }
-    return e;
+    return OK;
 }
 
 /* out_done stays false if another writer has come between. */
