@@ -349,6 +349,7 @@ class Outage(api.ApiCase, ClockCase):
         self.server.ctl("user", "secure", self.ann, stdin="another long password\n")
         self.server.ctl("user", "remove", self.bob)
         self.assertIn("--journal", self.server.ctl("queue", "drop", "--all").stderr)
+        self.assertTrue(self.provider.post("/queue/hold", {"all": True})["journal_spared"])
         self.assertEqual(self.ask("journal", "show", self.domain)["waiting"], 3)
         health.lacks(self.server, "journal_late")
         self.move_clock(3700)

@@ -38,6 +38,10 @@ const struct verb_cell verb_queue_change_fields[] = {
      "delivery attempt fails."},
     {"busy", CELL_NUMBER,
      "Number of queue entries that were not changed, because they are being sent or are being moved to another shard."},
+    {"journal_spared", CELL_BOOL,
+     "Present and true if the selection has journal copies that were not changed. A request with `journal` changes "
+     "them.",
+     .only = FORM_DATA},
     {NULL},
 };
 
@@ -269,6 +273,9 @@ static void change_give(struct verb *v, const struct queue_change *ch)
 {
     VERB_FIELDS(v, {"recipients", .number = ch->recipients}, {"accounts", .number = ch->accounts},
                 {"pending", .number = ch->pending}, {"busy", .number = ch->busy});
+    if (ch->met_journal) {
+        VERB_FIELDS(v, {"journal_spared", .flag = true});
+    }
     verb_end(v);
     if (ch->recipients > 0 || ch->accounts == 0) {
         verb_say(v, "recipients %s: %" PRIu64, actions[ch->how].done, ch->recipients);
@@ -330,7 +337,9 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
                      "the hold. The account's outgoing mail will not be sent until you run `pillarbox ctl queue "
                      "release --from USER` (`pillarbox ctl queue status` lists the held accounts)");
     }
-    if (ch->met_journal) {
+    if (ch->met_journal && verb_form(v) == FORM_DATA) {
+        verb_warn(v, "journal copies were not changed, because only the provider's explicit request changes them");
+    } else if (ch->met_journal) {
         verb_warn(v, "journal copies were not changed; to change them, repeat the command with --journal");
     }
     if (ch->met_quarantined) {
