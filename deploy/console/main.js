@@ -8,6 +8,7 @@ import { said } from './lib/server_texts.js';
 import { forgetLists } from './lib/list_state.js';
 import { loadMe, me } from './lib/session.js';
 import { t } from './lib/texts.js';
+import { hasUnsaved, mayLeave } from './lib/unsaved.js';
 import { showOutage } from './outage.js';
 import { lostLink, showForgotten, showLink } from './recovery.js';
 import { showShell, titleOf } from './shell.js';
@@ -18,6 +19,8 @@ const root = /** @type {HTMLElement} */ (document.getElementById('app'));
 let showScreen = null;
 /** @type {{who: string, resume: () => void} | null} the screen with a form that was open when the session ended */
 let interrupted = null;
+/** Whether the user is being asked about leaving unsaved changes. */
+let asking = false;
 /** All tabs have one cookie, so each tells the others when it signs in or out. */
 const otherTabs = new BroadcastChannel('session');
 
@@ -36,16 +39,18 @@ function leave(why, address) {
   showSignIn(root, () => untilAnswered(signedIn), why, address);
 }
 
-/** Takes the screen and its dialog out of the page with what was typed, and returns the function that puts them back. */
+/** Takes the screen and its dialog out of the page with what was typed, except passwords, and returns the function that puts them back. */
 function putAside() {
   const [show, address, focused, frame, dialogs] = [showScreen, location.href, document.activeElement, [...root.children], document.querySelectorAll('dialog')];
+  const open = [...dialogs].filter((dialog) => dialog.open);
+  for (const input of document.querySelectorAll('input')) if (input.type === 'password') input.value = '';
   for (const dialog of dialogs) dialog.remove();
   return () => {
     showScreen = show;
     history.replaceState(null, '', address);
     setTitle(titleOf(frame[0]));
     fill(root, frame);
-    for (const dialog of dialogs) {
+    for (const dialog of open) {
       dialog.removeAttribute('open');
       document.body.appendChild(dialog).showModal();
     }
@@ -54,7 +59,7 @@ function putAside() {
 }
 
 function keepForm() {
-  if (showScreen && document.querySelector('form')) interrupted = { who: who(), resume: putAside() };
+  if (showScreen && document.querySelector('#app form, dialog[open] form')) interrupted = { who: who(), resume: putAside() };
 }
 
 /** @param {string} why */
@@ -149,11 +154,26 @@ async function follow() {
   else await start();
 }
 
+/** While the question is open, further changes of the address wait for its answer. @param {HashChangeEvent} event */
+async function addressChanged({ oldURL }) {
+  if (asking) return undefined;
+  if (hasUnsaved()) {
+    asking = true;
+    closeDialogs();
+    const leaves = await mayLeave();
+    asking = false;
+    // After the button Back, replacing the entry would drop the previous screen from the history.
+    if (!leaves) return history.pushState(null, '', oldURL);
+  }
+  return follow();
+}
+
 events.addEventListener('signed-out', (event) => sessionEnded(/** @type {CustomEvent} */ (event).detail));
 otherTabs.addEventListener('message', () => untilAnswered(followOtherTab));
 events.addEventListener('job', (event) => showJob(/** @type {CustomEvent} */ (event).detail));
 // A dialog that made the request closes first.
 events.addEventListener('warning', (event) => setTimeout(() => toast(said(/** @type {CustomEvent} */ (event).detail), 'warn')));
 await startBrand();
-addEventListener('hashchange', follow);
+addEventListener('hashchange', addressChanged);
+addEventListener('beforeunload', (event) => { if (hasUnsaved()) event.preventDefault(); });
 follow();

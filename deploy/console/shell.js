@@ -9,6 +9,7 @@ import { failure, loading, refill } from './lib/live.js';
 import { may, me, whyLocked } from './lib/session.js';
 import { language, t } from './lib/texts.js';
 import { card, empty, notice, page } from './lib/ui.js';
+import { mayLeave } from './lib/unsaved.js';
 import { visibleGroups } from './screens.js';
 import { suspendedHint } from './screens/suspended.js';
 import { tenantHoldNotice } from './screens/tenant_hold.js';
@@ -66,7 +67,7 @@ function sidebar(signedOut) {
     h('div', { class: 'whoami' },
       h('p', {}, text(me.mailbox ?? me.scope ?? t('shell.by_link'))),
       h('p', { class: 'muted' }, ROLE_NAMES[me.role]),
-      button(t('common.sign_out'), () => api.post('/logout').then(signedOut), { icon: 'signOut', kind: 'quiet', reads: true }),
+      button(t('common.sign_out'), async () => await mayLeave() && api.post('/logout').then(signedOut), { icon: 'signOut', kind: 'quiet', reads: true }),
       h('p', { class: 'version muted', title: t('shell.version') }, me.version),
       translationNote()));
   /** @param {boolean} is */

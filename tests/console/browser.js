@@ -36,7 +36,7 @@ export class Tab {
     Object.assign(this, { page, url, faults: [], allowed: [] });
     if (LANGUAGE !== 'en') translateLocators(page);
     page.on('pageerror', (error) => this.faults.push(`exception: ${error.stack}`));
-    page.on('dialog', (dialog) => this.faults.push(`a script ran: ${dialog.message()}`) && dialog.dismiss());
+    page.on('dialog', (dialog) => (dialog.type() === 'beforeunload' ? dialog.accept() : this.faults.push(`a script ran: ${dialog.message()}`) && dialog.dismiss()));
     // Violations of the CSP are errors in the console. So are failed requests, which are checked below.
     page.on('console', (m) => m.type() === 'error' && !m.text().startsWith('Failed to load resource') && this.faults.push(`console: ${m.text()}`));
     page.on('request', (r) => r.url().startsWith(`${this.url}/`) || this.faults.push(`foreign request: ${r.url()}`));

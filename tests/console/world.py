@@ -153,6 +153,15 @@ class World:
             raise
         return client
 
+    def stay_logged_in(self, user: str, password: str) -> None:
+        self.stack.callback(self.imap(user, password).sock.close)
+
+    def wait_audited(self, text: str) -> None:
+        eventually(lambda: self.get(f"/audit?search={text}")["items"], f"an audit line with {text}")
+
+    def wait_queued(self, domain: str, state: str) -> None:
+        eventually(lambda: self.get(f"/queue?domain={domain}&state={state}")["items"], f"{state} mail for {domain}")
+
     def wait_invitation(self, user: str, state: str) -> None:
         eventually(lambda: self.get(f"/users/{user}/recovery")["invitation"] == state, f"the invitation of {user} to be {state}")
 

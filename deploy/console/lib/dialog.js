@@ -48,7 +48,7 @@ export function formDialog({ title, submit, save, done, reveal, message, danger 
     async save(values) {
       // A request that is under way cannot be cancelled. If the dialog is closed meanwhile, a toast has the error.
       cancel.textContent = t('common.close');
-      const result = await save(values).catch((error) => {
+      const result = await Promise.resolve(values).then(save).catch((error) => {
         cancel.textContent = t('common.cancel');
         if (!element.open) toast(errorText(error), 'bad');
         throw error;

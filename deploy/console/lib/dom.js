@@ -1,4 +1,5 @@
 // Makes elements. A string always becomes a text node, so no text is ever parsed as markup.
+import { inUnicode } from './idn.js';
 
 /** @typedef {Node | string | number | null | undefined | false} Leaf */
 /** @typedef {Leaf | Leaf[] | (Leaf | Leaf[])[]} Child */
@@ -46,8 +47,16 @@ export function fill(element, ...children) {
   element.replaceChildren(...nodes(children));
 }
 
-/** Text that somebody else wrote. Its direction cannot turn the words around it. @param {string} value */
+/** Text that somebody else wrote, with internationalised domains as people write them. @param {string} value */
 export function text(value) {
+  const shown = inUnicode(value);
+  const element = verbatim(shown);
+  if (shown !== value) element.title = value;
+  return element;
+}
+
+/** Such text in its own spelling, for DNS records and scripts. Its direction cannot turn the words around it. @param {string} value */
+export function verbatim(value) {
   // Controls of direction could close the isolation, or make one address look like another.
   const safe = value.replace(/[\u202a-\u202e\u2066-\u2069]/g, '\ufffd');
   // A long address breaks before its @.

@@ -3,15 +3,32 @@ import { errorText, toast, whileBusy } from './actions.js';
 import { ApiError } from './api.js';
 import { fill, h, newId, text } from './dom.js';
 import { GIB, number } from './format.js';
+import { inUnicode } from './idn.js';
+import { labelOf } from './label.js';
 import { whyLocked } from './session.js';
 import { locale, rich, t } from './texts.js';
-import { notice, row } from './ui.js';
+import { badge, notice, row } from './ui.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {import('./dom.js').Attributes} Attributes */
 /** @typedef {Attributes & {hint?: string}} FieldOptions attributes of the control, and a line below it */
 
 const SIZE_GIB_MAX = 2 ** 22;
+const [LIST_ROWS_MIN, LIST_ROWS_MAX] = [3, 12];
+/** @type {WeakMap<object, Map<string, string>>} For each control of addresses, the stored spelling of those that it was filled with. */
+const storedSpellings = new WeakMap();
+
+/** Of "Name <address>" or "mailto:address", as mail programs copy them, the address. @param {string} entry */
+const unwrapped = (entry) => entry.trim().replace(/^[^<>]*<([^<>]+)>$/, '$1').replace(/^mailto:/i, '');
+
+/** Entries between line ends, commas or semicolons. @param {string} typed */
+const entriesOf = (typed) => (typed.match(/(?:"[^"\n]*"|[^\n,;])+/g) ?? []).map(unwrapped).filter(Boolean);
+
+/** @param {HTMLDivElement} element a field @param {string[]} addresses */
+function withSpellings(element, addresses) {
+  storedSpellings.set(element.querySelector('input, textarea') ?? element, new Map(addresses.map((address) => [inUnicode(address), address])));
+  return element;
+}
 
 /** @param {Child} label @param {HTMLElement} control @param {string | undefined} hint */
 function labelled(label, control, hint) {
@@ -27,8 +44,9 @@ export function field(name, label, { hint, ...attributes } = {}) {
 }
 
 /** For an address. Browsers refuse internationalised ones under the type `email`. @type {typeof field} */
-export function addressField(name, label, options) {
-  return field(name, label, { inputmode: 'email', required: true, ...options });
+export function addressField(name, label, { value, ...options } = {}) {
+  const address = String(value ?? '');
+  return withSpellings(field(name, label, { inputmode: 'email', required: true, value: inUnicode(address), ...options }), [address]);
 }
 
 /** For a size, of which `Values.bytes` gives the bytes. @param {string} name @param {string} label @param {number | null} size @param {FieldOptions} [options] */
@@ -41,6 +59,24 @@ export function sizeField(name, label, size, options) {
 /** @param {string} name @param {Child} label @param {string} value @param {FieldOptions} [options] */
 export function textArea(name, label, value, { hint, ...attributes } = {}) {
   return labelled(label, h('textarea', { name, rows: 3, dir: 'auto', ...attributes }, value), hint);
+}
+
+/**
+ * For addresses or domains, of which `Values.list` gives the entries. It grows with them, and counts them.
+ * @param {string} name @param {Child} label @param {string[]} entries @param {FieldOptions} [options]
+ */
+export function listField(name, label, entries, { hint, ...attributes } = {}) {
+  const count = h('p', { class: 'muted' });
+  const box = h('textarea', { name, dir: 'ltr', spellcheck: 'false', autocapitalize: 'none', oninput: update, ...attributes }, entries.map(inUnicode).join('\n'));
+  function update() {
+    const n = entriesOf(box.value).length;
+    box.rows = Math.min(Math.max(box.value.split('\n').length + 1, n + 1, LIST_ROWS_MIN), LIST_ROWS_MAX);
+    fill(count, n > LIST_ROWS_MIN && t('form.entries', { count: n }));
+  }
+  update();
+  const element = labelled(label, box, hint);
+  element.lastElementChild?.append(count);
+  return withSpellings(element, entries);
 }
 
 /** @param {string} name @param {Child} label @param {[value: string, label: string][]} choices @param {FieldOptions} [options] */
@@ -75,7 +111,7 @@ export function nameConfirmation(name) {
     field: field('confirmation', rich('form.confirm', { name: h('strong', {}, text(name)) }), { required: true }),
     /** @param {Values} values */
     check(values) {
-      if (values.text('confirmation') !== name) throw fieldError('confirmation', t('form.other_name'));
+      if (![name, inUnicode(name)].includes(values.text('confirmation'))) throw fieldError('confirmation', t('form.other_name'));
     },
   };
 }
@@ -88,13 +124,22 @@ export class Values {
   /** @param {HTMLFormElement} element */
   constructor(element) {
     this.data = new FormData(element);
+    this.controls = element.elements;
   }
+
+  /** Undefined unless it is a field of addresses. @param {string} name */
+  #spellings(name) { return storedSpellings.get(this.controls.namedItem(name) ?? this); }
 
   /** As it was typed, for passwords and messages. @param {string} name */
   raw(name) { return String(this.data.get(name) ?? ''); }
 
-  /** @param {string} name */
-  text(name) { return this.raw(name).trim(); }
+  /** Of an `addressField` it is the bare address. @param {string} name */
+  text(name) {
+    const spellings = this.#spellings(name);
+    if (!spellings) return this.raw(name).trim();
+    const address = unwrapped(this.raw(name));
+    return spellings.get(address) ?? address;
+  }
 
   /** @param {string} name */
   flag(name) { return this.data.has(name); }
@@ -112,16 +157,17 @@ export class Values {
     return Math.ceil(size * GIB);
   }
 
-  /** Entries between line ends, commas or semicolons. Of "Name <address>", as mail programs copy it, the address. @param {string} name */
+  /** @param {string} name */
   list(name) {
-    const entries = this.raw(name).match(/(?:"[^"\n]*"|[^\n,;])+/g) ?? [];
-    return entries.map((entry) => entry.trim().replace(/^.*<([^<>]+)>$/, '$1')).filter(Boolean);
+    const spellings = this.#spellings(name);
+    return entriesOf(this.raw(name)).map((entry) => spellings?.get(entry) ?? entry);
   }
 
-  /** A name as the server takes it: "Office iPhone 15" becomes "office-iphone-15". @param {string} name */
+  /** A name as the server takes it. @param {string} name */
   label(name) {
-    const words = this.text(name).normalize('NFKD').toLowerCase().replace(/[\p{M}'’]/gu, '').match(/[a-z0-9]+/g);
-    return words?.join('-').slice(0, 32) ?? this.text(name);
+    const label = labelOf(this.text(name));
+    if (!label) throw fieldError(name, t('form.bad_label'));
+    return label;
   }
 }
 
@@ -159,13 +205,23 @@ export function form({ submit, save, danger, reads, buttons }, ...fields) {
   const submitter = h('button', {
     class: `button primary ${danger ? 'danger' : ''}`, 'aria-disabled': locked !== '' && 'true', title: locked || null, formnovalidate: locked !== '',
   }, submit);
-  const element = h('form', { class: 'form' }, ...fields, general, row(submitter, buttons));
+  const element = h('form', { class: 'form' }, ...fields, general, row(submitter, buttons, h('span', { class: 'unsaved-note' }, badge('warn', t('form.unsaved')))));
+  const entered = () => JSON.stringify([...new FormData(element)]);
+  let saved = entered();
+  const mark = () => element.classList.toggle('unsaved', !reads && !locked && entered() !== saved);
+  async function store() {
+    const sent = entered();
+    await save(new Values(element));
+    saved = sent;
+    mark();
+  }
+  element.addEventListener('input', mark);
   element.addEventListener('submit', (event) => {
     event.preventDefault();
     if (locked) return toast(locked, 'info');
     for (const place of element.querySelectorAll('.field-error, .form-error')) fill(place);
     for (const control of element.querySelectorAll('[aria-invalid]')) control.removeAttribute('aria-invalid');
-    return whileBusy(submitter, () => save(new Values(element))).catch((error) => showError(element, general, error));
+    return whileBusy(submitter, store).catch((error) => showError(element, general, error));
   });
   return element;
 }

@@ -70,7 +70,25 @@ export function relative(time) {
 
 /** The standard folders are stored under English names, which mail programs translate too. @param {string} mailbox */
 export function folderName(mailbox) {
-  return FOLDERS.get(mailbox) ?? mailbox;
+  return mailbox.replace(/^[^/]+/, (top) => FOLDERS.get(top) ?? top);
+}
+
+/** @param {string} mailbox */
+const topOf = (mailbox) => mailbox.split('/')[0];
+
+/** The reverse of `folderName`, for a name that was typed. The user's own folder of that name comes first. @param {string} typed @param {string[]} mailboxes */
+export function storedFolderName(typed, mailboxes) {
+  const tops = mailboxes.map(topOf);
+  return typed.replace(/^[^/]+/, (top) => (tops.includes(top) ? top : tops.find((name) => FOLDERS.get(name)?.toLowerCase() === top.toLowerCase()) ?? top));
+}
+
+/** For `select`. A standard folder also shows its stored name if another folder has its translated one. @param {string[]} mailboxes @returns {[string, string][]} */
+export function folderChoices(mailboxes) {
+  const tops = new Set(mailboxes.map(topOf));
+  return mailboxes.map((mailbox) => {
+    const shown = folderName(mailbox);
+    return [mailbox, shown !== mailbox && tops.has(topOf(shown)) ? `${shown} (${mailbox})` : shown];
+  });
 }
 
 /** The inbox first, then by the names that are shown. @template {{mailbox: string}} T @param {T[]} folders */

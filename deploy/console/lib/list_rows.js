@@ -4,6 +4,7 @@ import { api } from './api.js';
 import { downloadCsv } from './csv.js';
 import { h } from './dom.js';
 import { number } from './format.js';
+import { withAsciiDomain } from './idn.js';
 import { locale, t } from './texts.js';
 
 /** @typedef {string | number | Date | null | undefined} Value */
@@ -75,7 +76,7 @@ export function listRows(route, query, columns, exported) {
   /** `here` is the column by which the browser must sort. @param {ListState} asked */
   function request({ word, sort }) {
     const column = columns[Math.abs(sort) - 1];
-    return { sent: { ...query, search: word, sort: column?.sort, descending: column?.sort && sort < 0 }, here: !column?.sort && column };
+    return { sent: { ...query, search: withAsciiDomain(word), sort: column?.sort, descending: column?.sort && sort < 0 }, here: !column?.sort && column };
   }
 
   /** Null if there are more than `most`. @param {ListState} asked @param {number} most @param {() => boolean} wanted */

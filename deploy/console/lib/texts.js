@@ -1,4 +1,5 @@
 // The texts of texts/, in the first of the browser's languages that has a file there.
+import { withUnicodeAddresses } from './idn.js';
 
 /** @typedef {import('./dom.js').Leaf} Leaf */
 
@@ -32,7 +33,8 @@ export function rich(key, values = {}) {
   if (template === undefined) throw new Error(`texts/en.json lacks ${key}`);
   /** @type {typeof values} */
   const shown = counted ? { ...values, count: count.toLocaleString(locale) } : values;
-  return template.split(/\{(\w+)\}/).map((part, i) => (i % 2 ? shown[part] : part));
+  return template.split(/\{(\w+)\}/).map((part, i) => (i % 2 ? shown[part] : part))
+    .map((part) => (typeof part === 'string' ? withUnicodeAddresses(part) : part));
 }
 
 /** A text as a string. @param {string} key @param {Record<string, string | number | null | undefined>} [values] */

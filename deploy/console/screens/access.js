@@ -200,7 +200,8 @@ function accessCards() {
 /** "User removed" for the verb `user remove`. A phrase without a key stays English. @param {AuditLine} line */
 function action({ verb, before }) {
   const applied = verb.startsWith('apply ');
-  if (verb === 'deleted messages') return t('audit.deleted_mail');
+  const own = `audit.verb.${verb.replace(/\W/g, '_')}`;
+  if (own in english) return t(own);
   const makes = ['user set', 'tenant set', 'admin set'].includes(verb);
   /** @type {Record<string, string>} */
   const words = {
@@ -209,9 +210,20 @@ function action({ verb, before }) {
     detach: 'made independent',
     admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
   };
-  const phrase = verb.replace(/^apply (.*)/, '$1 by a document').replace(/\S+/g, (word) => words[word] ?? word);
+  const phrase = verb.replace(/^apply /, '').replace(/\S+/g, (word) => words[word] ?? word);
   const key = `audit.action.${phrase.toLowerCase().replace(/\W/g, '_')}`;
-  return key in english ? t(key) : inEnglish(phrase.replace(/^./, (letter) => letter.toUpperCase()));
+  const name = key in english ? t(key) : inEnglish(phrase.replace(/^./, (letter) => letter.toUpperCase()));
+  return applied ? rich('audit.by_document', { action: name }) : name;
+}
+
+/** A change of the queue has its selection as the subject, written as the options of ctl. @param {AuditLine} line */
+function subjectOf({ verb, subject }) {
+  if (!verb.startsWith('queue ') || !/(^| )--/.test(subject)) return muted(text(subject));
+  return subject.split(/ (?=--)/).map((part) => {
+    const [, option = 'id', value] = /^(?:--(\S+) ?)?(.*)$/s.exec(part) ?? [];
+    const key = `audit.filter.${option.replaceAll('-', '_')}`;
+    return muted(key in english ? rich(key, { value: text(value) }) : text(part));
+  });
 }
 
 /** A time or a size as people read it. @param {string} pair "name=value" */
@@ -232,10 +244,11 @@ function difference({ before, after }) {
 function auditCard() {
   return card({ title: t('audit.title'), lead: t('audit.lead') }, pagedTable({
     route: '/audit',
+    search: t('audit.search'),
     none: empty('clock', t('audit.none')),
     /** @type {import('../lib/table.js').Column<AuditLine>[]} */
     columns: [
-      { title: t('audit.what'), cell: (line) => [h('strong', { title: line.verb }, action(line)), line.subject && muted(text(line.subject))] },
+      { title: t('audit.what'), cell: (line) => [h('strong', { title: line.verb }, action(line)), ...line.subject ? [subjectOf(line)].flat() : []] },
       { title: t('audit.change'), cell: difference },
       { title: t('audit.by'), cell: (line) => [h('p', { class: 'actor' }, text(line.who ?? '')), line.client && muted(line.client)] },
       { title: t('audit.when'), value: (line) => timeValue(line.time), cell: (line) => [h('time', {}, date(line.time)), muted(clock(line.time))] },

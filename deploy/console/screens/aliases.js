@@ -3,7 +3,7 @@ import { button, onThisScreen } from '../lib/actions.js';
 import { api, path, saver } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
-import { addressField, textArea } from '../lib/form.js';
+import { addressField, listField } from '../lib/form.js';
 import { icon } from '../lib/icons.js';
 import { pagedTable } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
@@ -22,8 +22,7 @@ function targetNames(targets) {
 
 /** @param {string[]} targets */
 function targetsField(targets) {
-  return textArea('targets', t('aliases.targets'), targets.join('\n'),
-    { required: true, dir: 'ltr', spellcheck: 'false', autocapitalize: 'none', hint: t('aliases.targets_hint') });
+  return listField('targets', t('aliases.targets'), targets, { required: true, hint: t('aliases.targets_hint') });
 }
 
 /** A forward is changed with its user. @param {Alias} a */

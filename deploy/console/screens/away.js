@@ -2,7 +2,7 @@
 import { toast } from '../lib/actions.js';
 import { api, path, saver } from '../lib/api.js';
 import { fill, h } from '../lib/dom.js';
-import { checkbox, field, fieldError, fieldRow, form, textArea } from '../lib/form.js';
+import { checkbox, field, fieldError, fieldRow, form, listField, textArea } from '../lib/form.js';
 import { date } from '../lib/format.js';
 import { myAddress } from '../lib/session.js';
 import { t } from '../lib/texts.js';
@@ -10,8 +10,6 @@ import { badge, card, columns, page, stack } from '../lib/ui.js';
 
 /** @typedef {{enabled: boolean, active: boolean, subject: string, text: string, from: number | null, until: number | null}} Vacation */
 /** @typedef {ReturnType<typeof saver>} Store */
-
-const LIST = { rows: 2, spellcheck: 'false', autocapitalize: 'none', dir: 'ltr' };
 
 /** The local day, as a date field has it. @param {number | null} time */
 function dayOf(time) {
@@ -78,7 +76,7 @@ function forwardCard(store, { targets, keep_copy }) {
     toast(to.length ? t('forward.on') : t('forward.off'));
   }
   return card({ title: t('common.forward'), lead: t('forward.lead') }, form({ submit: t('forward.save'), save },
-    textArea('targets', t('forward.to'), targets.join('\n'), { ...LIST, hint: t('forward.to_hint') }),
+    listField('targets', t('forward.to'), targets, { hint: t('forward.to_hint') }),
     checkbox('keep_copy', t('forward.keep_copy'), keep_copy)));
 }
 
@@ -90,8 +88,8 @@ function sendersCard(store, { blocked, allowed }) {
     toast(t('senders.saved'));
   }
   return card({ title: t('senders.title'), lead: t('senders.lead') }, form({ submit: t('senders.save'), save },
-    textArea('blocked', t('senders.blocked'), blocked.join('\n'), { ...LIST, hint: t('senders.blocked_hint') }),
-    textArea('allowed', t('senders.allowed'), allowed.join('\n'), { ...LIST, hint: t('senders.allowed_hint') })));
+    listField('blocked', t('senders.blocked'), blocked, { hint: t('senders.blocked_hint') }),
+    listField('allowed', t('senders.allowed'), allowed, { hint: t('senders.allowed_hint') })));
 }
 
 /** @param {string} address */

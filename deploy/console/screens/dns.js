@@ -1,7 +1,7 @@
 // A domain's DNS records, each with what DNS answers now.
 import { button, copyable } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
-import { h, text } from '../lib/dom.js';
+import { h, verbatim } from '../lib/dom.js';
 import { icon } from '../lib/icons.js';
 import { live } from '../lib/live.js';
 import { said } from '../lib/server_texts.js';
@@ -55,7 +55,7 @@ function recordItem(record) {
         h('span', { class: 'muted' }, t('common.value')),
         h('span', { class: 'record-value' }, copyable(value, t('dns.copy_value', { type, name }))),
       ],
-      published && published !== value && [h('span', { class: 'muted' }, t('dns.found')), h('span', { class: 'record-found' }, text(published))],
+      published && published !== value && [h('span', { class: 'muted' }, t('dns.found')), h('span', { class: 'record-found' }, verbatim(published))],
       remark && h('p', { class: `record-remark ${value === null ? 'plain' : tone}` }, said(remark))),
     badge(tone, value === null && tone === 'plain' ? t('dns.left_out') : label));
 }

@@ -6,6 +6,7 @@ import { h, text } from '../lib/dom.js';
 import { form, nameConfirmation, select, sizeField } from '../lib/form.js';
 import { date } from '../lib/format.js';
 import { icon } from '../lib/icons.js';
+import { inUnicode } from '../lib/idn.js';
 import { live } from '../lib/live.js';
 import { may, myDomain } from '../lib/session.js';
 import { table } from '../lib/table.js';
@@ -119,10 +120,9 @@ export async function domainScreen({ params: [name, part], reload }) {
     card({}, setting(t('moved.routing'), domain.follow_mx ? t('moved.follows') : t('moved.local'), routingButton(domain, reload)));
   if (may('tenant')) parts.push([`${href}/settings`, t('domain.settings'), () => [settingsCard(domain), keysCard(domain), routing(), removalCard(domain)]]);
   const [current, , content] = parts.find(([to]) => to === `${href}/${part}`) ?? parts[0];
-  const rows = domain.domain.includes('xn--') ? await api.all('/domains', { search: domain.domain }) : [];
-  const written = rows.find((d) => d.domain === domain.domain)?.other_spelling;
+  const written = inUnicode(domain.domain);
   return page({
-    title: row(text(written ? `${written} (${domain.domain})` : domain.domain), domain.suspended && badge('warn', t('common.suspended')),
+    title: row(text(written !== domain.domain ? `${written} (${domain.domain})` : domain.domain), domain.suspended && badge('warn', t('common.suspended')),
       domain.pending && badge('warn', t('common.pending')), domain.follow_mx && badge('info', t('moved.follows'))),
     back: may('tenant') ? { href: '#/domains', label: t('nav.domains') } : undefined,
     lead: domain.alias_of && rich('common.alias_of', { domain: text(domain.alias_of) }),

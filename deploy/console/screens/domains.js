@@ -2,9 +2,10 @@
 import { button, copyable, onThisScreen, toast } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
-import { h, text } from '../lib/dom.js';
+import { h, text, verbatim } from '../lib/dom.js';
 import { checkbox, field } from '../lib/form.js';
 import { number } from '../lib/format.js';
+import { inUnicode } from '../lib/idn.js';
 import { live } from '../lib/live.js';
 import { may, me } from '../lib/session.js';
 import { pagedTable } from '../lib/table.js';
@@ -74,7 +75,8 @@ export function domainList(tenant) {
   /** @type {import('../lib/table.js').Column<DomainRow>[]} */
   const columns = [
     { title: t('common.domain'), value: (d) => d.domain,
-      cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)), d.other_spelling && muted(text(d.other_spelling)),
+      cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)),
+        d.other_spelling && muted(verbatim(inUnicode(d.domain) === d.domain ? d.other_spelling : d.domain)),
         d.alias_of && muted(rich('common.alias_of', { domain: text(d.alias_of) })), d.relayed && muted(t('domains.relayed')),
         d.pending && badge('warn', t('common.pending')), d.follow_mx && badge('info', t('moved.follows'))] },
     { title: t('common.tenant'), value: (d) => d.tenant,

@@ -5,6 +5,7 @@ import { dialog, formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { checkbox, field, textArea } from '../lib/form.js';
 import { bytes } from '../lib/format.js';
+import { inUnicode } from '../lib/idn.js';
 import { rich, t } from '../lib/texts.js';
 import { facts, muted, notice, row } from '../lib/ui.js';
 import { warnings } from './warnings.js';
@@ -98,7 +99,7 @@ function leaveDialog({ user: address, forward, disabled }, kept, reply, changed)
   },
   muted(t('leave.lead')),
   ending.length > 0 && notice('info', rich('leave.forward_ends', { targets: texts(ending) })),
-  field('forward', t('leave.forward'), { inputmode: 'email', value: kept.join(', ') }),
+  field('forward', t('leave.forward'), { inputmode: 'email', value: kept.map(inUnicode).join(', ') }),
   // What a person who can still sign in has set is not carried over.
   textArea('reply', t('leave.reply'), disabled ? reply : '', { placeholder: t('leave.reply_example') }),
   field('folders_to', t('leave.folders_to'), { inputmode: 'email', hint: t('leave.folders_hint') }),

@@ -74,13 +74,18 @@ export function foldersCard(user) {
       text(folderName(m.mailbox)), meter(m.bytes, user.used_bytes, 'info'), h('span', { class: 'muted' }, bytes(m.bytes))))));
 }
 
+/** A forward that keeps a copy has the user's own address among its targets. @param {{user: string, forward: string[]}} user */
+export const forwardTargets = ({ user, forward }) => forward.filter((target) => target !== user);
+
 /** @param {User} user */
 export function addressesCard(user) {
+  const targets = forwardTargets(user);
+  const copy = muted(targets.length < user.forward.length ? t('mailbox.copy_kept') : t('mailbox.no_copy_kept'));
   return card({ title: t('mailbox.addresses') }, facts([
     [t('common.mailbox'), text(user.user)],
     [t('mailbox.receives_for'), user.aliases.length ? texts(user.aliases.map((a) => a.alias)) : muted(t('mailbox.no_aliases'))],
     user.identities.length > 0 && [t('mailbox.sends_as'), texts(user.identities)],
-    [t('mailbox.forwards_to'), user.forward.length ? texts(user.forward) : muted(user.sieve_script ? t('mailbox.only_script') : t('mailbox.nobody'))],
+    [t('mailbox.forwards_to'), targets.length ? [texts(targets), copy] : muted(user.sieve_script ? t('mailbox.only_script') : t('mailbox.nobody'))],
   ]));
 }
 

@@ -2,7 +2,7 @@
 import { button } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
-import { h, text } from '../lib/dom.js';
+import { h, text, verbatim } from '../lib/dom.js';
 import { live } from '../lib/live.js';
 import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
@@ -34,7 +34,7 @@ export function movedDomainsScreen() {
     return found.length === 0 ? empty('check', t('moved.none')) : table([
       { title: t('common.domain'), cell: (d) => h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)) },
       { title: t('common.tenant'), cell: (d) => (d.tenant ? h('a', { href: path`#/tenants/${d.tenant}` }, text(d.tenant)) : muted(t('domains.no_tenant'))) },
-      { title: t('moved.mx'), cell: (d) => h('div', {}, t(`moved.status.${d.status}`), d.mx && muted(text(d.mx))) },
+      { title: t('moved.mx'), cell: (d) => h('div', {}, t(`moved.status.${d.status}`), d.mx && muted(verbatim(d.mx))) },
       { title: t('moved.routing'), cell: (d) => (d.follow_mx ? badge('info', t('moved.follows')) : badge('warn', t('moved.local'))) },
       { title: t('common.actions'), kind: 'actions', cell: (d) => routingButton(d, switched(d)) },
     ], found);

@@ -7,6 +7,7 @@ import { addressField, field } from '../lib/form.js';
 import { duration, number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { inEnglish } from '../lib/server_texts.js';
+import { may } from '../lib/session.js';
 import { pagedTable, table } from '../lib/table.js';
 import { language, rich, t } from '../lib/texts.js';
 import { badge, card, empty, facts, figureIn, muted, notice, page, row, stats, when } from '../lib/ui.js';
@@ -14,7 +15,7 @@ import { releaseTenantButton } from './tenant_hold.js';
 
 /** @typedef {{domain: string, state: string, reason: string | null, recipients: number, oldest: number}} Destination */
 /** @typedef {Destination & {reasons: Destination[]}} Group */
-/** @typedef {{filter: Record<string, string>, what: string, reload: () => unknown}} Selection `what` is the filter in words */
+/** @typedef {{filter: Record<string, string | boolean>, what: string, reload: () => unknown}} Selection `what` is the filter in words */
 
 const REFRESH_S = 10;
 const REASONS_MAX = 3;
@@ -37,23 +38,36 @@ const stateBadge = (state) => badge(...STATES[state] ?? ['plain', state]);
 /** Inside a sentence. English has the API's word. @param {string} state */
 const stateName = (state) => (language !== 'en' && STATES[state]?.[1]) || state;
 
-/** @param {string} change @param {Selection} selection @param {string} [reason] */
+/** Returns whether journal copies were spared. @param {string} change @param {Selection} selection @param {string} [reason] */
 async function apply(change, { filter, reload }, reason) {
   try {
     const result = await api.post(`/queue/${change}`, { ...filter, ...(reason && { reason }) });
     if (result.recipients > 0) toast(t(`queue.done.${change}`, { count: result.recipients }));
     if (result.pending > 0) toast(t('queue.being_sent'), 'info');
     if (result.recipients + result.pending === 0 && !result.warnings?.length) toast(t('queue.gone'), 'info');
+    return Boolean(result.journal_spared);
   } finally {
     await reload();
   }
+}
+
+/**
+ * Asks whether a change that has spared journal copies is to apply to them too.
+ * @param {'hold' | 'drop'} change @param {Selection} s @param {boolean} spared @param {string} [reason]
+ */
+function journalQuestion(change, s, spared, reason) {
+  if (!spared || !may('provider')) return;
+  formDialog({
+    title: t(`queue.journal.${change}_question`), submit: t(`queue.journal.${change}`), danger: true,
+    save: () => apply(change, { ...s, filter: { ...s.filter, journal: true } }, reason),
+  }, h('p', {}, t(`queue.journal.${change}_effect`)));
 }
 
 const reasonField = () => field('reason', t('queue.reason'), { maxlength: 200, hint: t('queue.reason_hint') });
 
 /** @param {Selection} s */
 const dropButton = (s) => button('', () => formDialog(
-  { title: t('queue.drop_question'), submit: t('queue.drop'), danger: true, save: () => apply('drop', s) },
+  { title: t('queue.drop_question'), submit: t('queue.drop'), danger: true, save: () => apply('drop', s), done: (spared) => journalQuestion('drop', s, spared) },
   h('p', {}, rich('queue.drop_effect', { what: text(s.what) }))), { icon: 'trash', kind: 'quiet', name: t('queue.drop_named', { what: s.what }) });
 
 /** Each request leaves an audit line, so the subject is fetched only on demand. @param {string} id */
@@ -70,11 +84,13 @@ function inspectButton(id) {
 
 /** @param {string} state @param {Selection} s */
 function actions(state, s) {
-  const hold = () => formDialog(
-    { title: t('queue.hold_question'), submit: t('queue.hold'), save: (values) => apply('hold', s, values.text('reason')) },
-    h('p', {}, rich(state === 'scheduled' ? 'queue.hold_scheduled_effect' : 'queue.hold_effect', { what: text(s.what) })), reasonField());
+  const hold = () => formDialog({
+    title: t('queue.hold_question'), submit: t('queue.hold'),
+    save: async (values) => ({ reason: values.text('reason'), spared: await apply('hold', s, values.text('reason')) }),
+    done: ({ spared, reason }) => journalQuestion('hold', s, spared, reason),
+  }, h('p', {}, rich(state === 'scheduled' ? 'queue.hold_scheduled_effect' : 'queue.hold_effect', { what: text(s.what) })), reasonField());
   return state !== 'notice' && row(
-    state === 'held' && Boolean(s.filter.id) && inspectButton(s.filter.id),
+    state === 'held' && Boolean(s.filter.id) && inspectButton(String(s.filter.id)),
     state === 'waiting' && button(t('queue.retry'), () => apply('retry', s), { name: t('queue.retry_named', { what: s.what }) }),
     state === 'held' ? button(t('queue.release'), () => apply('release', s), { name: t('queue.release_named', { what: s.what }) })
       : button(t('queue.hold'), hold, { name: t('queue.hold_named', { what: s.what }) }),

@@ -2,7 +2,7 @@
 import { button, onThisScreen } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { dialog, formDialog } from '../lib/dialog.js';
-import { h, text } from '../lib/dom.js';
+import { h, text, verbatim } from '../lib/dom.js';
 import { folderName, inFolderOrder } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { myAddress } from '../lib/session.js';
@@ -10,6 +10,7 @@ import { table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { badge, card, empty, muted, notice, page, row, setting, stack } from '../lib/ui.js';
 import { CONDITIONS, ruleDialog } from './rule_dialog.js';
+import { changedRuleStore, newRuleStore } from './rule_store.js';
 
 /** @typedef {import('./rule_dialog.js').Rule} Rule */
 /** @typedef {{script: string | null, active: boolean, other_script: string | null, rules: Rule[]}} Rules */
@@ -37,25 +38,30 @@ function changes(at, shown, reload) {
   const route = (name) => at + path`/rules/${name}`;
   /** @param {string} method @param {string} to @param {object} [body] */
   const send = (method, to, body) => api.ifUnchanged(shown, method, to, body).finally(reload);
+  /** For a dialog that only asks. After a conflict it closes, since the user must see the new rules first. @type {typeof send} */
+  const confirmed = (method, to, body) => send(method, to, body).catch((error) => {
+    if (error.status === 412) document.querySelector('dialog')?.close();
+    throw error;
+  });
   /** @param {Rule} rule @param {object} body */
   const patch = (rule, body) => send('PATCH', route(rule.name), body);
   /** @param {Rule | null} rule @param {import('./rule_dialog.js').Store} store */
   const ask = (rule, store) => api.get(at).then(onThisScreen((/** @type {import('./mail.js').User} */ user) =>
-    ruleDialog(rule, inFolderOrder(user.mailboxes).map((m) => m.mailbox), store)));
+    ruleDialog(rule, inFolderOrder(user.mailboxes).map((m) => m.mailbox), (name, body) => store(name, body).finally(reload))));
   const other = shown.other_script;
   return {
     patch,
-    add: () => ask(null, (name, body) => api.create(route(name), body, 'name', t('rules.name_taken')).then(reload)),
+    add: () => ask(null, newRuleStore(at)),
     /** @param {Rule} rule */
-    edit: (rule) => ask(rule, (rename, body) => patch(rule, { ...body, rename })),
+    edit: (rule) => ask(rule, changedRuleStore(at, shown, rule.name)),
     /** @param {Rule} rule */
     remove: ({ name }) => formDialog({
       title: rich('common.remove_question', { name: text(name) }), submit: t('rules.remove'), message: t('rules.removed'), danger: true,
-      save: () => send('DELETE', route(name)),
+      save: () => confirmed('DELETE', route(name)),
     }, h('p', {}, t('rules.remove_hint'))),
     activate: () => formDialog({
       title: t('rules.activate_question'), submit: t('rules.activate'), message: t('rules.activated'),
-      save: () => send('POST', `${at}/activate-rules`, other ? { instead_of: other } : {}),
+      save: () => confirmed('POST', `${at}/activate-rules`, other ? { instead_of: other } : {}),
     }, other && notice('warn', rich('rules.other_stops', { name: text(other) })), h('p', {}, t('rules.activate_hint'))),
   };
 }
@@ -85,7 +91,7 @@ function rulesTable(rules, change) {
 function otherScriptsCard(at, scripts) {
   /** @param {{name: string, text: string}} script */
   const show = (script) => dialog(text(script.name), (close) => [
-    h('pre', { class: 'sample', tabindex: 0 }, text(script.text)),
+    h('pre', { class: 'sample', tabindex: 0 }, verbatim(script.text)),
     row(button(t('common.close'), close, { kind: 'primary', reads: true })),
   ]);
   return card({ title: t('rules.others'), lead: t('rules.others_lead') }, h('div', {}, scripts.map(({ name, active }) =>

@@ -15,6 +15,8 @@ import { twoStepSettings } from './two_steps.js';
 
 /** @typedef {{name: string, protocols: string[], created: number, expires: number | null, expired: boolean}} AppPassword */
 
+/** A session may outlast its password by a moment. */
+const SESSIONS_REFRESH_S = 5;
 /** @type {Record<string, string>} */
 const PROTOCOLS = { imap: 'IMAP', pop3: 'POP3', managesieve: 'ManageSieve', submission: 'SMTP' };
 
@@ -54,8 +56,8 @@ function addAppPassword(route, changed) {
   }, field('name', t('common.name'), { required: true, hint: t('security.app_name_hint') }), expiryField());
 }
 
-/** @param {string} address */
-export function appPasswordsCard(address) {
+/** @param {string} address @param {() => unknown} revoked */
+function appPasswordsCard(address, revoked) {
   const route = path`/users/${address}/app-passwords`;
   /** @param {AppPassword} p */
   const revoke = (p) => formDialog({
@@ -64,7 +66,7 @@ export function appPasswordsCard(address) {
     danger: true,
     save: () => api.delete(route + path`/${p.name}`),
     message: t('security.app_revoked'),
-    done: list.reload,
+    done: () => Promise.all([list.reload(), revoked()]),
   }, h('p', {}, t('security.app_revoke_effect')));
   const list = live(async () => {
     /** @type {AppPassword[]} */
@@ -84,7 +86,7 @@ export function appPasswordsCard(address) {
 }
 
 /** @param {string} address */
-export function sessionsCard(address) {
+function sessionsCard(address) {
   /** @typedef {{kind: string, client: string, since: number, id?: string, current?: boolean}} Session */
   /** @param {Session} s */
   const end = ({ id, current, client }) => (current ? badge('ok', t('common.this_browser'))
@@ -102,7 +104,7 @@ export function sessionsCard(address) {
       { title: t('common.signed_in'), cell: (s) => when(s.since) },
       { title: t('common.actions'), kind: 'actions', cell: end },
     ], sessions);
-  });
+  }, { every: SESSIONS_REFRESH_S });
   const disconnect = () => formDialog({
     title: t('security.disconnect_question'),
     submit: t('security.disconnect'),
@@ -110,11 +112,18 @@ export function sessionsCard(address) {
     message: t('security.disconnected'),
     done: list.reload,
   }, h('p', {}, t('security.disconnect_effect')));
-  return card({ title: t('common.sessions'), lead: t('security.sessions_lead'), actions: button(t('security.disconnect_programs'), disconnect) }, list);
+  const element = card({ title: t('common.sessions'), lead: t('security.sessions_lead'), actions: button(t('security.disconnect_programs'), disconnect) }, list);
+  return { element, reload: list.reload };
+}
+
+/** The application passwords, and the sessions, which end with their password. @param {string} address */
+export function loginCards(address) {
+  const sessions = sessionsCard(address);
+  return [appPasswordsCard(address, sessions.reload), sessions.element];
 }
 
 /** @param {import('../screens.js').View} view */
 export default async function (view) {
   const user = await api.get(path`/users/${myAddress()}`);
-  return page({ title: t('nav.security') }, signInCard(user, view.reload), recoveryCard(myAddress()), appPasswordsCard(myAddress()), sessionsCard(myAddress()));
+  return page({ title: t('nav.security') }, signInCard(user, view.reload), recoveryCard(myAddress()), loginCards(myAddress()));
 }

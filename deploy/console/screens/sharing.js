@@ -4,7 +4,7 @@ import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { addressField, checkbox, select } from '../lib/form.js';
-import { folderName, inFolderOrder } from '../lib/format.js';
+import { folderChoices, folderName, inFolderOrder } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
@@ -76,7 +76,7 @@ function givenCard(at, shares, folders, done) {
     save: (values) => store(values.text('grantee'), values.raw('folder'), values).catch(noColleague('grantee')),
   },
   select('folder', t('common.folder'),
-    [...inFolderOrder(mailboxes).map((m) => /** @type {[string, string]} */ ([m.mailbox, folderName(m.mailbox)])), ['', t('sharing.all')]],
+    [...folderChoices(inFolderOrder(mailboxes).map((m) => m.mailbox)), ['', t('sharing.all')]],
     { hint: t('sharing.folder_hint') }),
   subfoldersField(false),
   addressField('grantee', t('sharing.with'), { hint: t('sharing.with_hint') }), rightsField('read'));

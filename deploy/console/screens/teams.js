@@ -3,12 +3,12 @@ import { button, onThisScreen } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
-import { addressField, checkbox, fieldError, textArea } from '../lib/form.js';
+import { addressField, checkbox, fieldError, listField } from '../lib/form.js';
 import { pagedTable, table } from '../lib/table.js';
 import { rich, t } from '../lib/texts.js';
 import { card, empty, muted, page, row } from '../lib/ui.js';
 import { domainFilter } from './domain_filter.js';
-import { noColleague, rightsField, rightsName } from './rights.js';
+import { rightsField, rightsName } from './rights.js';
 import { warnings } from './warnings.js';
 
 /** @typedef {{team: string, members: string[]}} Team */
@@ -16,8 +16,7 @@ import { warnings } from './warnings.js';
 
 const MEMBERS_SHOWN = 4;
 
-const membersField = () => textArea('members', t('teams.members'), '',
-  { required: true, dir: 'ltr', spellcheck: 'false', autocapitalize: 'none', hint: t('teams.members_hint') });
+const membersField = () => listField('members', t('teams.members'), [], { required: true, hint: t('teams.members_hint') });
 
 const accessFields = ({ rights = 'write', sends = true }) => [rightsField(rights), checkbox('sends', t('teams.may_send'), sends)];
 
@@ -28,7 +27,9 @@ const convertField = (hidden) => Object.assign(checkbox('convert', t('teams.conv
 function store(team, values, convert, more) {
   const body = { members: values.list('members'), rights: values.text('rights'), no_send: !values.flag('sends'), convert: values.flag('convert') || undefined, ...more };
   return api.post(path`/teams/${team}/members`, body).catch((/** @type {import('../lib/api.js').ApiError} */ error) => {
-    if (error.code !== 'not_a_team') return noColleague('members')(error);
+    // The server names the member, but not the field if it has added the domain to that name.
+    if (error.status === 404 && !error.field) error.field = 'members';
+    if (error.code !== 'not_a_team') throw error;
     convert.hidden = false;
     throw fieldError('convert', t('teams.not_a_team'));
   });
@@ -87,7 +88,7 @@ function memberNames({ members }) {
 /** @param {import('../lib/api.js').ApiError} error */
 function addressRefused(error) {
   if (error.code === 'exists') throw fieldError('address', t('teams.taken'));
-  throw error.status === 404 ? fieldError('address', t('teams.foreign')) : error;
+  throw error.status === 404 && error.field !== 'members' ? fieldError('address', t('teams.foreign')) : error;
 }
 
 /** @param {import('../screens.js').View} view */

@@ -15,14 +15,14 @@ import { awayCards } from './away.js';
 import { deletedMail } from './deleted.js';
 import { journalCard } from './journal.js';
 import { leaveButton } from './leave.js';
-import { addressesCard, foldersCard, settingsCard, userNotices, userStats } from './mail.js';
+import { addressesCard, foldersCard, forwardTargets, settingsCard, userNotices, userStats } from './mail.js';
 import { invitationCard } from './recovery.js';
 import { lastLogin, nameButton, nameOf } from './person.js';
 import { lockoutConfirmation, restrictionsCard } from './restrictions.js';
 import { rulesCards } from './rules.js';
 import { scriptsCard } from './scripts.js';
 import { secureButton } from './secure.js';
-import { appPasswordsCard, sessionsCard } from './security.js';
+import { loginCards } from './security.js';
 import { sendingCards } from './sending.js';
 import { sharingCards } from './sharing.js';
 import { suspendedCard, suspendedItems } from './suspended.js';
@@ -33,7 +33,7 @@ import { warnings } from './warnings.js';
 /** The dialogs that change a user. @param {User} user @param {() => unknown} done */
 function changes({ user: address, quota_bytes, disabled, application_passwords, forward, aliases }, done) {
   const route = path`/users/${address}`;
-  const targets = forward.filter((target) => target !== address);
+  const targets = forwardTargets({ user: address, forward });
   /** The change ends the session of an administrator who is this user. @param {string} words */
   const ownAccount = (words) => address === me.mailbox && notice('warn', words);
   return {
@@ -115,7 +115,7 @@ export async function userScreen({ params: [name, part = ''], reload }) {
       accountCard(user, reload), invitationCard(address),
       columns(foldersCard(user), addressesCard(user)),
       scriptsCard(address)]],
-    ['programs', t('common.mail_programs'), () => [settingsCard(user), appPasswordsCard(address), sessionsCard(address), restrictionsCard(address)]],
+    ['programs', t('common.mail_programs'), () => [settingsCard(user), ...loginCards(address), restrictionsCard(address)]],
     ['away', t('nav.away'), () => awayCards(address)],
     ['rules', t('nav.rules'), () => rulesCards(address)],
     ['sharing', t('nav.sharing'), () => sharingCards(address)],

@@ -53,8 +53,8 @@ export const long = {
     await world.put('/tenants/books', {});
     for (const domain of ['xn--bcher-kva.example', 'books.example']) await world.put(`/domains/${domain}`, { tenant: 'books', pending: false, no_dkim: true });
     await tab.go(await world.link('tenant', 'books'));
-    await tab.sees('bücher.example');
-    await tab.press('xn--bcher-kva.example');
+    await tab.sees('xn--bcher-kva.example');
+    await tab.press('bücher.example');
     await tab.heading('bücher.example (xn--bcher-kva.example)');
   },
 

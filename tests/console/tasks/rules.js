@@ -61,7 +61,7 @@ export const long = {
     await world.patch(`${at}/rules/Invoices`, { subject: 'reminder' });
     await tab.expecting(412, async () => {
       await tab.submit('Save rule', { Name: 'Bills' });
-      await tab.sees('This was changed elsewhere in the meantime, so nothing was saved. Review the current page, and try again.');
+      await tab.sees('This rule was changed elsewhere after you opened it.');
     });
     await tab.press('Cancel');
     await tab.ask('Edit Invoices', 'Save rule', { Name: 'Bills' });
