@@ -26,7 +26,7 @@ foreach(part 1 2 3)
 endforeach()
 pb_console(tasks_german long ${CMAKE_COMMAND} -E env PB_LANGUAGE=de ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py
   providerHoldsATenantAndInspectsItsMail providerLetsAMovedDomainFollowItsMx
-  userWritesARuleAndMailObeysIt theLossOfATeamsLastReaderIsAnnouncedFirst
+  userWritesARuleAndMailObeysIt aTranslatedFolderNameMeansTheStandardFolder theLossOfATeamsLastReaderIsAnnouncedFirst
   anOfficeMovesInFromItsList anAdministratorSkipsRowsAndColumns aNewUserGetsAPasswordOrAnInvitation anEmployeeLeaves invitationsShowTheirState
   aLockoutNeedsConfirmationAndTheProviderLiftsIt aChangeThatEndsTheCallersOwnAccessSaysSo
   everyScreenIsAccessibleAndFits userForgetsThePassword userFindsALostOrder)
