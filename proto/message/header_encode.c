@@ -13,6 +13,7 @@
 #define ENCODED_WORD_BYTES 75  /* RFC 2047, 2 */
 #define SECTION_OCTETS 20      /* of a parameter's value in one line */
 #define ONE_SECTION_OCTETS 100 /* a value up to this size is not cut, since more readers know that form */
+#define SECTION_BYTES_MAX 300  /* A sender's section of this size still fits a line when it is percent-encoded. */
 #define LONG_WORD_OCTETS 600   /* An encoded word with this many octets still fits a line. */
 #define CHARSET_BYTES_MAX 40
 #define ATTRIBUTE_BYTES_MAX 40
@@ -21,9 +22,10 @@
 struct writer {
     struct buf *out;
     const char *charset;
-    bool utf8;        /* 8-bit text may stay */
-    size_t word_max;  /* a longer word is encoded */
-    bool has_rfc2231; /* The field has a parameter in the form of RFC 2231 already. */
+    bool utf8;             /* 8-bit text may stay */
+    size_t word_max;       /* a longer word is encoded */
+    bool has_rfc2231;      /* The field has a parameter in the form of RFC 2231 already. */
+    bool encodes_sections; /* The field's parameters that come in sections must be percent-encoded. */
 };
 
 static bool needs_encoding(const struct writer *w, struct slice text)
@@ -328,11 +330,57 @@ static enum err put_parameter_as_words(const struct writer *w, struct slice attr
     return buf_append_u8(w->out, '"');
 }
 
+static struct slice attribute_of(struct slice parameter)
+{
+    return msg_trim(slice_sub(parameter, 0, slice_find(parameter, '=')));
+}
+
+/* Returns true for attribute "*" section, which names a piece of a value that is not percent-encoded (RFC 2231, 3). */
+static bool is_plain_section(struct slice attribute)
+{
+    uint64_t section;
+    return attribute.n <= ATTRIBUTE_BYTES_MAX && !slice_istarts_with(attribute, "boundary*") &&
+           slice_u64(slice_sub(attribute, slice_find(attribute, '*') + 1, attribute.n), &section) == OK;
+}
+
+/* Returns true if a section has 8-bit text, and all sections can be encoded. A long section cannot, because it
+ * would exceed a line. Nor can one with an encoded word, because readers would no longer decode that word. */
+static bool sections_need_encoding(struct slice parameters)
+{
+    bool needed = false;
+    while (parameters.n > 0) {
+        const struct slice parameter = slice_sub(parameters, 0, span_until(parameters, ";"));
+        parameters = slice_sub(parameters, parameter.n + 1, parameters.n);
+        if (!is_plain_section(attribute_of(parameter))) {
+            continue;
+        }
+        if (parameter.n > SECTION_BYTES_MAX || has_encoded_word(parameter)) {
+            return false;
+        }
+        needed = needed || !utf8_is_ascii(parameter);
+    }
+    return needed;
+}
+
+/* Only the first section can name the charset, so it is encoded even if it is ASCII. */
+static enum err put_section(const struct writer *w, struct slice attribute, struct slice value)
+{
+    SCOPED_BUF(text, value.n);
+    TRY(unquote(value, &text));
+    TRY(buf_printf(w->out, "\r\n %.*s*=", (int)attribute.n, (const char *)attribute.p));
+    if (slice_eq_str(slice_sub(attribute, slice_find(attribute, '*'), attribute.n), "*0")) {
+        TRY(buf_printf(w->out, "%s''", w->charset));
+    }
+    return put_percent_encoded(w, buf_slice(&text));
+}
+
 static enum err put_parameter(const struct writer *w, struct slice parameter)
 {
-    size_t equals = slice_find(parameter, '=');
-    struct slice attribute = msg_trim(slice_sub(parameter, 0, equals));
-    struct slice value = msg_trim(slice_sub(parameter, equals + 1, parameter.n));
+    struct slice attribute = attribute_of(parameter);
+    struct slice value = msg_trim(slice_sub(parameter, slice_find(parameter, '=') + 1, parameter.n));
+    if (w->encodes_sections && is_plain_section(attribute)) {
+        return put_section(w, attribute, value);
+    }
     if (attribute.n > 0 && attribute.p[attribute.n - 1] == '*') {
         return put_extended_parameter(w, parameter);
     }
@@ -351,7 +399,9 @@ static enum err put_parameter(const struct writer *w, struct slice parameter)
 static enum err put_parameters(const struct writer *w, struct slice value)
 {
     struct writer field = *w;
-    field.has_rfc2231 = value.n > 0 && memmem(value.p, value.n, "*=", 2) != NULL;
+    /* UTF-8 that is cut within a character looks like another charset, and must not get that charset's label. */
+    field.encodes_sections = !w->utf8 && strcmp(w->charset, "utf-8") == 0 && sections_need_encoding(value);
+    field.has_rfc2231 = field.encodes_sections || (value.n > 0 && memmem(value.p, value.n, "*=", 2) != NULL);
     while (value.n > 0) {
         size_t n = span_until(value, ";");
         TRY(put_parameter(&field, slice_sub(value, 0, n)));

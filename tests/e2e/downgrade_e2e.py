@@ -54,7 +54,7 @@ def half_encoded(rng: random.Random) -> bytes:
 
     def part() -> bytes:
         name = rng.choice((b'filename="%s"' % word("Bär 1.pdf", "Maß.pdf"), 'filename="Bär; 1.pdf"'.encode(), "filename*=utf-8''Bär%201.pdf".encode(),
-                           'filename="Bär"; filename*=utf-8\'\'B%C3%A4r'.encode()))
+                           'filename="Bär"; filename*=utf-8\'\'B%C3%A4r'.encode(), 'filename*0="50% "; filename*1="Bär.pdf"'.encode()))
         content = rng.randbytes(45)
         encoding, body = rng.choice(((b"base64", binascii.b2a_base64(content, newline=False)), (b"8bit", UMLAUTS), (b"quoted-printable", "ä=C3=B6".encode()),
                                      (b"x-uuencode", "begin 644 Bär\r\n".encode() + binascii.b2a_uu(content)[:-1] + b"\r\n`\r\nend")))
