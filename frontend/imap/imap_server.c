@@ -18,8 +18,8 @@
 
 #define IN_BYTES_MAX ((size_t)128 * 1024)
 /* Up to this many literals of a command are checked against the grammar before they are accepted; the first one that
- * APPEND streams is the second at most. There is a limit because each check reads the command from its start. */
-#define LITERALS_CHECKED 2
+ * REPLACE streams is the third at most. There is a limit because each check reads the command from its start. */
+#define LITERALS_CHECKED 3
 /* The most memory that an octet of a command takes once it is parsed, as in SEARCH 1 1 1 or FETCH 1 (BODY[] BODY[]). */
 #define PARSED_BYTES_PER_OCTET 192
 

@@ -1,6 +1,7 @@
 #include "frontend/imap_syntax/imap_date.h"
 
 #include "proto/base/calendar.h"
+#include "proto/message/message.h"
 
 static bool parse_digits(struct imap_cursor *c, size_t min, size_t max, int64_t *out)
 {
@@ -42,15 +43,16 @@ static bool parse_date_text(struct imap_cursor *c, int64_t *out_days)
     int64_t d = 0;
     int m = 0;
     int64_t y = 0;
+    imap_skip_spaces(c); /* date-day-fixed = (SP DIGIT) / 2DIGIT */
     return parse_digits(c, 1, 2, &d) && imap_parse_char(c, '-') && parse_month(c, &m) && imap_parse_char(c, '-') &&
            parse_digits(c, 4, 4, &y) && to_days(c, y, m, (int)d, out_days);
 }
 
 bool imap_parse_date(struct imap_cursor *c, int64_t *out_s)
 {
-    bool quoted = imap_take(c, '"');
+    struct slice rest;
     int64_t days = 0;
-    if (!parse_date_text(c, &days) || (quoted && !imap_parse_char(c, '"'))) {
+    if (!imap_value_enter(c, &rest) || !parse_date_text(c, &days) || !imap_value_leave(c, rest)) {
         return false;
     }
     *out_s = days * DAY_S;
@@ -73,36 +75,58 @@ static bool parse_time(struct imap_cursor *c, int64_t *out_s)
     return true;
 }
 
-/* zone = ("+" / "-") 4DIGIT */
-static bool parse_zone(struct imap_cursor *c, int64_t *out_s)
+/* zone = ("+" / "-") 4DIGIT, also as +01:00, +01 and +1. */
+static bool parse_zone_offset(struct imap_cursor *c, int64_t *out_s)
 {
-    bool west = imap_peek(c) == '-';
-    int64_t hhmm = 0;
-    if (!imap_take(c, west ? '-' : '+')) {
+    const bool west = imap_take(c, '-');
+    int64_t h = 0;
+    int64_t m = 0;
+    if ((!west && !imap_take(c, '+')) || !parse_digits(c, 1, 2, &h)) {
         return imap_parse_fail(c, "Invalid time zone");
     }
-    if (!parse_digits(c, 4, 4, &hhmm)) {
+    if ((imap_take(c, ':') || imap_is_digit(imap_peek(c))) && !parse_digits(c, 2, 2, &m)) {
         return false;
     }
-    if (hhmm / 100 > 23 || hhmm % 100 > 59) {
+    if (h > 23 || m > 59 || imap_is_digit(imap_peek(c))) {
         return imap_parse_fail(c, "Invalid time zone");
     }
-    int64_t s = hhmm / 100 * 3600 + hhmm % 100 * 60;
-    *out_s = west ? -s : s;
+    *out_s = (h * 3600 + m * 60) * (west ? -1 : 1);
+    return true;
+}
+
+/* A zone's name means what it means in a Date field: an unknown one is UTC (RFC 5322, 4.3). A comment may follow. */
+static bool parse_zone(struct imap_cursor *c, struct slice date_time, int64_t *out_s)
+{
+    const uint8_t first = ascii_upper(imap_peek(c));
+    int64_t unused_s;
+    int16_t zone_min;
+    if (first >= 'A' && first <= 'Z' && msg_date_parse_zone(date_time, &unused_s, &zone_min) == OK) {
+        *out_s = (int64_t)zone_min * 60;
+        c->p = c->end;
+        return true;
+    }
+    if (!parse_zone_offset(c, out_s)) {
+        return false;
+    }
+    imap_skip_spaces(c);
+    if (imap_peek(c) == '(') {
+        c->p = c->end;
+    }
     return true;
 }
 
 bool imap_parse_date_time(struct imap_cursor *c, int64_t *out_s)
 {
+    struct slice rest;
     int64_t days = 0;
     int64_t time_s = 0;
     int64_t zone_s = 0;
-    if (!imap_take(c, '"')) {
-        return imap_parse_fail(c, "Expected a quoted date");
+    if (!imap_value_enter(c, &rest)) {
+        return false;
     }
-    (void)imap_take(c, ' '); /* date-day-fixed = (SP DIGIT) / 2DIGIT */
+    const struct slice text = slice_make(c->p, (size_t)(c->end - c->p));
     if (!parse_date_text(c, &days) || !imap_parse_sp(c) || !parse_time(c, &time_s) || !imap_parse_sp(c) ||
-        !parse_zone(c, &zone_s) || !imap_parse_char(c, '"')) {
+        !parse_zone(c, text, &zone_s) || !imap_value_leave(c, rest)) {
         return false;
     }
     *out_s = days * DAY_S + time_s - zone_s;

@@ -6,7 +6,8 @@
 
 /* date = date-text / DQUOTE date-text DQUOTE, "1-Feb-1994": midnight UTC of that day. */
 bool imap_parse_date(struct imap_cursor *c, int64_t *out_s);
-/* date-time = DQUOTE date-day-fixed "-" date-month "-" date-year SP time SP zone DQUOTE */
+/* date-time = DQUOTE date-day-fixed "-" date-month "-" date-year SP time SP zone DQUOTE
+ * The zone may also be written as in "+01:00", "+01", "GMT" or "+0100 (CET)". */
 bool imap_parse_date_time(struct imap_cursor *c, int64_t *out_s);
 
 #define IMAP_DATE_TIME_BYTES 28

@@ -112,6 +112,7 @@ static enum imap_frame_status line_end(struct imap_frame *f)
     while (tail.n > 0 && (tail.p[tail.n - 1] == '\n' || tail.p[tail.n - 1] == '\r')) {
         tail.n--;
     }
+    const size_t line_end_bytes = f->tail_n - tail.n; /* a CR that ends a literal is not among them */
     f->tail_n = 0;
     if (ends_in_literal(f, tail)) {
         f->literals++;
@@ -131,15 +132,7 @@ static enum imap_frame_status line_end(struct imap_frame *f)
     if (f->cut) {
         return IMAP_FRAME_TOO_LONG;
     }
-    size_t n = f->text.len;
-    struct slice text = buf_slice(&f->text);
-    if (n > 0 && text.p[n - 1] == '\n') {
-        n--;
-    }
-    if (n > 0 && text.p[n - 1] == '\r') {
-        n--;
-    }
-    buf_truncate(&f->text, n);
+    buf_truncate(&f->text, f->text.len - line_end_bytes);
     return IMAP_FRAME_DONE;
 }
 

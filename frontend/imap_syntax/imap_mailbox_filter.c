@@ -34,7 +34,7 @@ static enum err add_forms(struct arena *arena, char *name, struct buf *names)
 static bool parse_filter_names(struct imap_cursor *c, struct imap_mailbox_filter *f)
 {
     SCOPED_BUF(names, c->arena->limit_bytes);
-    bool list = imap_take(c, '(');
+    bool list = imap_take_open(c);
     do {
         char *name;
         if (!imap_parse_mailbox(c, &name)) {
@@ -43,13 +43,13 @@ static bool parse_filter_names(struct imap_cursor *c, struct imap_mailbox_filter
         if (add_forms(c->arena, name, &names) != OK) {
             return imap_parse_nomem(c);
         }
-    } while (list && imap_take(c, ' '));
+    } while (list && imap_take_sp(c));
     f->names = arena_dup(c->arena, buf_slice(&names).p, names.len);
     f->n_names = names.len / sizeof(char *);
     if (f->names == NULL) {
         return imap_parse_nomem(c);
     }
-    return !list || imap_parse_char(c, ')');
+    return !list || imap_parse_close(c);
 }
 
 /* filter-mailboxes = "selected" / "selected-delayed" / "inboxes" / "personal" / "subscribed" /

@@ -15,6 +15,7 @@ void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *ar
 {
     c->p = text.p;
     c->end = text.p == NULL ? NULL : text.p + text.n;
+    c->delimited = text.p;
     c->arena = arena;
     c->limits = limits;
     c->reason = NULL;
@@ -70,25 +71,68 @@ bool imap_parse_char(struct imap_cursor *c, char ch)
     if (imap_take(c, ch)) {
         return true;
     }
-    switch (ch) {
-    case '(':
-        return imap_parse_fail(c, "Expected '('");
-    case ')':
-        return imap_parse_fail(c, "Expected ')'");
-    case ']':
-        return imap_parse_fail(c, "Expected ']'");
-    default:
-        return imap_parse_fail(c, "Unexpected character");
+    return imap_parse_fail(c, ch == ']' ? "Expected ']'" : "Unexpected character");
+}
+
+static bool is_space(uint8_t b)
+{
+    return b == ' ' || b == '\t';
+}
+
+void imap_skip_spaces(struct imap_cursor *c)
+{
+    while (is_space(imap_peek(c))) {
+        c->p++;
     }
+}
+
+bool imap_take_sp(struct imap_cursor *c)
+{
+    if (!is_space(imap_peek(c)) && c->p != c->delimited) {
+        return false;
+    }
+    imap_skip_spaces(c);
+    return c->p < c->end && *c->p != ')';
 }
 
 bool imap_parse_sp(struct imap_cursor *c)
 {
-    return imap_take(c, ' ') || imap_parse_fail(c, c->p == c->end ? "Missing argument" : "Expected a space");
+    return imap_take_sp(c) || imap_parse_fail(c, c->p == c->end ? "Missing argument" : "Expected a space");
+}
+
+bool imap_take_open(struct imap_cursor *c)
+{
+    if (!imap_take(c, '(')) {
+        return false;
+    }
+    imap_skip_spaces(c);
+    c->delimited = c->p;
+    return true;
+}
+
+bool imap_parse_open(struct imap_cursor *c)
+{
+    return imap_take_open(c) || imap_parse_fail(c, "Expected '('");
+}
+
+bool imap_take_close(struct imap_cursor *c)
+{
+    imap_skip_spaces(c);
+    if (!imap_take(c, ')')) {
+        return false;
+    }
+    c->delimited = c->p;
+    return true;
+}
+
+bool imap_parse_close(struct imap_cursor *c)
+{
+    return imap_take_close(c) || imap_parse_fail(c, "Expected ')'");
 }
 
 bool imap_parse_end(struct imap_cursor *c)
 {
+    imap_skip_spaces(c);
     return c->p == c->end || imap_parse_fail(c, "Unexpected text after the arguments");
 }
 
@@ -147,15 +191,10 @@ static bool is_tag_char(uint8_t b)
     return b != '+' && (imap_is_atom_char(b) || b == ']');
 }
 
+/* ASTRING-CHAR, and the specials that cannot begin or end another argument. */
 static bool is_astring_char(uint8_t b)
 {
-    return imap_is_atom_char(b) || b == ']';
-}
-
-/* list-char = ATOM-CHAR / list-wildcards / resp-specials */
-static bool is_list_char(uint8_t b)
-{
-    return is_astring_char(b) || b == '%' || b == '*';
+    return imap_is_atom_char(b) || b == ']' || b == '%' || b == '*' || b == '\\';
 }
 
 bool imap_parse_tag(struct imap_cursor *c, struct slice *out)
@@ -169,6 +208,16 @@ bool imap_parse_tag(struct imap_cursor *c, struct slice *out)
     }
     *out = tag;
     return true;
+}
+
+bool imap_is_atom(struct slice s)
+{
+    for (size_t i = 0; i < s.n; i++) {
+        if (!imap_is_atom_char(s.p[i])) {
+            return false;
+        }
+    }
+    return s.n > 0;
 }
 
 bool imap_parse_atom(struct imap_cursor *c, struct slice *out)
@@ -245,7 +294,8 @@ bool imap_parse_literal_header(struct imap_cursor *c, uint64_t *out_bytes, bool 
     if (imap_peek(c) != '{') {
         return imap_parse_fail(c, "Expected a literal");
     }
-    return parse_literal_begin(c, out_bytes, out_sync) && imap_parse_end(c);
+    /* Not even a space may follow, because it would be a byte of the literal. */
+    return parse_literal_begin(c, out_bytes, out_sync) && (c->p == c->end || imap_parse_fail(c, "Invalid literal"));
 }
 
 static bool parse_literal(struct imap_cursor *c, struct slice *out)
@@ -264,33 +314,64 @@ static bool parse_literal(struct imap_cursor *c, struct slice *out)
     return true;
 }
 
-bool imap_parse_string(struct imap_cursor *c, struct slice *out)
+bool imap_take_binary_mark(struct imap_cursor *c)
 {
-    if (imap_peek(c) == '"') {
-        return parse_quoted(c, out);
-    }
-    if (imap_peek(c) == '{') {
-        return parse_literal(c, out);
-    }
-    return imap_parse_fail(c, "Expected a string");
+    return c->end - c->p > 1 && c->p[1] == '{' && imap_take(c, '~');
 }
 
-static bool parse_word_or_string(struct imap_cursor *c, char_class is, struct slice *out)
+bool imap_parse_string(struct imap_cursor *c, struct slice *out)
 {
-    if (imap_peek(c) == '"' || imap_peek(c) == '{') {
-        return imap_parse_string(c, out);
+    if (!imap_at_string(c)) {
+        return imap_parse_fail(c, "Expected a string");
     }
-    return parse_chars(c, is, "Expected a string", out);
+    if (!(imap_peek(c) == '"' ? parse_quoted(c, out) : parse_literal(c, out))) {
+        return false;
+    }
+    c->delimited = c->p;
+    return true;
 }
 
 bool imap_parse_astring(struct imap_cursor *c, struct slice *out)
 {
-    return parse_word_or_string(c, is_astring_char, out);
+    if (imap_at_string(c)) {
+        return imap_parse_string(c, out);
+    }
+    return parse_chars(c, is_astring_char, "Expected a string", out);
 }
 
-bool imap_parse_wildcard_astring(struct imap_cursor *c, struct slice *out)
+bool imap_take_option(struct imap_cursor *c, const char *word)
 {
-    return parse_word_or_string(c, is_list_char, out);
+    if (!imap_at_string(c)) {
+        return imap_take_word(c, word);
+    }
+    struct imap_cursor ahead = *c;
+    struct slice value;
+    if (!imap_parse_string(&ahead, &value) || !slice_ieq_str(value, word)) {
+        c->more = ahead.more;
+        return false;
+    }
+    *c = ahead;
+    return true;
+}
+
+bool imap_value_enter(struct imap_cursor *c, struct slice *out_rest)
+{
+    struct slice value;
+    if (!imap_parse_astring(c, &value)) {
+        return false;
+    }
+    *out_rest = slice_make(c->p, (size_t)(c->end - c->p));
+    c->p = value.p;
+    c->end = value.p + value.n;
+    return true;
+}
+
+bool imap_value_leave(struct imap_cursor *c, struct slice rest)
+{
+    const bool whole = c->p == c->end;
+    c->p = rest.p;
+    c->end = rest.p + rest.n;
+    return whole || imap_parse_fail(c, "Unexpected character");
 }
 
 bool imap_parse_nstring(struct imap_cursor *c, struct slice *out)
@@ -299,14 +380,17 @@ bool imap_parse_nstring(struct imap_cursor *c, struct slice *out)
         *out = slice_make(NULL, 0);
         return true;
     }
-    return imap_parse_string(c, out);
+    return imap_parse_astring(c, out);
 }
 
 bool imap_parse_number63(struct imap_cursor *c, uint64_t *out)
 {
     struct slice digits;
     uint64_t v;
-    if (!parse_chars(c, imap_is_digit, "Expected a number", &digits)) {
+    const bool string = imap_at_string(c);
+    struct slice rest = {0};
+    if ((string && !imap_value_enter(c, &rest)) || !parse_chars(c, imap_is_digit, "Expected a number", &digits) ||
+        (string && !imap_value_leave(c, rest))) {
         return false;
     }
     if (slice_u64(digits, &v) != OK || v > INT64_MAX) {
@@ -407,7 +491,7 @@ bool imap_parse_mailbox(struct imap_cursor *c, char **out)
 bool imap_parse_pattern(struct imap_cursor *c, char **out)
 {
     struct slice name;
-    return imap_parse_wildcard_astring(c, &name) && decode_name(c, name, out);
+    return imap_parse_astring(c, &name) && decode_name(c, name, out);
 }
 
 bool imap_parse_enter(struct imap_cursor *c)

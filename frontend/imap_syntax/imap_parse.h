@@ -1,6 +1,9 @@
 /* Primitives of IMAP's grammar (RFC 3501, 9) over the text of one complete command. Pure: bytes in; values as views of
  * the text or copies in the arena out. Every function returns false after the first failure and leaves the reason,
- * which the client gets with BAD; nothing is logged. The text must stay while the results are used. */
+ * which the client gets with BAD; nothing is logged. The text must stay while the results are used.
+ *
+ * The primitives also accept forms whose meaning is clear: any number of spaces and tabs between arguments, no space
+ * after a string or a list, strings in place of numbers and sets, and wildcards and backslashes without quotes. */
 #pragma once
 
 #include <stdbool.h>
@@ -13,6 +16,7 @@
 struct imap_cursor {
     const uint8_t *p;
     const uint8_t *end;
+    const uint8_t *delimited; /* behind the last string or parenthesis, where an argument may begin without a space */
     struct arena *arena;
     const struct imap_limits *limits;
     const char *reason; /* of the failure, NULL before it */
@@ -51,22 +55,45 @@ static inline bool imap_take(struct imap_cursor *c, char ch)
     return false;
 }
 
+static inline bool imap_at_string(const struct imap_cursor *c)
+{
+    return imap_peek(c) == '"' || imap_peek(c) == '{';
+}
+
 bool imap_parse_char(struct imap_cursor *c, char ch);
+void imap_skip_spaces(struct imap_cursor *c);
+/* Takes the spaces before the next argument. Returns false, without a failure, at the end of the list or the text.
+ * After an opening parenthesis it tells whether the list has a first item. */
+bool imap_take_sp(struct imap_cursor *c);
+/* The same, and an argument must follow. */
 bool imap_parse_sp(struct imap_cursor *c);
-/* Nothing may follow. */
+/* A list's parentheses, with the spaces inside them. */
+bool imap_take_open(struct imap_cursor *c);
+bool imap_parse_open(struct imap_cursor *c);
+bool imap_take_close(struct imap_cursor *c);
+bool imap_parse_close(struct imap_cursor *c);
+/* Only spaces may follow. */
 bool imap_parse_end(struct imap_cursor *c);
 /* Takes the word if the text goes on with it (any case) and it ends there: SP, parenthesis, bracket or the end. */
 bool imap_take_word(struct imap_cursor *c, const char *word);
+/* The same for a word that may also come as a string. */
+bool imap_take_option(struct imap_cursor *c, const char *word);
 
 bool imap_parse_tag(struct imap_cursor *c, struct slice *out);
 bool imap_parse_atom(struct imap_cursor *c, struct slice *out);
+/* Takes the "~" of a literal8, if one follows. */
+bool imap_take_binary_mark(struct imap_cursor *c);
 /* quoted or literal; quoted pairs are resolved. */
 bool imap_parse_string(struct imap_cursor *c, struct slice *out);
 bool imap_parse_astring(struct imap_cursor *c, struct slice *out);
-/* The same, and % and * need no quotes. */
-bool imap_parse_wildcard_astring(struct imap_cursor *c, struct slice *out);
-/* NIL gives p = NULL. */
+/* An astring, or NIL, which gives p = NULL. */
 bool imap_parse_nstring(struct imap_cursor *c, struct slice *out);
+
+/* Takes an astring, and confines the cursor to its value. `out_rest` is the text behind the astring. */
+bool imap_value_enter(struct imap_cursor *c, struct slice *out_rest);
+/* The whole value must have been taken. The cursor continues with `rest`. */
+bool imap_value_leave(struct imap_cursor *c, struct slice rest);
+
 bool imap_parse_number(struct imap_cursor *c, uint32_t *out);
 bool imap_parse_nz_number(struct imap_cursor *c, uint32_t *out);
 /* mod-sequence-value and mod-sequence-valzer (RFC 7162): up to 2^63 - 1. */
@@ -79,14 +106,14 @@ bool imap_parse_literal_header(struct imap_cursor *c, uint64_t *out_bytes, bool 
 /* A mailbox name as UTF-8, from modified UTF-7 unless the session has IMAP_ENABLED_UNICODE. INBOX in any case becomes
  * "INBOX"; a final separator is dropped. The name keeps its prefix, but has "/" whatever the session's separator is. */
 bool imap_parse_mailbox(struct imap_cursor *c, char **out);
-/* list-mailbox: an astring that may hold % and *; UTF-8 with "/", INBOX untouched. */
+/* list-mailbox, as UTF-8 with "/", INBOX untouched. */
 bool imap_parse_pattern(struct imap_cursor *c, char **out);
 
 /* For lists: counts the depth; leave is needed only on the way of success. */
 bool imap_parse_enter(struct imap_cursor *c);
 void imap_parse_leave(struct imap_cursor *c);
 
-/* sequence-set. 0 stands for "*"; first <= last unless "*" takes part. */
+/* sequence-set, which may end in a comma. 0 stands for "*"; first <= last unless "*" takes part. */
 struct imap_range {
     uint32_t first;
     uint32_t last;
@@ -114,6 +141,7 @@ bool imap_parse_flag_list(struct imap_cursor *c, struct imap_flags *out);
 bool imap_parse_flags(struct imap_cursor *c, struct imap_flags *out);
 
 bool imap_is_atom_char(uint8_t b);
+bool imap_is_atom(struct slice s);
 static inline bool imap_is_digit(uint8_t b)
 {
     return b >= '0' && b <= '9';

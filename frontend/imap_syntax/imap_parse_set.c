@@ -34,7 +34,7 @@ static bool parse_range(struct imap_cursor *c, struct imap_set *set, struct imap
     return true;
 }
 
-bool imap_parse_set(struct imap_cursor *c, struct imap_set *out)
+static bool parse_ranges(struct imap_cursor *c, struct imap_set *out)
 {
     if (imap_take(c, '$')) {
         *out = (struct imap_set){.saved = true};
@@ -42,7 +42,7 @@ bool imap_parse_set(struct imap_cursor *c, struct imap_set *out)
     }
     /* One pass to count, so that the array is made once: a range has at least one byte and a comma. */
     size_t max = 1;
-    for (const uint8_t *p = c->p; p < c->end && *p != ' ' && *p != ')'; p++) {
+    for (const uint8_t *p = c->p; p < c->end; p++) {
         if (*p == ',') {
             max++;
         }
@@ -56,9 +56,15 @@ bool imap_parse_set(struct imap_cursor *c, struct imap_set *out)
             return false;
         }
         set.n++;
-    } while (imap_take(c, ','));
+    } while (imap_take(c, ',') && c->p < c->end);
     *out = set;
     return true;
+}
+
+bool imap_parse_set(struct imap_cursor *c, struct imap_set *out)
+{
+    struct slice rest;
+    return imap_value_enter(c, &rest) && parse_ranges(c, out) && imap_value_leave(c, rest);
 }
 
 static const struct {
@@ -121,13 +127,23 @@ static bool parse_flag(struct imap_cursor *c, struct imap_flags *out)
     return true;
 }
 
-static bool parse_flag_words(struct imap_cursor *c, struct imap_flags *out)
+/* A flag may be quoted. It may not be a literal, because APPEND takes the next literal for its message. */
+static bool parse_flag_argument(struct imap_cursor *c, struct imap_flags *out)
 {
-    do {
-        if (!parse_flag(c, out)) {
+    struct slice rest;
+    if (imap_peek(c) != '"') {
+        return parse_flag(c, out);
+    }
+    return imap_value_enter(c, &rest) && parse_flag(c, out) && imap_value_leave(c, rest);
+}
+
+static bool parse_further_flags(struct imap_cursor *c, struct imap_flags *out)
+{
+    while (imap_take_sp(c)) {
+        if (!parse_flag_argument(c, out)) {
             return false;
         }
-    } while (imap_take(c, ' '));
+    }
     return true;
 }
 
@@ -135,13 +151,7 @@ static bool parse_flag_words(struct imap_cursor *c, struct imap_flags *out)
 bool imap_parse_flag_list(struct imap_cursor *c, struct imap_flags *out)
 {
     *out = (struct imap_flags){.system = 0};
-    if (!imap_parse_char(c, '(')) {
-        return false;
-    }
-    if (imap_take(c, ')')) {
-        return true;
-    }
-    return parse_flag_words(c, out) && imap_parse_char(c, ')');
+    return imap_parse_open(c) && parse_further_flags(c, out) && imap_parse_close(c);
 }
 
 bool imap_parse_flags(struct imap_cursor *c, struct imap_flags *out)
@@ -150,5 +160,5 @@ bool imap_parse_flags(struct imap_cursor *c, struct imap_flags *out)
         return imap_parse_flag_list(c, out);
     }
     *out = (struct imap_flags){.system = 0};
-    return parse_flag_words(c, out);
+    return parse_flag_argument(c, out) && parse_further_flags(c, out);
 }

@@ -10,15 +10,10 @@ static bool spaces_skip(struct imap_cursor *c)
     return c->p < c->end;
 }
 
-static bool is_at_string(const struct imap_cursor *c)
-{
-    return imap_peek(c) == '"' || imap_peek(c) == '{';
-}
-
 /* A string, or the bytes up to one of `ends`. */
 static bool string_or_word_parse(struct imap_cursor *c, const char *ends, struct slice *out)
 {
-    if (is_at_string(c)) {
+    if (imap_at_string(c)) {
         return imap_parse_string(c, out);
     }
     const uint8_t *from = c->p;
@@ -66,7 +61,7 @@ static bool extended_data_skip(struct imap_cursor *c)
 /* The end of the name `Old (May 2019)` is well-formed extended data too. Real tags are quoted, or registered ones. */
 static bool may_continue_name(struct imap_cursor c)
 {
-    return imap_take(&c, '(') && imap_peek(&c) != ')' && !is_at_string(&c) && !imap_take_word(&c, "CHILDINFO") &&
+    return imap_take(&c, '(') && imap_peek(&c) != ')' && !imap_at_string(&c) && !imap_take_word(&c, "CHILDINFO") &&
            !imap_take_word(&c, "OLDNAME");
 }
 
@@ -74,7 +69,7 @@ static bool may_continue_name(struct imap_cursor c)
 bool response_list_name_parse(struct imap_cursor *c, struct slice *out)
 {
     struct slice name;
-    const bool bare = spaces_skip(c) && !is_at_string(c);
+    const bool bare = spaces_skip(c) && !imap_at_string(c);
     if (!string_or_word_parse(c, " ", &name)) {
         return false;
     }

@@ -36,7 +36,7 @@ static enum err bad_arguments(struct pop3_session *s, const struct pop3_command 
 static enum err run_command(struct pop3_session *s, struct slice line)
 {
     size_t space = slice_find(line, ' ');
-    const struct pop3_command *c = pop3_command_find(slice_sub(line, 0, space));
+    const struct pop3_command *c = pop3_command_find(slice_trim(slice_sub(line, 0, space)));
     struct slice args = slice_sub(line, space + 1, line.n);
     if (s->state != POP3_STATE_AUTHORIZATION) {
         s->active_ms = pop3_session_mono_ms(s);

@@ -122,7 +122,7 @@ class Copies(Pair):
         self.server.ctl("user", "quota", self.owner, "0", "1000")  # Trash takes a tenth more
         for folder, first in ("Archive", []), (self.theirs + "Trash", [b"* OK 24 messages to go"]):
             lines = [re.sub(rb"COPYUID \d+", b"COPYUID", line) for line in c.must(f'MOVE 1:* "{folder}"')]
-            self.assertEqual(lines, first + [b"* OK [COPYUID 1:1024 1:1024] Moved"] + [b"* 1 EXPUNGE"] * 1024)
+            self.assertEqual(lines, first + [b"* OK [COPYUID 1:1024 1:1024] Moved"] + [b"* %d EXPUNGE" % n for n in range(1024, 0, -1)])
             c.must("SELECT Archive")
 
     def test_racing_moves_put_each_message_in_one_place(self):
@@ -270,7 +270,7 @@ class Failures(InSteps):
             self.other.must("RENAME Archive Old")
         status, _, lines = self.copier.finish(b"c")
         self.assertRegex(lines[0], rb"COPYUID \d+ 1:2000 1:2000")
-        self.assertEqual((status, lines.count(b"* 1 EXPUNGE"), self.count("Old"), self.count("INBOX")), ("NO", 2000, 2000, 560))
+        self.assertEqual((status, sum(line.endswith(b" EXPUNGE") for line in lines), self.count("Old"), self.count("INBOX")), ("NO", 2000, 2000, 560))
 
 
 class Crashes(InSteps):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Sends the same IMAP commands to Dovecot 2.3 and to Pillarbox. ADDED_CODES and DIFFERENCES must list exactly what differs in their answers.
+"""Sends the same IMAP commands to Dovecot 2.3 and to Pillarbox. ADDED_CODES, DIFFERENCES and ORDERS must list exactly what differs in their answers.
 
-The comparison leaves out the order of a command's responses, and what comparable() removes. PB_VERBOSE=1 prints all answers."""
+The comparison leaves out what comparable() removes. PB_VERBOSE=1 prints all answers."""
 # Covers: frontend/imap/** frontend/imap_syntax
 
 import base64
@@ -152,6 +152,35 @@ alice3 SEARCH SUBJECT note
 alice3 SORT (SUBJECT) UTF-8 ALL
 alice3 THREAD ORDEREDSUBJECT UTF-8 ALL
 alice3 COPY 1:2 INBOX
+alice CREATE Order
+alice APPEND Order {LETTERS}
+alice STATUS Order (SIZE UNSEEN UIDVALIDITY UIDNEXT RECENT MESSAGES UNSEEN)
+alice LIST "" Order RETURN (STATUS (UNSEEN MESSAGES) CHILDREN)
+alice SELECT Order
+alice SEARCH RETURN (COUNT ALL MAX MIN) 2:4
+alice3 SELECT Order
+alice STORE 1 +FLAGS (\Answered Work)
+alice3 NOOP
+alice STORE 1 +FLAGS.SILENT (\Draft)
+alice3 FETCH 6:* (RFC822.SIZE)
+alice STORE 2 +FLAGS.SILENT (\Draft)
+alice3 UID FETCH * (RFC822.SIZE)
+alice STORE 3 +FLAGS.SILENT (\Draft)
+alice3 SEARCH DRAFT
+alice STORE 4 +FLAGS.SILENT (\Draft)
+alice3 STORE 5 +FLAGS (\Draft)
+alice NOOP
+alice CREATE Moved
+alice MOVE 2:3,7 Moved
+alice3 FETCH 1:* (FLAGS)
+alice3 FETCH 1:3 (UID)
+alice3 SEARCH 1:3
+alice3 UID FETCH 1:3 (FLAGS)
+alice STORE 1 +FLAGS.SILENT (\Seen)
+alice STORE 2:3 +FLAGS.SILENT (\Deleted)
+alice EXPUNGE
+alice APPEND Order {NOTE}
+alice3 CHECK
 carol CREATE News
 carol2 SELECT INBOX
 carol2 {NOTIFY}
@@ -248,7 +277,7 @@ DIFFERENCES = {
         'bob SELECT "~/Missing"': ("NO [NONEXISTENT]", "NO"),
         'bob SELECT "~/Letters"': ("NO [NONEXISTENT]", "NO"),
         'bob2 STATUS "~/Read" (MESSAGES)': ("NO [NONEXISTENT]", "NO")},
-    "The order of a FETCH's items and of an ACL's entries is free.": {
+    "The order of a FETCH's short items and of an ACL's entries is free.": {
         r"alice2 UID STORE 3 +FLAGS (\Flagged)": (r"* 2 FETCH (UID 3 FLAGS (\Flagged) MODSEQ)", r"* 2 FETCH (UID 3 MODSEQ FLAGS (\Flagged))"),
         "alice GETACL Read": ("* ACL Read alice@example.test acdeiklprstwx bob@example.test lr", "* ACL Read bob@example.test lr alice@example.test acdeiklprstwx")},
     "The grammar of RFC 5256 has no space after an empty THREAD.": {
@@ -291,22 +320,42 @@ DIFFERENCES = {
         "bob EXPUNGE": ("NO [NOPERM]", "OK")},
     "Dovecot repeats RECENT after an expunge. The client can count that by itself.": {
         "alice UID MOVE 2 INBOX": ("", "* 3 RECENT"),
+        "alice MOVE 2:3,7 Moved": ("", "* 4 RECENT"),
+        "alice EXPUNGE": ("", "* 2 RECENT"),
         "bob UID MOVE 2 INBOX": ("", "* 1 RECENT")},
-    "Pillarbox has no data of a message that another session has expunged, so it leaves the message out and says so (RFC 5530, 3).": {
-        "alice3 FETCH 1:3 (UID FLAGS)": ("OK [EXPUNGEISSUED]", "* 2 FETCH (UID 2 FLAGS ()) | OK"),
+    "Pillarbox has no data of a message that another session has expunged, and says so (RFC 5530, 3).": {
+        "alice3 FETCH 1:3 (UID FLAGS)": ("OK [EXPUNGEISSUED]", "OK"),
+        "alice3 FETCH 1:* (FLAGS)": (
+            "* 2 FETCH (FLAGS ()) | * 3 FETCH (FLAGS ()) | OK [EXPUNGEISSUED]", r"* 2 FETCH (FLAGS (\Draft)) | * 3 FETCH (FLAGS (\Draft)) | OK"),
+        "alice3 UID FETCH 1:3 (FLAGS)": ("OK [EXPUNGEISSUED]", r"* 2 FETCH (UID 2 FLAGS (\Draft)) | * 3 FETCH (UID 3 FLAGS (\Draft)) | OK"),
+        "alice3 SEARCH 1:3": ("* SEARCH 1 | OK [EXPUNGEISSUED]", "* SEARCH 1 2 3 | OK"),
         "alice3 FETCH 2 (BODY.PEEK[TEXT])": ("", "* 2 FETCH (BODY[TEXT] NIL)"),
         r"alice3 STORE 1:2 +FLAGS (\Flagged)": ("OK [EXPUNGEISSUED]", r"* 2 FETCH (FLAGS (\Flagged)) | OK"),
         "alice3 SORT (SUBJECT) UTF-8 ALL": ("* SORT 1 3 4 | OK [EXPUNGEISSUED]", "* SORT 2 1 3 4 | OK"),
         "alice3 THREAD ORDEREDSUBJECT UTF-8 ALL": ("* THREAD (1 (3)(4)) | OK [EXPUNGEISSUED]", "* THREAD (2)(1 (3)(4)) | OK")},
+    "Pillarbox searches the current flags, and Dovecot those that it has reported to the session.": {
+        "alice3 SEARCH DRAFT": ("* SEARCH 1 2 3", "* SEARCH 1 2")},
     "COPY may copy the messages that another session has not expunged (RFC 2180, 4.4.2).": {
         "alice3 COPY 1:2 INBOX": ("OK [COPYUID 1 2]", "NO [EXPUNGEISSUED]")},
     "A revocation ends a session that has the folder open. RFC 4314, 5.1.1 also allows to go on with the rights of SELECT.": {
         "bob FETCH 1 (BODY.PEEK[TEXT])": ("closed", "* 1 FETCH (BODY[TEXT] Hello.\r\n) | OK")},
 }
 
+# A reason, and the lines of SCRIPT whose common responses come in another order.
+ORDERS = {
+    "Pillarbox reports expunges and new messages before flags. Changes happen in any order, so clients must accept both.": ["alice3 CHECK"],
+    "Pillarbox answers a STORE first, and Dovecot sorts other sessions' changes among the answers.": [r"alice3 STORE 5 +FLAGS (\Draft)"],
+}
 
-def without_code(answer: Counter[str], code: str) -> Counter[str]:
-    return Counter(re.sub(rf" \[{code}\b.*", "", r) for r in answer.elements() if not r.startswith(f"* OK [{code}"))
+
+def without_code(answer: list[str], code: str) -> list[str]:
+    return [re.sub(rf" \[{code}\b.*", "", r) for r in answer if not r.startswith(f"* OK [{code}")]
+
+
+def without_added_uids(ours: list[str], theirs: list[str]) -> list[str]:
+    """Pillarbox always adds the UID when it reports another session's change of flags, as IMAP4rev2 requires."""
+    shorter = [re.sub(r"FETCH \(UID \d+ FLAGS", "FETCH (FLAGS", r) for r in ours]
+    return [short if short in theirs else r for r, short in zip(ours, shorter)]
 
 
 def comparable(response: str) -> str:
@@ -329,7 +378,7 @@ class Sessions:
     def __init__(self, port: int):
         self.port, self.clients, self.values, self.statuses = port, {}, {}, set()
 
-    def answer(self, line: str) -> Counter[str]:
+    def answer(self, line: str) -> list[str]:
         name, command = line.split(" ", 1)
         if name not in self.clients:
             user = name.rstrip("23")
@@ -356,7 +405,7 @@ class Sessions:
             self.values.update(re.findall(r"(VALIDITY|MODSEQ) (\d+)", "".join(responses)))
         if command.startswith("COMPRESS") and end.startswith("OK"):
             client.start_deflate()
-        return Counter(comparable(r) for r in responses + [end])
+        return [comparable(r) for r in responses + [end]]
 
     def close(self) -> None:
         for client in self.clients.values():
@@ -380,20 +429,26 @@ class BesideDovecot(case.ServerCase):
         ours, theirs = Sessions(self.server.ports["imap"]), Sessions(self.start_dovecot())
         self.addCleanup(ours.close)
         self.addCleanup(theirs.close)
-        found, added = [], set()
+        found, added, reordered = [], set(), []
         for line in filter(None, re.split(r"(?<!\r)\n", SCRIPT)):  # the lines of literals end in CRLF
             a, b = ours.answer(line), theirs.answer(line)
             name = re.split(r" ~?\{\d", line)[0]
             if os.environ.get("PB_VERBOSE"):
-                print(name, list(a), "=" if a == b else list(b), sep="\n    ")
+                print(name, a, "=" if a == b else b, sep="\n    ")
             for code in ADDED_CODES if line.split()[1] in ("CREATE", "SELECT", "EXAMINE") else ():
                 if code in "".join(a) and code not in "".join(b):
                     a = without_code(a, code)
                     added.add(code)
-            if a != b:
-                found.append((name, *(" | ".join(sorted(only.elements())) for only in (a - b, b - a))))
+            a = without_added_uids(a, b)
+            only_ours, only_theirs = Counter(a) - Counter(b), Counter(b) - Counter(a)
+            if only_ours or only_theirs:
+                found.append((name, *(" | ".join(sorted(only.elements())) for only in (only_ours, only_theirs))))
+            common = {r for r in a if r in b and not r.startswith("* LIST")}  # Dovecot lists folders in the order of a directory
+            if [r for r in a if r in common] != [r for r in b if r in common]:
+                reordered.append(name)
         explained = [(line, *answers) for lines in DIFFERENCES.values() for line, answers in lines.items()]
         self.assertCountEqual(found, explained, "the first are found, and the second explained")
+        self.assertCountEqual(reordered, [line for lines in ORDERS.values() for line in lines])
         self.assertEqual(added, set(ADDED_CODES))
 
 

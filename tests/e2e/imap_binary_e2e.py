@@ -69,7 +69,7 @@ class Decoding(case.ServerCase):
         whole = literal(c.must("FETCH 1 BINARY.PEEK[]")[0])
         self.assertIn(b"--b\r\n" + part("application/octet-stream", "binary", FILE) + b"\r\n--b\r\n", whole)
         self.assertEqual(c.must("FETCH 1 BINARY.SIZE[]"), [b"* 1 FETCH (BINARY.SIZE[] %d)" % len(whole)])
-        for item in ("BINARY", "BINARY[0]", "BINARY[1]<1.0>", "BINARY.SIZE[1]<0.1>", "BODY[1]<5>"):
+        for item in ("BINARY", "BINARY[0]", "BINARY[1]<1.0>", "BINARY.SIZE[1]<0.1>"):
             self.assertEqual(c.ask(f"FETCH 1 {item}")[0], "BAD", item)
         self.assertEqual(c.must("SEARCH SEEN"), [b"* SEARCH"])
         self.assertIn(b"\\Seen", c.must("FETCH 1 BINARY[3]")[0])

@@ -180,6 +180,33 @@ class Races(Habits):
             [line] = c.must(command)
             self.assertRegex(line, response)
 
+    def test_a_fetch_of_flags_lists_the_messages_that_are_gone(self):
+        b = self.gone(6, "1,3:4,6")
+        self.assertEqual([re.match(rb"\* (\d) FETCH \(UID \1 FLAGS ", r)[1] for r in b.must("FETCH 1:3,5:6 (UID FLAGS)")], b"1 2 3 5 6".split())
+        self.assertEqual(b.must("FETCH 4 FLAGS"), [b"* 4 FETCH (FLAGS ())"])
+        self.assertEqual(b.must("FETCH 4 (FLAGS RFC822.SIZE)"), [])
+
+    def test_other_sessions_flags_follow_the_fetched_messages(self):
+        b = self.filled(2)
+        b.must("SELECT INBOX")  # no message is \Recent any more
+        a = self.wire_imap(self.user, "INBOX")
+        a.must(r"STORE 1 +FLAGS (\Draft)")
+        a.append("INBOX", b"Subject: new\r\n\r\n")
+        self.assertEqual(b.must("UID FETCH 3:* UID"), [b"* 3 EXISTS", b"* 3 FETCH (UID 3)", rb"* 1 FETCH (UID 1 FLAGS (\Draft))"])
+        self.assertEqual(b.must("NOOP"), [])
+
+    def test_status_items_have_a_fixed_order(self):
+        self.assertEqual(self.filled(2).must("STATUS INBOX (UNSEEN UIDNEXT MESSAGES UNSEEN)"), [b'* STATUS "INBOX" (MESSAGES 2 UIDNEXT 3 UNSEEN 2)'])
+
+    def test_forms_outside_the_grammar_are_understood(self):
+        c = self.filled(3)
+        c.must('STORE 2, () "+FLAGS" ("done")')
+        for keys in ('KEYWORD "done"', 'UID "2" LARGER "10"', "NOT SUBJECT 50%  NOT ( 1,3 ) ", 'UNKEYWORD "a b" 2'):
+            self.assertEqual(c.must("SEARCH " + keys), [b"* SEARCH 2"], keys)
+        self.assertEqual(c.must("FETCH 1 BODY.PEEK[]<20> ()"), c.must("FETCH 1 BODY.PEEK[]<20.999>"))
+        self.assertIn(b"* 1 EXPUNGE", c.must("REPLACE {1+}\r\n1 {5+}\r\nINBOX {8+}\r\nz NOOP\r\n"))
+        self.assertEqual(c.must("NOOP"), [])
+
     def test_fetch_of_what_is_gone_is_no_error(self):
         b = self.gone(3, "2")
         status, text, untagged = b.ask("FETCH 1:2 BODY.PEEK[]")
@@ -193,7 +220,7 @@ class Races(Habits):
         b = self.gone(6, "1:2")
         status, text, untagged = b.ask("COPY 1:2 Trash")
         self.assertEqual((status, text.split()[0]), ("NO", "[EXPUNGEISSUED]"))
-        self.assertEqual(untagged, [b"* 1 EXPUNGE", b"* 1 EXPUNGE"])
+        self.assertEqual(untagged, [b"* 2 EXPUNGE", b"* 1 EXPUNGE"])
         a = self.wire_imap(self.user, "INBOX")
         a.must(r"STORE 1:2 +FLAGS.SILENT (\Deleted)")
         a.must("EXPUNGE")
@@ -204,9 +231,9 @@ class Races(Habits):
         status, text, _ = b.ask("COPY 1:2 Trash")
         self.assertEqual((status, re.sub(r"UID \d+", "UID", text)), ("OK", "[COPYUID 6 1] Copied what still existed"))
 
-    def test_several_expunges_are_told_by_the_number_each_has_then(self):
+    def test_several_expunges_are_told_from_the_last_to_the_first(self):
         b = self.gone(7, "1,3:4,7")
-        self.assertEqual(b.must("NOOP"), [b"* 1 EXPUNGE", b"* 2 EXPUNGE", b"* 2 EXPUNGE", b"* 4 EXPUNGE"])
+        self.assertEqual(b.must("NOOP"), [b"* 7 EXPUNGE", b"* 4 EXPUNGE", b"* 3 EXPUNGE", b"* 1 EXPUNGE"])
         self.assertEqual(b.must("FETCH 1:* UID"), [b"* 1 FETCH (UID 2)", b"* 2 FETCH (UID 5)", b"* 3 FETCH (UID 6)"])
 
     def test_a_silent_store_does_not_hide_what_somebody_else_changed(self):
@@ -248,7 +275,7 @@ class Selected(Habits):
     def test_who_renames_the_selected_inbox_is_in_the_fresh_one(self):
         c = self.filled(2)
         told = c.must("RENAME INBOX Old")
-        self.assertEqual([r for r in told if b"EX" in r and b"NEXT" not in r], [b"* 1 EXPUNGE", b"* 1 EXPUNGE", b"* 0 EXISTS"])
+        self.assertEqual([r for r in told if b"EX" in r and b"NEXT" not in r], [b"* 2 EXPUNGE", b"* 1 EXPUNGE", b"* 0 EXISTS"])
         self.append(c)
         self.assertEqual(c.must("FETCH 1:* UID"), [b"* 1 FETCH (UID 1)"])
         self.assertIn(b"MESSAGES 2", c.must("STATUS Old (MESSAGES)")[0])
@@ -370,7 +397,7 @@ class Fetch(Habits):
         for command, uids in (("FETCH *:1 UID", [1, 3]), ("FETCH 2,1,2,1:2 UID", [1, 3]), ("UID FETCH 9:* UID", [3]),
                               ("UID FETCH 2 UID", []), ("UID FETCH 4294967295:2 UID", [3]), ("FETCH * UID", [3])):
             self.assertEqual([int(re.search(rb"UID (\d+)", r).group(1)) for r in c.must(command)], uids, command)
-        for command in ("FETCH 3 UID", "FETCH 1:3 UID", "FETCH 0 UID", "UID FETCH 0 UID", "FETCH 1:2:3 UID", "FETCH 1, UID"):
+        for command in ("FETCH 3 UID", "FETCH 1:3 UID", "FETCH 0 UID", "UID FETCH 0 UID", "FETCH 1:2:3 UID", "FETCH 1,, UID"):
             self.assertEqual(c.ask(command)[0], "BAD", command)
 
     def test_reading_a_body_tells_the_new_flags(self):

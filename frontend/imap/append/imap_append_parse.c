@@ -35,7 +35,7 @@ static bool parse_text_literal(struct line *l)
 /* After "UTF8": SP "(" literal8 ")". Some clients leave out the tilde. */
 static bool parse_utf8(struct line *l)
 {
-    if (!imap_parse_sp(l->c) || !imap_parse_char(l->c, '(')) {
+    if (!imap_parse_sp(l->c) || !imap_parse_open(l->c)) {
         return false;
     }
     l->g->in_utf8 = true;
@@ -58,7 +58,7 @@ static bool parse_cat_part(struct line *l)
     if (!imap_parse_sp(l->c)) {
         return false;
     }
-    if (imap_peek(l->c) == '{') {
+    if (imap_take_binary_mark(l->c) || imap_peek(l->c) == '{') {
         return parse_literal_step(l, IMAP_APPEND_URL_LITERAL, IMAP_LITERAL_PLAIN);
     }
     return imap_parse_astring(l->c, &step.url) && step_add(l, step);
@@ -71,9 +71,6 @@ static bool parse_message(struct line *l)
 {
     struct imap_cursor *c = l->c;
     struct imap_append_step step = {.kind = IMAP_APPEND_MESSAGE};
-    if (!imap_parse_sp(c)) {
-        return false;
-    }
     if (imap_peek(c) == '(' && (!imap_parse_flag_list(c, &step.flags) || !imap_parse_sp(c))) {
         return false;
     }
@@ -88,33 +85,35 @@ static bool parse_message(struct line *l)
         return false;
     }
     if (step.catenates) {
-        return imap_parse_sp(c) && imap_parse_char(c, '(') && parse_cat_part(l);
+        return imap_parse_sp(c) && imap_parse_open(c) && parse_cat_part(l);
     }
     return imap_take_word(c, "UTF8") ? parse_utf8(l) : parse_text_literal(l);
 }
 
 static bool parse_rest_of_catenate(struct line *l)
 {
-    if (imap_take(l->c, ' ')) {
+    if (imap_take_sp(l->c)) {
         return parse_cat_part(l);
     }
     l->g->in_catenate = false;
-    return imap_parse_char(l->c, ')');
+    return imap_parse_close(l->c);
 }
 
 bool imap_parse_append_line(struct imap_cursor *c, struct imap_append_grammar *g, struct imap_append_step **out)
 {
     struct line l = {.c = c, .g = g, .tail = out};
-    bool good = !g->in_utf8 || imap_parse_char(c, ')');
+    bool good = !g->in_utf8 || imap_parse_close(c);
     g->in_utf8 = false;
     *out = NULL;
     while (good && !l.ended) {
         if (g->in_catenate) {
             good = parse_rest_of_catenate(&l);
-        } else if (g->begun && (g->single || imap_peek(c) != ' ')) {
-            return imap_parse_end(c);
-        } else {
+        } else if (!g->begun) {
+            good = imap_parse_sp(c) && parse_message(&l);
+        } else if (!g->single && imap_take_sp(c)) {
             good = parse_message(&l);
+        } else {
+            return imap_parse_end(c);
         }
     }
     return good;

@@ -19,7 +19,7 @@ static bool authenticate_parse(struct imap_cursor *c, struct imap_command *cmd)
     if (!imap_parse_sp(c) || !imap_parse_atom(c, &a->mechanism)) {
         return false;
     }
-    if (imap_take(c, ' ')) {
+    if (imap_take_sp(c)) {
         a->has_initial = true;
         if (!imap_parse_atom(c, &a->initial)) {
             return false;
@@ -67,6 +67,7 @@ static void authenticate_respond(struct imap_session *s, struct slice base64)
 {
     struct imap_reply reply = {.status = IMAP_STATUS_BAD, .text = "Invalid base64"};
     bool goes_on = false;
+    base64 = slice_trim(base64);
     SCOPED_BUF(text, sasl_response_bytes_max(&s->pending->sasl));
     if (slice_eq_str(base64, "*")) {
         authenticate_bad(&reply, "Authentication was cancelled");

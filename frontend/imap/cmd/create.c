@@ -27,26 +27,29 @@ static bool parse_attribute(struct imap_cursor *c, struct create_args *a)
 /* create-param = "USE" SP "(" [use-attr *(SP use-attr)] ")" (RFC 6154, 6) */
 static bool parse_use(struct imap_cursor *c, struct create_args *a)
 {
-    if (!imap_parse_char(c, '(') || !imap_take_word(c, "USE")) {
-        return imap_parse_fail(c, "Unknown CREATE parameter");
-    }
-    if (!imap_parse_sp(c) || !imap_parse_char(c, '(')) {
+    if (!imap_parse_open(c)) {
         return false;
     }
-    if (!imap_take(c, ')')) {
-        do {
-            if (!parse_attribute(c, a)) {
-                return false;
-            }
-        } while (imap_take(c, ' '));
-        if (!imap_parse_char(c, ')')) {
+    if (imap_take_close(c)) {
+        return true;
+    }
+    if (!imap_take_word(c, "USE")) {
+        return imap_parse_fail(c, "Unknown CREATE parameter");
+    }
+    if (!imap_parse_sp(c) || !imap_parse_open(c)) {
+        return false;
+    }
+    while (imap_take_sp(c)) {
+        if (!parse_attribute(c, a)) {
             return false;
         }
     }
-    return imap_parse_char(c, ')');
+    if (!imap_parse_close(c)) {
+        return false;
+    }
+    return imap_parse_close(c);
 }
 
-/* create = "CREATE" SP mailbox [SP "(" create-param ")"] */
 static bool create_parse(struct imap_cursor *c, struct imap_command *cmd)
 {
     struct create_args *a = arena_zalloc(c->arena, sizeof(*a));
@@ -57,7 +60,7 @@ static bool create_parse(struct imap_cursor *c, struct imap_command *cmd)
     if (!imap_parse_sp(c) || !imap_parse_mailbox(c, &a->given) || !imap_new_name(c, a->given, &a->name)) {
         return false;
     }
-    if (imap_take(c, ' ') && !parse_use(c, a)) {
+    if (imap_take_sp(c) && !parse_use(c, a)) {
         return false;
     }
     return imap_parse_end(c);

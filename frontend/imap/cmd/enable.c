@@ -51,7 +51,7 @@ static bool enable_parse(struct imap_cursor *c, struct imap_command *cmd)
             return false;
         }
         enable_ask(a, word);
-    } while (imap_take(c, ' '));
+    } while (imap_take_sp(c));
     return imap_parse_end(c);
 }
 

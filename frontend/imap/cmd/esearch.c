@@ -29,20 +29,20 @@ static bool parse_source(struct imap_cursor *c, struct imap_multisearch *a)
 static bool parse_sources(struct imap_cursor *c, struct imap_multisearch *a)
 {
     const uint8_t *before = c->p;
-    if (!imap_take(c, ' ') || !imap_take_word(c, "IN")) {
+    if (!imap_take_sp(c) || !imap_take_word(c, "IN")) {
         c->p = before;
         a->selected = true;
         return true;
     }
-    if (!imap_parse_sp(c) || !imap_parse_char(c, '(')) {
+    if (!imap_parse_sp(c) || !imap_parse_open(c)) {
         return false;
     }
     do {
         if (!parse_source(c, a)) {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')');
+    } while (imap_take_sp(c));
+    return imap_parse_close(c);
 }
 
 /* esearch = "ESEARCH" [SP esearch-source-opts] [SP search-return-opts] SP search-program */

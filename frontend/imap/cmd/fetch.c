@@ -9,10 +9,10 @@ extern const struct imap_fetch_item imap_fetch_modseq;
 /* fetch-modifier = "CHANGEDSINCE" SP mod-sequence-value / "VANISHED" (RFC 7162, 3.1.4.1 and 3.2.6) */
 static bool parse_modifiers(struct imap_cursor *c, struct imap_fetch *f)
 {
-    if (!imap_parse_char(c, '(')) {
+    if (!imap_parse_open(c)) {
         return false;
     }
-    do {
+    while (imap_take_sp(c)) {
         if (imap_take_word(c, "PARTIAL")) { /* RFC 9394, 3.3 */
             if (!imap_parse_partial_range(c, &f->partial)) {
                 return false;
@@ -30,8 +30,8 @@ static bool parse_modifiers(struct imap_cursor *c, struct imap_fetch *f)
             return false;
         }
         f->has_changed_since = true;
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')') && (!f->has_changed_since || imap_fetch_add(c, f, &imap_fetch_modseq));
+    }
+    return imap_parse_close(c) && (!f->has_changed_since || imap_fetch_add(c, f, &imap_fetch_modseq));
 }
 
 /* fetch = "FETCH" SP sequence-set SP (macro / items) [SP "(" modifiers ")"] */
@@ -48,7 +48,7 @@ static bool fetch_parse(struct imap_cursor *c, struct imap_command *cmd)
     if (!imap_parse_sp_set(c, &f->set) || !imap_parse_sp(c) || !imap_parse_fetch_items(c, f)) {
         return false;
     }
-    if (imap_take(c, ' ') && !parse_modifiers(c, f)) {
+    if (imap_take_sp(c) && !parse_modifiers(c, f)) {
         return false;
     }
     if (f->partial.first != 0 && !cmd->uid) {
@@ -104,7 +104,7 @@ static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
         TRY(imap_resync_vanished(s, &f->set, f->changed_since));
     }
     if (reaches_past(s->view, f, cmd->uid)) {
-        TRY(imap_sync(s, false));
+        TRY(imap_sync_new_messages(s));
     }
     if (s->ended) {
         return OK;
@@ -114,6 +114,7 @@ static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
     SCOPED_UIDSET(uids);
     TRY(imap_resolve(s, cmd, &f->set, &uids));
     TRY(imap_partial_keep(&f->partial, &s->view->gone, &uids));
+    run.lists_expunged = !cmd->uid; /* UID FETCH reports the expunges themselves */
     TRY(imap_fetch_messages(&run, f, &uids, &missing));
     return fetch_announce(s, cmd, &run, missing);
 }

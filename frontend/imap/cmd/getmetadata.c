@@ -32,22 +32,22 @@ static bool parse_get_option(struct imap_cursor *c, struct getmetadata_args *a)
 static bool parse_get_options(struct imap_cursor *c, struct getmetadata_args *a)
 {
     struct imap_cursor ahead = *c;
-    if (!imap_take(&ahead, '(') || ascii_upper(imap_peek(&ahead)) < 'A' || ascii_upper(imap_peek(&ahead)) > 'Z') {
+    if (!imap_take_open(&ahead) || imap_peek(&ahead) == '/' || imap_at_string(&ahead)) {
         return true;
     }
     *c = ahead;
-    do {
+    while (imap_take_sp(c)) {
         if (!parse_get_option(c, a)) {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')') && imap_parse_sp(c);
+    }
+    return imap_parse_close(c) && imap_parse_sp(c);
 }
 
 /* entries = entry / "(" entry *(SP entry) ")" */
 static bool parse_entries(struct imap_cursor *c, struct getmetadata_args *a)
 {
-    bool list = imap_take(c, '(');
+    bool list = imap_take_open(c);
     do {
         if (a->n == METADATA_NAMES_MAX) {
             return imap_parse_over_limit(c, "Too many entries, ask for fewer at a time");
@@ -55,8 +55,8 @@ static bool parse_entries(struct imap_cursor *c, struct getmetadata_args *a)
         if (!imap_parse_entry(c, metadata_name_is_readable, &a->names[a->n++])) {
             return false;
         }
-    } while (list && imap_take(c, ' '));
-    return !list || imap_parse_char(c, ')');
+    } while (list && imap_take_sp(c));
+    return !list || imap_parse_close(c);
 }
 
 /* getmetadata = "GETMETADATA" [SP getmetadata-options] SP mailbox SP entries

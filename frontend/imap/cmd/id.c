@@ -11,7 +11,7 @@ static bool parse_field(struct imap_cursor *c, struct id_args *a)
 {
     struct slice key;
     struct slice value;
-    if (!imap_parse_string(c, &key) || !imap_parse_sp(c) || !imap_parse_nstring(c, &value)) {
+    if (!imap_parse_astring(c, &key) || !imap_parse_sp(c) || !imap_parse_nstring(c, &value)) {
         return false;
     }
     if (slice_ieq_str(key, "name")) {
@@ -35,21 +35,18 @@ static bool id_parse(struct imap_cursor *c, struct imap_command *cmd)
     if (!imap_parse_sp(c)) {
         return false;
     }
-    if (imap_take_word(c, "NIL")) {
+    if (imap_take_option(c, "NIL")) {
         return imap_parse_end(c);
     }
-    if (!imap_parse_char(c, '(')) {
+    if (!imap_parse_open(c)) {
         return false;
     }
-    if (imap_take(c, ')')) {
-        return imap_parse_end(c);
-    }
-    do {
+    while (imap_take_sp(c)) {
         if (!parse_field(c, a)) {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')') && imap_parse_end(c);
+    }
+    return imap_parse_close(c) && imap_parse_end(c);
 }
 
 static enum err id_run(struct imap_session *s, struct imap_command *cmd)

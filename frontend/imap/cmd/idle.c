@@ -6,7 +6,7 @@ static enum err idle_line(struct imap_session *s, struct slice line)
 {
     struct imap_reply reply = {.status = IMAP_STATUS_OK, .text = "IDLE completed"};
     s->idling = false;
-    if (!slice_ieq_str(line, "DONE")) {
+    if (!slice_ieq_str(slice_trim(line), "DONE")) {
         reply = (struct imap_reply){.status = IMAP_STATUS_BAD, .text = "Expected DONE"};
     }
     imap_wait_end(s, &reply);

@@ -14,8 +14,8 @@ static bool login_parse(struct imap_cursor *c, struct imap_command *cmd)
         return imap_parse_nomem(c);
     }
     cmd->args = a;
-    return imap_parse_sp(c) && imap_parse_wildcard_astring(c, &a->user) && imap_parse_sp(c) &&
-           imap_parse_wildcard_astring(c, &a->password) && imap_parse_end(c);
+    return imap_parse_sp(c) && imap_parse_astring(c, &a->user) && imap_parse_sp(c) &&
+           imap_parse_astring(c, &a->password) && imap_parse_end(c);
 }
 
 static bool login_disabled(const struct imap_session *s)

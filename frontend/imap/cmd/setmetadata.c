@@ -15,9 +15,7 @@ struct setmetadata_args {
 /* value = nstring / literal8 */
 static bool parse_entry_value(struct imap_cursor *c, struct slice *out)
 {
-    if (imap_take(c, '~') && imap_peek(c) != '{') {
-        return imap_parse_fail(c, "Expected a literal");
-    }
+    (void)imap_take_binary_mark(c);
     return imap_parse_nstring(c, out);
 }
 
@@ -49,16 +47,15 @@ static bool setmetadata_parse(struct imap_cursor *c, struct imap_command *cmd)
         return imap_parse_nomem(c);
     }
     cmd->args = a;
-    if (!imap_parse_sp(c) || !imap_parse_metadata_mailbox(c, &a->mailbox) || !imap_parse_sp(c) ||
-        !imap_parse_char(c, '(')) {
+    if (!imap_parse_sp(c) || !imap_parse_metadata_mailbox(c, &a->mailbox) || !imap_parse_sp(c) || !imap_parse_open(c)) {
         return false;
     }
     do {
         if (!parse_change(c, a)) {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')') && imap_parse_end(c);
+    } while (imap_take_sp(c));
+    return imap_parse_close(c) && imap_parse_end(c);
 }
 
 static bool changes_entry(const struct setmetadata_args *a, const char *name)

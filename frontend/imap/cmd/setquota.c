@@ -13,15 +13,15 @@ static bool setquota_parse(struct imap_cursor *c, struct imap_command *cmd)
 {
     struct slice root;
     (void)cmd;
-    if (!imap_parse_sp(c) || !imap_parse_astring(c, &root) || !imap_parse_sp(c) || !imap_parse_char(c, '(')) {
+    if (!imap_parse_sp(c) || !imap_parse_astring(c, &root) || !imap_parse_sp(c) || !imap_parse_open(c)) {
         return false;
     }
-    for (bool more = imap_peek(c) != ')'; more; more = imap_take(c, ' ')) {
+    while (imap_take_sp(c)) {
         if (!parse_resource(c)) {
             return false;
         }
     }
-    return imap_parse_char(c, ')') && imap_parse_end(c);
+    return imap_parse_close(c) && imap_parse_end(c);
 }
 
 /* QUOTASET is not announced, but to clients of RFC 2087 the command is a part of QUOTA. */

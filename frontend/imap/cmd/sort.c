@@ -35,12 +35,12 @@ static void criterion_add(struct sort_args *a, uint8_t criterion)
 /* sort-criterion = ["REVERSE" SP] sort-key */
 static bool parse_criterion(struct imap_cursor *c, struct sort_args *a)
 {
-    bool reverse = imap_take_word(c, "REVERSE");
+    bool reverse = imap_take_option(c, "REVERSE");
     if (reverse && !imap_parse_sp(c)) {
         return false;
     }
     for (unsigned key = SORT_KEY_ARRIVAL; key <= SORT_CRITERIA_MAX; key++) {
-        if (imap_take_word(c, key_names[key])) {
+        if (imap_take_option(c, key_names[key])) {
             criterion_add(a, (uint8_t)(reverse ? key | SORT_REVERSE : key));
             return true;
         }
@@ -57,15 +57,15 @@ static bool sort_parse(struct imap_cursor *c, struct imap_command *cmd)
         return imap_parse_nomem(c);
     }
     cmd->args = a;
-    if (!imap_parse_sp(c) || !imap_parse_return(c, &a->search.returns) || !imap_parse_char(c, '(')) {
+    if (!imap_parse_sp(c) || !imap_parse_return(c, &a->search.returns) || !imap_parse_open(c)) {
         return false;
     }
     do {
         if (!parse_criterion(c, a)) {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')') && imap_parse_sp(c) && sort_parse_search(c, cmd, &a->search);
+    } while (imap_take_sp(c));
+    return imap_parse_close(c) && imap_parse_sp(c) && sort_parse_search(c, cmd, &a->search);
 }
 
 /* The answer is an array of UIDs. */

@@ -18,12 +18,14 @@ struct store_args {
 /* store-modifier = "UNCHANGEDSINCE" SP mod-sequence-valzer (RFC 7162, 3.1.3) */
 static bool store_parse_modifiers(struct imap_cursor *c, struct store_args *a)
 {
+    if (imap_take_close(c)) {
+        return imap_parse_sp(c);
+    }
     if (!imap_take_word(c, "UNCHANGEDSINCE")) {
         return imap_parse_fail(c, "Unknown STORE modifier");
     }
     a->has_unchanged_since = true;
-    return imap_parse_sp(c) && imap_parse_number63(c, &a->unchanged_since) && imap_parse_char(c, ')') &&
-           imap_parse_sp(c);
+    return imap_parse_sp(c) && imap_parse_number63(c, &a->unchanged_since) && imap_parse_close(c) && imap_parse_sp(c);
 }
 
 /* store-att-flags = (["+" / "-"] "FLAGS" [".SILENT"]) SP (flag-list / (flag *(SP flag))) */
@@ -52,11 +54,13 @@ static bool store_parse(struct imap_cursor *c, struct imap_command *cmd)
     if (!imap_parse_sp_set(c, &a->set) || !imap_parse_sp(c)) {
         return false;
     }
-    if (imap_take(c, '(') && !store_parse_modifiers(c, a)) {
+    if (imap_take_open(c) && !store_parse_modifiers(c, a)) {
         return false;
     }
     cmd->condstore = a->has_unchanged_since;
-    return parse_name(c, a) && imap_parse_sp(c) && imap_parse_flags(c, &a->flags) && imap_parse_end(c);
+    struct slice rest;
+    return imap_value_enter(c, &rest) && parse_name(c, a) && imap_value_leave(c, rest) && imap_parse_sp(c) &&
+           imap_parse_flags(c, &a->flags) && imap_parse_end(c);
 }
 
 /* With CONDSTORE both tell the MODSEQ. */

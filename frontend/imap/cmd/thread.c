@@ -21,11 +21,11 @@ static bool thread_parse(struct imap_cursor *c, struct imap_command *cmd)
     if (!imap_parse_sp(c)) {
         return false;
     }
-    if (imap_take_word(c, "REFERENCES")) {
+    if (imap_take_option(c, "REFERENCES")) {
         a->algorithm = THREAD_REFERENCES;
-    } else if (imap_take_word(c, "REFS")) {
+    } else if (imap_take_option(c, "REFS")) {
         a->algorithm = THREAD_REFS;
-    } else if (imap_take_word(c, "ORDEREDSUBJECT")) {
+    } else if (imap_take_option(c, "ORDEREDSUBJECT")) {
         a->algorithm = THREAD_ORDEREDSUBJECT;
     } else {
         return imap_parse_fail(c, "Unknown threading algorithm");

@@ -51,6 +51,7 @@ struct imap_fetch_run {
     struct imap_out *out;
     const struct imap_view *view;
     const struct imap_row *row; /* whose response is being written, or NULL */
+    bool lists_expunged;        /* an expunged message gets a response too, if only UID and FLAGS are asked for */
     bool expunged;              /* content of a message was gone */
     bool unknown_cte;           /* BINARY met a transfer encoding that it cannot undo */
     bool unreadable;            /* the item in hand could not be read, and has written nothing */

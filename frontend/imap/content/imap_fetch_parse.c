@@ -116,13 +116,13 @@ bool imap_parse_fetch_items(struct imap_cursor *c, struct imap_fetch *f)
     if (macro) {
         return true;
     }
-    if (!imap_take(c, '(')) {
+    if (!imap_take_open(c)) {
         return parse_item(c, f);
     }
     do {
         if (!parse_item(c, f)) {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')');
+    } while (imap_take_sp(c));
+    return imap_parse_close(c);
 }

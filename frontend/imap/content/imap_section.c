@@ -31,7 +31,7 @@ static bool parse_part(struct imap_cursor *c, struct imap_section *sec)
 /* header-list = "(" header-fld-name *(SP header-fld-name) ")" */
 static bool parse_fields(struct imap_cursor *c, struct imap_section *sec)
 {
-    if (!imap_parse_sp(c) || !imap_parse_char(c, '(')) {
+    if (!imap_parse_sp(c) || !imap_parse_open(c)) {
         return false;
     }
     do {
@@ -40,8 +40,12 @@ static bool parse_fields(struct imap_cursor *c, struct imap_section *sec)
             return false;
         }
         sec->n_names++;
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')');
+    } while (imap_take_sp(c));
+    if (!imap_parse_close(c)) {
+        return false;
+    }
+    imap_skip_spaces(c);
+    return true;
 }
 
 /* section-text = section-msgtext / "MIME" */
@@ -68,18 +72,15 @@ static bool parse_text(struct imap_cursor *c, struct imap_section *sec)
     return true;
 }
 
-/* ["<" number64]: the beginning of a partial. */
-static bool parse_partial_from(struct imap_cursor *c, struct imap_section *sec)
+/* ["<" number64 ["." nz-number64] ">"] (RFC 9051, 9). Without a length, the range goes to the end of the section. */
+static bool parse_octet_range(struct imap_cursor *c, struct imap_section *sec)
 {
     sec->partial = imap_take(c, '<');
     sec->length = UINT64_MAX;
-    return !sec->partial || imap_parse_number63(c, &sec->from);
-}
-
-/* "." nz-number64 ">" (RFC 9051, 9) */
-static bool parse_partial_length(struct imap_cursor *c, struct imap_section *sec)
-{
-    if (!imap_parse_char(c, '.') || !imap_parse_number63(c, &sec->length)) {
+    if (!sec->partial) {
+        return true;
+    }
+    if (!imap_parse_number63(c, &sec->from) || (imap_take(c, '.') && !imap_parse_number63(c, &sec->length))) {
         return false;
     }
     if (sec->length == 0) {
@@ -90,11 +91,7 @@ static bool parse_partial_length(struct imap_cursor *c, struct imap_section *sec
 
 static enum err label_field(struct buf *b, struct slice name)
 {
-    bool atom = name.n > 0;
-    for (size_t i = 0; i < name.n; i++) {
-        atom = atom && imap_is_atom_char(name.p[i]);
-    }
-    if (!atom) {
+    if (!imap_is_atom(name)) {
         /* A literal can hold whatever the name was written with. */
         TRY(buf_printf(b, "{%zu}\r\n", name.n));
     }
@@ -159,8 +156,8 @@ static uint32_t section_columns(const struct imap_section *sec)
     return FETCH_COL_RECORD;
 }
 
-/* "[" section "]" ["<" number64] */
-static bool parse_up_to_length(struct imap_cursor *c, struct imap_fetch_arg *arg)
+/* "[" section "]" [partial] */
+static bool parse_section_and_range(struct imap_cursor *c, struct imap_fetch_arg *arg)
 {
     struct imap_section *sec = arena_zalloc(c->arena, sizeof(*sec));
     if (sec == NULL) {
@@ -175,12 +172,12 @@ static bool parse_up_to_length(struct imap_cursor *c, struct imap_fetch_arg *arg
     if ((dot || imap_peek(c) != ']') && !parse_text(c, sec)) {
         return false;
     }
-    return imap_parse_char(c, ']') && parse_partial_from(c, sec);
+    return imap_parse_char(c, ']') && parse_octet_range(c, sec);
 }
 
 bool imap_parse_section(struct imap_cursor *c, struct imap_fetch_arg *arg)
 {
-    if (!parse_up_to_length(c, arg) || (arg->section->partial && !parse_partial_length(c, arg->section))) {
+    if (!parse_section_and_range(c, arg)) {
         return false;
     }
     arg->columns = section_columns(arg->section);
@@ -189,8 +186,7 @@ bool imap_parse_section(struct imap_cursor *c, struct imap_fetch_arg *arg)
 
 bool imap_parse_section_binary(struct imap_cursor *c, struct imap_fetch_arg *arg, const char *name)
 {
-    if (!parse_up_to_length(c, arg) ||
-        (arg->section->partial && !imap_take(c, '>') && !parse_partial_length(c, arg->section))) {
+    if (!parse_section_and_range(c, arg)) {
         return false;
     }
     arg->section->is_binary = true;

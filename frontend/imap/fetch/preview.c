@@ -6,16 +6,16 @@ static bool preview_parse(struct imap_cursor *c, struct imap_fetch_arg *arg)
 {
     (void)arg;
     const uint8_t *name_end = c->p;
-    if (!imap_take(c, ' ') || !imap_take(c, '(') || !imap_take_word(c, "LAZY")) {
+    if (!imap_take_sp(c) || !imap_take_open(c) || !imap_take_word(c, "LAZY")) {
         c->p = name_end;
         return true;
     }
-    while (imap_take(c, ' ')) {
+    while (imap_take_sp(c)) {
         if (!imap_take_word(c, "LAZY")) {
             return imap_parse_fail(c, "Unknown PREVIEW modifier");
         }
     }
-    return imap_parse_char(c, ')');
+    return imap_parse_close(c);
 }
 
 static void preview_format(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row)

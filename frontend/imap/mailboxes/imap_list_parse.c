@@ -5,10 +5,7 @@
 static bool parse_select_options(struct imap_cursor *c, struct imap_list *l)
 {
     l->extended = true;
-    if (imap_take(c, ')')) {
-        return true;
-    }
-    do {
+    while (imap_take_sp(c)) {
         if (imap_take_word(c, "SUBSCRIBED")) {
             l->select_subscribed = true;
         } else if (imap_take_word(c, "SPECIAL-USE")) {
@@ -18,11 +15,11 @@ static bool parse_select_options(struct imap_cursor *c, struct imap_list *l)
         } else if (!imap_take_word(c, "REMOTE")) { /* there are no remote mailboxes */
             return imap_parse_fail(c, "Unknown LIST selection option");
         }
-    } while (imap_take(c, ' '));
+    }
     if (l->recursive_match && !l->select_subscribed && !l->select_special_use) {
         return imap_parse_fail(c, "RECURSIVEMATCH needs another selection option");
     }
-    return imap_parse_char(c, ')');
+    return imap_parse_close(c);
 }
 
 static bool parse_return_option(struct imap_cursor *c, struct imap_list *l)
@@ -52,18 +49,15 @@ static bool parse_return_options(struct imap_cursor *c, struct imap_list *l)
     if (!imap_take_word(c, "RETURN")) {
         return imap_parse_fail(c, "Expected RETURN");
     }
-    if (!imap_parse_sp(c) || !imap_parse_char(c, '(')) {
+    if (!imap_parse_sp(c) || !imap_parse_open(c)) {
         return false;
     }
-    if (imap_take(c, ')')) {
-        return true;
-    }
-    do {
+    while (imap_take_sp(c)) {
         if (!parse_return_option(c, l)) {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')');
+    }
+    return imap_parse_close(c);
 }
 
 static bool parse_pattern(struct imap_cursor *c, struct imap_list *l)
@@ -80,7 +74,7 @@ static bool parse_pattern(struct imap_cursor *c, struct imap_list *l)
 /* mbox-or-pat = list-mailbox / "(" list-mailbox *(SP list-mailbox) ")" */
 static bool parse_patterns(struct imap_cursor *c, struct imap_list *l)
 {
-    if (!imap_take(c, '(')) {
+    if (!imap_take_open(c)) {
         return parse_pattern(c, l);
     }
     l->extended = true;
@@ -88,8 +82,8 @@ static bool parse_patterns(struct imap_cursor *c, struct imap_list *l)
         if (!parse_pattern(c, l)) {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')');
+    } while (imap_take_sp(c));
+    return imap_parse_close(c);
 }
 
 /* Patterns stay as they are, and are matched against the names in their own spelling. */
@@ -111,14 +105,14 @@ bool imap_parse_list(struct imap_cursor *c, struct imap_list *l)
     if (!imap_parse_sp(c)) {
         return false;
     }
-    if (!l->lsub && imap_take(c, '(') && (!parse_select_options(c, l) || !imap_parse_sp(c))) {
+    if (!l->lsub && imap_take_open(c) && (!parse_select_options(c, l) || !imap_parse_sp(c))) {
         return false;
     }
     if (!imap_parse_pattern(c, &reference) || !imap_parse_sp(c) || !parse_patterns(c, l)) {
         return false;
     }
     l->reference = reference;
-    if (!l->lsub && imap_take(c, ' ') && !parse_return_options(c, l)) {
+    if (!l->lsub && imap_take_sp(c) && !parse_return_options(c, l)) {
         return false;
     }
     return note_plain_shares(c, l) && imap_parse_end(c);

@@ -1,5 +1,7 @@
 #include "frontend/imap/mailboxes/imap_status.h"
 
+#include "proto/base/assert.h"
+
 static const struct imap_status_item *status_find(struct slice name)
 {
     for (size_t i = 0; imap_status_table[i] != NULL; i++) {
@@ -10,11 +12,26 @@ static const struct imap_status_item *status_find(struct slice name)
     return NULL;
 }
 
+static void status_insert(struct imap_status_items *list, const struct imap_status_item *item)
+{
+    size_t at = 0;
+    for (; at < list->n && list->items[at]->position <= item->position; at++) {
+        if (list->items[at] == item) {
+            return;
+        }
+    }
+    ASSERT(list->n < IMAP_STATUS_ITEMS_MAX);
+    for (size_t i = list->n++; i > at; i--) {
+        list->items[i] = list->items[i - 1];
+    }
+    list->items[at] = item;
+}
+
 bool imap_parse_status_items(struct imap_cursor *c, struct imap_status_items *out, bool *out_condstore)
 {
     struct imap_status_items list = {.limits = c->limits};
     bool condstore = false;
-    if (!imap_parse_char(c, '(')) {
+    if (!imap_parse_open(c)) {
         return false;
     }
     do {
@@ -26,13 +43,10 @@ bool imap_parse_status_items(struct imap_cursor *c, struct imap_status_items *ou
         if (item == NULL) {
             return imap_parse_fail(c, "Unknown STATUS item");
         }
-        if (list.n == IMAP_STATUS_ITEMS_MAX) {
-            return imap_parse_fail(c, "Too many STATUS items");
-        }
-        list.items[list.n++] = item;
+        status_insert(&list, item);
         condstore = condstore || item->condstore;
-    } while (imap_take(c, ' '));
-    if (!imap_parse_char(c, ')')) {
+    } while (imap_take_sp(c));
+    if (!imap_parse_close(c)) {
         return false;
     }
     *out = list;

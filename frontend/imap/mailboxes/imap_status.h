@@ -7,6 +7,7 @@
 
 struct imap_status_item {
     const char *name;
+    unsigned position;      /* in a response, which has Dovecot's order whatever the request's is */
     const char *capability; /* words for CAPABILITY, or NULL */
     bool condstore;         /* asking for it enables CONDSTORE */
     bool deleted_bytes;     /* it needs that field of the info (imap_quota.h) */
@@ -20,7 +21,7 @@ struct imap_status_item {
 
 extern const struct imap_status_item *const imap_status_table[];
 
-#define IMAP_STATUS_ITEMS_MAX 32
+#define IMAP_STATUS_ITEMS_MAX 32 /* at least the length of the table */
 
 struct imap_status_items {
     const struct imap_status_item *items[IMAP_STATUS_ITEMS_MAX];
@@ -28,7 +29,7 @@ struct imap_status_items {
     const struct imap_limits *limits;
 };
 
-/* "(" status-att *(SP status-att) ")" */
+/* "(" status-att *(SP status-att) ")". Repeated items count once. */
 bool imap_parse_status_items(struct imap_cursor *c, struct imap_status_items *out, bool *out_condstore);
 /* "* STATUS <name> (...)" CRLF */
 void imap_out_status(struct imap_out *o, const struct imap_status_items *items, const Pb__MailboxInfo *info);

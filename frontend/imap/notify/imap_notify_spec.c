@@ -56,7 +56,7 @@ static bool parse_events(struct imap_cursor *c, struct imap_notify_group *g, str
     if (imap_take_word(c, "NONE")) {
         return true;
     }
-    if (!imap_parse_char(c, '(')) {
+    if (!imap_parse_open(c)) {
         return false;
     }
     unsigned event = 0;
@@ -72,8 +72,8 @@ static bool parse_events(struct imap_cursor *c, struct imap_notify_group *g, str
         } else {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')');
+    } while (imap_take_sp(c));
+    return imap_parse_close(c);
 }
 
 /* RFC 5465, 5 and 6.1 */
@@ -101,8 +101,8 @@ static bool parse_group(struct imap_cursor *c, struct imap_notify_spec *spec)
     if (g == NULL) {
         return imap_parse_nomem(c);
     }
-    if (!imap_parse_char(c, '(') || !imap_parse_mailbox_filter(c, &g->filter) || !imap_parse_sp(c) ||
-        !parse_events(c, g, spec) || !imap_parse_char(c, ')') || !check_group(c, g, spec)) {
+    if (!imap_parse_open(c) || !imap_parse_mailbox_filter(c, &g->filter) || !imap_parse_sp(c) ||
+        !parse_events(c, g, spec) || !imap_parse_close(c) || !check_group(c, g, spec)) {
         return false;
     }
     spec->events |= g->events;
@@ -128,7 +128,7 @@ bool imap_parse_notify(struct imap_cursor *c, struct imap_notify_spec *out)
     if (imap_take_word(c, "NONE")) {
         return imap_parse_end(c);
     }
-    if (!imap_take_word(c, "SET") || !imap_take(c, ' ')) {
+    if (!imap_take_word(c, "SET") || !imap_take_sp(c)) {
         return imap_parse_fail(c, "Expected NONE, or SET and groups of events");
     }
     out->status = imap_take_word(c, "STATUS");
@@ -139,7 +139,7 @@ bool imap_parse_notify(struct imap_cursor *c, struct imap_notify_spec *out)
         if (!parse_group(c, out)) {
             return false;
         }
-    } while (imap_take(c, ' '));
+    } while (imap_take_sp(c));
     return imap_parse_end(c);
 }
 

@@ -32,10 +32,10 @@ bool imap_parse_return(struct imap_cursor *c, struct imap_return *out)
         return true;
     }
     out->extended = true;
-    if (!imap_parse_sp(c) || !imap_parse_char(c, '(')) {
+    if (!imap_parse_sp(c) || !imap_parse_open(c)) {
         return false;
     }
-    if (imap_take(c, ')')) {
+    if (imap_take_close(c)) {
         out->all = true;
         return imap_parse_sp(c);
     }
@@ -43,11 +43,11 @@ bool imap_parse_return(struct imap_cursor *c, struct imap_return *out)
         if (!parse_return_option(c, out)) {
             return false;
         }
-    } while (imap_take(c, ' '));
+    } while (imap_take_sp(c));
     if (out->all && out->partial.first != 0) {
         return imap_parse_fail(c, "ALL and PARTIAL exclude each other");
     }
-    return imap_parse_char(c, ')') && imap_parse_sp(c);
+    return imap_parse_close(c) && imap_parse_sp(c);
 }
 
 bool imap_parse_search_charset(struct imap_cursor *c, struct imap_search *s)

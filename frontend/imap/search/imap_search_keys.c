@@ -109,8 +109,11 @@ static bool key_keyword(struct imap_cursor *c, struct imap_search *s, const stru
     struct slice name;
     (void)s;
     (void)row;
-    if (!imap_parse_sp(c) || !imap_parse_atom(c, &name)) {
+    if (!imap_parse_sp(c) || !imap_parse_astring(c, &name)) {
         return false;
+    }
+    if (!imap_is_atom(name)) { /* no message has such a keyword */
+        name = slice_str(IMAP_NO_NAME);
     }
     key->name = arena_slice_str(c->arena, name);
     return key->name != NULL || imap_parse_nomem(c);
@@ -212,11 +215,13 @@ static bool key_modseq(struct imap_cursor *c, struct imap_search *s, const struc
     if (!imap_parse_sp(c)) {
         return false;
     }
-    if (imap_peek(c) == '"') {
-        if (!imap_parse_string(c, &name) || !imap_parse_sp(c)) {
+    struct imap_cursor ahead = *c;
+    if (imap_parse_astring(&ahead, &name) && (name.n == 0 || !imap_is_digit(name.p[0]))) {
+        *c = ahead;
+        if (!imap_parse_sp(c)) {
             return false;
         }
-        if (!imap_take_word(c, "all") && !imap_take_word(c, "priv") && !imap_take_word(c, "shared")) {
+        if (!imap_take_option(c, "all") && !imap_take_option(c, "priv") && !imap_take_option(c, "shared")) {
             return imap_parse_fail(c, "Unknown metadata type");
         }
         if (!imap_parse_sp(c)) {

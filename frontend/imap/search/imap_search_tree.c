@@ -68,7 +68,7 @@ static bool group_push(struct key_parser *p, Pb__SearchKey__Op op, bool in_paren
 static bool groups_open(struct key_parser *p)
 {
     for (bool ok = true; ok;) {
-        if (imap_take(p->c, '(')) {
+        if (imap_take_open(p->c)) {
             ok = group_push(p, PB__SEARCH_KEY__OP__AND, true);
         } else if (imap_take_word(p->c, "OR")) {
             ok = imap_parse_sp(p->c) && group_push(p, PB__SEARCH_KEY__OP__OR, false);
@@ -84,7 +84,8 @@ static bool groups_open(struct key_parser *p)
 static bool group_is_complete(const struct key_parser *p, const struct key_group *g)
 {
     if (g->op == PB__SEARCH_KEY__OP__AND) {
-        return imap_peek(p->c) != ' ';
+        struct imap_cursor ahead = *p->c;
+        return !imap_take_sp(&ahead);
     }
     return g->op == PB__SEARCH_KEY__OP__NOT || g->n_parsed == 2;
 }
@@ -120,7 +121,7 @@ static bool groups_close(struct key_parser *p)
         if (!group_is_complete(p, g)) {
             return imap_parse_sp(p->c);
         }
-        if (g->in_parentheses && !imap_parse_char(p->c, ')')) {
+        if (g->in_parentheses && !imap_parse_close(p->c)) {
             return false;
         }
         buf_truncate(&p->groups, offset);

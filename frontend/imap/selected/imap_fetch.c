@@ -112,7 +112,22 @@ struct page_state {
     const struct uidset *wanted;
     struct imap_view_walk walk;
     uint32_t found;
+    bool lists_expunged;
+    uint32_t last_uid; /* of the last row, like last_seq */
+    uint32_t last_seq;
 };
+
+/* Answers for the wanted messages between the last row and `next_uid`, which another session has expunged. Their flags
+ * are gone with them, so the list is empty (RFC 2180, 4.1.3). */
+static void format_expunged(struct imap_fetch_run *run, const struct imap_fetch *f, const struct page_state *st,
+                            uint64_t next_uid)
+{
+    uint32_t uid = st->last_uid;
+    while ((uid = uidset_next(st->wanted, uid)) != 0 && uid < next_uid && run->out->err == OK) {
+        const struct imap_row row = {.uid = uid, .seq = imap_view_seq(run->view, (struct imap_uid){uid}).v};
+        (void)imap_fetch_format(run, f, &row);
+    }
+}
 
 static bool items_answer(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
 {
@@ -211,6 +226,11 @@ static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch 
             continue;
         }
         st->found++;
+        if (st->lists_expunged && row.seq != st->last_seq + 1) {
+            format_expunged(run, f, st, row.uid);
+        }
+        st->last_uid = row.uid;
+        st->last_seq = row.seq;
         row.recent = run->view->recent.n > 0 && uidset_has(&run->view->recent, row.uid);
         if (stored->n > 0) {
             imap_stored_patch(stored, &row);
@@ -370,7 +390,11 @@ enum err imap_fetch_messages(struct imap_fetch_run *run, const struct imap_fetch
         return OK;
     }
     struct page_state st = {.wanted = uids};
+    st.lists_expunged = run->lists_expunged && f->columns == FETCH_COL_FLAGS && !f->content;
     TRY(fetch_all(run, f, uids, &st));
+    if (st.lists_expunged) {
+        format_expunged(run, f, &st, UINT64_MAX);
+    }
     if (!f->has_changed_since) {
         *out_missing = uidset_count(uids) - st.found;
     }

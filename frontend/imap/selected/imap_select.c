@@ -18,8 +18,8 @@ static bool parse_known_set(struct imap_cursor *c, struct imap_set *out)
 static bool parse_match_data(struct imap_cursor *c)
 {
     struct imap_set unused;
-    return imap_parse_char(c, '(') && parse_known_set(c, &unused) && imap_parse_sp(c) && parse_known_set(c, &unused) &&
-           imap_parse_char(c, ')');
+    return imap_parse_open(c) && parse_known_set(c, &unused) && imap_parse_sp(c) && parse_known_set(c, &unused) &&
+           imap_parse_close(c);
 }
 
 /* "QRESYNC" SP "(" uidvalidity SP mod-sequence-value [SP known-uids] [SP seq-match-data] ")" (RFC 7162, 3.2.5) */
@@ -28,28 +28,28 @@ static bool parse_qresync(struct imap_cursor *c, struct imap_select_args *a)
     if ((c->enabled & IMAP_ENABLED_QRESYNC) == 0) {
         return imap_parse_fail(c, "QRESYNC is not enabled");
     }
-    if (!imap_parse_sp(c) || !imap_parse_char(c, '(') || !imap_parse_nz_number(c, &a->uidvalidity) ||
-        !imap_parse_sp(c) || !imap_parse_number63(c, &a->modseq)) {
+    if (!imap_parse_sp(c) || !imap_parse_open(c) || !imap_parse_nz_number(c, &a->uidvalidity) || !imap_parse_sp(c) ||
+        !imap_parse_number63(c, &a->modseq)) {
         return false;
     }
-    bool more = imap_take(c, ' ');
+    bool more = imap_take_sp(c);
     if (more && imap_peek(c) != '(') {
         if (!parse_known_set(c, &a->known)) {
             return false;
         }
-        more = imap_take(c, ' ');
+        more = imap_take_sp(c);
     }
-    return (!more || parse_match_data(c)) && imap_parse_char(c, ')');
+    return (!more || parse_match_data(c)) && imap_parse_close(c);
 }
 
 /* select-param = "CONDSTORE" (RFC 7162, 3.1.8) / "QRESYNC" ... */
 static bool parse_params(struct imap_cursor *c, struct imap_command *cmd)
 {
     struct imap_select_args *a = cmd->args;
-    if (!imap_parse_char(c, '(')) {
+    if (!imap_parse_open(c)) {
         return false;
     }
-    do {
+    while (imap_take_sp(c)) {
         if (imap_take_word(c, "CONDSTORE")) {
             a->condstore = true;
         } else if (a->uidvalidity != 0 || !imap_take_word(c, "QRESYNC")) {
@@ -57,8 +57,8 @@ static bool parse_params(struct imap_cursor *c, struct imap_command *cmd)
         } else if (!parse_qresync(c, a)) {
             return false;
         }
-    } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')');
+    }
+    return imap_parse_close(c);
 }
 
 bool imap_parse_select(struct imap_cursor *c, struct imap_command *cmd)
@@ -71,7 +71,7 @@ bool imap_parse_select(struct imap_cursor *c, struct imap_command *cmd)
     if (!imap_parse_sp(c) || !imap_parse_mailbox(c, &a->name)) {
         return false;
     }
-    if (imap_take(c, ' ') && !parse_params(c, cmd)) {
+    if (imap_take_sp(c) && !parse_params(c, cmd)) {
         return false;
     }
     return imap_parse_end(c);

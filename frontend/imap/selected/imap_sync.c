@@ -27,15 +27,18 @@ void imap_announce_vanished(struct imap_session *s, const char *head, const stru
     }
 }
 
-/* "* 3 EXPUNGE" for each message. Every one lowers the numbers of the messages after it. */
+/* "* 3 EXPUNGE" for each message, from the last to the first as in Dovecot. So no response changes the number in a
+ * later one. The UIDs are in the view, where those of a run have consecutive numbers. */
 static void announce_numbers(struct imap_session *s, const struct uidset *uids)
 {
-    uint32_t told = 0;
-    struct imap_view_walk walk = {0};
-    for (uint32_t uid = uidset_next(uids, 0); uid != 0 && s->out.err == OK; uid = uidset_next(uids, uid)) {
-        imap_out_str(&s->out, "* ");
-        imap_out_u64(&s->out, imap_view_walk(s->view, &walk, (struct imap_uid){uid}).v - told++);
-        imap_out_str(&s->out, " EXPUNGE\r\n");
+    for (size_t i = uids->n; i > 0; i--) {
+        const struct uidset_run *r = &uids->runs[i - 1];
+        const uint32_t last = imap_view_seq(s->view, (struct imap_uid){r->last}).v;
+        for (uint32_t told = 0; told <= r->last - r->first && s->out.err == OK; told++) {
+            imap_out_str(&s->out, "* ");
+            imap_out_u64(&s->out, last - told);
+            imap_out_str(&s->out, " EXPUNGE\r\n");
+        }
     }
 }
 
@@ -193,8 +196,16 @@ static enum err announce_changes(struct imap_session *s, const Pb__ReadSyncResul
     return OK;
 }
 
+/* The options and the progress of one sync. */
+struct sync_pass {
+    bool expunge;
+    bool may_defer_flags;
+    bool deferred; /* flags have changed, and the view's MODSEQ has stayed before the change */
+    bool more;     /* the answer was a part, and the next one has to be asked for */
+};
+
 /* First the message numbers, then the responses that use them. */
-static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, bool expunge)
+static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, struct sync_pass *pass)
 {
     struct imap_view *v = s->view;
     SCOPED_UIDSET(fresh);
@@ -208,7 +219,7 @@ static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, 
     } else {
         TRY(apply_steps(v, r, &fresh));
     }
-    if (expunge && !s->counts_muted) {
+    if (pass->expunge && !s->counts_muted) {
         TRY(imap_announce_expunges(s));
     }
     if (s->notify != NULL && fresh.n > 0) { /* the claim is a commit, which would double the time of a notification */
@@ -218,8 +229,12 @@ static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, 
     TRY(imap_claim_recent(s, v, r->info));
     TRY(imap_view_mark_recent(v, &fresh));
     imap_announce_exists(s);
-    TRY(announce_changes(s, r));
     v->uidnext = r->info->uidnext;
+    pass->deferred = pass->may_defer_flags && !r->more && r->changed_flags.len > 0;
+    if (pass->deferred) { /* the next sync gets these changes again, and the view can take its UIDs twice */
+        return OK;
+    }
+    TRY(announce_changes(s, r));
     v->modseq = u64_max(r->modseq, v->modseq);
     return OK;
 }
@@ -265,24 +280,23 @@ static bool is_empty(const Pb__ReadSyncResult *r)
     return !r->full && r->changed_flags.len == 0 && r->new_uids.len <= 1 && r->vanished.len <= 1;
 }
 
-/* *out_more: the answer was a part, and the next one has to be asked for. */
-static enum err take_answer(struct imap_session *s, const Pb__ReadSyncResult *r, bool expunge, bool *out_more)
+static enum err take_answer(struct imap_session *s, const Pb__ReadSyncResult *r, struct sync_pass *pass)
 {
     uint64_t since = s->view->modseq;
     if (r->deleted) {
         mailbox_deleted(s);
         return OK;
     }
-    TRY(sync_apply(s, r, expunge));
+    TRY(sync_apply(s, r, pass));
     bool moved = s->view->modseq > since;
-    *out_more = r->more && moved;
+    pass->more = r->more && moved;
     if (s->view->inbox && moved && (is_empty(r) || s->leaving)) {
         return check_inbox(s);
     }
     return OK;
 }
 
-static enum err round_trip(struct imap_session *s, bool expunge, bool *out_more)
+static enum err round_trip(struct imap_session *s, struct sync_pass *pass)
 {
     Pb__ReadSync req = PB__READ_SYNC__INIT;
     req.account = imap_selected_account(s)->id.v;
@@ -293,7 +307,7 @@ static enum err round_trip(struct imap_session *s, bool expunge, bool *out_more)
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     const Pb__ReadSyncResult *result = NULL;
     SCOPED_REPLY(reply);
-    *out_more = false;
+    pass->more = false;
     enum err e = imap_call(s, imap_selected_account(s), rpc_sync(&req, &result), &arena, &reply);
     if (e == ERR_NOTFOUND || e == ERR_STALE || e == ERR_PERM) { /* a guest may have lost the right to read */
         mailbox_deleted(s);
@@ -302,22 +316,32 @@ static enum err round_trip(struct imap_session *s, bool expunge, bool *out_more)
     if (e != OK) {
         return e;
     }
-    return take_answer(s, result, expunge, out_more);
+    return take_answer(s, result, pass);
+}
+
+static enum err sync_run(struct imap_session *s, struct sync_pass pass)
+{
+    /* Read before the call, so that a hint that comes meanwhile is not taken for seen. */
+    uint64_t seen = s->watch == NULL ? 0 : backend_watch_modseq(s->watch);
+    pass.more = true;
+    for (unsigned i = 0; pass.more && i < ROUNDS_MAX && !s->lost && s->out.err == OK; i++) {
+        TRY(round_trip(s, &pass));
+    }
+    s->watch_seen = seen;
+    s->dirty = pass.deferred;
+    s->view->ahead = false;
+    imap_view_own_prune(s->view, s->view->modseq);
+    return OK;
 }
 
 enum err imap_sync(struct imap_session *s, bool expunge)
 {
-    /* Read before the call, so that a hint that comes meanwhile is not taken for seen. */
-    uint64_t seen = s->watch == NULL ? 0 : backend_watch_modseq(s->watch);
-    bool more = true;
-    for (unsigned i = 0; more && i < ROUNDS_MAX && !s->lost && s->out.err == OK; i++) {
-        TRY(round_trip(s, expunge, &more));
-    }
-    s->watch_seen = seen;
-    s->dirty = false;
-    s->view->ahead = false;
-    imap_view_own_prune(s->view, s->view->modseq);
-    return OK;
+    return sync_run(s, (struct sync_pass){.expunge = expunge});
+}
+
+enum err imap_sync_new_messages(struct imap_session *s)
+{
+    return sync_run(s, (struct sync_pass){.may_defer_flags = true});
 }
 
 /* The account's change of this MODSEQ, when the view has all before it. False: it has to be read. */

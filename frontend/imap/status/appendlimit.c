@@ -9,5 +9,6 @@ static void appendlimit_format(struct imap_out *o, const Pb__MailboxInfo *info, 
 
 IMAP_STATUS_ITEM(appendlimit) = {
     .name = "APPENDLIMIT",
+    .position = 10,
     .format = appendlimit_format,
 };

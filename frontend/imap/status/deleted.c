@@ -8,5 +8,6 @@ static void deleted_format(struct imap_out *o, const Pb__MailboxInfo *info, cons
 
 IMAP_STATUS_ITEM(deleted) = {
     .name = "DELETED",
+    .position = 6,
     .format = deleted_format,
 };

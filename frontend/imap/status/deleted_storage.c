@@ -9,6 +9,7 @@ static void deleted_storage_format(struct imap_out *o, const Pb__MailboxInfo *in
 /* RFC 9208, 4.1.4: the sum of RFC822.SIZE of the messages with \Deleted. */
 IMAP_STATUS_ITEM(deleted_storage) = {
     .name = "DELETED-STORAGE",
+    .position = 9,
     .deleted_bytes = true,
     .format = deleted_storage_format,
 };

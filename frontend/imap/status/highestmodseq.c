@@ -8,6 +8,7 @@ static void highestmodseq_format(struct imap_out *o, const Pb__MailboxInfo *info
 
 IMAP_STATUS_ITEM(highestmodseq) = {
     .name = "HIGHESTMODSEQ",
+    .position = 7,
     .condstore = true,
     .format = highestmodseq_format,
 };

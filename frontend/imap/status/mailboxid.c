@@ -10,6 +10,7 @@ static void mailboxid_format(struct imap_out *o, const Pb__MailboxInfo *info, co
 /* RFC 8474 */
 IMAP_STATUS_ITEM(mailboxid) = {
     .name = "MAILBOXID",
+    .position = 11,
     .capability = "OBJECTID",
     .format = mailboxid_format,
 };

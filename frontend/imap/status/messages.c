@@ -8,5 +8,6 @@ static void messages_format(struct imap_out *o, const Pb__MailboxInfo *info, con
 
 IMAP_STATUS_ITEM(messages) = {
     .name = "MESSAGES",
+    .position = 1,
     .format = messages_format,
 };

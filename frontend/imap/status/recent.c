@@ -8,5 +8,6 @@ static void recent_format(struct imap_out *o, const Pb__MailboxInfo *info, const
 
 IMAP_STATUS_ITEM(recent) = {
     .name = "RECENT",
+    .position = 2,
     .format = recent_format,
 };

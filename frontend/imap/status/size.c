@@ -8,6 +8,7 @@ static void size_format(struct imap_out *o, const Pb__MailboxInfo *info, const s
 
 IMAP_STATUS_ITEM(size) = {
     .name = "SIZE",
+    .position = 8,
     .capability = "STATUS=SIZE", /* RFC 8438 */
     .format = size_format,
 };

@@ -8,5 +8,6 @@ static void uidnext_format(struct imap_out *o, const Pb__MailboxInfo *info, cons
 
 IMAP_STATUS_ITEM(uidnext) = {
     .name = "UIDNEXT",
+    .position = 3,
     .format = uidnext_format,
 };

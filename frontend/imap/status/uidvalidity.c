@@ -8,5 +8,6 @@ static void uidvalidity_format(struct imap_out *o, const Pb__MailboxInfo *info, 
 
 IMAP_STATUS_ITEM(uidvalidity) = {
     .name = "UIDVALIDITY",
+    .position = 4,
     .format = uidvalidity_format,
 };

@@ -8,5 +8,6 @@ static void unseen_format(struct imap_out *o, const Pb__MailboxInfo *info, const
 
 IMAP_STATUS_ITEM(unseen) = {
     .name = "UNSEEN",
+    .position = 5,
     .format = unseen_format,
 };

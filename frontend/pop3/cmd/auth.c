@@ -34,7 +34,7 @@ static enum err auth_log_in(struct pop3_session *s, struct slice text)
 /* A response in base64. It ends the exchange, unless a token is refused. */
 static enum err auth_take_response(struct pop3_session *s, struct slice text)
 {
-    enum err err = auth_log_in(s, text);
+    enum err err = auth_log_in(s, slice_trim(text));
     if (s->take_line == NULL) {
         sasl_fini(&s->sasl);
     }

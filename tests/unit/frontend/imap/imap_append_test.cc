@@ -73,12 +73,12 @@ TEST_F(ImapAppend, CatenateGoesOnBehindLiterals)
 
 TEST_F(ImapAppend, WhatTheGrammarLacksIsBad)
 {
-    for (const char *line : {"", " ", " \"x\"", " CATENATE ()", " CATENATE (URL a", " CATENATE (URL a )",
-                             " CATENATE URL a", " CATENATE (TEXT \"a\")", " CATENATE (URL a) ",
-                             " CATENATE (URL ~{1}\r\n", " UTF8 ~{1}\r\n", " {1}", " ~~{1}\r\n", " () () {1}\r\n"}) {
+    for (const char *line :
+         {"", " ", " \"x\"", " CATENATE ()", " CATENATE (URL a", " CATENATE URL a", " CATENATE (TEXT \"a\")",
+          " CATENATE (URL a) x", " UTF8 ~{1}\r\n", " {1}", " ~~{1}\r\n", " () () {1}\r\n"}) {
         EXPECT_EQ("BAD", steps({line})) << line;
     }
-    for (const char *line : {" ", "x", ")", "{1}\r\n"}) {
+    for (const char *line : {" x", "x", ")", "{1}"}) {
         EXPECT_EQ("message(0,0) text1|BAD", steps({" {1}\r\n", line})) << line;
     }
     EXPECT_EQ("message(0,0) utf81|BAD", steps({" UTF8 (~{1}\r\n", ""}));

@@ -1,5 +1,7 @@
 /* The parser of every command in every state, driven by the descriptors: a command without a sample fails.
  * imap_every_test.cc runs them. */
+#include <set>
+
 extern "C" {
 #include "frontend/imap/mailboxes/imap_status.h"
 #include "frontend/imap/selected/imap_fetch.h"
@@ -43,6 +45,55 @@ TEST_F(ImapCmd, EveryCommandHasASample)
         EXPECT_EQ(1u, samples.count(imap_cmd_table[n]->name)) << imap_cmd_table[n]->name;
     }
     EXPECT_EQ(samples.size(), n);
+}
+
+TEST_F(ImapCmd, EveryCommandAcceptsMoreSpaces)
+{
+    for (size_t i = 0; imap_cmd_table[i] != nullptr; i++) {
+        const imap_cmd *d = imap_cmd_table[i];
+        std::string text = "t  " + std::string(d->name);
+        for (const char *p = samples.at(d->name).good; *p != '\0'; p++) {
+            text += *p == ' ' || *p == ')' ? " " : "";
+            text += *p;
+            text += *p == '(' ? "\t" : "";
+        }
+        text += (d->flags & IMAP_CMD_STREAM) == 0 ? "  " : "";
+        const bool logged_in = (d->states & IMAP_STATE_SELECTED) != 0;
+        EXPECT_EQ(IMAP_PARSED_OK, parse(text, logged_in ? IMAP_STATE_SELECTED : IMAP_STATE_NOT_AUTHENTICATED)) << text;
+    }
+}
+
+TEST_F(ImapCmd, ASpaceIsOptionalOnlyAfterAStringOrAList)
+{
+    for (const char *text : {"t LIST \"\"\"*\"", "t SEARCH (SEEN)NOT (1)", "t RENAME {1}\r\nab"}) {
+        EXPECT_EQ(IMAP_PARSED_OK, parse(text, IMAP_STATE_SELECTED)) << text;
+    }
+    for (const char *text : {"t COPY 1x", "t SEARCH LARGER 1SEEN", "t RENAME a\"b\"", "t DELETE a\rb"}) {
+        EXPECT_EQ(IMAP_PARSED_BAD, parse(text, IMAP_STATE_SELECTED)) << text;
+    }
+}
+
+TEST_F(ImapCmd, ALiteralInPlaceOfAWordIsAwaited)
+{
+    for (const char *text :
+         {"t THREAD {4}\r\n", "t SEARCH LARGER {2}\r\n", "t SEARCH MODSEQ {1}\r\n", "t COPY {1}\r\n"}) {
+        EXPECT_EQ(IMAP_PARSED_MORE, parse(text, IMAP_STATE_SELECTED)) << text;
+    }
+}
+
+/* Otherwise APPEND would read the literal's bytes a second time, from the commands that follow. */
+TEST_F(ImapCmd, ALiteralOfSpacesIsNotTakenForOneThatHasYetToCome)
+{
+    EXPECT_EQ(IMAP_PARSED_BAD, parse("t APPEND INBOX {2+}\r\n  ", IMAP_STATE_SELECTED));
+}
+
+TEST_F(ImapCmd, EveryStatusItemHasItsOwnPosition)
+{
+    std::set<unsigned> positions = {0};
+    for (size_t i = 0; imap_status_table[i] != nullptr; i++) {
+        EXPECT_TRUE(positions.insert(imap_status_table[i]->position).second) << imap_status_table[i]->name;
+    }
+    EXPECT_LE(positions.size(), size_t{IMAP_STATUS_ITEMS_MAX});
 }
 
 TEST_F(ImapCmd, EveryCommandRunsInItsStatesOnly)

@@ -109,7 +109,7 @@ TEST_F(ImapFetch, OnlyWhatIsAskedForIsRead)
 TEST_F(ImapFetch, UnknownItemsAreRefused)
 {
     for (const char *text :
-         {"", "()", "FOO", "(FLAGS", "FLAGS)", "(FLAGS  UID)", "BODY.PEEK", "BODY[", "RFC822.", "( FLAGS)"}) {
+         {"", "()", "FOO", "(FLAGS", "FLAGS)", "(FLAGS,UID)", "BODY.PEEK", "BODY[", "RFC822.", "( )"}) {
         EXPECT_FALSE(items(text)) << text;
     }
 }

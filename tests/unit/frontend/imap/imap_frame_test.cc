@@ -131,4 +131,9 @@ TEST(ImapFrame, OnlyAHeaderAtTheEndOfALineIsALiteral)
     EXPECT_FALSE(imap_literal_header(S(""), &n, &sync));
 }
 
+TEST(ImapFrame, ALineEndHasEveryCrOfItsLineAndNoneOfALiteral)
+{
+    expect_at_every_split("a NOOP\r\r\nb X {2+}\na\r\n", "command <a NOOP>\nliteral 2+\ncommand <b X {2+}\na\r>\nidle");
+}
+
 } // namespace

@@ -47,7 +47,7 @@ TEST_F(ImapMetadata, RefusesTheRest)
          {"GETMETADATA INBOX", "GETMETADATA INBOX ()", "GETMETADATA INBOX /shared/a /shared/b",
           "GETMETADATA (DEPTH 2) INBOX /shared", "GETMETADATA (MAXSIZE) INBOX /shared", "GETMETADATA (X 1) a /shared",
           "GETMETADATA INBOX \"/shared/*\"", "GETMETADATA INBOX /shared/", "GETMETADATA INBOX /sharedx",
-          "SETMETADATA INBOX ()", "SETMETADATA INBOX (/shared \"a\")", "SETMETADATA INBOX (/shared/a b)",
+          "SETMETADATA INBOX ()", "SETMETADATA INBOX (/shared \"a\")", "SETMETADATA INBOX (/shared/a b c)",
           "SETMETADATA INBOX (/shared/a ~\"b\")", "SETMETADATA INBOX (/shared//a NIL)",
           "SETMETADATA INBOX (\"/shared/\xc3\xa4\" NIL)", "FILTER OTHER DELIVERY ALL", "FILTER SIEVE ALL",
           "FILTER SIEVE PERSONAL ALL", "FILTER SIEVE DELIVERY RETURN (MIN) ALL"}) {

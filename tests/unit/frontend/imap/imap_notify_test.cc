@@ -63,7 +63,7 @@ TEST_F(ImapNotify, RefusesWhatTheGrammarAndItsCommentsForbid)
                             "SET (selected (MessageNew (UID) (FLAGS) MessageExpunge))",
                             "SET (selected (MessageNew (FAST) MessageExpunge))",
                             "SET (mailboxes () NONE)",
-                            "SET (personal NONE) "}) {
+                            "SET (personal NONE) x"}) {
         EXPECT_FALSE(parse(bad)) << bad;
     }
 }
@@ -100,7 +100,7 @@ TEST_F(ImapNotify, QresyncHasTwoOptionalArguments)
         EXPECT_EQ(90060115194045000u, static_cast<imap_select_args *>(cmd.args)->modseq);
     }
     for (const char *bad :
-         {"", " ()", " (7)", " (0 1)", " (7 1 $)", " (7 1 1 (1))", " (7 1 )", " (7 1) QRESYNC (7 1)"}) {
+         {"", " ()", " (7)", " (0 1)", " (7 1 $)", " (7 1 1 (1))", " (7 1 x)", " (7 1) QRESYNC (7 1)"}) {
         EXPECT_FALSE(command(std::string("EXAMINE a (QRESYNC") + bad + ")")) << bad;
     }
     EXPECT_FALSE(command("SELECT a (QRESYNC (7 1))", IMAP_ENABLED_CONDSTORE));

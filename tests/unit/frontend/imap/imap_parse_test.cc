@@ -45,6 +45,7 @@ class ImapParse : public ImapTest
 TEST_F(ImapParse, AStringsComeInThreeForms)
 {
     EXPECT_EQ("abc]d+[", astring("abc]d+["));
+    EXPECT_EQ("*50%\\", astring("*50%\\"));
     EXPECT_EQ("a b", astring("\"a b\""));
     EXPECT_EQ("a\"b\\c", astring("\"a\\\"b\\\\c\""));
     EXPECT_EQ("", astring("\"\""));
@@ -57,7 +58,7 @@ TEST_F(ImapParse, AStringsComeInThreeForms)
 TEST_F(ImapParse, BadStringsAreRefused)
 {
     for (const char *text :
-         {"", "\"", "\"abc", "\"a\\b\"", "\"a\r\nb\"", "\"\\", "{3}", "{3} \r\nabc", "{x}\r\n", "(a", "%"}) {
+         {"", "\"", "\"abc", "\"a\\b\"", "\"a\r\nb\"", "\"\\", "{3}", "{3} \r\nabc", "{x}\r\n", "(a", ")"}) {
         EXPECT_EQ("bad: ", astring(text).substr(0, 5)) << text;
     }
     EXPECT_EQ("bad: ", astring(std::string("\"a\0\"", 4)).substr(0, 5));
@@ -89,18 +90,21 @@ TEST_F(ImapParse, SequenceSetsKeepTheirRangesInOrder)
 {
     EXPECT_EQ("1:1", set("1"));
     EXPECT_EQ("1:3,5:5", set("3:1,5"));
+    EXPECT_EQ("1:1,2:2", set("1,2,"));
+    EXPECT_EQ("1:3", set("\"1:3\""));
+    EXPECT_EQ("1:3", set("{3}\r\n1:3"));
     EXPECT_EQ("0:0 star", set("*"));
     EXPECT_EQ("4:0 star", set("4:*"));
     EXPECT_EQ("4:0 star", set("*:4"));
     EXPECT_EQ("4294967295:4294967295", set("4294967295"));
-    for (const char *text : {"", "0", "1:", ":1", "1,", ",1", "4294967296", "1:0", "a", "1 2", "1::2", "-1"}) {
+    for (const char *text : {"", "0", "1:", ":1", "1,,", ",1", "4294967296", "1:0", "a", "1 2", "1::2", "-1"}) {
         EXPECT_EQ("bad", set(text)) << text;
     }
 }
 
 TEST_F(ImapParse, FlagsAreBitsAndKeywordsAreStrings)
 {
-    imap_cursor c = cursor("(\\Seen \\deleted $Forwarded work WORK \\Seen)");
+    imap_cursor c = cursor("( \\Seen  \\deleted \"$Forwarded\"work WORK \\Seen )");
     imap_flags f;
     ASSERT_TRUE(imap_parse_flag_list(&c, &f));
     EXPECT_EQ(FLAG_SEEN | FLAG_DELETED, f.system);
@@ -119,7 +123,8 @@ TEST_F(ImapParse, FlagsAreBitsAndKeywordsAreStrings)
 TEST_F(ImapParse, RecentAndUnknownSystemFlagsAreRefused)
 {
     imap_flags f;
-    for (const char *text : {"(\\Recent)", "(\\Foo)", "(\\)", "(a", "(a  b)", "(\\*)", "(a,(b))"}) {
+    for (const char *text :
+         {"(\\Recent)", "(\\Foo)", "(\\)", "(a", "(\"a b\")", "(\"\")", "({1}\r\na)", "(\\*)", "(a,(b))"}) {
         imap_cursor c = cursor(text);
         EXPECT_FALSE(imap_parse_flag_list(&c, &f)) << text;
         EXPECT_NE(nullptr, c.reason);
@@ -172,6 +177,21 @@ TEST_F(ImapParse, DateTimesHaveAZone)
           "\"17-Jul-1996 02:44:25\"", "\"17-Jul-1996 02:44:25 0700\"", "\"17-Jul-1996 02:44:25 +0760\""}) {
         c = cursor(text);
         EXPECT_FALSE(imap_parse_date_time(&c, &s)) << text;
+    }
+}
+
+TEST_F(ImapParse, AZoneMayBeWrittenAsInOtherProtocols)
+{
+    for (const char *zone : {"-07:00", "-07", "-7", "PDT", "mst", " -0700 ", "-0700 (PDT)", "GMT-0700"}) {
+        int64_t s = 0;
+        imap_cursor c = cursor(std::string("\"17-Jul-1996 02:44:25 ") + zone + "\"");
+        EXPECT_TRUE(imap_parse_date_time(&c, &s) && imap_parse_end(&c)) << zone;
+        EXPECT_EQ(837596665, s) << zone;
+    }
+    for (const char *zone : {"", "-", "-070", "-07:", "-07000", "-0700 x"}) {
+        int64_t s;
+        imap_cursor c = cursor(std::string("\"17-Jul-1996 02:44:25 ") + zone + "\"");
+        EXPECT_FALSE(imap_parse_date_time(&c, &s)) << zone;
     }
 }
 

@@ -89,7 +89,7 @@ TEST_F(ImapSection, BadSectionsAreRefused)
                              "[HEADER.FIELDS (a]",
                              "[HEADER.1]",
                              "[]<",
-                             "[]<1>",
+                             "[]<1.>",
                              "[]<1.0>",
                              "[]<1.2",
                              "[1HEADER]",

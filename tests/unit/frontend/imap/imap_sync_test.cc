@@ -38,12 +38,12 @@ class ImapSync : public ::testing::Test
     Out o;
 };
 
-TEST_F(ImapSync, EachExpungeHasItsNumberAfterThoseBeforeIt)
+TEST_F(ImapSync, ExpungesAreReportedFromTheLastToTheFirst)
 {
     Uids gone({{2, 2}, {5, 6}, {9, 9}});
     ASSERT_EQ(OK, imap_view_vanish(&v, &gone.set));
     ASSERT_EQ(OK, imap_announce_expunges(&s));
-    EXPECT_EQ("* 2 EXPUNGE\r\n* 3 EXPUNGE\r\n* 3 EXPUNGE\r\n* 5 EXPUNGE\r\n", take());
+    EXPECT_EQ("* 8 EXPUNGE\r\n* 5 EXPUNGE\r\n* 4 EXPUNGE\r\n* 2 EXPUNGE\r\n", take());
     EXPECT_EQ(4u, imap_view_exists(&v));
     ASSERT_EQ(OK, imap_announce_expunges(&s));
     imap_announce_exists(&s);
