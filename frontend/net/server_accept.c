@@ -122,7 +122,7 @@ static struct conn *idler_of(struct conn *idlest, struct conn *c)
     return c;
 }
 
-/* ERR_LIMIT: the server is working for all of this loop's operators. */
+/* Closes an idle connection if the operators' limit is reached. ERR_LIMIT: none of this loop's connections is idle. */
 static enum err operators_make_room(struct server_loop *sl)
 {
     struct conn *idlest = NULL;

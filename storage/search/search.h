@@ -36,7 +36,7 @@
  * 2^32, so fewer than 2,100 take four bytes or more; and no budget lets a run have 16,384 messages. */
 #define SEARCH_RUNS_MAX 45000
 /* The limit against expensive searches. A message's text is decoded once, whatever the keys, so only comparing counts
- * as work. This many keys for its text, and as many for its header, are free, so they can search every message. */
+ * as work. This many text keys and header keys are not counted, so a search with few keys never reaches the limit. */
 #define SEARCH_FREE_KEYS 32
 #define SEARCH_WORK_BYTES_MAX (UINT64_C(16) << 30)
 
@@ -117,7 +117,7 @@ struct search {
     struct text_query *query;
     bool progress; /* a message has been finished */
     bool overdue;  /* The time is up within the first message, so the run pauses at the next opportunity. */
-    bool paused;   /* It has done so. */
+    bool paused;   /* The run has paused. */
     struct search_position at;
     uint64_t serial;
     struct buf sections;      /* of a packed record, */

@@ -14,7 +14,7 @@ enum err search_spend(struct search *s, unsigned cost)
         return OK;
     }
     s->spent = 0;
-    /* A first message that cannot pause must end before the deadline, which waiting must not use up. */
+    /* A run that cannot pause does not yield during its first message, which it must finish before the deadline. */
     if (s->budget.yields && (s->progress || s->pauses != NULL)) {
         thread_yield_often(&s->budget.yielded_us);
     }

@@ -269,7 +269,8 @@ static enum err eval(struct search *s, struct search_key *k, struct search_messa
     k->serial = s->serial;
     k->answer = (uint8_t)answer;
     *out = answer;
-    /* A pause keeps the answer. Rows are cheap, and at later levels the scan is on the stack. */
+    /* A pause here keeps the key's answer. The row level is too cheap to need one, and the later levels cannot pause
+     * here, because they are called from within the scan of the text. */
     if (s->overdue && answer != SEARCH_UNKNOWN && (level == SEARCH_RECORD || level == SEARCH_HEADER)) {
         return search_pause_point(s);
     }

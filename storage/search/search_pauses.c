@@ -95,7 +95,7 @@ static void bufs_exchange(struct buf *a, struct buf *b)
     *b = kept;
 }
 
-/* Exchanges all that owns memory. */
+/* Exchanges the position and the buffers, which moves their memory without copying it. */
 static void state_exchange(struct search_pause *p, struct search *s)
 {
     const struct search_position kept = p->at;

@@ -25,7 +25,7 @@ static enum err match_deep(struct search *s, struct email_reader *emails, struct
     return search_spend(s, m->header_loaded ? RUN_COST_HEADER : COST_RECORD);
 }
 
-/* After a pause, the levels that were passed decide nothing anew, since their keys have kept their answers. */
+/* A resumed message begins at the first level again. That is cheap, because the keys have kept their answers. */
 static enum err match_message(struct search *s, struct email_reader *emails, uint32_t uid, struct message_row *row,
                               struct search_result *r, bool *out)
 {
