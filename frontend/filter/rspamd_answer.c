@@ -8,6 +8,7 @@
 #include "proto/base/explain.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
+#include "proto/mail/trace_id.h"
 
 #define CHANGES_MAX 200 /* each may walk the whole header */
 #define STATUS_BYTES_MAX (8 * 1024)
@@ -84,7 +85,7 @@ static void outcome_fill(const json_t *answer, enum filter_action action, struct
     filter_text_set(out->note, slice_str(note));
     out->action = action;
     if (action == FILTER_REJECT) {
-        reply_set(out, 554, "5.7.1", "message refused as spam", message);
+        reply_set(out, 554, "5.7.1", REFUSAL_SPAM_TEXT, message);
     } else if (action == FILTER_DEFER) {
         reply_set(out, 451, "4.7.1", "try again later", message);
     }

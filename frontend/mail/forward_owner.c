@@ -33,6 +33,19 @@ struct submit_owner forward_owner_of_mailbox(const Pb__ReadResolveResult *answer
     return owner;
 }
 
+struct forward_trace forward_trace_of(const Pb__ReadResolveResult *answer, const Pb__ResolvedTarget *t)
+{
+    const Pb__ResolvedTarget *arrival = find_arrival(answer, t);
+    struct forward_trace found = {.account = 0};
+    for (size_t i = 0; i < arrival->n_via && arrival->via[i] - 1 < answer->n_forwarders && !found.named; i++) {
+        const Pb__ResolvedTarget *f = answer->forwarders[arrival->via[i] - 1];
+        if (f->account != t->account) {
+            found = (struct forward_trace){f->account, slice_ieq_str(slice_str(arrival->alias), f->name)};
+        }
+    }
+    return found;
+}
+
 struct submit_owner forward_owner_of_parcel(const Pb__QueueParcel *parcel)
 {
     if (parcel->privacy == PB__FORWARD_PRIVACY__FORWARD_OPEN) {

@@ -8,6 +8,16 @@
  * reaches the mailbox without a private forward. */
 struct submit_owner forward_owner_of_mailbox(const Pb__ReadResolveResult *answer, const Pb__ResolvedTarget *t);
 
+/* What the trace records of a forward (TraceEvent.forward_account and forward_named). */
+struct forward_trace {
+    uint64_t account; /* 0: no other user's forward leads to the target. */
+    bool named;
+};
+
+/* Returns the user whose forward leads to `t`, a target of `answer`. Of several, it prefers one who names the target.
+ */
+struct forward_trace forward_trace_of(const Pb__ReadResolveResult *answer, const Pb__ResolvedTarget *t);
+
 /* Returns the owner of a queued parcel's recipients, or all zero if they are not private. */
 struct submit_owner forward_owner_of_parcel(const Pb__QueueParcel *parcel);
 

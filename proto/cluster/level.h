@@ -144,6 +144,9 @@
 #define LEVEL_PROTOCOL_EXCEPTIONS 12 /* A user's restrictions can leave some protocols to the domain's rule. */
 #define LEVEL_JOURNAL_EVENTS 12      /* The trace marks the events of journal copies. */
 
+#define LEVEL_KEPT_COPIES 12    /* ReadKept goes backwards and counts references, and undelete subscribes to folders. */
+#define LEVEL_TRACE_FORWARDS 12 /* The trace records whose forward has passed a message on. */
+
 #define LEVEL_UIDVALIDITY_FLOOR 12 /* An account's UIDVALIDITY values exceed those of its address's earlier users. */
 
 #define LEVEL_ATOMIC_COPY 12     /* A COPY in several steps shows its messages only when the last step commits. */

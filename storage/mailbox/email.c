@@ -202,6 +202,13 @@ enum err email_ref_take(const struct store *s, struct account_id a, uint64_t ema
     return count_take(s, &k);
 }
 
+enum err email_ref_count(const struct store *s, struct account_id a, uint64_t email, uint32_t *out)
+{
+    struct key k;
+    email_refs_key(&k, s, a, email);
+    return count_get(s, &k, out);
+}
+
 bool email_row_parse(struct slice value, struct email_row *out)
 {
     const size_t short_bytes = offsetof(struct email_row, stub_bytes);

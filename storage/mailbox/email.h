@@ -22,6 +22,7 @@ void email_body_set(struct email_row *io, struct body_ref body);
 /* Stores a row that was read and has got another body. It drops the reference to the old one. */
 MUST_CHECK enum err email_replace(const struct store *s, const struct email_row *row, uint64_t entry_ms);
 MUST_CHECK enum err email_ref_take(const struct store *s, struct account_id a, uint64_t email);
+MUST_CHECK enum err email_ref_count(const struct store *s, struct account_id a, uint64_t email, uint32_t *out);
 /* The last reference deletes the email, its location, its thread references and its reference to the body. */
 MUST_CHECK enum err email_ref_drop(const struct store *s, struct account_id a, uint64_t email, uint64_t entry_ms);
 

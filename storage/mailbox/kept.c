@@ -261,6 +261,7 @@ enum err kept_walk_open(struct kept_walk *w, const struct store *s, struct accou
     struct key prefix;
     key_account(&prefix, s, a, ACCOUNT_KEPT);
     kept_key_make(&w->at, s, a, from);
+    w->backwards = false;
     return scan_open(&w->scan, s, &prefix);
 }
 
@@ -269,8 +270,21 @@ void kept_walk_close(struct kept_walk *w)
     scan_close(&w->scan);
 }
 
+static enum err walk_step_back(struct kept_walk *w, struct slice *out_rest, struct slice *out_value)
+{
+    if (!w->scan.positioned) {
+        struct key behind = w->at;
+        key_u16(&behind, 1);
+        TRY(store_optional(scan_seek(&w->scan, &behind, out_rest, out_value)));
+    }
+    return scan_prev(&w->scan, out_rest, out_value);
+}
+
 static enum err walk_step(struct kept_walk *w, struct slice *out_rest, struct slice *out_value)
 {
+    if (w->backwards) {
+        return walk_step_back(w, out_rest, out_value);
+    }
     if (w->scan.positioned) {
         return scan_next(&w->scan, out_rest, out_value);
     }

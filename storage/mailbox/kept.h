@@ -82,6 +82,7 @@ MUST_CHECK enum err kept_totals_sub(const struct store *s, struct account_id a, 
 struct kept_walk {
     struct scan scan;
     struct key at;
+    bool backwards; /* The caller may set it after kept_walk_open. The walk then goes from `from` to older rows. */
 };
 
 MUST_CHECK enum err kept_walk_open(struct kept_walk *w, const struct store *s, struct account_id a,

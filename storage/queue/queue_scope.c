@@ -148,8 +148,9 @@ bool queue_scope_narrow_event(const Pb__QueueScope *scope, Pb__TraceEvent *event
     if (scope == NULL) {
         return true;
     }
-    if (event->kind == EVENT_KIND(SKIPPED) && !scope_has(s, event_user(event))) {
-        return false; /* a customer does not learn whether another's address exists */
+    if ((event->kind == EVENT_KIND(SKIPPED) || event->kind == EVENT_KIND(REMOVED)) &&
+        !scope_has(s, event_user(event))) {
+        return false; /* A customer does not learn whether another's address exists, or what its mailbox has lost. */
     }
     if (event->kind == EVENT_KIND(ACCOUNT_HELD) || event->kind == EVENT_KIND(ACCOUNT_RELEASED)) {
         if (!scope_has(s, queue_scope_responsible(event))) {

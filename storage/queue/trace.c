@@ -24,7 +24,7 @@ _Static_assert(TIME_BYTES + HEADS_BYTES_MAX + 3 * WORD_BYTES_MAX + 4 * ADDRESS_B
                    KV_CHUNK_BYTES,
                "a row has room for an event with one recipient");
 
-#define USER_HEADS_BYTES_MAX 64 /* the fields of LEVEL_TRACE_USERS with one account, but for the From */
+#define USER_HEADS_BYTES_MAX 96 /* the fields from LEVEL_TRACE_USERS on, with one account, but for the From */
 #define ACCOUNT_BYTES_MAX 10    /* packed */
 
 _Static_assert(USER_HEADS_BYTES_MAX + TRACE_FROM_BYTES_MAX <= QUEUE_REPLY_BYTES_MAX,
@@ -194,6 +194,8 @@ static void draft_init(struct draft *d, const struct trace *t)
     d->event.reason = draft_text(d, t->reason, reply_bytes_max(t));
     d->event.due_ms = t->due_ms;
     d->event.journal = t->journal;
+    d->event.forward_account = t->forward_account;
+    d->event.forward_named = t->forward_named;
     d->event.junk_cause = t->junk_cause;
     d->event.not_forwarded = t->not_forwarded;
     if (t->message != NULL) {

@@ -32,7 +32,9 @@ struct trace {
     const uint64_t *accounts; /* as TraceEvent.accounts. A row takes as many as it has room for */
     size_t n_accounts;
 
-    bool journal; /* As in TraceEvent. */
+    bool journal; /* This field and the next two are as in TraceEvent. */
+    uint64_t forward_account;
+    bool forward_named;
 };
 
 /* Stands for a message that is not queued. login: who has submitted it, or "". It points to the texts. */

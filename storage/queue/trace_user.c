@@ -29,8 +29,8 @@ static void reply_reduce(Pb__TraceEvent *event)
     }
 }
 
-/* Another customer's alias is replaced by the user's address, as it is for the user's administrator. A forward's
- * targets stay hidden, since they may be those of a list or of a colleague's forward. */
+/* Another customer's alias is replaced by the user's address, as it is for the user's administrator. Further
+ * recipients stay hidden, since they may be those of a list or of a colleague's forward. */
 static void narrow_for_recipient(const Pb__QueueScope *scope, uint64_t accepted_ms, Pb__TraceEvent *event)
 {
     const bool passed_on = event->addressed == ADDRESSED(PASSED_ON);
@@ -49,6 +49,19 @@ static void narrow_for_recipient(const Pb__QueueScope *scope, uint64_t accepted_
     event->originator = NO_TEXT;
     event->role = PB__TRACE_EVENT__ROLE__NONE;
     reply_reduce(event);
+}
+
+/* The owner of a forward sees the targets that it names, but not their folders, or where an alias leads. */
+static void narrow_for_forwarder(const Pb__QueueScope *scope, uint64_t accepted_ms, Pb__TraceEvent *event)
+{
+    const size_t n_named = event->forward_named ? event->n_recipients : 0;
+    if (n_named > 0 && event->account[0] != '\0') {
+        event->recipients[0] = event->account;
+    }
+    queue_scope_hide_mailbox(event);
+    event->addressed = ADDRESSED(PASSED_ON);
+    narrow_for_recipient(scope, accepted_ms, event);
+    event->n_recipients = n_named;
 }
 
 /* An alias is listed once for each of its users. */
@@ -97,7 +110,10 @@ bool trace_user_narrow_event(const Pb__QueueScope *scope, Pb__TraceEvent *event)
     if (event->kind == EVENT_KIND(SKIPPED) || !queue_scope_has_address(scope, scope->user, accepted_ms)) {
         return false;
     }
-    if (has_account(event, scope->account) && event->kind != EVENT_KIND(NOTIFIED)) {
+    if (event->forward_account == scope->account && event->author_account != scope->account &&
+        event->kind != EVENT_KIND(NOTIFIED) && event->kind != EVENT_KIND(ACCOUNT_HELD)) {
+        narrow_for_forwarder(scope, accepted_ms, event);
+    } else if (has_account(event, scope->account) && event->kind != EVENT_KIND(NOTIFIED)) {
         narrow_for_recipient(scope, accepted_ms, event);
     } else if (event->author_account == scope->account) {
         narrow_for_author(event);
@@ -105,6 +121,7 @@ bool trace_user_narrow_event(const Pb__QueueScope *scope, Pb__TraceEvent *event)
         return false;
     }
     event->author_account = 0;
+    event->forward_account = 0;
     event->n_accounts = 0;
     return true;
 }

@@ -157,6 +157,68 @@ class Deleted(SelfCase):
         self.assertEqual([self.count(user, "INBOX"), self.count(user, "Sent")], [1, 2])
         self.assertEqual([m["subject"] for m in me.items(base + "/deleted/messages")], ["one", "three"])
 
+    def file(self, user, source, destination):
+        """Moves all messages as a program without MOVE does."""
+        client = self.wire_imap(user)
+        for command in f"SELECT {source}", f"COPY 1:* {destination}", "STORE 1:* +FLAGS.SILENT (\\Deleted)", "EXPUNGE":
+            client.must(command)
+
+    def test_a_message_is_offered_once_and_only_if_no_folder_has_it(self):
+        user, me, base = self.own("filing")
+
+        def listed(query=""):
+            return [(m["mailbox"], m["subject"], m["copy"]) for m in me.items(base + "/deleted/messages?limit=1" + query)]
+        for subject, destination in ("filed", "Archive"), ("purged", "Trash"):
+            self.deliver(user, f"Subject: {subject}\r\n\r\nText.\r\n".encode())
+            self.file(user, "INBOX", destination)
+        self.lose(user, "Trash")
+        self.lose(user, "INBOX", "lost")
+        self.assertEqual(listed(), [("Trash", "purged", False), ("INBOX", "lost", False)])
+        self.assertEqual(listed("&copies=true")[:2], [("INBOX", "filed", True), ("INBOX", "purged", True)])
+        deleted = me.get(base + "/deleted")
+        self.assertEqual([deleted["messages"], deleted["copies"]], [2, 2])
+        self.assertEqual(me.post(base + "/undelete", {}), {"found": 2, "restored": 2, "copies": 2, "mailboxes": ["INBOX", "Trash"]})
+        self.assertEqual([self.count(user, folder) for folder in ("INBOX", "Archive", "Trash")], [1, 1, 1])
+        self.assertIn("2 deleted copies were left out", self.server.ctl("account", "undelete", user).stderr)
+
+        copy = me.items(base + "/deleted/messages?copies=true&search=purged")[0]
+        self.assertEqual(me.post(base + "/undelete", {"ids": [copy["id"]]})["restored"], 1)
+        self.assertEqual(self.server.ctl("account", "undelete", user, "--copies").stdout, "1 of 1 messages are back\n")
+        self.assertEqual(self.count(user, "INBOX"), 3)
+
+    def test_a_removed_copy_does_not_hide_the_users_own(self):
+        user, me, base = self.own("partly")
+        self.deliver(user, b"From: a@far.test\r\nSubject: twice\r\n\r\nText.\r\n")
+        self.file(user, "INBOX", "Archive")
+        self.server.ctl("mail", "expunge", user, "--from", "a@far.test", "--since", "1h", "--mailbox", "Archive")
+        self.assertEqual([m["mailbox"] for m in me.items(base + "/deleted/messages")], ["INBOX"])
+
+    def test_deleted_mail_is_searched_and_listed_newest_first(self):
+        user, me, base = self.own("searching")
+        self.lose(user, "INBOX", "=?utf-8?q?Gr=C3=BCne_Rechnung?=", "two", "Rechnung")
+        self.lose(user, "Sent", "four", "Re: Rechnung")
+
+        def subjects(**query):
+            return [m["subject"] for m in me.items(base + "/deleted/messages?" + urllib.parse.urlencode(query))]
+        for limit in 1, 2, 100:
+            self.assertEqual(subjects(newest_first="true", limit=limit), subjects()[::-1])
+            self.assertEqual(subjects(newest_first="true", limit=limit, search="rechnung"), ["Re: Rechnung", "Rechnung", "Grüne Rechnung"])
+        self.assertEqual([subjects(search=words) for words in ("GRÜNE  ann@far", "two four")], [["Grüne Rechnung"], []])
+        self.assertEqual([len(subjects(newest_first="true", **{bound: "1h"})) for bound in ("since", "until")], [5, 0])
+        self.assertEqual(me.get(base + "/deleted/messages?search=" + "x" * 1001, want=422)["field"], "search")
+
+    def test_a_restore_names_the_present_folder_and_subscribes_to_one_that_it_creates(self):
+        user, me, base = self.own("folders")
+        client = self.wire_imap(user)
+        for folder in "Taxes", "Old":
+            client.must("CREATE " + folder)
+            self.lose(user, folder, "one")
+        client.must("DELETE Taxes")
+        client.must("RENAME Old New")
+        self.assertEqual(sorted(me.post(base + "/undelete", {})["mailboxes"]), ["New", "Taxes"])
+        subscribed = b"".join(client.must('LSUB "" *'))
+        self.assertEqual([name in subscribed for name in (b"Taxes", b"New")], [True, False])
+
     def test_administrators_bring_mail_back_without_seeing_it_and_within_the_quota(self):
         user, me, base = self.own("helped")
         admin = self.api.token("domain", scope=DOMAIN)

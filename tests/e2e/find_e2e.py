@@ -109,6 +109,51 @@ class Find(Searching):
         for sender in "pest@far.test", "looping.test":
             self.assertEqual([e["event"] for e in self.trace(strict, "from=" + sender, 1)], ["refused"])
 
+    def test_a_domain_finds_the_refusals_of_its_subdomains_with_their_cause(self):
+        picky = self.user("picky@a.test")
+        picky.put("/users/picky@a.test/senders", {"blocked": ["@store.test"]})
+        self.assertRaises(smtplib.SMTPRecipientsRefused, self.incoming, "offer@news.store.test", ["picky@a.test"], "offer")
+        self.assertEqual([e["refusal_cause"] for e in self.trace(picky, "from=store.test", 1)], ["blocked"])
+        self.assertEqual(picky.items("/trace?from=tore.test"), [])
+
+    def test_only_its_owner_sees_where_a_forward_leads(self):
+        carl, dora, author = (self.user(name + "@a.test") for name in ("carl", "dora", "author"))
+        dora.put("/users/dora@a.test/scripts/main", {"active": True, "text": 'require ["fileinto", "mailbox"]; fileinto :create "Secret";'})
+        carl.put("/users/carl@a.test/forward", {"targets": ["dora@a.test", "carl@far.test"], "keep_copy": False})
+        self.shop("x@outside.test", "carl@a.test")
+        message = send(self.submission("author@a.test"), "carl@a.test")
+        for query in "from=outside.test", "subject=" + message:
+            self.assertEqual(sorted((e["event"], e["via"], e["to"]) for e in self.trace(carl, query, 3)),
+                             [("accepted", "carl@a.test", ["carl@far.test"]), ("delivered", "carl@a.test", ["carl@far.test"]),
+                              ("delivered", "carl@a.test", ["dora@a.test"])])
+        self.lacks(carl, "Secret")
+        self.lacks(author, "dora@a.test", "carl@far.test")
+        self.lacks(dora, "carl@far.test")
+        self.a.post("/users/carl@a.test/rename", {"to": "karl@a.test", "no_alias": True})
+        self.assertEqual(self.user("carl@a.test").items("/trace"), [])
+
+    def test_a_forward_to_an_alias_does_not_show_its_members(self):
+        absent = self.user("absent@a.test")
+        self.a.put("/aliases/band@a.test", {"targets": [self.new_user("mate@a.test"), "hidden@far.test"]})
+        absent.put("/users/absent@a.test/forward", {"targets": ["absent@far.test", "band@a.test"], "keep_copy": False})
+        self.shop("x@band.test", "absent@a.test")
+        self.assertEqual({e["via"] for e in self.trace(absent, "from=band.test", 3)}, {"absent@a.test"})
+        self.lacks(absent, "mate@a.test", "hidden@far.test")
+
+    def test_a_removal_is_an_event_of_the_message(self):
+        victim = self.user("victim@a.test")
+        self.b.put("/aliases/lure@b.test", {"targets": [self.new_user("lured@a.test")]})
+        self.shop("billing@evil.test", "victim@a.test", "lure@b.test")
+        delivered = self.trace(self.a, "from=evil.test", 2)[0]
+        request = {"address": "a.test", "from": "billing@evil.test", "since": "1h"}
+        self.a.post("/messages/expunge", {**request, "dry_run": True})
+        self.assertEqual(len(self.a.items("/trace?from=evil.test")), 2)
+        self.a.post("/messages/expunge", {**request, "write": True})
+        self.assertEqual(sorted((e["id"], e["from"], e["to"]) for e in self.a.items("/trace?from=evil.test") if e["event"] == "removed"),
+                         [(delivered["id"], "bounce@mailer.test", [to]) for to in ("lured@a.test", "victim@a.test")])
+        self.assertEqual([e["event"] for e in victim.items("/trace")], ["removed", "delivered"])
+        self.assertEqual([e["event"] for e in self.b.items("/trace?from=evil.test")], ["delivered"])
+
     def test_a_customers_period_begins_with_its_domain(self):
         self.shop("x@early.test", self.new_user("early@a.test"))
         begun = time.time()

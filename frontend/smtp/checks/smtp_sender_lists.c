@@ -1,5 +1,7 @@
 #include "frontend/smtp/checks/smtp_sender_lists.h"
 
+#include "proto/mail/trace_id.h"
+
 /* ERR_PERM. */
 static enum err check_all(struct smtp_session *s, const Pb__ReadResolveResult *r)
 {
@@ -25,7 +27,7 @@ struct smtp_status smtp_lists_rcpt(struct smtp_session *s, const Pb__ReadResolve
         err = check_all(s, r);
     }
     if (err == ERR_PERM) {
-        return (struct smtp_status){550, "5.7.1", "the recipient takes no mail from this sender"};
+        return (struct smtp_status){550, "5.7.1", REFUSAL_BLOCKED_TEXT};
     }
     return smtp_status_of(err, false);
 }

@@ -65,6 +65,7 @@ static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
     s->envelope.copies_wait = backend_has(s->cfg->backend, FEATURE_COPIES_WAIT);
     s->envelope.large_lists = backend_has(s->cfg->backend, FEATURE_LARGE_LISTS);
     s->envelope.private_forwards = backend_has(s->cfg->backend, FEATURE_PRIVATE_FORWARDS);
+    s->envelope.traces_forwards = backend_has(s->cfg->backend, FEATURE_TRACE_FORWARDS);
     s->envelope.skips_removed = backend_has(s->cfg->backend, FEATURE_REMOVED_TARGETS);
     s->envelope.reverse_path = reverse_path(s, &from);
     if (s->envelope.reverse_path == NULL) {

@@ -7,6 +7,7 @@
 #include "proto/base/minmax.h"
 #include "proto/mail/queue.h"
 
+#define FORWARD_TRACE_BYTES 16
 #define TARGET_BYTES 32 /* What the row of a target takes beside its texts. */
 /* Aliases leave room for the RCPTs that follow, because a relay can expand them instead. */
 #define ALIASES_BYTES_MAX (SMTP_TARGET_BYTES_MAX / 4 * 3)
@@ -160,7 +161,19 @@ static enum err add_missed(struct smtp_envelope *e, struct smtp_rcpt *r, const c
     return OK;
 }
 
-static enum err add_elsewhere(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ResolvedTarget *t)
+/* If several forwards lead to one copy, the trace records the first. */
+static enum err record_forward(struct smtp_envelope *e, struct forward_trace forward, struct forward_trace *io)
+{
+    if (!e->traces_forwards || forward.account == 0 || io->account != 0) {
+        return OK;
+    }
+    TRY(smtp_envelope_charge(e, FORWARD_TRACE_BYTES));
+    *io = forward;
+    return OK;
+}
+
+static enum err add_elsewhere(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ResolvedTarget *t,
+                              struct forward_trace forward)
 {
     enum err err = ERR_INVAL;
     if (e->relays) {
@@ -170,8 +183,7 @@ static enum err add_elsewhere(struct smtp_envelope *e, struct smtp_rcpt *r, cons
         return add_missed(e, r, t->remote_address, true);
     }
     TRY(err);
-    r->n_remotes++;
-    return OK;
+    return record_forward(e, forward, &e->remotes[r->remotes[r->n_remotes++]].forward);
 }
 
 /* Mail is never refused for a reply, so those beyond the limit send none. */
@@ -207,9 +219,10 @@ static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__
             r->dsn.notify = queue_notify_without_success(r->dsn.notify);
         }
         if (t->account == 0) {
-            TRY(add_elsewhere(e, r, t));
+            TRY(add_elsewhere(e, r, t, forward_trace_of(to, t)));
         } else {
             TRY(add_target(e, t, r, smtp_envelope_route(to, t), e->copies_wait && reached > 1, &r->targets[r->n]));
+            TRY(record_forward(e, forward_trace_of(to, t), &e->targets[r->targets[r->n]].forward));
             if (r->reaches != NULL) {
                 r->reaches[r->n] = (struct smtp_reach){smtp_envelope_route(to, t), forward_owner_of_mailbox(to, t)};
             }

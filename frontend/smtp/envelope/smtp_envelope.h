@@ -26,6 +26,7 @@
 #include "proto/base/id.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
+#include "frontend/mail/forward_owner.h"
 
 #define SMTP_ID_BYTES 17 /* 16 hex digits and a NUL */
 #define SMTP_COMMIT_SHARDS_MAX 128
@@ -52,6 +53,7 @@ enum smtp_route { SMTP_ROUTE_OWN, SMTP_ROUTE_ALIAS, SMTP_ROUTE_ALIAS_OF_FORWARDE
 struct smtp_target {
     struct recipient_fields fields; /* Read them with smtp_envelope_fields_of. */
     enum smtp_route route;          /* The route of the RCPT that `fields` name. */
+    struct forward_trace forward;
     struct smtp_dsn dsn;
     struct account_id account;
     struct shard_id shard;
@@ -101,6 +103,7 @@ struct smtp_remote {
     uint32_t rcpt;      /* The index of the first RCPT that leads here. */
     bool owner_unknown; /* The next path that leads here sets `owner`. */
     struct submit_owner owner;
+    struct forward_trace forward;
     bool quarantined; /* Only quarantined RCPTs lead here. */
     bool logged;
 };
@@ -182,6 +185,7 @@ struct smtp_envelope {
     bool copies_wait;           /* storage can keep copies for full mailboxes (FEATURE_COPIES_WAIT) */
     bool skips_removed;         /* aliases pass over targets that nobody has (FEATURE_REMOVED_TARGETS) */
     bool large_lists;           /* The cluster has FEATURE_LARGE_LISTS. */
+    bool traces_forwards;       /* The cluster has FEATURE_TRACE_FORWARDS. */
     bool private_forwards;      /* The cluster has FEATURE_PRIVATE_FORWARDS. */
     bool forwarder_has_senders; /* A user whose forward is followed has lists of senders. */
     bool shares_remotes;        /* Several paths lead to one remote, and at least one of them is a forward. */

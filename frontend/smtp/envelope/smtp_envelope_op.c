@@ -19,6 +19,8 @@ static Pb__Recipient *recipient_new(const struct smtp_envelope *e, const struct 
         r->orcpt = t->dsn.orcpt;
         r->notify = t->dsn.notify;
         r->expendable = screen_is_expendable(t->junk, e->submitted && e->junk);
+        r->forward_account = t->forward.account;
+        r->forward_named = t->forward.named;
         screen_describe(e->screen, t->junk, r);
     }
     return r;

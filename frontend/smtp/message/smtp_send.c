@@ -91,13 +91,31 @@ static char *forwarder_of(const struct smtp_envelope *e, uint32_t index)
     return found != NULL ? found : (char *)(uintptr_t)protobuf_c_empty_string;
 }
 
+/* Returns the user whose own forward names all recipients of a mail, or 0. */
+static uint64_t forward_account_of(const struct smtp_envelope *e, uint32_t index)
+{
+    uint64_t found = 0;
+    for (const struct smtp_remote *r = e->remotes; r < e->remotes + e->n_remotes; r++) {
+        if (r->mail != index) {
+            continue;
+        }
+        if (!r->forward.named || (found != 0 && found != r->forward.account)) {
+            return 0;
+        }
+        found = r->forward.account;
+    }
+    return found;
+}
+
 /* The trace hides where an alias leads from all but its owner. What the mail's originator says already is left out. */
 static void rows_set_forwarder(const struct submit *m, size_t first, const struct smtp_envelope *e, uint32_t index)
 {
     const struct smtp_mail *from = &e->mails[index];
     char *forwarder = forwarder_of(e, index);
+    const uint64_t forward_account = forward_account_of(e, index);
     for (size_t i = first; i < m->n_mails && e->message_id != NULL; i++) {
         Pb__QueueMessage *row = m->mails[i]->message;
+        row->forward_account = forward_account;
         /* A user's own forward may lead on to others' forwards, which that user must not see. If submit_add has set the
          * row's alias, that more precise value is kept. */
         if (!mail_address_has_at(slice_str(row->forwarder)) &&

@@ -17,6 +17,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "proto/mail/trace_id.h"
 
 #define LOOKUP_BYTES_MAX (2 * 1024 * 1024)
 
@@ -140,7 +141,7 @@ static void handle_user_spam(struct decision *j)
         f->action = FILTER_REJECT;
         f->code = 554;
         (void)snprintf(f->enhanced, sizeof(f->enhanced), "5.7.1");
-        (void)snprintf(f->text, sizeof(f->text), "message refused as spam");
+        (void)snprintf(f->text, sizeof(f->text), REFUSAL_SPAM_TEXT);
     }
     if (!f->for_recipient) {
         const uint64_t hash = f->action == FILTER_REJECT ? smtp_retry_hash(&j->s->envelope, j->mail) : 0;

@@ -40,6 +40,11 @@ enum err delivery_trace_describe(struct op_context *ox, const struct delivery *d
     const char *name;
     io->accounts = &r->account;
     io->n_accounts = r->account != 0;
+    if (ox->head.level >= LEVEL_TRACE_FORWARDS) {
+        io->forward_account = r->forward_account;
+        /* Without `account`, the event of a failure has only the address that the sender has named. */
+        io->forward_named = r->forward_named && status->err == OK;
+    }
     if (ox->head.level < LEVEL_TRACE || status->err != OK) {
         return OK;
     }

@@ -1,8 +1,8 @@
 /* OpUndelete: makes kept messages of one mailbox messages again. They get new UIDs, and the keywords, internal date,
  * email and flags (except \Deleted) that they had. They go to `into`; without it to their mailbox, if that is live,
- * else to the name that it had when the last of them was expunged. Missing mailboxes are made, without rights. Rows
- * that are not kept any more are left out, and so are those whose mark as removed differs from `removed`. ERR_INVAL,
- * ERR_LIMIT, ERR_QUOTA, ERR_NOTFOUND (account). */
+ * else to the name that it had when the last of them was expunged. Missing mailboxes are made without rights, and the
+ * destination is then subscribed. Rows that are not kept any more are left out, and so are those whose mark as removed
+ * differs from `removed`. ERR_INVAL, ERR_LIMIT, ERR_QUOTA, ERR_NOTFOUND (account). */
 #include "proto/base/scope.h"
 #include "storage/apply/context/quota.h"
 #include "storage/apply/account/folder_op.h"
@@ -32,6 +32,7 @@ struct undelete_plan {
     struct slice old_name; /* of the mailbox, when the last one went */
     uint64_t old_ms;
     struct op_mailbox *to; /* NULL: to be made at the place */
+    struct slice to_name;  /* of that place */
     struct folder_place place;
     struct op_keywords numbers;
 };
@@ -146,6 +147,7 @@ static enum err undelete_find_named(struct op_context *ox, struct undelete_plan 
         return store_required(op_mailbox(ox, p->account, p->place.at.mailbox, &p->to));
     }
     p->place.is_private = true;
+    p->to_name = name;
     return folder_room(ox, p->account, p->place.path.n - p->place.depth);
 }
 
@@ -227,7 +229,9 @@ static enum err undelete_commit(struct op_context *ox, const void *request, void
     if (p->n == 0) {
         return OK;
     }
-    if (p->to == NULL) {
+    if (p->to == NULL && ox->head.level >= LEVEL_KEPT_COPIES) {
+        TRY(folder_make_private(ox, p->account, p->to_name, &p->to));
+    } else if (p->to == NULL) {
         TRY(folder_make_at(ox, p->account, &p->place, SPECIAL_USE_NONE, &p->to));
     }
     TRY(bring_back(ox, p, uids));

@@ -153,6 +153,10 @@ enum err queue_mail_trace(const struct queue_mail *m, struct trace event)
         event.accounts = &m->account.v; /* the mail has come for this account */
         event.n_accounts = 1;
     }
+    if (!event.local && m->message->forward_account != 0 && m->q->ox->head.level >= LEVEL_TRACE_FORWARDS) {
+        event.forward_account = m->message->forward_account;
+        event.forward_named = true;
+    }
     TRY(queue_invitation_report(m->q->ox, &event));
     return trace_append(m->q->store, &m->q->ox->trace_end, &event);
 }

@@ -11,7 +11,7 @@
 #define ROWS_MAX 1000
 #define LOOK_MAX 4000       /* rows read in one call, of which few may be wanted */
 #define TEXT_BYTES_MAX 4096 /* encoded, a character takes up to 15 */
-#define ROW_BYTES 48        /* of the columns, with the lengths */
+#define ROW_BYTES 60        /* of the columns, with the lengths */
 
 struct kept_page {
     const struct store *store;
@@ -28,7 +28,7 @@ struct kept_page {
     struct email_reader emails;
     struct buf value;
     struct buf texts;
-    struct column time, mailboxes, uid, flags, internal, size, lens;
+    struct column time, mailboxes, uid, flags, internal, size, lens, references;
 };
 
 static void kept_page_fini(struct kept_page *p)
@@ -43,8 +43,8 @@ static enum err kept_columns_alloc(struct read_context *rc, struct kept_page *p)
     struct {
         struct column *c;
         size_t width;
-    } all[] = {{&p->time, 8},     {&p->mailboxes, 4}, {&p->uid, 4},  {&p->flags, 8},
-               {&p->internal, 8}, {&p->size, 4},      {&p->lens, 12}};
+    } all[] = {{&p->time, 8},     {&p->mailboxes, 4}, {&p->uid, 4},   {&p->flags, 8},
+               {&p->internal, 8}, {&p->size, 4},      {&p->lens, 12}, {&p->references, 12}};
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         all[i].c->p = arena_alloc(rc->arena, p->rows_max * all[i].width);
         TRY_ALLOC(all[i].c->p);
@@ -96,12 +96,13 @@ static enum err kept_add_texts(struct kept_page *p, const struct slice texts[3])
     return OK;
 }
 
-/* ERR_LIMIT: the page is full, nothing was added. */
-static enum err kept_add_row(struct kept_page *p, const struct kept_key *at, const struct kept *kept)
+/* `references` is 0 if the request has not asked for them. ERR_LIMIT: the page is full, nothing was added. */
+static enum err kept_add_row(struct kept_page *p, const struct kept_key *at, const struct kept *kept,
+                             uint32_t references)
 {
     struct email_row email;
     struct msg_record m = {.headers = slice_str("")};
-    if (!p->req->no_headers) {
+    if (!p->req->no_headers && !p->req->only_shared) {
         TRY(email_reader_record(&p->emails, kept->row.email, PACK_NEED_HEADERS, &email, &m));
     }
     const struct slice texts[3] = {kept->name, header_field(m.headers, "From"), header_field(m.headers, "Subject")};
@@ -115,9 +116,13 @@ static enum err kept_add_row(struct kept_page *p, const struct kept_key *at, con
     column_le64(&p->time, at->ms);
     column_le32(&p->mailboxes, at->mailbox);
     column_le32(&p->uid, at->uid);
-    column_le64(&p->flags, kept->row.flags & FLAG_SYSTEM_MASK);
+    column_le64(&p->flags, kept->row.flags);
     column_le64(&p->internal, (uint64_t)kept->row.internal_s);
     column_le32(&p->size, kept->row.size);
+    if (references > 0) {
+        column_le64(&p->references, kept->row.email);
+        column_le32(&p->references, references);
+    }
     return OK;
 }
 
@@ -132,13 +137,27 @@ static enum err is_wanted(const struct kept_page *p, const struct kept_key *at, 
     return OK;
 }
 
+static enum err kept_take_shared(struct kept_page *p, const struct kept_key *at, const struct kept_row *row)
+{
+    uint32_t references;
+    TRY(email_ref_count(p->store, p->account, row->email, &references));
+    if (references == 1) {
+        return OK;
+    }
+    return kept_add_row(p, at, &(struct kept){.row = *row}, references);
+}
+
 /* Reads the message at this key and adds it if it is wanted. ERR_LIMIT: the page is full. */
-static enum err kept_take_row(struct kept_page *p, const struct kept_key *at)
+static enum err kept_take_row(struct kept_page *p, const struct kept_key *at, const struct kept_row *row)
 {
     struct kept kept;
     bool wanted;
+    uint32_t references = 0;
     if (p->looked++ == LOOK_MAX) {
         return ERR_LIMIT;
+    }
+    if (p->req->only_shared) {
+        return kept_take_shared(p, at, row);
     }
     buf_reset(&p->value);
     TRY(store_required(kept_get(p->store, p->account, at, &p->value, &kept)));
@@ -146,13 +165,17 @@ static enum err kept_take_row(struct kept_page *p, const struct kept_key *at)
     if (!wanted) {
         return OK;
     }
-    return kept_add_row(p, at, &kept);
+    if (p->req->with_references) {
+        TRY(email_ref_count(p->store, p->account, row->email, &references));
+    }
+    return kept_add_row(p, at, &kept, references);
 }
 
 static enum err kept_rows(struct kept_page *p, const struct kept_key *from)
 {
     SCOPED(kept_walk_close) struct kept_walk w = {.scan = {.c = NULL}};
     TRY(kept_walk_open(&w, p->store, p->account, from));
+    w.backwards = p->req->backwards;
     for (;;) {
         struct kept_key at;
         struct kept_row row;
@@ -160,10 +183,10 @@ static enum err kept_rows(struct kept_page *p, const struct kept_key *from)
         if (e != OK) {
             return store_optional(e);
         }
-        if (p->req->until_ms != 0 && at.ms >= p->req->until_ms) {
+        if (at.ms < p->req->since_ms || (p->req->until_ms != 0 && at.ms >= p->req->until_ms)) {
             return OK;
         }
-        e = kept_take_row(p, &at);
+        e = kept_take_row(p, &at, &row);
         if (e == ERR_LIMIT) {
             p->more = true;
             p->next = at;
@@ -176,7 +199,10 @@ static enum err kept_rows(struct kept_page *p, const struct kept_key *from)
 static enum err kept_read_page(struct kept_page *p)
 {
     struct kept_key from = {p->req->from_ms, (uint32_t)p->req->from_mailbox, p->req->from_uid};
-    if (from.ms < p->req->since_ms) {
+    const uint64_t last_ms = p->req->until_ms - 1; /* Without a limit, this is the largest time. */
+    if (p->req->backwards && (from.ms == 0 || from.ms > last_ms)) {
+        from = (struct kept_key){last_ms, UINT32_MAX, UINT32_MAX};
+    } else if (!p->req->backwards && from.ms < p->req->since_ms) {
         from = (struct kept_key){.ms = p->req->since_ms};
     }
     TRY(email_reader_open(&p->emails, p->store, p->account));
@@ -203,6 +229,7 @@ static enum err kept_answer_pack(const struct read_context *rc, const struct kep
     answer.internal_s = column_data(&p->internal);
     answer.size = column_data(&p->size);
     answer.lens = column_data(&p->lens);
+    answer.references = column_data(&p->references);
     answer.texts = pb_bytes(buf_slice(&p->texts));
     return pb_pack(&answer.base, meta);
 }

@@ -13,6 +13,7 @@
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/remote.h"
 #include "storage/method/read.h"
+#include "storage/queue/trace_removal.h"
 
 #define MATCHES_ROWS_MAX 20000 /* These limits bound one page. */
 #define MATCHES_HEADERS_MAX 200
@@ -122,6 +123,7 @@ static enum err matches_append(struct matches_page *p, const struct matches_cand
     pb__match__init(m);
     TRY(match_describe(p, start, m));
     TRY(fingerprint_compute(&p->store, email, start, fingerprint));
+    TRY(trace_removal_describe(email, start, c->at.uid, p->arena, &m->trace));
     m->fingerprint = (ProtobufCBinaryData){FINGERPRINT_BYTES, fingerprint};
     m->internal_s = c->internal_s;
     m->kept_ms = c->at.ms;

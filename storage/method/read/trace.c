@@ -38,14 +38,14 @@ static bool narrow_to_address(struct arena *scratch, const char *address, Pb__Tr
 }
 
 /* A domain also finds the names below it: people know shop.example, and its mail is from news.shop.example. */
-static bool header_is_from(struct arena *scratch, const char *from, const char *header_from)
+static bool address_is_from(struct arena *scratch, const char *from, const char *address)
 {
     char *ascii;
     if (mail_address_has_at(slice_str(from))) {
-        return queue_filter_address(scratch, from, header_from);
+        return queue_filter_address(scratch, from, address);
     }
-    if (mail_address_to_ascii(scratch, slice_str(header_from), &ascii) != OK) {
-        return false;
+    if (mail_address_to_ascii(scratch, slice_str(address), &ascii) != OK) {
+        return queue_filter_from(scratch, from, address);
     }
     const struct slice domain = slice_str(mail_address_domain(ascii));
     const size_t n = strlen(from);
@@ -56,8 +56,8 @@ static bool header_is_from(struct arena *scratch, const char *from, const char *
 /* An alias that forwards is responsible for the mail, but has not sent it. */
 static bool event_is_from(struct arena *scratch, const char *from, const Pb__TraceEvent *event)
 {
-    return queue_filter_from(scratch, from, event->sender) || header_is_from(scratch, from, event->header_from) ||
-           (strcmp(event->originator, event->forwarder) != 0 && queue_filter_from(scratch, from, event->originator));
+    return address_is_from(scratch, from, event->sender) || address_is_from(scratch, from, event->header_from) ||
+           (strcmp(event->originator, event->forwarder) != 0 && address_is_from(scratch, from, event->originator));
 }
 
 static bool narrow_to_scope(const Pb__QueueScope *scope, Pb__TraceEvent *event)

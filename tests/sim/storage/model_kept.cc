@@ -89,6 +89,9 @@ Outcome Model::undelete(const Entry &e)
         make_parents(e, *a, name);
         o.mailbox = make(*a, name, 0);
         use_by_name(e, *a, name);
+        if (e.level >= LEVEL_KEPT_COPIES) {
+            a->subscribed.insert(name);
+        }
         for (const auto &[path, m] : a->tree) { /* what is made here has no rights */
             if (m != nullptr && (before.count(path) == 0 || m == o.mailbox)) {
                 m->rights.clear();

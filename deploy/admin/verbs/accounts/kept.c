@@ -13,6 +13,7 @@
 enum err verb_kept_open(struct verb *v, struct verb_kept_walk *out)
 {
     const char *user = verb_text(v, "address");
+    struct backend *backend;
     *out = (struct verb_kept_walk){.request = PB__READ_KEPT__INIT, .more = true};
     TRY(verb_missing(v, verb_account(v, user, &out->shard, &out->account), user, VERB_NO_USER));
     out->request.account = out->account.v;
@@ -20,10 +21,19 @@ enum err verb_kept_open(struct verb *v, struct verb_kept_walk *out)
     out->request.since_ms = verb_number(v, "since");
     out->request.until_ms = verb_number(v, "until");
     out->request.removed = verb_given(v, "removed");
-    if (out->request.removed) {
+    out->with_copies = verb_given(v, "copies");
+    kept_copies_init(&out->known, out->shard, out->account);
+    if (out->request.removed) { /* A removal is undone in every folder. */
         return verb_require(v, FEATURE_REMOVED_MAIL);
     }
+    TRY(verb_backend(v, &backend));
+    out->request.with_references = backend_has(backend, FEATURE_KEPT_COPIES);
     return OK;
+}
+
+void verb_kept_close(struct verb_kept_walk *w)
+{
+    kept_copies_fini(&w->known);
 }
 
 static bool page_sound(const Pb__ReadKeptResult *r)
@@ -40,7 +50,8 @@ static struct slice text_cut(struct slice *io_texts, const uint8_t *length)
     return text;
 }
 
-static enum err page_visit(struct verb *v, const Pb__ReadKeptResult *r, verb_kept_visit visit, void *user)
+static enum err page_visit(struct verb *v, struct verb_kept_walk *w, const Pb__ReadKeptResult *r, verb_kept_visit visit,
+                           void *user)
 {
     struct slice texts = slice_make(r->texts.data, r->texts.len);
     if (!page_sound(r)) {
@@ -54,7 +65,15 @@ static enum err page_visit(struct verb *v, const Pb__ReadKeptResult *r, verb_kep
         kept.mailbox = text_cut(&texts, r->lens.data + 12 * i);
         kept.from = text_cut(&texts, r->lens.data + 12 * i + 4);
         kept.subject = text_cut(&texts, r->lens.data + 12 * i + 8);
-        TRY(visit(v, &kept, user));
+        if (w->request.with_references) {
+            struct kept_reference reference;
+            TRY(kept_reference_get(r, i, &reference));
+            TRY(kept_copies_has(v, &w->known, reference, &kept.is_copy));
+        }
+        w->copies += kept.is_copy;
+        if (!kept.is_copy || w->with_copies) {
+            TRY(visit(v, &kept, user));
+        }
     }
     return OK;
 }
@@ -63,7 +82,7 @@ enum err verb_kept_page(struct verb *v, struct verb_kept_walk *w, verb_kept_visi
 {
     const Pb__ReadKeptResult *r = NULL;
     TRY(verb_call(v, w->shard, w->account, rpc_kept(&w->request, &r)));
-    TRY(page_visit(v, r, visit, user));
+    TRY(page_visit(v, w, r, visit, user));
     w->more = r->more;
     w->retention_ms = r->retention_ms;
     w->request.from_ms = r->next_ms;

@@ -1,7 +1,7 @@
 /* A user's expunged messages that can be brought back (ReadKept), in the order of their deletion. */
 #pragma once
 
-#include "deploy/admin/verbs/verb.h"
+#include "deploy/admin/verbs/accounts/kept_copies.h"
 
 #define VERB_KEPT_ID_BYTES 48
 
@@ -16,7 +16,10 @@
     {"until", PARAM_TIME, PARAM_OPTION, "Select only messages that were expunged up to this time.", .label = "TIME"}, \
     {"removed", PARAM_FLAG, PARAM_OPTION, \
      "Select the messages that an administrator has removed by their Message-ID or sender, instead of all others.", \
-     .role = ROLE_DOMAIN}
+     .role = ROLE_DOMAIN}, \
+    {"copies", PARAM_FLAG, PARAM_OPTION, \
+     "Also select the deleted copies of messages that a folder still has, or that were later deleted from another " \
+     "folder."}
 // clang-format on
 
 struct verb_kept_key {
@@ -30,6 +33,7 @@ struct verb_kept {
     struct verb_kept_key key;
     int64_t internal_s;
     uint32_t size;
+    bool is_copy; /* See kept_copies.h. */
     struct slice mailbox;
     struct slice from; /* these two are not decoded, and empty with request.no_headers */
     struct slice subject;
@@ -41,12 +45,16 @@ struct verb_kept_walk {
     Pb__ReadKept request; /* of the next page */
     bool more;
     uint64_t retention_ms; /* after the first page */
+    bool with_copies;      /* Copies are visited too. */
+    uint64_t copies;       /* The number of copies so far, whether or not they were visited. */
+    struct kept_copies known;
 };
 
 typedef enum err (*verb_kept_visit)(struct verb *v, const struct verb_kept *kept, void *user);
 
-/* For the user of the parameter "address". Reports its failure. */
+/* For the user of the parameter "address". Reports its failure. The caller closes the walk in any case. */
 MUST_CHECK enum err verb_kept_open(struct verb *v, struct verb_kept_walk *out);
+void verb_kept_close(struct verb_kept_walk *w);
 /* Visits one page, which may be empty, and resets the arena. */
 MUST_CHECK enum err verb_kept_page(struct verb *v, struct verb_kept_walk *w, verb_kept_visit visit, void *user);
 /* The same for all pages. */

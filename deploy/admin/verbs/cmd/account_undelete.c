@@ -3,6 +3,7 @@
 
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/kept.h"
+#include "deploy/admin/verbs/accounts/mailboxes.h"
 #include "deploy/config/local_time.h"
 #include "proto/base/bytes.h"
 #include "proto/base/minmax.h"
@@ -11,6 +12,7 @@
 #include "storage/mailbox/name.h"
 
 #define ROW_BYTES 12 /* OpUndelete.rows: le64 ms, le32 UID */
+#define NAMED_FOLDERS_MAX 20
 #define FOUND_BYTES_MAX ((size_t)1 << 30)
 
 static enum err folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
@@ -53,6 +55,12 @@ static const struct verb_cell account_undelete_rows[] = {
 static const struct verb_cell account_undelete_fields[] = {
     {"found", CELL_NUMBER, "Number of expunged messages that matched the request's filters.", .only = FORM_DATA},
     {"restored", CELL_NUMBER, "Number of messages that were restored.", .only = FORM_DATA},
+    {"copies", CELL_NUMBER,
+     "Number of deleted copies that were left out because the request lacks `copies`. Omitted if there are none.",
+     .only = FORM_DATA, .optional = true},
+    {"mailboxes", CELL_TEXTS,
+     "Present names of up to 20 folders to which messages have returned. Omitted if there are none, or with `into`.",
+     .only = FORM_DATA, .optional = true},
     {NULL},
 };
 
@@ -64,6 +72,11 @@ struct undelete {
     struct buf chosen; /* struct verb_kept_key each, sorted; empty: all are */
     struct buf found;  /* the same, of those that can come back */
     struct verb_progress progress;
+    size_t n_folders;
+    uint64_t folders[NAMED_FOLDERS_MAX]; /* The ids of the first mailboxes that have got messages. */
+    size_t n_names;
+    char *names[NAMED_FOLDERS_MAX];
+    struct arena arena; /* Holds the names. */
 };
 
 /* --- what there is --- */
@@ -81,12 +94,24 @@ static enum err kept_row(struct verb *v, const struct verb_kept *kept, void *use
     return OK;
 }
 
+static void undelete_copies_warn(const struct undelete *u)
+{
+    if (u->walk.copies > 0 && !u->walk.with_copies && verb_form(u->verb) != FORM_DATA) {
+        verb_warn(u->verb,
+                  "%" PRIu64 " deleted copies were left out, because a folder still has their messages or had them "
+                  "later; --copies includes them",
+                  u->walk.copies);
+    }
+}
+
 /* Senders and subjects are the user's own business, so looking at them is on record. */
 static enum err account_undelete_list(struct undelete *u)
 {
     TRY(verb_audit_access(u->verb, u->user, "read=expunged"));
     verb_list(u->verb, NULL);
-    return verb_kept_all(u->verb, &u->walk, kept_row, NULL);
+    TRY(verb_kept_all(u->verb, &u->walk, kept_row, NULL));
+    undelete_copies_warn(u);
+    return OK;
 }
 
 static int by_mailbox_and_uid(const void *a, const void *b)
@@ -133,6 +158,7 @@ static enum err chosen_take(struct undelete *u)
     }
     (void)keys_sort(&u->chosen, &n);
     if (n > 0) {
+        request->with_references = false; /* A copy that is asked for by its id is restored. */
         request->since_ms = u64_max(request->since_ms, first_ms);
     }
     if (n > 0 && (request->until_ms == 0 || request->until_ms > last_ms)) {
@@ -154,6 +180,27 @@ static enum err found_add(struct verb *v, const struct verb_kept *kept, void *us
 
 /* --- bringing it back --- */
 
+static bool undelete_has_folder(const struct undelete *u, uint64_t mailbox)
+{
+    size_t i = 0;
+    while (i < u->n_folders && u->folders[i] != mailbox) {
+        i++;
+    }
+    return i < u->n_folders;
+}
+
+static enum err undelete_folder_name(struct verb *v, const Pb__MailboxInfo *mailbox, void *user)
+{
+    struct undelete *u = user;
+    (void)v;
+    if (u->n_names < u->n_folders && undelete_has_folder(u, mailbox->mailbox)) {
+        char *name = arena_strdup(&u->arena, mailbox->name);
+        TRY_ALLOC(name);
+        u->names[u->n_names++] = name;
+    }
+    return OK;
+}
+
 /* Up to 1,000 of one mailbox. */
 static enum err bring_back(struct undelete *u, const struct verb_kept_key *list, size_t n, uint64_t *io_done)
 {
@@ -174,6 +221,9 @@ static enum err bring_back(struct undelete *u, const struct verb_kept_key *list,
                arena_printf(&u->verb->arena, "back=%zu%s%s", n, u->into[0] != '\0' ? " into=" : "", u->into));
     TRY(verb_call(u->verb, u->walk.shard, u->walk.account, rpc_undelete(&op, &reply)));
     *io_done += reply->messages;
+    if (reply->messages > 0 && u->n_folders < NAMED_FOLDERS_MAX && !undelete_has_folder(u, reply->mailbox)) {
+        u->folders[u->n_folders++] = reply->mailbox;
+    }
     verb_progress_add(&u->progress, n);
     arena_reset(&u->verb->arena);
     return OK;
@@ -200,9 +250,16 @@ static enum err bring_back_all(struct undelete *u)
     u->progress = verb_progress_begin(u->verb, "messages restored", n);
     enum err e = bring_back_groups(u, all, n, &done);
     verb_progress_end(&u->progress);
-    VERB_FIELDS(u->verb, {"found", .number = n}, {"restored", .number = done});
+    if (e == OK && done > 0 && u->into[0] == '\0' && verb_form(u->verb) == FORM_DATA) {
+        /* A folder may have been renamed since the messages left it. */
+        e = verb_mailboxes(u->verb, u->walk.shard, u->walk.account, NULL, undelete_folder_name, u);
+    }
+    const uint64_t copies = u->walk.with_copies ? 0 : u->walk.copies;
+    VERB_FIELDS(u->verb, {"found", .number = n}, {"restored", .number = done},
+                {"copies", .number = copies, .none = copies == 0}, {"mailboxes", .texts = u->names, .n = u->n_names});
     verb_end(u->verb);
     verb_say(u->verb, "%" PRIu64 " of %zu messages are back", done, n);
+    undelete_copies_warn(u);
     if (e == ERR_QUOTA && verb_form(u->verb) == FORM_DATA) {
         return verb_fail(u->verb, e, NULL,
                          "the mailbox quota is too small to restore all messages; %" PRIu64
@@ -220,6 +277,8 @@ static enum err bring_back_all(struct undelete *u)
 
 static void undelete_fini(struct undelete *u)
 {
+    verb_kept_close(&u->walk);
+    arena_fini(&u->arena);
     buf_fini(&u->chosen);
     buf_fini(&u->found);
 }
@@ -229,6 +288,7 @@ static enum err account_undelete_run(struct verb *v)
     const bool list = verb_given(v, "list");
     SCOPED(undelete_fini)
     struct undelete u = {.verb = v, .user = verb_text(v, "address"), .into = verb_text(v, "into")};
+    arena_init(&u.arena, FOUND_BYTES_MAX);
     buf_init(&u.chosen, FOUND_BYTES_MAX);
     buf_init(&u.found, FOUND_BYTES_MAX);
     if (!list && verb_form(v) == FORM_JSON) {
@@ -253,8 +313,8 @@ VERB(account_undelete) = {
     .group = GROUP_RUNNING,
     .help = "restore expunged messages, or list them (time of deletion, mailbox, date, size, From, Subject)",
     .params = account_undelete_params,
-    .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--removed] [--id ID]... "
-             "[--into FOLDER]",
+    .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--removed] [--copies] "
+             "[--id ID]... [--into FOLDER]",
     .rows = account_undelete_rows,
     .fields = account_undelete_fields,
     .forms = FORMS_ALL,

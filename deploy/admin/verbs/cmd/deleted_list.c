@@ -25,6 +25,14 @@ static const struct verb_cell deleted_list_fields[] = {
      "How long deleted mail is retained, in milliseconds. 0 means that deleted mail is not retained."},
     {"messages", CELL_NUMBER, "Number of deleted messages that can be restored."},
     {"bytes", CELL_BYTES, "Total size of the deleted messages that can be restored.", .title = "size"},
+    {"copies", CELL_NUMBER,
+     "Number of deleted copies of messages that a folder still has, or that were later deleted from another folder. "
+     "The other numbers include them only if the request has `copies`. Omitted if there are none.",
+     .optional = true},
+    {"can_list_newest_first", CELL_BOOL,
+     "Whether the cluster accepts `newest_first` in the list of deleted messages. It does not until it has been "
+     "upgraded to level 12.",
+     .only = FORM_DATA},
     {"groups", CELL_LIST,
      "Groups of messages that were deleted from the same folder at about the same time, most recent first.",
      group_cells},
@@ -89,7 +97,7 @@ static enum err group_count(struct verb *v, const struct verb_kept *kept, void *
 
 static enum err deleted_list_run(struct verb *v)
 {
-    struct verb_kept_walk walk;
+    SCOPED(verb_kept_close) struct verb_kept_walk walk = {.more = false};
     SCOPED(deleted_groups_fini) struct deleted_groups all = {.n = 0};
     arena_init(&all.arena, 64 * 1024 * 1024);
     all.list = arena_alloc(&all.arena, GROUPS_MAX * sizeof(*all.list));
@@ -98,7 +106,8 @@ static enum err deleted_list_run(struct verb *v)
     walk.request.no_headers = true;
     TRY(verb_kept_all(v, &walk, group_count, &all));
     VERB_FIELDS(v, {"retention_ms", .number = walk.retention_ms}, {"messages", .number = all.messages},
-                {"bytes", .number = all.bytes});
+                {"bytes", .number = all.bytes}, {"copies", .number = walk.copies, .none = walk.copies == 0},
+                {"can_list_newest_first", .flag = backend_has(v->backend, FEATURE_KEPT_COPIES)});
     verb_list(v, "groups");
     for (size_t i = all.n; i > 0; i--) {
         const struct deleted_group *g = &all.list[i - 1];

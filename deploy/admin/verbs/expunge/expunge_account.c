@@ -20,6 +20,12 @@
 #define EXPUNGE_PENDING_PAUSE_MS 250
 #define EXPUNGE_PENDING_PAUSES_MAX 60
 
+/* OpExpunge.traces. They point into a page of ReadMatches, so each page has a step of its own. */
+struct removal_traces {
+    size_t n;
+    Pb__RemovedCopy *list[OP_UIDS_MAX];
+};
+
 /* The work on one mailbox. */
 struct sweep {
     struct verb_expunge *asked;
@@ -29,9 +35,26 @@ struct sweep {
     uint32_t uids[OP_UIDS_MAX];
     uint32_t sizes[OP_UIDS_MAX];
     struct expunge_message *reserved[OP_UIDS_MAX]; /* The entries are NULL unless messages were chosen. */
+    struct removal_traces traces;
 };
 
 /* --- removing --- */
+
+static void removal_traces_add(struct removal_traces *io, const Pb__Match *match)
+{
+    if (match->trace != NULL && !match->journal && io->n < OP_UIDS_MAX) {
+        io->list[io->n++] = match->trace;
+    }
+}
+
+static void removal_traces_attach(const struct removal_traces *traces, const struct verb_expunge *x, Pb__OpExpunge *io)
+{
+    if (traces->n > 0) {
+        io->traces = (Pb__RemovedCopy **)(uintptr_t)traces->list;
+        io->n_traces = traces->n;
+        io->user = (char *)(uintptr_t)x->user;
+    }
+}
 
 const char *verb_expunge_audit_words(struct verb *v, const struct verb_expunge_filter *f, const char *state)
 {
@@ -67,6 +90,7 @@ static enum err step_send(struct verb *v, const struct sweep *s, struct uidset *
     op.mailbox = s->mailbox->mailbox;
     op.uids = pb_bytes(buf_slice(&uids));
     op.removal = verb_expunge_names_message(s->asked->filter);
+    removal_traces_attach(&s->traces, s->asked, &op);
     step_audit(v, s);
     TRY(verb_call(v, s->asked->shard, s->asked->account, rpc_expunge(&op, &reply)));
     return uidset_decode(io, pb_slice(reply->uids), OP_UIDS_MAX);
@@ -90,6 +114,7 @@ static enum err step_run(struct verb *v, struct sweep *s)
         }
     }
     s->n = 0;
+    s->traces.n = 0;
     return OK;
 }
 
@@ -195,9 +220,11 @@ static enum err sweep_matching(struct verb *v, struct sweep *s)
             const enum err e = matches_take(v, s->asked, page, i, &s->reserved[s->n]);
             if (e != ERR_NOTFOUND) {
                 TRY(e);
+                removal_traces_add(&s->traces, page->matches[i]);
                 TRY(step_add(v, s, page->uids[i], page->sizes[i]));
             }
         }
+        TRY(step_run(v, s));
         req.from_uid = page->next_uid;
     }
     return OK;
@@ -209,6 +236,7 @@ static enum err deleted_page_sweep(struct verb *v, struct verb_expunge *x, const
 {
     Pb__OpExpunge op = PB__OP_EXPUNGE__INIT;
     const Pb__OpExpungeResult *reply = NULL;
+    struct removal_traces traces = {.n = 0};
     size_t n = 0;
     uint8_t *rows = arena_calloc(&v->arena, page->n_uids + 1, EXPUNGE_KEPT_ROW_BYTES);
     TRY_ALLOC(rows);
@@ -221,6 +249,7 @@ static enum err deleted_page_sweep(struct verb *v, struct verb_expunge *x, const
             put_le64(row, page->matches[i]->kept_ms);
             put_le32(row + 8, page->matches[i]->mailbox);
             put_le32(row + 12, page->uids[i]);
+            removal_traces_add(&traces, page->matches[i]);
         }
     }
     if (n == 0 || x->filter->dry_run) {
@@ -229,6 +258,7 @@ static enum err deleted_page_sweep(struct verb *v, struct verb_expunge *x, const
     }
     op.account = x->account.v;
     op.removal = true;
+    removal_traces_attach(&traces, x, &op);
     op.kept = pb_bytes(slice_make(rows, n * EXPUNGE_KEPT_ROW_BYTES));
     expunge_audit(v, x, arena_printf(&v->arena, "expunged=%zu", n), arena_printf(&v->arena, "removed=%zu", n));
     TRY(verb_call(v, x->shard, x->account, rpc_expunge(&op, &reply)));

@@ -1,6 +1,7 @@
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/sending/trace.h"
 #include "proto/base/scope.h"
+#include "proto/mail/trace_id.h"
 #include "storage/queue/queue_scope.h"
 
 #define DETAILS_BYTES_MAX (1024 * 1024)
@@ -9,7 +10,8 @@ const struct verb_cell verb_trace_cells[] = {
     {"time", CELL_TIME_MS, "Time at which the event occurred."},
     {"id", CELL_TEXT, "Queue ID of the message."},
     {"event", CELL_TEXT,
-     "Type of the event, such as `accepted`, `delivered`, `junk`, `forwarded`, `deferred`, `failed` or `refused`."},
+     "Type of the event, such as `accepted`, `delivered`, `junk`, `forwarded`, `deferred`, `failed`, `refused` or "
+     "`removed`."},
     {"details", CELL_TEXT, "Details of the event, as one line of text.", .only = FORM_TABLE},
     {"shard", CELL_NUMBER,
      "Number of the shard that recorded the event. Always 0 for callers who are limited to a tenant, domain or user.",
@@ -40,6 +42,10 @@ const struct verb_cell verb_trace_cells[] = {
      "Why the message was stored in Junk: `dmarc`, `spam`, `blocked` or `milter`. Omitted for other events, and if a "
      "rule of the mailbox chose the folder.",
      .only = FORM_JSON, .optional = true},
+    {"refusal_cause", CELL_TEXT,
+     "Why the message was refused: `blocked` if the recipient has blocked its sender, or `spam`. Omitted for other "
+     "causes.",
+     .only = FORM_JSON, .optional = true},
     {"not_forwarded", CELL_BOOL, "Whether `junk_cause` has also stopped any forward or redirect of the mailbox.",
      .only = FORM_DATA},
     {"journal", CELL_BOOL,
@@ -55,7 +61,7 @@ static const char *kind_name(Pb__TraceEvent__Kind kind)
     static const char *const names[] = {"accepted",  "delivered",    "deferred",         "failed",  "expired",
                                         "held",      "released",     "retried",          "dropped", "bounced",
                                         "dsn",       "account-held", "account-released", "junk",    "forwarded",
-                                        "discarded", "refused",      "skipped"};
+                                        "discarded", "refused",      "skipped",          "removed"};
     return (size_t)kind < sizeof(names) / sizeof(names[0]) ? names[kind] : "unknown";
 }
 
@@ -63,6 +69,20 @@ static const char *junk_cause_name(Pb__JunkCause cause)
 {
     static const char *const names[] = {"", "dmarc", "spam", "blocked", "milter"};
     return (size_t)cause < sizeof(names) / sizeof(names[0]) ? names[cause] : "";
+}
+
+static const char *refusal_cause_name(const Pb__TraceEvent *event)
+{
+    if (event->kind != PB__TRACE_EVENT__KIND__REFUSED || event->reply == NULL) {
+        return "";
+    }
+    if (strcmp(event->reply->text, REFUSAL_BLOCKED_TEXT) == 0) {
+        return junk_cause_name(PB__JUNK_CAUSE__JUNK_BLOCKED);
+    }
+    if (strcmp(event->reply->text, REFUSAL_SPAM_TEXT) == 0) {
+        return junk_cause_name(PB__JUNK_CAUSE__JUNK_SPAM);
+    }
+    return "";
 }
 
 static enum err text_append(struct buf *out, const char *before, const char *text)
@@ -136,16 +156,17 @@ enum err verb_trace_give(struct verb *v, const Pb__TraceEvent *event, struct sha
         verb_say(v, "%s  %-16s  %-12s  %s", verb_queue_time(ms, time), verb_safe(&arena, event->id),
                  kind_name(event->kind), verb_safe(&arena, details));
     }
-    VERB_ROW(
-        v, {"time", .number = ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
-        {"details", .text = details}, {"shard", .number = verb_is_scoped(v) ? 0 : shard.v},
-        {"from", .text = event->sender}, {"user", .text = user},
-        {"to", .texts = event->recipients, .n = event->n_recipients}, {"host", .text = reply->host},
-        {"status", .text = reply->status}, {"reply", .text = reply->text}, {"tls", .text = event->tls},
-        {"reason", .text = event->reason}, {"due", .number = event->due_ms}, {"message_id", .text = event->message_id},
-        {"account", .text = event->account}, {"folder", .text = event->folder}, {"sentence", .text = sentence},
-        {"header_from", .text = event->header_from}, {"via", .text = verb_trace_via(event)},
-        {"junk_cause", .text = junk_cause_name(event->junk_cause)}, {"not_forwarded", .flag = event->not_forwarded},
-        {"journal", .flag = event->journal}, {"remote", .flag = reply->remote});
+    VERB_ROW(v, {"time", .number = ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
+             {"details", .text = details}, {"shard", .number = verb_is_scoped(v) ? 0 : shard.v},
+             {"from", .text = event->sender}, {"user", .text = user},
+             {"to", .texts = event->recipients, .n = event->n_recipients}, {"host", .text = reply->host},
+             {"status", .text = reply->status}, {"reply", .text = reply->text}, {"tls", .text = event->tls},
+             {"reason", .text = event->reason}, {"due", .number = event->due_ms},
+             {"message_id", .text = event->message_id}, {"account", .text = event->account},
+             {"folder", .text = event->folder}, {"sentence", .text = sentence},
+             {"header_from", .text = event->header_from}, {"via", .text = verb_trace_via(event)},
+             {"junk_cause", .text = junk_cause_name(event->junk_cause)},
+             {"refusal_cause", .text = refusal_cause_name(event)}, {"not_forwarded", .flag = event->not_forwarded},
+             {"journal", .flag = event->journal}, {"remote", .flag = reply->remote});
     return OK;
 }

@@ -21,6 +21,8 @@ static const char *const predicates[] = {
     [EVENT(FORWARDED)] = "was forwarded by a rule of the mailbox, which kept no copy",
     [EVENT(DISCARDED)] = "was discarded",
     [EVENT(REFUSED)] = "was refused",
+    [EVENT(SKIPPED)] = "was skipped",
+    [EVENT(REMOVED)] = "was removed from the mailbox by an administrator",
 };
 
 /* By the subject and the detail of an enhanced status code (RFC 3463). */
