@@ -247,6 +247,26 @@ class World:
             client.store("1:*", "+FLAGS", "\\Deleted")
             client.expunge()
 
+    def delete_mail(self, user: str, folder: str, subjects: list[str], copy_to: str | None = None) -> None:
+        """Stores these messages in the folder, and expunges all that it has."""
+        with self.imap(user) as client:
+            for subject in subjects:
+                client.append(folder, "", None, letter("office@elsewhere.example", user, subject, 0))
+            client.select(folder)
+            if copy_to:
+                client.copy("1:*", copy_to)
+            client.store("1:*", "+FLAGS", "\\Deleted")
+            client.expunge()
+
+    def wait_refused(self, sender: str, to: str) -> None:
+        """Sends a message that is refused, and waits until the trace has the refusal."""
+        try:
+            self.deliver_to_all(sender, [to])
+        except smtplib.SMTPRecipientsRefused:
+            eventually(lambda: self.get(f"/trace?from={sender}&to={to}")["items"], "the refusal")
+        else:
+            raise AssertionError(f"mail from {sender} to {to} was accepted")
+
     def inbox_size(self, user: str) -> int:
         return next(m["messages"] for m in self.get(f"/users/{user}")["mailboxes"] if m["mailbox"] == "INBOX")
 

@@ -68,8 +68,8 @@ const mailboxList = ({ accounts }) => h('details', {}, h('summary', {}, t('phish
   { title: t('deleted.amount'), cell: (a) => number(a.messages + a.deleted) },
 ], accounts));
 
-/** @param {object} request @param {Result} found */
-function choiceDialog(request, found) {
+/** @param {object} request @param {Result} found @param {() => unknown} [removed] */
+function choiceDialog(request, found, removed) {
   const { messages, unlisted } = found;
   if (messages.length === 0) return report(t('phishing.nothing_found'), { ...found, permanent: false });
   const single = messages.length === 1;
@@ -81,14 +81,22 @@ function choiceDialog(request, found) {
       if (ids.length === 0) throw fieldError(messages[0].id, t('phishing.none_chosen'));
       return expunge({ ...request, ids, write: true });
     },
-    done: (result) => report(t('phishing.removed', { count: result.total_messages + (result.total_deleted ?? 0) }), result),
+    done(result) {
+      report(t('phishing.removed', { count: result.total_messages + (result.total_deleted ?? 0) }), result);
+      return removed?.();
+    },
   }, h('p', {}, t('phishing.effect')), unlisted !== undefined && notice('warn', t('phishing.unlisted', { most: number(messages.length) })),
   messages.map((m) => messageChoice(m, single)), mailboxList(found), omissions(found));
 }
 
-/** @param {string} domain @param {string | null} [tenant] */
-export function phishingCard(domain, tenant) {
-  const search = () => formDialog({
+/**
+ * @param {string} domain @param {string | null} [tenant]
+ * @param {{from?: string, message_id?: string | null, time?: number, removed?: () => unknown}} [known] a message that was found elsewhere
+ */
+export function removalDialog(domain, tenant, { from, message_id, time, removed } = {}) {
+  const age = time ? (Date.now() / 1000 - time) / 86400 : 0;
+  const days = String([2, 7].find((most) => age < most) ?? 30);
+  formDialog({
     title: t('phishing.title'), submit: t('phishing.search'),
     async save(values) {
       if (!values.text('from') && !values.text('message_id')) throw fieldError('from', t('phishing.needs_one'));
@@ -100,9 +108,14 @@ export function phishingCard(domain, tenant) {
       };
       return { request, found: await expunge({ ...request, dry_run: true }) };
     },
-    done: ({ request, found }) => choiceDialog(request, found),
-  }, muted(t('phishing.exact')), addressField('from', t('phishing.from'), { required: false }), field('message_id', t('phishing.message_id')),
-  select('days', t('phishing.since'), [['2', t('phishing.two_days')], ['7', t('phishing.week')], ['30', t('phishing.month')]]),
+    done: ({ request, found }) => choiceDialog(request, found, removed),
+  }, muted(t('phishing.exact')), addressField('from', t('phishing.from'), { required: false, value: from }),
+  field('message_id', t('phishing.message_id'), { value: message_id }),
+  select('days', t('phishing.since'), [['2', t('phishing.two_days')], ['7', t('phishing.week')], ['30', t('phishing.month')]], { value: days }),
   Boolean(tenant) && may('tenant') && select('place', t('phishing.where'), [['tenant', t('phishing.all_domains')], ['domain', t('phishing.this_domain')]]));
-  return card({ title: t('phishing.title'), actions: button(t('phishing.begin'), search) }, muted(t('phishing.lead')));
+}
+
+/** @param {string} domain @param {string | null} [tenant] */
+export function phishingCard(domain, tenant) {
+  return card({ title: t('phishing.title'), actions: button(t('phishing.begin'), () => removalDialog(domain, tenant)) }, muted(t('phishing.lead')));
 }

@@ -1,5 +1,5 @@
 // An event of the trace in the browser's language. The API's `sentence` is English, so this goes by the other members.
-import { text } from '../lib/dom.js';
+import { text, texts } from '../lib/dom.js';
 import { folderName } from '../lib/format.js';
 import { said } from '../lib/server_texts.js';
 import { rich, t } from '../lib/texts.js';
@@ -14,9 +14,11 @@ import { rich, t } from '../lib/texts.js';
  * @property {string} [header_from]
  * @property {string} [via]
  * @property {string[]} to
+ * @property {string} user
  * @property {string} account
  * @property {string} folder
  * @property {string} [junk_cause]
+ * @property {string} [refusal_cause]
  * @property {boolean} [not_forwarded]
  * @property {boolean} [journal]
  * @property {string} host
@@ -40,6 +42,7 @@ export const OUTCOMES = {
   held: ['warn', t('common.held')],
   'account-held': ['warn', t('common.held')],
   discarded: ['plain', t('find.discarded')],
+  removed: ['plain', t('find.removed')],
   refused: ['bad', t('find.refused')],
   failed: ['bad', t('find.not_delivered')],
   expired: ['bad', t('find.not_delivered')],
@@ -67,6 +70,7 @@ const EVENTS = {
   discarded: t('trace.discarded'),
   refused: t('trace.refused'),
   skipped: t('trace.skipped'),
+  removed: t('trace.removed'),
 };
 
 /** @type {Record<string, string>} by the subject and the detail of an enhanced status code (RFC 3463) */
@@ -96,10 +100,43 @@ const JUNK_CAUSES = {
   milter: t('trace.junk_milter'),
 };
 
-/** Why a message is in Junk, and who cannot see it there. @param {TraceEvent} e */
-function aboutJunk(e) {
-  if (e.event !== 'junk') return [];
-  return [JUNK_CAUSES[e.junk_cause ?? ''], e.not_forwarded && t('trace.junk_not_forwarded'), t('trace.junk_pop3')];
+/** @type {Record<string, string>} */
+const REFUSAL_CAUSES = {
+  spam: t('trace.refused_spam'),
+  blocked: t('trace.refused_blocked'),
+};
+
+/** The user whose mailbox the event is about, if it is about one. @param {TraceEvent} e */
+export const mailboxOf = (e) => e.account || e.to[0];
+
+/** Whether the reader's own list of senders has caused the event. A refusal names only the address that the sender gave. @param {TraceEvent} e @param {string} [own] */
+export function isBlockedBy(e, own) {
+  if (!own) return false;
+  if (e.refusal_cause === 'blocked') return e.user !== own || e.to[0] === own;
+  return e.junk_cause === 'blocked' && mailboxOf(e) === own;
+}
+
+/**
+ * Where the reader's forward has sent this copy, or null if the event is about another copy. The list is empty if the server does not say.
+ * An administrator gets the event of a colleague's mailbox, where a user gets that of a forward.
+ * @param {TraceEvent} e @param {string} [own]
+ */
+export function forwardTargets(e, own) {
+  if (!own || e.event === 'removed') return null;
+  if (e.via === own) return e.to;
+  return e.to[0] === own && e.account && e.account !== own ? [e.account] : null;
+}
+
+/** @param {string[]} targets */
+export function forwardedTo(targets) {
+  return targets.length > 0 ? rich('trace.own_forward_to', { addresses: texts(targets) }) : t('trace.own_forward');
+}
+
+/** Why a message was refused or is in Junk, and who cannot see it there. @param {TraceEvent} e @param {string} [own] */
+function causes(e, own) {
+  const cause = isBlockedBy(e, own) ? t('trace.own_block') : JUNK_CAUSES[e.junk_cause ?? ''] ?? REFUSAL_CAUSES[e.refusal_cause ?? ''];
+  if (e.event !== 'junk') return [cause];
+  return [cause, e.not_forwarded && t('trace.junk_not_forwarded'), t('trace.junk_pop3')];
 }
 
 /** @param {TraceEvent} e */
@@ -117,22 +154,23 @@ function happened(e) {
 const meaning = (e) => !e.status.startsWith('2') && e.status !== '4.2.1' && MEANINGS[e.status.slice(1)];
 
 /** @param {import('../lib/dom.js').Child[]} sentences */
-const joined = (sentences) => sentences.filter(Boolean).flatMap((one, i) => (i > 0 ? [' ', one] : [one])).flat();
+export const joined = (sentences) => sentences.filter(Boolean).flatMap((one, i) => (i > 0 ? [' ', one] : [one])).flat();
 
-/** What happened, and why. @param {TraceEvent} e */
-export function inShort(e) {
-  return joined([happened(e), meaning(e), ...aboutJunk(e)]);
+/** What happened, and why. @param {TraceEvent} e @param {string} [own] the reader's address */
+export function inShort(e, own) {
+  return joined([happened(e), meaning(e), ...causes(e, own)]);
 }
 
 /** The same, with all that the servers said. @param {TraceEvent} e @param {string} [own] the reader's address */
 export function inFull(e, own) {
-  const ownReply = !e.remote && !e.status.startsWith('2') && (e.host || !meaning(e) || e.status.endsWith('.3.1')) && e.reply;
+  const targets = forwardTargets(e, own);
+  const ownReply = !e.remote && !e.refusal_cause && !e.status.startsWith('2') && (e.host || !meaning(e) || e.status.endsWith('.3.1')) && e.reply;
   const reason = !['dsn', 'skipped', 'discarded'].includes(e.event) && e.reason;
   return joined([
     e.journal && rich('trace.journal', { address: text(e.to[0] ?? '') }),
-    e.via && rich('trace.via', { address: text(e.via) }),
-    inShort(e),
-    e.account && e.account !== own && e.account !== e.to[0] && rich('trace.account', { address: text(e.account) }),
+    targets ? forwardedTo(targets) : e.via && rich('trace.via', { address: text(e.via) }),
+    inShort(e, own),
+    !targets && e.account && e.account !== own && e.account !== e.to[0] && rich('trace.account', { address: text(e.account) }),
     e.remote && rich('trace.answer', { host: text(e.host), reply: text(e.reply) }),
     ...[ownReply, reason].map((words) => words && rich('trace.reason', { reason: said(words) })),
   ]);
