@@ -5,8 +5,8 @@ import { h, texts } from './dom.js';
 import { t } from './texts.js';
 import { row } from './ui.js';
 
-/** `form` of form.js gives a form this class. */
-const unsavedForms = () => [...document.querySelectorAll('#app form.unsaved')];
+/** `form` of form.js gives a form this class. A form that is being saved does not count. */
+const unsavedForms = () => [...document.querySelectorAll('#app form.unsaved')].filter((form) => !form.querySelector('[aria-busy]'));
 
 export const hasUnsaved = () => unsavedForms().length > 0;
 

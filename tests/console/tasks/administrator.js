@@ -190,6 +190,8 @@ export const long = {
       await tab.sees(message);
       await tab.page.waitForTimeout(500); // for what must not follow
       assert.equal(await tab.field('Message').inputValue(), 'Half written');
+      await tab.field('Message').fill('');
+      await tab.field('Answer automatically').uncheck();
     }
   },
 
