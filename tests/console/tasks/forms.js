@@ -143,8 +143,8 @@ export const long = {
   },
 
   async applicationPasswordsTakeAnyNameAndTheirSessionsEnd(tab, world) {
-    const ann = 'ann@devices.example';
-    await tab.signIn(ann, await world.customer('devices', ['ann']));
+    const ann = 'ann@gadgets.example';
+    await tab.signIn(ann, await world.customer('gadgets', ['ann']));
     await tab.press('Security');
     await tab.ask('New password', 'Make password', { Name: '電話' });
     await tab.sees('Use at least one Latin letter or digit in the name.');

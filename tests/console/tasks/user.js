@@ -79,7 +79,7 @@ export const long = {
     await tab.submit('Save forward', { 'Forward to': '"Desk, front" <desk@example.com>; Sales <sales@example.com>, shop@example.com' });
     await tab.sees('Mail is forwarded.');
     assert.deepEqual((await world.get(`/users/${address}/forward`)).targets.sort(), ['desk@example.com', 'sales@example.com', 'shop@example.com']);
-    await tab.press('Security');
+    await tab.ask('Security', 'Discard changes');
     await tab.ask('New password', 'Make password', { Name: 'Büro’s iPhone 15', Expires: { choose: '30d' } });
     const secret = await tab.secret();
     await world.wait_login(address, secret, true);
