@@ -1,7 +1,7 @@
 // A search of the trace: its form, the messages found, and what the trace does not know.
 import { button } from '../lib/actions.js';
 import { api, path, withQuery } from '../lib/api.js';
-import { h, text, texts } from '../lib/dom.js';
+import { h, text, texts, verbatim } from '../lib/dom.js';
 import { field, fieldError, fieldRow, form, select } from '../lib/form.js';
 import { dateTime } from '../lib/format.js';
 import { live } from '../lib/live.js';
@@ -126,7 +126,7 @@ function messageItem(all, search) {
     facts([
       shownFrom !== from && [t('find.envelope'), from ? text(from) : t('find.mail_system')],
       Boolean(id) && [t('find.queue_id'), h('code', {}, id)],
-      Boolean(messageId) && [t('find.message_id'), h('code', {}, text(messageId ?? ''))]]),
+      Boolean(messageId) && [t('find.message_id'), h('code', {}, verbatim(messageId ?? ''))]]),
     remedies(events, search)));
 }
 
