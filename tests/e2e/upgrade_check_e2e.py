@@ -99,6 +99,17 @@ class OneProcess(LastRelease):
         self.assertRegex(run(*where).stdout, r"(?s)^No step is required.*\nreview    These domains .*\n  affects a.example, c.example\n  do      List")
         self.assertEqual(server.ctl("audit", "list").stdout, audit)
 
+    def test_domains_that_forward_and_catch_alls_are_named(self):
+        server = self.reporting({})
+        for name in "abc":
+            server.ctl("domain", "add", f"{name}.example", "--no-dkim")
+        ann, bob = server.add_user("ann@a.example"), server.add_user("bob@c.example")
+        for alias, target in ("a@a.example", "x@far.test"), ("b@b.example", ann), ("z@a.example", "y@far.test"), ("@b.example", ann):
+            server.ctl("alias", "add", alias, target)
+        server.ctl("forward", "set", bob, "home@far.test")
+        steps = self.check("review", "--data", server.data)
+        self.assertEqual((steps["bounce_targets"], steps["original_to"]), (["a.example", "c.example"], ["@b.example"]))
+
     def test_tokens_of_the_last_release_depend_on_their_creators(self):
         server = self.reporting({})
         server.ctl("tenant", "set", "shop")

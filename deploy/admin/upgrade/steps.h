@@ -32,4 +32,6 @@ MUST_CHECK enum err steps_has_several_customers(struct site *s, bool *out);
 /* --- steps_references.c --- */
 
 MUST_CHECK enum err steps_left_memberships(struct site *s, struct site_names *affected);
+MUST_CHECK enum err steps_domains_that_forward(struct site *s, struct site_names *affected);
+MUST_CHECK enum err steps_catch_alls(struct site *s, struct site_names *affected);
 MUST_CHECK enum err steps_left_send_rights(struct site *s, struct site_names *affected);

@@ -1,5 +1,6 @@
-/* The conditions that find memberships and rights to send whose reason may have ended. The stored data does not say
- * whose they were, so the upgrade keeps them. The names are read in pages, and only a suspect costs further calls. */
+/* The conditions that read aliases and rights to send. Some find those whose reason may have ended. The stored data
+ * does not say whose they were, so the upgrade keeps them. The names are read in pages, and only a suspect costs
+ * further calls. */
 #include <stdlib.h>
 
 #include "deploy/admin/upgrade/steps.h"
@@ -108,4 +109,45 @@ enum err steps_left_send_rights(struct site *s, struct site_names *affected)
     struct reference_search search = {.site = s, .found = affected};
     TRY(known_names_read(&search));
     return verb_setting_list(s->verb, PB__SETTING_KIND__SETTING_IDENTITIES, user_rights_check, &search);
+}
+
+/* --- forwards and catch-alls --- */
+
+/* The list is sorted by domain, so the aliases of one domain are adjacent. */
+static enum err forwarding_domain_add(struct verb *, const Pb__DirectoryItem *alias, void *user)
+{
+    const struct reference_search *search = user;
+    const struct site_names *found = search->found;
+    const char *domain = mail_address_domain(alias->name);
+    if (found->n > 0 && strcmp(found->list[found->n - 1], domain) == 0) {
+        return OK;
+    }
+    for (size_t i = 0; i < alias->n_targets; i++) {
+        if (!name_is_known(search, mail_address_domain(alias->targets[i]))) {
+            return site_names_add(search->site, search->found, "%s", domain);
+        }
+    }
+    return OK;
+}
+
+enum err steps_domains_that_forward(struct site *s, struct site_names *affected)
+{
+    struct reference_search search = {.site = s, .found = affected};
+    TRY(known_names_read(&search));
+    return verb_list_visit(s->verb, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", forwarding_domain_add, &search);
+}
+
+static enum err catch_all_add(struct verb *, const Pb__DirectoryItem *alias, void *user)
+{
+    const struct reference_search *search = user;
+    if (!mail_address_is_whole_domain(alias->name)) {
+        return OK;
+    }
+    return site_names_add(search->site, search->found, "%s", alias->name);
+}
+
+enum err steps_catch_alls(struct site *s, struct site_names *affected)
+{
+    struct reference_search search = {.site = s, .found = affected};
+    return verb_list_visit(s->verb, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", catch_all_add, &search);
 }
