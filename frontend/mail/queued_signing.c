@@ -2,11 +2,13 @@
 
 #include <stdio.h>
 
+#include "frontend/backend/backend_caches.h"
 #include "frontend/backend/settings.h"
 #include "frontend/mail/identity.h"
 #include "frontend/mail/submit_content.h"
 #include "frontend/verify/dkim/arc.h"
 #include "proto/base/log.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
 #include "proto/message/mail_address.h"
@@ -61,14 +63,32 @@ static bool is_seen_whole(const struct spooled_message *mail)
     return mail->state != SPOOLED_CUT && !has_bare_line_end(header) && !slice_istarts_with(header, "Return-Path:");
 }
 
-/* ERR_PERM, ERR_INVAL, ERR_LIMIT: no script of the owner writes such a message. */
+/* Returns true for the From field of a reject's notice that hides the script's owner, and sets the domain in it. */
+static bool is_from_daemon(struct slice field, struct slice *out_domain)
+{
+    static const char start[] = "<MAILER-DAEMON@";
+    const struct slice value = slice_trim(slice_sub(field, strlen("From:"), field.n));
+    struct slice rest = slice_sub(value, strlen(start), value.n);
+    *out_domain = piece_cut(&rest, '>');
+    return slice_istarts_with(value, start) && rest.n == 0;
+}
+
+/* ERR_NOTFOUND: the message must leave unsigned. ERR_PERM, ERR_INVAL, ERR_LIMIT: no script of the owner writes such a
+ * message. */
 static enum err reply_check(const struct signing *s, const struct account_ref *owner, struct identity_authors *out)
 {
     SCOPED_BUF(from, IDENTITY_AUTHORS_BYTES_MAX);
     SCOPED_BUF(automatic, IDENTITY_AUTHORS_BYTES_MAX);
     TRY(fields_select(s, "From", &from));
     TRY(fields_select(s, "Auto-Submitted", &automatic));
-    TRY(identity_check_authors(s->content->cfg->backend, owner, buf_slice(&from), s->arena, out));
+    struct slice domain;
+    if (!is_from_daemon(buf_slice(&from), &domain)) {
+        TRY(identity_check_authors(s->content->cfg->backend, owner, buf_slice(&from), s->arena, out));
+    } else if (slice_ieq_str(domain, mail_address_domain(owner->name))) {
+        *out = (struct identity_authors){.domain = mail_address_domain(owner->name)};
+    } else {
+        return ERR_NOTFOUND;
+    }
     if (out->foreign || out->domain == NULL || !is_seen_whole(s->mail) ||
         !slice_istarts_with(buf_slice(&automatic), "Auto-Submitted: auto-")) {
         return ERR_PERM;
@@ -76,24 +96,53 @@ static enum err reply_check(const struct signing *s, const struct account_ref *o
     return sender_check(s, owner);
 }
 
+/* A journal copy waits in no account's queue, so it names the user. ERR_NOTFOUND: that user is gone. */
+static enum err reply_find_owner(const struct signing *s, struct account_ref *out)
+{
+    const Pb__QueueMessage *m = s->work->message;
+    const Pb__ReadResolveResult *r;
+    if (m->journal == NULL) {
+        *out = (struct account_ref){.id = {s->work->ref->account}, .shard = {s->work->shard}};
+        (void)snprintf(out->name, sizeof(out->name), "%s", m->originator);
+        return OK;
+    }
+    TRY(backend_resolve(s->content->cfg->backend, slice_str(m->signing->user), s->arena, &r));
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account != 0 && strcmp(r->targets[i]->name, m->signing->user) == 0) {
+            *out = (struct account_ref){.id = {r->targets[i]->account}, .shard = {r->targets[i]->shard}};
+            (void)snprintf(out->name, sizeof(out->name), "%s", m->signing->user);
+            return OK;
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
 static enum err reply_sign(const struct signing *s)
 {
     Pb__QueueMessage *m = s->work->message;
-    struct account_ref owner = {.id = {s->work->ref->account}, .shard = {s->work->shard}};
+    struct account_ref owner;
     struct identity_authors authors;
-    (void)snprintf(owner.name, sizeof(owner.name), "%s", m->originator);
-    enum err e = reply_check(s, &owner, &authors);
+    enum err e = reply_find_owner(s, &owner);
+    if (e == OK) {
+        e = reply_check(s, &owner, &authors);
+    } else if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    if (e == ERR_NOTFOUND) {
+        m->reverse_path = "";
+        return OK;
+    }
     if (e == ERR_PERM || e == ERR_INVAL || e == ERR_LIMIT) {
         log_warn("relay.not_signed",
                  "a message that an MX frontend queued as a user's automatic reply was not DKIM-signed, because it is "
                  "not a valid automatic reply from that user",
-                 LOG_STR("id", m->id), LOG_STR("user", m->originator));
+                 LOG_STR("id", m->id), LOG_STR("user", owner.name));
         m->reverse_path = "";
         return OK;
     }
     TRY(e);
     TRY(submit_content_begin_signed(s->content));
-    TRY(submit_content_set_author(s->content, m->originator, authors.domain));
+    TRY(submit_content_set_author(s->content, owner.name, authors.domain));
     TRY(submit_content_take(s->content, s->mail));
     return buf_append_slice(s->prefix, buf_slice(&s->content->signatures));
 }

@@ -191,6 +191,7 @@ struct sieve_generated {
     uint32_t n_to;
     struct sieve_dup_record once; /* it is sent only if the duplicate record is not there, and leaves it */
     struct sieve_copy *fcc;       /* NULL: none */
+    bool hides_owner;             /* Its recipient must not learn who owns the script. */
 };
 
 enum sieve_action_kind { SIEVE_ACTION_STORE, SIEVE_ACTION_REDIRECT, SIEVE_ACTION_GENERATED, SIEVE_ACTION_REJECT };

@@ -8,6 +8,11 @@
 MUST_CHECK enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_action *reject, struct arena *arena,
                                          struct sieve_generated *out);
+/* The same notice if facts->to has only passed the message on. It comes from MAILER-DAEMON, and names neither the owner
+ * nor the owner's domain, unless facts->to is in that domain. */
+MUST_CHECK enum err sieve_notice_hidden_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
+                                                const struct sieve_action *reject, struct arena *arena,
+                                                struct sieve_generated *out);
 /* The same notice for the user whose forward has led the message here. facts->from is that user's address. */
 MUST_CHECK enum err sieve_notice_forward_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
                                                  const struct sieve_action *reject, struct arena *arena,

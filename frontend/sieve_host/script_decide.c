@@ -184,17 +184,22 @@ static enum err refusal_text(struct slice reason, bool utf8, struct arena *arena
     return OK;
 }
 
-/* The generated message comes from the address that the message was for. If that has only forwarded it to the owner,
- * the owner's words must not leave in its name. */
+/* The notice names the address that the sender gave, and comes from it. If that address has only passed the message
+ * on, the owner's words must not leave in its name, and the owner must stay hidden. The mail system is the author then.
+ */
 static enum err write_refusal(struct deciding *d, const struct sieve_action *reject, struct sieve_generated *out)
 {
+    const struct sieve_message message = script_message_of(d->mail->content);
     struct sieve_facts facts = d->facts;
     enum identity identity;
+    if (slice_str(d->mail->given).n > 0) {
+        facts.to = d->mail->given;
+    }
     TRY(identity_find(d->mail->cfg->backend, &d->account, facts.to, &identity));
     if (identity == IDENTITY_NONE) {
-        facts.to = facts.owner;
+        return sieve_notice_hidden_refusal(&facts, &message, reject, &d->scratch, out);
     }
-    return sieve_notice_refusal(&facts, &d->message, reject, &d->scratch, out);
+    return sieve_notice_refusal(&facts, &message, reject, &d->scratch, out);
 }
 
 /* A notice to the sender would reveal the target of a private forward, so the forward's owner gets it. An owner who has
@@ -256,16 +261,11 @@ static enum err decide_refusal_text(struct deciding *d, const struct sieve_actio
 }
 
 /* An SMTP reply cannot carry a reason outside ASCII. `reject` then prefers a notice to the reply, and `ereject` does
- * not (RFC 5429, 2.2). But if a forward has led the message here, the notice would reveal the forward's target. */
-static enum err prefers_notice(const struct deciding *d, const struct sieve_action *reject, bool *out)
+ * not (RFC 5429, 2.2). Behind a private forward, the sender would not get that notice. */
+static bool prefers_notice(const struct deciding *d, const struct sieve_action *reject)
 {
-    enum identity identity = IDENTITY_NONE;
-    if (!reject->ereject && !utf8_is_ascii(reject->reason) && !d->recipient->refuses_by_dsn &&
-        d->recipient->forward_owner.account == 0) {
-        TRY(identity_find(d->mail->cfg->backend, &d->account, d->facts.to, &identity));
-    }
-    *out = identity != IDENTITY_NONE;
-    return OK;
+    return !reject->ereject && !utf8_is_ascii(reject->reason) && !d->recipient->refuses_by_dsn &&
+           d->recipient->forward_owner.account == 0;
 }
 
 /* If a notice with the owner's reason is refused, the sender gets the default reason instead. */
@@ -274,14 +274,11 @@ static enum err decide_refusal(struct deciding *d)
     const struct sieve_action *reject = find_reject(&d->result);
     size_t pending_before = d->decision.n_pending_ids;
     bool may_leave;
-    bool by_notice = false;
     if (reject == NULL) {
         return OK;
     }
     TRY(decide_refusal_text(d, reject, &may_leave));
-    if (may_leave) {
-        TRY(prefers_notice(d, reject, &by_notice));
-    }
+    const bool by_notice = may_leave && prefers_notice(d, reject);
     if (d->recipient->refusable && !by_notice) {
         return OK;
     }
@@ -305,7 +302,7 @@ static enum err find_own_version(struct deciding *d, struct script_version **out
         *out = &d->plan.versions[0];
         return OK;
     }
-    return script_plan_version(&d->plan, d->message.header, out);
+    return script_plan_version(&d->plan, buf_slice(&d->mail->content->header), out);
 }
 
 /* Nobody hears of it if a pending delivery finds the mailbox full. So the caller's request asks for the room of all
@@ -389,7 +386,7 @@ static enum err carry_out(struct deciding *d)
     TRY(decide_refusal(d));
     d->decision.tickets = d->plan.tickets;
     script_log_run(&d->plan, &d->result);
-    if (own->header.p == d->message.header.p) {
+    if (own->header.p == buf_slice(&d->mail->content->header).p) {
         return OK;
     }
     return spooled_header_replace(d->mail->content, own->header);
@@ -437,10 +434,26 @@ static enum err load_scripts(struct deciding *d)
     return script_vacation_insert(b, &d->account, &d->scratch, d->scripts, &d->job.n_scripts);
 }
 
+/* The recipient's copies become another version of the message, as if a script had added the fields. */
+static enum err insert_long_fields(struct deciding *d)
+{
+    const struct slice header = d->message.header;
+    const struct slice fields = d->recipient->long_fields;
+    const size_t at = delivery_fields_offset(header);
+    uint8_t *text = arena_alloc(&d->scratch, header.n + fields.n);
+    TRY_ALLOC(text);
+    memcpy(mempcpy(mempcpy(text, header.p, at), fields.p, fields.n), header.p + at, header.n - at);
+    d->message.header = slice_make(text, header.n + fields.n);
+    d->message.delivery_fields = slice_str("");
+    return OK;
+}
+
 static enum err decide_with_scripts(struct deciding *d)
 {
+    const bool has_long_fields = d->recipient->long_fields.n > 0;
     enum err e = load_scripts(d);
-    if (e == ERR_NOTFOUND || (e == OK && d->job.n_scripts == 0)) { /* the delivery will find that the account is gone */
+    /* The delivery will find that the account is gone. */
+    if (e == ERR_NOTFOUND || (e == OK && d->job.n_scripts == 0 && !has_long_fields)) {
         return OK;
     }
     if (e == ERR_LOCKED) {
@@ -448,6 +461,9 @@ static enum err decide_with_scripts(struct deciding *d)
         return OK;
     }
     TRY(e);
+    if (has_long_fields) {
+        TRY(insert_long_fields(d));
+    }
     d->decision.ran = true;
     e = run_and_carry_out(d);
     if (would_fail_again(e)) {

@@ -33,6 +33,9 @@ struct script_mail {
 struct script_recipient {
     struct account_ref account;
     struct recipient_fields fields;
+    /* Delivery fields that are too long for a row of storage. If this is set, it replaces `fields`, and the recipient's
+     * copies get a body of their own. `alone` must be false, and the header must not be cut. */
+    struct slice long_fields;
     const char *address;               /* as it was named */
     const char *const *more_addresses; /* by which the same transaction has named it too */
     uint32_t n_more_addresses;

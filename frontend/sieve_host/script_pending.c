@@ -76,7 +76,7 @@ static void request_delivery_fields(const struct script_plan *p, const struct sp
     if (fields.delivered_to == NULL) {
         fields.delivered_to = p->host->account->name;
     }
-    if (backend_has(p->host->backend, FEATURE_DELIVERED_TO)) {
+    if (backend_has(p->host->backend, FEATURE_DELIVERED_TO) && p->recipient->long_fields.n == 0) {
         recipient_fields_fill(fields, delivery_fields_offset(buf_slice(&content->header)), io);
     }
 }
@@ -284,7 +284,7 @@ static enum err generated_give_sender(const struct script_plan *p, struct sieve_
 {
     const struct sieve_facts *facts = p->job->facts;
     uint32_t answered = 0;
-    if (!p->mail->cfg->generated_from_user || io->reverse_path[0] != '\0' || io->n_to == 0) {
+    if (!p->mail->cfg->generated_from_user || io->reverse_path[0] != '\0' || io->n_to == 0 || io->hides_owner) {
         return OK;
     }
     if (facts->occasion == SIEVE_AT_DELIVERY &&

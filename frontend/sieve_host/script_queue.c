@@ -7,6 +7,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/mail/queue.h"
+#include "proto/message/mail_address.h"
 
 #define OUTCOME_JOURNAL_COPIES_MAX 20 /* The other mails of an outcome fit beside these. */
 
@@ -116,7 +117,10 @@ static enum err outcome_add_journal_copies(const struct submit *s, const char *o
     if (s->kind == OUTGOING_REDIRECT) { /* An archiver may keep only this copy of the Message-ID. */
         TRY(journals_add_sent_to(journals, (struct journal_rcpt){.address = owner}));
     }
+    const bool relay_signs =
+        s->cfg->of_mx && s->kind != OUTGOING_REDIRECT && backend_has(s->cfg->backend, FEATURE_SIGNED_JOURNAL);
     const struct journal_message message = {.id = s->id,
+                                            .replying_user = relay_signs ? owner : NULL,
                                             .skip = s->content->skip,
                                             .flags = s->flags,
                                             .unproven_authors = s->unproven_authors,
@@ -221,12 +225,23 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     return OK;
 }
 
+/* A signature would reveal the owner's domain. */
+static bool may_be_signed(const struct script_plan *p, const struct sieve_generated *generated)
+{
+    return !generated->hides_owner || slice_ieq_str(slice_str(mail_address_domain(generated->author)),
+                                                    mail_address_domain(p->host->account->name));
+}
+
 enum err script_queue_generated(struct script_plan *p, enum outgoing_kind kind, const struct sieve_generated *generated,
                                 const struct submit_rcpts *to, const struct spooled_message *content, Pb__Outcome *io)
 {
     SCOPED(submit_content_fini) struct submit_content signed_content = {.cfg = NULL};
     submit_content_init(&signed_content, p->mail->cfg->submit);
-    TRY(submit_content_of_reply(&signed_content, content, p->host->account, generated->author));
+    if (may_be_signed(p, generated)) {
+        TRY(submit_content_of_reply(&signed_content, content, p->host->account, generated->author));
+    } else {
+        TRY(submit_content_take(&signed_content, content));
+    }
     struct submit s = submit_of_plan(p, kind, &signed_content);
     s.reverse_path = generated->reverse_path;
     s.flags = p->mail->flags & QUEUE_FLAG_REQUIRETLS; /* The other flags describe only the original message. */

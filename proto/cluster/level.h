@@ -143,6 +143,7 @@
 
 #define LEVEL_PROTOCOL_EXCEPTIONS 12 /* A user's restrictions can leave some protocols to the domain's rule. */
 #define LEVEL_JOURNAL_EVENTS 12      /* The trace marks the events of journal copies. */
+#define LEVEL_SIGNED_JOURNAL 12      /* A relay signs the journal copy of a reply that an MX frontend has queued. */
 
 #define LEVEL_KEPT_COPIES 12    /* ReadKept goes backwards and counts references, and undelete subscribes to folders. */
 #define LEVEL_TRACE_FORWARDS 12 /* The trace records whose forward has passed a message on. */

@@ -2,6 +2,7 @@
 """Each delivered copy has its own X-Original-To and Delivered-To, although the recipients share the stored body."""
 # Covers: frontend/mail frontend/sieve_host frontend/smtp/envelope storage/apply/delivery storage/mailbox storage/method/**
 
+import email
 import json
 import os
 import pathlib
@@ -70,6 +71,25 @@ class Addresses(LocalCase):
         self.smtp().sendmail(STRANGER, [hidden, "emil@office.test", boss, "fritz@office.test", "Emil@office.test"], TEXT)
         self.assertNotIn(b"@office.test", self.check(desk, "emil@office.test, fritz@office.test"))
         self.check(boss)
+
+    def test_a_catch_all_names_any_number_of_addresses_and_only_to_its_users(self):
+        self.server.ctl("domain", "add", "busy.test", "--no-dkim")
+        desk, sorter, boss = (self.new_user(f"{name}@busy.test") for name in ("desk", "sorter", "boss"))
+        self.server.ctl("alias", "add", "@busy.test", desk, sorter)
+        self.server.ctl("sieve", "put", sorter, "--activate", "--no-wait",
+                        stdin=f'if address :localpart "X-Original-To" "caught998" {{ keep; redirect "{self.user("relieves")}"; }} else {{ discard; }}')
+        caught = [f"caught{n}@busy.test" for n in range(999)]
+        self.assertEqual(self.smtp().sendmail(STRANGER, [*caught, boss], TEXT), {})
+        for user in desk, sorter:
+            self.wait_mail(user, "INBOX")
+            octets, = self.stored(user, "INBOX")
+            message = email.message_from_bytes(octets)
+            self.assertEqual(message.keys()[:3], ["Return-Path", "X-Original-To", "Delivered-To"])
+            self.assertEqual([re.split(r",\s+", value) for value in message.get_all("X-Original-To")], [caught])
+            self.assertEqual(message.get_all("Delivered-To"), [user])
+            self.assertLessEqual(max(map(len, octets.splitlines())), 78)
+        for user in boss, self.address("relieves"):
+            self.assertNotIn(b"caught", self.check(user))
 
     def test_of_two_forwarders_the_copy_names_neither(self):
         hidden, boss, assistant = map(self.user, ("hidden-first", "second-boss", "second-assistant"))

@@ -74,6 +74,18 @@ class Delivery(ListCase):
         self.assertIn(f"Final-Recipient: rfc822; {self.address('signed')}", bounce)
         self.assertNotIn("gone@far.test", bounce)
 
+    def test_no_failure_behind_a_redirect_to_a_list_reveals_the_list_or_a_member(self):
+        owner, refuses = self.people("secret-user", 2)
+        self.script(refuses, 'require "reject"; reject "No, thank you.";')
+        self.script(owner, f'redirect "{self.alias("secret-list", refuses, "gone-secret@far.test", *far("secret", 1100))}";')
+        front = self.alias("front", owner)
+        self.send("for the list", front, sender="redirected@proven.test")
+        notices = self.remote.wait_messages(2, to="redirected@proven.test")
+        self.drain()
+        for notice in notices:
+            self.assertIn(f"Final-Recipient: rfc822; {front}\r\n".encode(), notice.data)
+            self.assertNotIn(b"secret", notice.data)
+
     def test_a_rule_redirects_to_a_list_and_a_members_forward_to_it_causes_no_loop(self):
         owner, member = self.people("passing", 2)
         address = self.alias("passing", member, *far("passing", LARGE))

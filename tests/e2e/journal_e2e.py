@@ -83,6 +83,14 @@ class Copies(Case):
         copies = [m.data for sink in (f"own-{self.sink}", self.sink) for m in self.remote.messages_to(sink)]
         self.assertEqual([len(names) for names in verify(copies, self.keys)], [2] * 4)
 
+    def test_the_copy_of_an_automatic_reply_is_signed(self):
+        away, = self.people(f"away{next(numbers)}x", 1)
+        self.server.arrange("journal", "set", away, "--to", f"own-{self.sink}")
+        self.script(away, 'vacation "Back on Monday.";')
+        self.send("hello", away)
+        reply, = (m.data for m in self.remote.wait_messages(2, to=f"own-{self.sink}") if b"Back on Monday." in m.data)
+        self.assertEqual(len(verify([reply], self.keys)[0]), 2)
+
     def test_an_alias_a_forward_without_a_copy_and_a_discard_each_give_one_copy(self):
         team = self.alias(f"team@{self.domain}", self.ann, "member@far.test")
         self.server.arrange("forward", "set", self.bob, "elsewhere@far.test", "--keep-copy", "no")

@@ -108,6 +108,19 @@ class AtOnce(Case):
         self.assertEqual([to for to, _, _ in outcomes(wait_inbox(client))], ["gone-direct@far.test"] + many)
         self.assertNotRegex(b"".join(map(bytes, wait_inbox(client))), rb"secret|private\.test")
 
+    def test_a_reject_of_one_target_names_the_given_address_and_not_the_target(self):
+        self.server.add_domain("private.test")
+        takes = self.new_user("takes")
+        for n, (domain, signatures) in enumerate((("example.test", 2), ("private.test", 0))):
+            refuses = self.scripted(f"secret-refuses@{domain}", 'require "reject"; reject "No, thank you.";')
+            given = self.alias(self.new_user(f"both{n}"), takes, refuses)
+            self.receive(f"partly{n}@proven.test", given)
+            notice = self.left_for(f"partly{n}@proven.test").data
+            self.assertIn(f"Final-Recipient: rfc822; {given}\r\n".encode(), notice)
+            self.assertRegex(notice, rb"(?sm)^From: <MAILER-DAEMON@.*No, thank you")
+            self.assertNotRegex(notice, rb"secret|private\.test")
+            self.assertEqual(notice.count(b"DKIM-Signature:"), signatures)
+
     def test_only_a_signature_of_the_reverse_paths_own_domain_proves_it(self):
         user = self.forwarder("dkim")
         signed = self.key.sign(make_message("author@signed.test", body=CONTENT), "signed.test")

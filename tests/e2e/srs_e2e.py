@@ -2,16 +2,37 @@
 """The return addresses of forwards (SRS): their form, and the mail that comes to them."""
 # Covers: frontend/sign frontend/smtp/**
 
+import email
+import email.policy
 import time
 
 import case
 from remote import Message, Rule
+from reports import outcomes
 from sending import SendingCase, make_message
 
 STRANGER = "stranger@outside.test"
 SETTINGS_CACHE_S = 2.1
 MESSAGE = make_message(STRANGER)
 AUTOMATIC = make_message(STRANGER, "Auto-Submitted: (away)\r\n auto-replied\r\n")
+TARGETS_FIELDS = "Delivered-To: secret@private.test\r\nReceived: by mx.private.test for <secret@private.test>; 1 Jan 2027 00:00 +0000\r\n"
+
+
+def report(fields: str, kind: str = "delivery-status") -> str:
+    return (f"From: MAILER-DAEMON@private.test\r\nContent-Type: multipart/report; report-type={kind}; boundary=b\r\n\r\n"
+            f"--b\r\n\r\nAbout secret@private.test\r\n\r\n--b\r\nContent-Type: message/{kind}\r\n\r\n"
+            "Reporting-MTA: dns; mx.private.test\r\nOriginal-Envelope-Id: e+41\r\n\r\n"
+            f"Final-Recipient: rfc822; secret@private.test\r\n{fields}\r\n\r\n--b\r\nContent-Type: message/rfc822\r\n\r\n")
+
+
+# The text before the returned message, and the action and status that the sender learns.
+LATE_BOUNCES = [
+    (report("Action: failed\r\nStatus: 5.2.2\r\nDiagnostic-Code: smtp; 552 secret@private.test is full"), "failed", "5.2.2"),
+    (report("Action: delayed\r\nStatus: 4.4.1"), "delayed", "4.4.1"),
+    (report("Action: delivered\r\nStatus: 2.0.0"), "delivered", "2.0.0"),
+    (report("Disposition: automatic-action/MDN-sent-automatically; deleted", "disposition-notification"), "failed", "5.7.1"),
+    ("From: MAILER-DAEMON@private.test\r\n\r\n<secret@private.test>:\r\nHost 5.6.7.8 has no such mailbox (#5.1.1)\r\n\r\n", "failed", "5.1.1"),
+]
 
 
 class ReturnAddresses(SendingCase):
@@ -105,6 +126,37 @@ class ReturnAddresses(SendingCase):
         user = self.new_user(name)
         self.server.ctl("sieve", "put", user, "--activate", "--no-wait", stdin=script)
         return user
+
+    def bounce_late(self, forwarded: Message, text: str) -> None:
+        client = self.smtp()
+        client.ehlo("mx.private.test")
+        client.sendmail("mailer-daemon@private.test", [forwarded.sender], (text + TARGETS_FIELDS).encode() + forwarded.data)
+
+    def check_late(self, octets: bytes, outcome: tuple[str, str, str]) -> None:
+        self.assertEqual(outcomes([email.message_from_bytes(octets, policy=email.policy.SMTP)]), [outcome])
+        self.assertIn(b"Subject: a letter", octets)
+        self.assertNotRegex(octets, rb"secret|private\.test|far\.test")
+
+    def test_a_late_bounce_names_the_given_address_and_its_status_and_not_the_target(self) -> None:
+        for n, (text, action, status) in enumerate(LATE_BOUNCES):
+            self.bounce_late(self.forward(f"late{n}@outside.test"), text)
+            dsn = self.left_for(f"late{n}@outside.test")
+            self.check_late(dsn.data, (f"f{self.forwards}@example.test", action, status))
+            self.assertEqual((dsn.sender, b"Original-Envelope-Id: e+41\r\n" in dsn.data), ("", "multipart" in text))
+        local = self.new_user("late")
+        self.bounce_late(self.forward(local), LATE_BOUNCES[0][0])
+        self.check_late(self.stored(local, 1)[0].as_bytes(), (f"f{self.forwards}@example.test", "failed", "5.2.2"))
+
+    def test_a_late_bounce_of_a_redirect_does_not_name_the_scripts_owner(self) -> None:
+        self.server.ctl("alias", "add", "front@example.test", self.scripted("secret-owner", 'redirect "redirected@far.test";'))
+        for n, (others, shown) in enumerate((([], "front"), ([self.new_user("second")], "undisclosed-recipient"))):
+            self.send(f"behind{n}@outside.test", ["front@example.test", *others], MESSAGE)
+            self.bounce_late(self.remote.wait_messages(n + 1, to="redirected@far.test")[n], LATE_BOUNCES[0][0])
+            self.check_late(self.left_for(f"behind{n}@outside.test").data, (f"{shown}@example.test", "failed", "5.2.2"))
+
+    def test_a_bounce_for_a_return_address_has_a_transaction_of_its_own(self) -> None:
+        both = [self.forward("alone@outside.test").sender, self.new_user("beside")]
+        self.assertEqual([self.send("", to, MESSAGE)[0] for to in (both, both[::-1])], [[250, 452]] * 2)
 
     def test_our_own_dsn_is_passed_back_and_no_catch_all_gets_it(self) -> None:
         self.remote.rules = [Rule("RCPT", "550 5.1.1 no such user", match="<gone")]

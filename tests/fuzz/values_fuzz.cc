@@ -7,7 +7,8 @@ extern "C" {
 #include "frontend/auth/credentials_app.h"
 #include "frontend/imap/content/imap_structure.h"
 #include "proto/base/networks.h"
-#include "frontend/relay/notices/relay_dsn.h"
+#include "frontend/mail/dsn/dsn_foreign.h"
+#include "frontend/mail/dsn/dsn_text.h"
 #include "proto/base/assert.h"
 #include "proto/base/calendar.h"
 #include "proto/base/piece.h"
@@ -145,10 +146,26 @@ void as_large_message(slice text)
     as_structure(record.bodystructure);
 }
 
+/* Whatever is found in another server's bounce lies within it. */
+void as_foreign_bounce(slice text)
+{
+    dsn_foreign found;
+    slice named[DSN_FOREIGN_ADDRESSES_MAX];
+    if (!dsn_foreign_read(text, &found)) {
+        return;
+    }
+    ASSERT(strspn(found.status, "0123456789.") == strlen(found.status));
+    ASSERT(text_of(text).contains(text_of(found.returned)) && text_of(text).contains(text_of(found.envid)));
+    for (size_t i = dsn_foreign_recipients(found.returned, named); i-- > 0;) {
+        ASSERT(text_of(found.returned).contains(text_of(named[i])));
+    }
+}
+
 /* A recipient, its ORCPT, a server's reply and a message, with "|" between them. None adds a field to the notice's
  * header, or a broken line end to its text. */
 void as_bounce(slice text)
 {
+    as_foreign_bounce(text);
     std::string address = text_of(piece_cut(&text, '|'));
     std::string orcpt = text_of(piece_cut(&text, '|'));
     std::string said = text_of(piece_cut(&text, '|'));
@@ -169,10 +186,10 @@ void as_bounce(slice text)
     for (const int form : {0, 1, 2}) {
         message.flags = form == 1 ? QUEUE_FLAG_REDIRECTED : 0;
         message.named = orcpt.data();
-        const relay_dsn dsn = {"mail.test", nullptr,   "a@mail.test", {},        0,     &notices, 1,
-                               text,        form == 1, false,         form == 2, false, nullptr};
+        const dsn_text dsn = {"mail.test", nullptr,   "a@mail.test", {},        0,     &notices, 1,
+                              text,        form == 1, false,         form == 2, false, nullptr};
         SCOPED_BUF(out, 16 << 20);
-        ASSERT(relay_dsn_write(&dsn, &out) == OK);
+        ASSERT(dsn_text_write(&dsn, &out) == OK);
         const std::string notice = text_of(buf_slice(&out));
         const std::string own = notice.substr(0, notice.find("\r\n\r\n", notice.find("\r\nAction: ")));
         ASSERT(own.find("\nBcc:") >= own.find("\r\n\r\n"));

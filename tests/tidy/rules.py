@@ -32,7 +32,7 @@ SMTP = ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/", "fro
         "frontend/sign/", "frontend/abuse/", "frontend/filter/", "frontend/report/", "frontend/sieve/calls/generated_call.h",
         "frontend/sieve_host/", "frontend/mail/"]
 RELAY = ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/", "frontend/route/", "frontend/sieve_host/", "frontend/source/",
-         "frontend/relay/client/", "frontend/sieve/sieve.h"]
+         "frontend/relay/client/"]
 VERIFY = ["proto/", "frontend/net/fiber.h", "frontend/dns/", "frontend/verify/lexical.h", "frontend/verify/resolver.h",
           "frontend/verify/results_field.h", "frontend/verify/verdict.h", "frontend/verify/yield.h"]
 

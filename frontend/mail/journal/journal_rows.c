@@ -16,6 +16,7 @@ struct journal_row {
     Pb__QueueMail mail;
     Pb__QueueMessage message;
     Pb__QueueJournal journal;
+    Pb__QueueSigning signing;
 };
 
 static bool line_is_listed(const struct journal_line *line, uint32_t copy)
@@ -116,7 +117,8 @@ static enum err copy_row_build(const struct journals *j, uint32_t index, struct 
     const struct journal_copy *copy = &j->copies[index];
     struct journal_row *row = arena_alloc(arena, sizeof(*row));
     TRY_ALLOC(row);
-    *row = (struct journal_row){PB__QUEUE_MAIL__INIT, PB__QUEUE_MESSAGE__INIT, PB__QUEUE_JOURNAL__INIT};
+    *row = (struct journal_row){PB__QUEUE_MAIL__INIT, PB__QUEUE_MESSAGE__INIT, PB__QUEUE_JOURNAL__INIT,
+                                PB__QUEUE_SIGNING__INIT};
     row->journal.owner = (char *)(uintptr_t)copy->owner;
     row->journal.account = copy->setting.account;
     row->journal.to_tenant = copy->setting.to_tenant;
@@ -130,6 +132,10 @@ static enum err copy_row_build(const struct journals *j, uint32_t index, struct 
     }
     if (j->cfg->of_mx) {
         row->message.flags |= QUEUE_FLAG_MX;
+    }
+    if (m.replying_user != NULL && journals_copy_is_signed(j, copy)) {
+        row->signing.user = (char *)(uintptr_t)m.replying_user;
+        row->message.signing = &row->signing;
     }
     row->mail.message = &row->message;
     row->mail.lifetime_ms = j->cfg->lifetime_ms;

@@ -12,6 +12,7 @@ struct journal_message {
     uint32_t flags;            /* The message's own QUEUE_FLAG_*. */
     uint64_t unproven_authors; /* As in forgery.h. */
     struct slice signatures;   /* As submit_content.signatures. */
+    const char *replying_user; /* Set if the message is this user's automatic reply, and a relay must sign it. */
     bool has_message_id;       /* If this is false, the copies get a Message-ID. */
 };
 

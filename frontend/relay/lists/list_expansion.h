@@ -7,6 +7,7 @@
 #include "frontend/mail/submit.h"
 #include "frontend/relay/state/relay_parcel.h"
 #include "frontend/sieve_host/script_decide.h"
+#include "proto/mail/queue.h"
 
 /* A step's rows travel in one log entry, beside an inline body and its record. */
 #define LIST_STEP_BYTES_MAX (64 * 1024)
@@ -32,7 +33,8 @@ struct list_expansion {
     const Pb__QueueWork *work;
     struct backend *backend;
     struct arena *arena;
-    char *address;      /* The list's address as the sender has named it. */
+    char *address;      /* The list's address as the sender or a redirect has named it. */
+    const char *given;  /* The address that the sender gave, which DSNs show. */
     const char *domain; /* The list's domain, as the directory stores it. */
 
     struct script_mail mail;
@@ -50,6 +52,11 @@ struct list_expansion {
     enum err deferred;           /* Why some member was left for the next attempt. OK: none was. */
     const char *status, *reason; /* The attempt's result, if it is more precise than the error. */
 };
+
+static inline bool list_is_redirect_target(const struct list_expansion *x)
+{
+    return (x->work->message->flags & QUEUE_FLAG_REDIRECTED) != 0;
+}
 
 /* One log entry in the making. */
 struct list_step {

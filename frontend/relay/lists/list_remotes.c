@@ -29,6 +29,9 @@ static enum err remote_classify(const struct list_expansion *x, struct list_memb
     const Pb__ResolvedTarget *t = m->target;
     bool own = false;
     m->rcpt.orcpt = list->rcpts[0]->orcpt;
+    if (list_is_redirect_target(x)) { /* That ORCPT is not the sender's, and may name the redirect's target. */
+        m->rcpt.orcpt = "";
+    }
     m->rcpt.notify = queue_notify_without_success(list->rcpts[0]->notify);
     m->rcpt.alias = t->alias;
     m->rcpt.owner = submit_owner_of(t, true);
@@ -196,7 +199,7 @@ static enum err remote_mail_add(const struct list_expansion *x, struct list_step
     for (size_t i = first_row; i < step->submit.n_mails; i++) {
         Pb__QueueMail *row = step->submit.mails[i];
         row->message->forwarder = first->target->alias; /* The trace shows the recipients only to this alias's owner. */
-        row->message->named = x->address;
+        row->message->named = (char *)(uintptr_t)x->given;
         step->bytes += pb__queue_mail__get_packed_size(row);
     }
     return OK;

@@ -7,6 +7,7 @@
 #include "frontend/mail/screen/dmarc_setting.h"
 #include "frontend/relay/lists/list_expansion.h"
 #include "proto/base/scope.h"
+#include "proto/mail/queue_forward.h"
 #include "proto/mail/queue_kind.h"
 
 #define EXPANSION_ARENA_BYTES (16 * LIST_ANSWER_BYTES_MAX)
@@ -115,6 +116,7 @@ static void list_describe_message(struct list_expansion *x, struct spooled_messa
                                    .reverse_path = m->reverse_path,
                                    .login = "",
                                    .submitter = m->submitter,
+                                   .given = x->given,
                                    .remote_host = "",
                                    .remote_ip = "",
                                    .vouched = proven,
@@ -168,6 +170,10 @@ enum err relay_list_expand(struct relay_parcel *p, struct spooled_message *mail,
                                .arena = &arena,
                                .address = p->work->parcel->rcpts[0]->address,
                                .content = &content};
+    x.given = x.address;
+    if (list_is_redirect_target(&x)) {
+        x.given = queue_message_given_address(p->work->message);
+    }
     list_describe_message(&x, mail);
     const enum err e = list_attempt(&x);
     if (x.status != NULL) {

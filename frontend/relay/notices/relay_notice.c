@@ -6,7 +6,7 @@
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/backend/settings.h"
 #include "frontend/mail/submit_text.h"
-#include "frontend/relay/notices/relay_dsn.h"
+#include "frontend/mail/dsn/dsn_text.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
@@ -135,7 +135,7 @@ static enum err read_piece(struct backend *b, const Pb__QueueWork *notice, uint3
     read.account = notice->ref->account;
     read.email = notice->ref->email;
     read.offset = offset;
-    read.length = RELAY_DSN_RETURN_BYTES_MAX;
+    read.length = DSN_TEXT_RETURN_BYTES_MAX;
     TRY(backend_account_call(b, &owner, rpc_queue_body(&read, NULL), slice_str(""), arena, reply));
     *out = reply->attach;
     return OK;
@@ -155,11 +155,11 @@ static enum err spool_piece(struct backend *b, const Pb__QueueWork *notice, uint
     return spooled_append(mail, piece);
 }
 
-static enum err spool_dsn(struct backend *b, const struct relay_dsn *dsn, struct spooled_message *mail)
+static enum err spool_dsn(struct backend *b, const struct dsn_text *dsn, struct spooled_message *mail)
 {
     const Pb__QueueWork *first = dsn->notices[0];
     SCOPED_BUF(text, dsn->brief ? QUEUE_SHORT_NOTICE_BYTES_MAX : DSN_BYTES_MAX);
-    TRY(relay_dsn_write(dsn, &text));
+    TRY(dsn_text_write(dsn, &text));
     TRY(spooled_append(mail, buf_slice(&text)));
     if (!dsn->open) {
         return OK;
@@ -168,14 +168,14 @@ static enum err spool_dsn(struct backend *b, const struct relay_dsn *dsn, struct
         TRY(spool_piece(b, first, &offset, mail));
     }
     buf_reset(&text);
-    TRY(relay_dsn_close(dsn, &text));
+    TRY(dsn_text_close(dsn, &text));
     return spooled_append(mail, buf_slice(&text));
 }
 
 /* --- one entry stores it and removes the notices --- */
 
 /* It names no recipient yet. `settles` is the array for its notices. */
-static struct script_delivery settling_delivery(const struct relay_dsn *dsn, Pb__QueueRef *settles[RELAY_NOTICES_MAX])
+static struct script_delivery settling_delivery(const struct dsn_text *dsn, Pb__QueueRef *settles[RELAY_NOTICES_MAX])
 {
     const Pb__QueueWork *first = dsn->notices[0];
     for (size_t i = 0; i < dsn->n_notices; i++) {
@@ -191,7 +191,7 @@ static struct script_delivery settling_delivery(const struct relay_dsn *dsn, Pb_
         .n_settles = dsn->n_notices};
 }
 
-static enum err deliver_dsn(const struct script_config *scripts, const struct relay_dsn *dsn,
+static enum err deliver_dsn(const struct script_config *scripts, const struct dsn_text *dsn,
                             const struct script_delivery *d, struct arena *arena)
 {
     const char *reason;
@@ -201,7 +201,7 @@ static enum err deliver_dsn(const struct script_config *scripts, const struct re
     return script_deliver(scripts, d, &mail, arena, &reason);
 }
 
-static bool tells_failure(const struct relay_dsn *dsn)
+static bool tells_failure(const struct dsn_text *dsn)
 {
     for (size_t i = 0; i < dsn->n_notices; i++) {
         if (dsn->notices[i]->parcel->action == PB__QUEUE_ACTION__ACTION_FAILED) {
@@ -212,10 +212,10 @@ static bool tells_failure(const struct relay_dsn *dsn)
 }
 
 /* A broken forward fails for every message. An owner who has the messages hears of the same targets once a day. */
-static enum err limit_to_daily(const struct relay_dsn *dsn, struct arena *arena, struct script_delivery *io)
+static enum err limit_to_daily(const struct dsn_text *dsn, struct arena *arena, struct script_delivery *io)
 {
     uint64_t targets = 0;
-    if (!relay_dsn_owner_has_copy(dsn) || dsn->brief) { /* Notices for a full mailbox have their own limit. */
+    if (!dsn_text_owner_has_copy(dsn) || dsn->brief) { /* Notices for a full mailbox have their own limit. */
         return OK;
     }
     for (size_t i = 0; i < dsn->n_notices; i++) {
@@ -231,7 +231,7 @@ static enum err limit_to_daily(const struct relay_dsn *dsn, struct arena *arena,
 
 /* The sender's scripts may file the DSN. A full mailbox gets a short report of a failure, for which no script runs.
  * The DSN contains what the submitter wrote, so a redirect of it counts as that user's mail. */
-static enum err store_dsn(const struct script_config *scripts, struct relay_dsn dsn, struct arena *arena)
+static enum err store_dsn(const struct script_config *scripts, struct dsn_text dsn, struct arena *arena)
 {
     Pb__QueueRef *settles[RELAY_NOTICES_MAX];
     struct script_delivery d = settling_delivery(&dsn, settles);
@@ -266,7 +266,7 @@ static enum err store_dsn(const struct script_config *scripts, struct relay_dsn 
 /* --- a sender elsewhere --- */
 
 /* author: an address whose domain the DSN comes from, and is signed by. NULL: it comes from the host's name. */
-static enum err queue_dsn_from(const struct relay_config *cfg, struct relay_dsn dsn, const char *author,
+static enum err queue_dsn_from(const struct relay_config *cfg, struct dsn_text dsn, const char *author,
                                struct arena *arena)
 {
     Pb__QueueRef *settles[RELAY_NOTICES_MAX];
@@ -276,7 +276,7 @@ static enum err queue_dsn_from(const struct relay_config *cfg, struct relay_dsn 
     if (author != NULL) {
         dsn.from_domain = mail_address_domain(author);
     }
-    TRY(relay_dsn_write(&dsn, &text));
+    TRY(dsn_text_write(&dsn, &text));
     const struct submit_text t = {.kind = OUTGOING_NOTICE,
                                   .id = d.id,
                                   .reverse_path = "",
@@ -295,7 +295,7 @@ static enum err queue_dsn_from(const struct relay_config *cfg, struct relay_dsn 
 
 /* It comes from the domain that the message was for, and is signed, so that it passes DMARC however it leaves. Without
  * a key it comes from the host's name, for which SPF can vouch. */
-static enum err queue_dsn(const struct relay_config *cfg, const struct relay_dsn *dsn, struct arena *arena)
+static enum err queue_dsn(const struct relay_config *cfg, const struct dsn_text *dsn, struct arena *arena)
 {
     struct slice domain;
     const char *originator_domain = mail_address_domain(dsn->notices[0]->message->originator);
@@ -322,13 +322,13 @@ static bool is_for_owner(const Pb__QueueWork *notice)
 enum err relay_notice_deliver(const struct relay_config *config, const Pb__QueueWork *const *notices, size_t n)
 {
     ASSERT(n > 0 && n <= RELAY_NOTICES_MAX);
-    struct relay_dsn dsn = {.hostname = config->hostname,
-                            .to = sender_of(notices[0]->message),
-                            .random = rng_u128(rng_system()),
-                            .now_ms = clock_wall_ms(clock_system()),
-                            .notices = notices,
-                            .n_notices = n,
-                            .for_owner = is_for_owner(notices[0])};
+    struct dsn_text dsn = {.hostname = config->hostname,
+                           .to = sender_of(notices[0]->message),
+                           .random = rng_u128(rng_system()),
+                           .now_ms = clock_wall_ms(clock_system()),
+                           .notices = notices,
+                           .n_notices = n,
+                           .for_owner = is_for_owner(notices[0])};
     SCOPED_ARENA(arena, ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
     enum err e = read_piece(config->backend, notices[0], notices[0]->message->skip, &arena, &reply, &dsn.original);

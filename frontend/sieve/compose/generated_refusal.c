@@ -2,6 +2,7 @@
 #include "frontend/sieve/compose/generated.h"
 #include "frontend/sieve/sieve_notice.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
 
@@ -14,6 +15,8 @@ struct refusal {
     struct slice header; /* as it came, whatever editheader has done (RFC 5293, 7) */
     struct slice reason;
     const char *opening; /* The words before the recipient's address in the text. */
+    bool hides_owner;
+    struct sieve_given_address author;
     struct sieve_given_address sender;
     struct sieve_given_address recipient; /* as the sender named it: the account behind an alias is not told */
     struct slice recipient_ascii;
@@ -34,7 +37,7 @@ static enum err put_refusal_header(struct buf *out, const struct refusal *r)
     TRY(generated_put_decoded(&subject, generated_field_find(r->header, "Subject")));
     const struct generated_head head = {.facts = r->facts,
                                         .kind = "reject",
-                                        .from = r->recipient,
+                                        .from = r->author,
                                         .subject = buf_slice(&subject),
                                         .submitted = "auto-replied"};
     TRY(generated_put_head(out, &head));
@@ -76,23 +79,44 @@ static enum err put_returned_header(struct buf *out, const struct refusal *r)
 {
     struct slice rest = r->header;
     struct slice name, value, line;
-    size_t bytes = 0;
+    SCOPED_BUF(fields, RETURNED_BYTES_MAX);
     while (msg_header_next(&rest, &name, &value, &line) && r->header.n - rest.n <= RETURNED_BYTES_MAX) {
-        bytes = r->header.n - rest.n;
+        if (!slice_ieq_str(name, SIEVE_REDIRECTED_FIELD)) { /* That field may name a private target. */
+            TRY(buf_append_slice(&fields, line));
+        }
     }
     TRY(buf_append_str(out, "\r\n--" BOUNDARY "\r\n"));
-    TRY(generated_put_body(out, "rfc822-headers", slice_sub(r->header, 0, bytes)));
+    TRY(generated_put_body(out, "rfc822-headers", buf_slice(&fields)));
     return buf_append_str(out, "\r\n--" BOUNDARY "--\r\n");
+}
+
+static enum err find_daemon(struct refusal *r, struct arena *arena)
+{
+    const char *domain = mail_address_domain(r->facts->owner);
+    if (!slice_ieq_str(slice_str(domain), mail_address_domain(r->recipient.address))) {
+        domain = r->facts->hostname;
+    }
+    const char *address = arena_printf(arena, "MAILER-DAEMON@%s", domain);
+    TRY_ALLOC(address);
+    return sieve_given_address_parse(slice_str(address), arena, &r->author);
 }
 
 static enum err find_parties(struct refusal *r, struct arena *arena)
 {
     TRY(sieve_given_address_parse(slice_str(r->facts->from), arena, &r->sender));
     enum err e = sieve_given_address_parse(slice_str(r->facts->to), arena, &r->recipient);
-    if (e == ERR_INVAL) { /* such as "postmaster" */
+    if (e == ERR_INVAL && r->hides_owner) { /* The only recipient without a domain is "postmaster". */
+        const char *address = arena_printf(arena, "postmaster@%s", r->facts->hostname);
+        TRY_ALLOC(address);
+        e = sieve_given_address_parse(slice_str(address), arena, &r->recipient);
+    } else if (e == ERR_INVAL) {
         e = sieve_given_address_parse(slice_str(r->facts->owner), arena, &r->recipient);
     }
     TRY(e);
+    r->author = r->recipient;
+    if (r->hides_owner) {
+        TRY(find_daemon(r, arena));
+    }
     return generated_address_ascii(slice_str(r->recipient.address), arena, &r->recipient_ascii);
 }
 
@@ -105,7 +129,7 @@ static enum err refusal_compose(struct refusal r, struct arena *arena, struct si
     }
     TRY(e);
     struct sieve_generated generated = {
-        .kind = SIEVE_GENERATED_REFUSAL, .reverse_path = "", .author = r.recipient.address};
+        .kind = SIEVE_GENERATED_REFUSAL, .reverse_path = "", .author = r.author.address};
     TRY(put_refusal_header(&text, &r));
     TRY(put_refusal_text(&text, &r));
     TRY(put_disposition(&text, &r));
@@ -122,6 +146,20 @@ enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct siev
     const struct refusal r = {
         .facts = facts, .header = message->header, .reason = reject->reason, .opening = "Your message to"};
     return refusal_compose(r, arena, out);
+}
+
+enum err sieve_notice_hidden_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
+                                     const struct sieve_action *reject, struct arena *arena,
+                                     struct sieve_generated *out)
+{
+    const struct refusal r = {.facts = facts,
+                              .header = message->header,
+                              .reason = reject->reason,
+                              .opening = "Your message to",
+                              .hides_owner = true};
+    TRY(refusal_compose(r, arena, out));
+    out->hides_owner = true;
+    return OK;
 }
 
 enum err sieve_notice_forward_refusal(const struct sieve_facts *facts, const struct sieve_message *message,

@@ -1,6 +1,7 @@
 #include "frontend/smtp/checks/smtp_srs.h"
 
 #include "frontend/abuse/srs_rate.h"
+#include "frontend/sign/srs_address.h"
 #include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/envelope/smtp_folder.h"
@@ -37,6 +38,17 @@ static bool is_bounce_sender(const char *reverse_path)
     return reverse_path[0] == '\0' || is_daemon(reverse_path);
 }
 
+bool smtp_srs_needs_own_transaction(const struct smtp_envelope *e, bool is_srs)
+{
+    return e->n_rcpts > 0 && is_bounce_sender(e->reverse_path) && (is_srs || e->rcpts[0].srs_sender != NULL);
+}
+
+bool smtp_srs_passes_bounce_back(const struct smtp_envelope *e)
+{
+    return e->n_rcpts == 1 && e->rcpts[0].srs_sender != NULL && e->rcpts[0].returned == SMTP_RETURNED_BOUNCE &&
+           srs_address_owner(e->rcpts[0].address).account == 0;
+}
+
 /* Bounces are marked as automatic too, and replies may have the null sender. A doubtful message counts as a bounce. */
 static enum smtp_returned classify_returned(const struct smtp_envelope *e, const struct smtp_head *head)
 {
@@ -71,8 +83,8 @@ static enum err choose_targets(struct smtp_session *s, enum smtp_returned return
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
         struct smtp_rcpt *r = &e->rcpts[i];
         const bool is_list = r->n_remotes > 0 && e->mails[e->remotes[r->remotes[0]].mail].list;
+        r->returned = returned;
         if (r->srs_sender != NULL && !is_list) {
-            r->returned = returned;
             TRY(rcpt_choose_targets(s, i));
         }
     }

@@ -7,6 +7,11 @@
 #include "frontend/smtp/syntax/smtp_head.h"
 
 bool smtp_srs_is_addressed(const struct smtp_envelope *e);
+/* Whether a further recipient must wait for another transaction. A bounce for an SRS address may be replaced, so it
+ * cannot share its content with other recipients. */
+bool smtp_srs_needs_own_transaction(const struct smtp_envelope *e, bool is_srs);
+/* After smtp_srs_check: whether the message may be a bounce, and goes to the sender behind an SRS address. */
+bool smtp_srs_passes_bounce_back(const struct smtp_envelope *e);
 
 /* Whether the message may go to those of its recipients that are SRS addresses; 250 if there are none. Any other
  * status refuses it for all recipients, as SMTP has one reply. Called once for a message, which it counts.

@@ -65,6 +65,7 @@ struct smtp_target {
     char *alias;           /* that names the account, "" without */
     bool first;            /* of its shard at its commit shard: targets elsewhere share one handoff row a shard */
     bool several_rcpts;    /* Another RCPT than that of `address` leads here too. */
+    bool long_fields;      /* Its X-Original-To may be too long for a row of storage. */
     bool may_wait;         /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
     bool has_senders;      /* the account has lists of senders */
     bool has_sieve;        /* it may have scripts */

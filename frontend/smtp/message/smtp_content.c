@@ -1,5 +1,6 @@
 #include "frontend/smtp/message/smtp_content.h"
 
+#include "frontend/mail/dsn/dsn_returned.h"
 #include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/submit_downgrade.h"
 #include "frontend/net/fiber.h"
@@ -19,6 +20,7 @@
 #include "proto/message/utf8.h"
 
 #define FIELDS_BYTES_MAX 2048
+#define DSN_BYTES_MAX (256 * 1024)
 
 void smtp_content_init(struct smtp_content *c, struct smtp_session *s)
 {
@@ -158,7 +160,9 @@ void smtp_content_begin(struct smtp_content *c)
         c->head.checks_id =
             s->envelope.n_targets + s->envelope.n_lists == 0; /* A mailbox gets the bytes that were sent. */
     }
+    const enum err measured = smtp_paths_find_long_lists(&s->envelope);
     refuse_on_error(c, smtp_body_begin(&c->body, s));
+    refuse_on_error(c, measured);
     if (s->role == SMTP_ROLE_SUBMISSION && !smtp_content_refused(c)) {
         refuse_on_error(c, prepare_submission(c));
     }
@@ -211,7 +215,7 @@ static enum err write_trace(struct smtp_content *c)
         .hostname = s->cfg->hostname,
         .id = s->envelope.id,
         .helo = s->helo,
-        .ip = s->role == SMTP_ROLE_SUBMISSION ? NULL : conn_peer_ip(s->conn),
+        .ip = s->role == SMTP_ROLE_SUBMISSION || c->replaced ? NULL : conn_peer_ip(s->conn),
         .name = s->xclient.name,
         .tls = conn_is_tls(s->conn) ? conn_tls_description(s->conn) : "",
         .mailbox = s->envelope.n_rcpts == 1 ? s->envelope.rcpts[0].address : NULL,
@@ -494,6 +498,44 @@ static enum err filter_spooled(struct smtp_content *c, struct smtp_status *out)
     return check_filtered_authors(c, &before, out);
 }
 
+/* Puts a text of ours in place of the spooled message, and forgets everything that says where that came from. */
+static enum err replace_spooled(struct smtp_content *c, struct slice text)
+{
+    struct smtp_envelope *e = &c->session->envelope;
+    SCOPED_BUF(unused, text.n + SMTP_HEAD_EXTRA_BYTES);
+    c->replaced = true;
+    e->reverse_path[0] = '\0';
+    e->unproven_authors = 0;
+    smtp_inspect_fini(&c->inspect);
+    smtp_inspect_init(&c->inspect, c->session);
+    c->inspect.verifies = false;
+    smtp_head_fini(&c->head);
+    smtp_head_init(&c->head);
+    TRY(smtp_head_feed(&c->head, text, &unused));
+    c->head.has_8bit = e->options.utf8 = !utf8_is_ascii(slice_str(e->rcpts[0].srs_sender));
+    return smtp_inspect_write(&c->inspect, text);
+}
+
+static enum err replace_late_bounce(struct smtp_content *c)
+{
+    struct smtp_session *s = c->session;
+    SCOPED_BUF(dsn, DSN_BYTES_MAX);
+    if (!smtp_srs_passes_bounce_back(&s->envelope)) {
+        return OK;
+    }
+    const struct dsn_returned returned = {.backend = s->cfg->backend,
+                                          .hostname = s->cfg->hostname,
+                                          .id = s->envelope.id,
+                                          .srs_address = s->envelope.rcpts[0].address,
+                                          .sender = s->envelope.rcpts[0].srs_sender,
+                                          .now_ms = 1000 * (uint64_t)smtp_session_wall_s(s)};
+    TRY(dsn_returned_write(&returned, &c->inspect.mail, &dsn));
+    if (dsn.len == 0) {
+        return OK;
+    }
+    return replace_spooled(c, buf_slice(&dsn));
+}
+
 /* A webmail that stops waiting for the filters just closes its socket. A client that only shuts down its sending side
  * has sent QUIT before. */
 static bool client_has_given_up(const struct smtp_session *s)
@@ -515,6 +557,9 @@ static enum err check_spooled(struct smtp_content *c)
     }
     if (client_has_given_up(c->session)) { /* the client can hear no reply, and will send the message again */
         return ERR_CLOSED;
+    }
+    if (!c->session->authenticated) {
+        TRY(replace_late_bounce(c));
     }
     c->body.spools = c->body.spools || smtp_sieve_wanted(c->session); /* A stopped forward adds a target. */
     if (smtp_session_from_outside(c->session)) {

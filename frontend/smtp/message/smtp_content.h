@@ -19,6 +19,7 @@ struct smtp_content {
     struct buf held;
     bool inspected; /* it is spooled in `inspect` on its way to `body` */
     struct smtp_inspect inspect;
+    bool replaced;               /* The client has sent a late bounce, and `inspect` has our DSN in its place. */
     struct smtp_binary binary;   /* under BINARYMIME */
     struct downgrade *downgrade; /* of a user's message that leaves; else NULL */
     struct smtp_body body;

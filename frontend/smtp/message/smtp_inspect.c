@@ -1,5 +1,6 @@
 #include "frontend/smtp/message/smtp_inspect.h"
 
+#include "frontend/smtp/checks/smtp_srs.h"
 #include "frontend/smtp/session/smtp_verify.h"
 #include "frontend/verify/dmarc/dmarc.h"
 #include "frontend/verify/results_field.h"
@@ -20,7 +21,8 @@ bool smtp_inspect_wanted(const struct smtp_session *s)
 {
     const bool checked =
         smtp_session_filters(s) != NULL || (s->cfg->verify_dns != NULL && smtp_session_from_outside(s));
-    return s->cfg->spool != NULL && (checked || smtp_inspect_needs_screening(&s->envelope));
+    return s->cfg->spool != NULL &&
+           (checked || smtp_inspect_needs_screening(&s->envelope) || smtp_srs_is_addressed(&s->envelope));
 }
 
 bool smtp_inspect_may_verify_submission(const struct smtp_session *s)

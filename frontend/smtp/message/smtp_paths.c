@@ -1,5 +1,6 @@
 #include "frontend/smtp/message/smtp_paths.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
@@ -7,7 +8,8 @@
 #include "proto/message/message.h"
 
 #define ADDRESS_PART_BYTES 512 /* A longer part is cut, and then equals no recipient. */
-#define CAUGHT_BYTES_MAX 8192  /* The first address may be longer than the field allows. */
+#define CAUGHT_BYTES_MAX (512 * 1024)
+#define CAUGHT_LINE_BYTES 76
 
 static void mark_named_rcpts(struct smtp_envelope *e, struct slice address_list)
 {
@@ -77,38 +79,79 @@ static bool is_caught(const struct smtp_envelope *e, const struct smtp_target *t
     return false;
 }
 
-/* Appends the RCPT's address, unless the list has it or has no room for it. */
-static enum err caught_append(struct smtp_envelope *e, const struct smtp_rcpt *r, struct buf *io_list)
+static bool has_list(const struct smtp_envelope *e, const struct smtp_target *t)
+{
+    return t->several_rcpts && is_caught(e, t);
+}
+
+/* Appends the RCPT's address, unless the list has it or would exceed bytes_max. */
+static enum err caught_append(const struct smtp_rcpt *r, size_t bytes_max, struct buf *io_list)
 {
     const char *address;
-    TRY(recipient_fields_original_to(r->address, r->lmtp_orcpt, e->arena, &address));
+    SCOPED_ARENA(arena, CAUGHT_BYTES_MAX);
+    TRY(recipient_fields_original_to(r->address, r->lmtp_orcpt, &arena, &address));
+    const struct slice wanted = slice_str(address);
     for (struct slice rest = buf_slice(io_list); rest.n > 0;) {
-        if (slice_ieq_str(slice_trim(piece_take(&rest, ',')), address)) {
+        if (slice_ieq(piece_take(&rest, ','), wanted)) {
             return OK;
         }
     }
-    const size_t bytes = strlen(", ") + strlen(address);
-    if (io_list->len + bytes > DELIVERY_ADDRESS_BYTES_MAX || e->bytes + bytes > SMTP_TARGET_BYTES_MAX) {
+    if (io_list->len + strlen(", ") + wanted.n > bytes_max) {
         return OK;
     }
-    e->bytes += bytes;
     return buf_printf(io_list, ", %s", address);
 }
 
-static enum err caught_list(struct smtp_envelope *e, struct smtp_target *t)
+static enum err caught_list(const struct smtp_envelope *e, const struct smtp_target *t, size_t bytes_max,
+                            struct buf *out)
 {
-    SCOPED_BUF(list, CAUGHT_BYTES_MAX);
-    TRY(buf_append_str(&list, t->fields.original_to != NULL ? t->fields.original_to : t->address));
+    TRY(buf_append_str(out, t->fields.original_to != NULL ? t->fields.original_to : t->address));
     for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
         if (is_address_of(e, r, t)) {
-            TRY(caught_append(e, r, &list));
+            TRY(caught_append(r, bytes_max, out));
         }
     }
+    return OK;
+}
+
+/* Returns the length of the target's list, or more if it has duplicates. */
+static enum err caught_measure(const struct smtp_envelope *e, const struct smtp_target *t, size_t *out_bytes)
+{
+    size_t bytes = 0;
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts && bytes <= DELIVERY_ADDRESS_BYTES_MAX; r++) {
+        const char *address;
+        SCOPED_ARENA(arena, CAUGHT_BYTES_MAX);
+        if (is_address_of(e, r, t)) {
+            TRY(recipient_fields_original_to(r->address, r->lmtp_orcpt, &arena, &address));
+            bytes += strlen(", ") + strlen(address);
+        }
+    }
+    *out_bytes = bytes;
+    return OK;
+}
+
+enum err smtp_paths_find_long_lists(struct smtp_envelope *e)
+{
+    size_t request_bytes = e->bytes;
+    for (struct smtp_target *t = e->targets; t < e->targets + e->n_targets; t++) {
+        size_t bytes;
+        if (!has_list(e, t)) {
+            continue;
+        }
+        TRY(caught_measure(e, t, &bytes));
+        t->long_fields = bytes > DELIVERY_ADDRESS_BYTES_MAX || request_bytes + bytes > SMTP_TARGET_BYTES_MAX;
+        request_bytes += size_min(bytes, DELIVERY_ADDRESS_BYTES_MAX);
+    }
+    return OK;
+}
+
+static enum err caught_list_in_row(struct smtp_envelope *e, struct smtp_target *t)
+{
+    SCOPED_BUF(list, CAUGHT_BYTES_MAX);
+    TRY(caught_list(e, t, size_min(DELIVERY_ADDRESS_BYTES_MAX, u64_minus(SMTP_TARGET_BYTES_MAX, e->bytes)), &list));
     const char *text = arena_slice_str(e->arena, buf_slice(&list));
     TRY_ALLOC(text);
-    if (t->fields.original_to == NULL) {
-        e->bytes += strlen(t->address);
-    }
+    e->bytes += list.len - slice_str(t->fields.original_to).n;
     t->fields.original_to = text;
     return OK;
 }
@@ -116,11 +159,32 @@ static enum err caught_list(struct smtp_envelope *e, struct smtp_target *t)
 enum err smtp_paths_list_caught(struct smtp_envelope *e)
 {
     for (struct smtp_target *t = e->targets; t < e->targets + e->n_targets; t++) {
-        if (t->several_rcpts && is_caught(e, t)) {
-            TRY(caught_list(e, t));
+        if (has_list(e, t)) {
+            TRY(caught_list_in_row(e, t));
         }
     }
     return OK;
+}
+
+enum err smtp_paths_write_long_fields(const struct smtp_envelope *e, const struct smtp_target *t, struct buf *out)
+{
+    SCOPED_BUF(list, 2 * CAUGHT_BYTES_MAX);
+    size_t line_start = out->len;
+    TRY(caught_list(e, t, CAUGHT_BYTES_MAX, &list));
+    TRY(buf_append_str(out, "X-Original-To:"));
+    for (struct slice rest = buf_slice(&list); rest.n > 0;) {
+        const struct slice piece = slice_sub(rest, 0, slice_find(rest, ',') + 1);
+        if (piece.p == buf_slice(&list).p) {
+            TRY(buf_append_u8(out, ' '));
+        } else if (piece.p[0] == ' ' && out->len - line_start + piece.n > CAUGHT_LINE_BYTES) {
+            TRY(buf_append_str(out, "\r\n"));
+            line_start = out->len;
+        }
+        TRY(buf_append_slice(out, piece));
+        rest = slice_sub(rest, piece.n, rest.n);
+    }
+    return buf_printf(out, "\r\nDelivered-To: %s\r\n",
+                      t->fields.delivered_to != NULL ? t->fields.delivered_to : t->name);
 }
 
 /* --- scripts --- */

@@ -8,9 +8,16 @@
 /* Sets `in_header` on the RCPTs that follow a forward and that To or Cc names. */
 void smtp_paths_find_in_header(struct smtp_envelope *e, struct slice header);
 
-/* Gives a target that a catch-all leads to all its addresses in X-Original-To, as far as they fit. Call this once, when
- * the targets are final. ERR_NOMEM. */
+/* A target that a catch-all leads to has all its addresses in X-Original-To. A short list is stored in the target's
+ * row. A longer one needs a body that the other recipients do not share, and the scripts' machinery stores that. */
+
+/* Sets `long_fields` on the targets whose lists may not fit into their rows. Call this before the data. ERR_NOMEM. */
+MUST_CHECK enum err smtp_paths_find_long_lists(struct smtp_envelope *e);
+/* Puts as much of each list as fits into its target's fields. Call this once, when the targets are final. ERR_NOMEM. */
 MUST_CHECK enum err smtp_paths_list_caught(struct smtp_envelope *e);
+/* Appends X-Original-To and Delivered-To for a target with `long_fields`. Errors are those of the buffer. */
+MUST_CHECK enum err smtp_paths_write_long_fields(const struct smtp_envelope *e, const struct smtp_target *t,
+                                                 struct buf *out);
 
 /* Sets the recipient's addresses, fields and forward owner. `io_addresses` must have room for a pointer for each RCPT,
  * and must outlive the recipient. Errors are those of the buffer. */

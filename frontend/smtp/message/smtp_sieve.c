@@ -19,7 +19,7 @@ _Static_assert(SMTP_TARGET_BYTES_MAX / SCRIPT_LOAD_BYTES <= OUTCOME_REQUEST_LOAD
 bool smtp_sieve_wanted(const struct smtp_session *s)
 {
     for (uint32_t i = 0; s->cfg->scripts != NULL && i < s->envelope.n_targets; i++) {
-        if (s->envelope.targets[i].has_sieve) {
+        if (s->envelope.targets[i].has_sieve || s->envelope.targets[i].long_fields) {
             return true;
         }
     }
@@ -70,6 +70,12 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
     (void)snprintf(r.account.name, sizeof(r.account.name), "%s", t->name);
     SCOPED_BUF(more, e->n_rcpts * sizeof(char *));
     TRY(smtp_paths_describe(e, t, &more, &r));
+    SCOPED_BUF(long_fields, SPOOLED_HEADER_BYTES_MAX);
+    if (t->long_fields && r.pending_max > 0 && m->content->state != SPOOLED_CUT) {
+        TRY(smtp_paths_write_long_fields(e, t, &long_fields));
+        r.long_fields = buf_slice(&long_fields);
+        r.alone = false;
+    }
     TRY(script_decide(m, &r, e->arena, d));
     if (!d->ran && !d->unfiltered) {
         return OK;
@@ -200,7 +206,7 @@ bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, con
     smtp_paths_find_in_header(e, buf_slice(&content->header));
     for (uint32_t i = 0; i < e->n_targets; i++) {
         struct smtp_target *t = &e->targets[i];
-        if (!t->has_sieve || e->commit_shards[t->commit_shard].status != OK) {
+        if ((!t->has_sieve && !t->long_fields) || e->commit_shards[t->commit_shard].status != OK) {
             continue;
         }
         enum err err = decide_target(e, &m, t, &pending_left);

@@ -54,13 +54,15 @@ static enum err grant_message(const Pb__QueueMessage *m, bool of_script)
     return grant_if(!as_reply && (m->flags & QUEUE_FLAG_FORWARDED) != 0);
 }
 
-/* A journal copy must have no signature and no sender, so that an MX frontend cannot use it to send other mail. */
-static enum err grant_journal_copy(const Pb__QueueMail *mail)
+/* A journal copy must have no sender, so that an MX frontend cannot use it to send other mail. Only the copy of a
+ * script's reply is signed, after the same checks as that reply. */
+static enum err grant_journal_copy(const Pb__QueueMail *mail, bool of_script)
 {
     const Pb__QueueMessage *m = mail->message;
     TRY(grant_flags(m->flags, MX_FLAGS | QUEUE_FLAG_JOURNAL | QUEUE_FLAG_LOCAL));
     TRY(grant_if(m->reverse_path[0] == '\0' && m->sender[0] == '\0' && m->originator[0] == '\0'));
-    TRY(grant_if(m->signing == NULL && m->list_origin == NULL && m->submitter[0] == '\0' && m->mailbox[0] == '\0'));
+    TRY(grant_if(m->signing == NULL || (of_script && m->signing->kind == PB__QUEUE_SIGNING__KIND__REPLY)));
+    TRY(grant_if(m->list_origin == NULL && m->submitter[0] == '\0' && m->mailbox[0] == '\0'));
     return grant_if(mail->account == 0 && sending_recipients(mail) == 1 &&
                     ((m->flags & QUEUE_FLAG_LOCAL) != 0) == (m->journal->account != 0));
 }
@@ -70,7 +72,7 @@ static enum err grant_mail(struct grant_context *g, const Pb__QueueMail *mail, u
     TRY(grant_if(mail->release_ms == 0 && mail->limits == NULL && mail->hold_account[0] == '\0' &&
                  mail->queued_bytes_max == 0 && mail->local_recipients == 0));
     if (journal_is_copy(mail)) {
-        TRY(grant_journal_copy(mail));
+        TRY(grant_journal_copy(mail, script_owner != 0));
     } else {
         TRY(grant_message(mail->message, script_owner != 0));
     }

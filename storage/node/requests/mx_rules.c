@@ -313,13 +313,13 @@ static enum err rule_find(const struct check *k, const Pb__ResolvedTarget *user)
 }
 
 /* The relay checks the sender of a reply, which may be any of its owner's identities. */
-static enum err script_mail_check(const struct check *k, uint64_t owner, struct mx_charge *out)
+static enum err script_mail_check(const struct check *k, uint64_t owner, const char *name, struct mx_charge *out)
 {
     const Pb__ReadResolveResult *r;
     if (is_redirect(k)) {
         TRY(sender_check(k));
     }
-    TRY(resolve(k, k->mail->message->originator, &r));
+    TRY(resolve(k, name, &r));
     for (size_t i = 0; i < r->n_targets; i++) {
         if (r->targets[i]->account == owner && !r->targets[i]->other_owner) {
             out->name = r->targets[i]->name;
@@ -351,11 +351,15 @@ static enum err journal_check(const struct check *k, const Pb__QueueJournal *cla
 static enum err mail_check(const struct check *k, uint64_t script_owner, struct mx_charge *out)
 {
     if (k->mail->message->journal != NULL && (k->mail->message->flags & QUEUE_FLAG_JOURNAL) != 0) {
+        const Pb__QueueSigning *signing = k->mail->message->signing;
+        if (signing != NULL) {
+            TRY(script_mail_check(k, script_owner, signing->user, &(struct mx_charge){.name = NULL}));
+        }
         out->exempt = true;
         return journal_check(k, k->mail->message->journal);
     }
     if (script_owner != 0) {
-        return script_mail_check(k, script_owner, out);
+        return script_mail_check(k, script_owner, k->mail->message->originator, out);
     }
     if ((k->mail->message->flags & QUEUE_FLAG_LIST) != 0) {
         return lists_check(k);

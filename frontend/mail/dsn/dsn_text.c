@@ -1,4 +1,4 @@
-#include "frontend/relay/notices/relay_dsn.h"
+#include "frontend/mail/dsn/dsn_text.h"
 
 #include "frontend/mail/brand.h"
 #include "frontend/sieve/sieve.h"
@@ -40,7 +40,7 @@ static const struct action {
 #define OWNER_SENTENCE "A message for you could not be delivered to these addresses.\r\nIts sender has not been told."
 
 struct dsn_writer {
-    const struct relay_dsn *dsn;
+    const struct dsn_text *dsn;
     const Pb__QueueMessage *message;
     const struct action *gravest;
     bool global; /* RFC 6533: fields may have UTF-8 */
@@ -160,7 +160,7 @@ struct shown_rcpt {
 };
 
 /* Returns the address that the sender gave for all recipients of a notice, or "". */
-static const char *given_address_of(const struct relay_dsn *dsn, const Pb__QueueWork *notice)
+static const char *given_address_of(const struct dsn_text *dsn, const Pb__QueueWork *notice)
 {
     const Pb__QueueMessage *m = notice->message;
     const bool redirected = (m->flags & QUEUE_FLAG_REDIRECTED) != 0;
@@ -183,7 +183,7 @@ static bool may_be_alias_target(const Pb__QueueWork *notice)
 }
 
 /* Only the owner of a forward or a redirect is told its target. */
-static void rcpt_show(const struct relay_dsn *dsn, const Pb__QueueWork *notice, const Pb__QueueRcpt *rcpt,
+static void rcpt_show(const struct dsn_text *dsn, const Pb__QueueWork *notice, const Pb__QueueRcpt *rcpt,
                       struct shown_rcpt *out)
 {
     struct slice given = slice_str(given_address_of(dsn, notice));
@@ -197,7 +197,7 @@ static void rcpt_show(const struct relay_dsn *dsn, const Pb__QueueWork *notice, 
 
 /* Sets `out` for a recipient of a notice. Returns false if it would repeat the previous one, as the targets of one
  * alias do. */
-static bool rcpt_show_once(const struct relay_dsn *dsn, const Pb__QueueWork *notice, size_t i, struct shown_rcpt *out)
+static bool rcpt_show_once(const struct dsn_text *dsn, const Pb__QueueWork *notice, size_t i, struct shown_rcpt *out)
 {
     struct shown_rcpt previous;
     rcpt_show(dsn, notice, notice->parcel->rcpts[i], out);
@@ -236,7 +236,7 @@ static const char *hidden_reason_of(const char *status)
 }
 
 /* Returns whether the target of any of the notice's recipients is hidden. */
-static bool notice_hides_target(const struct relay_dsn *dsn, const Pb__QueueWork *notice)
+static bool notice_hides_target(const struct dsn_text *dsn, const Pb__QueueWork *notice)
 {
     struct shown_rcpt shown = {.hides_target = false};
     for (size_t i = 0; i < notice->parcel->n_rcpts && !shown.hides_target; i++) {
@@ -247,7 +247,7 @@ static bool notice_hides_target(const struct relay_dsn *dsn, const Pb__QueueWork
 
 /* The server's name, its reply, and our own words about its domain could all reveal a hidden target. A local mailbox's
  * reason names no address. */
-static Pb__QueueReply reply_show(const struct relay_dsn *dsn, const Pb__QueueWork *notice)
+static Pb__QueueReply reply_show(const struct dsn_text *dsn, const Pb__QueueWork *notice)
 {
     Pb__QueueReply shown = *reply_of(notice->parcel);
     if ((notice->message->flags & QUEUE_FLAG_LOCAL) == 0 && notice_hides_target(dsn, notice)) {
@@ -270,7 +270,7 @@ static const char *report_type(const struct dsn_writer *w)
 
 static enum err put_header(const struct dsn_writer *w)
 {
-    const struct relay_dsn *dsn = w->dsn;
+    const struct dsn_text *dsn = w->dsn;
     struct msg_fields original;
     msg_fields_read(&original, dsn->original);
     struct slice message_id = slice_trim(original.value[MSG_FIELD_MESSAGE_ID]);
@@ -344,7 +344,7 @@ static enum err put_explanation(const struct dsn_writer *w)
     }
     if (w->dsn->brief) {
         TRY(buf_append_str(w->out, "Your mailbox is full, so the message is not attached.\r\n"));
-    } else if (relay_dsn_owner_has_copy(w->dsn)) {
+    } else if (dsn_text_owner_has_copy(w->dsn)) {
         TRY(buf_append_str(w->out,
                            "Your mailbox has received the message. Please check your forward and your rules.\r\n"
                            "Further failures of these addresses are reported at most once a day.\r\n"));
@@ -416,7 +416,7 @@ static enum err put_report(const struct dsn_writer *w)
 /* --- what is returned --- */
 
 /* The header's fields, without one that is cut off. */
-static struct slice original_header(const struct relay_dsn *dsn)
+static struct slice original_header(const struct dsn_text *dsn)
 {
     struct slice rest = dsn->original;
     struct slice name, value, line;
@@ -458,8 +458,7 @@ static enum err put_brief_original(const struct dsn_writer *w)
 static enum err put_returned(const struct dsn_writer *w, struct slice returned)
 {
     struct slice name, value, line;
-    const bool hides =
-        (w->message->flags & QUEUE_FLAG_REDIRECTED) != 0 && notice_hides_target(w->dsn, w->dsn->notices[0]);
+    const bool hides = notice_hides_target(w->dsn, w->dsn->notices[0]);
     while (hides && msg_header_next(&returned, &name, &value, &line)) {
         if (!slice_ieq_str(name, SIEVE_REDIRECTED_FIELD)) {
             TRY(buf_append_slice(w->out, line));
@@ -494,7 +493,7 @@ static enum err put_original(const struct dsn_writer *w)
     return put_returned(w, returned);
 }
 
-static bool has_utf8_recipient(const struct relay_dsn *dsn, const Pb__QueueWork *notice)
+static bool has_utf8_recipient(const struct dsn_text *dsn, const Pb__QueueWork *notice)
 {
     for (size_t i = 0; i < notice->parcel->n_rcpts; i++) {
         struct shown_rcpt shown;
@@ -506,7 +505,7 @@ static bool has_utf8_recipient(const struct relay_dsn *dsn, const Pb__QueueWork 
     return false;
 }
 
-enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out)
+enum err dsn_text_write(const struct dsn_text *dsn, struct buf *out)
 {
     struct dsn_writer w = {
         .dsn = dsn, .message = dsn->notices[0]->message, .gravest = &actions[N_ACTIONS - 1], .out = out};
@@ -526,10 +525,10 @@ enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out)
         return begin_part(&w, "message", w.global ? "global" : "rfc822", true);
     }
     TRY(put_original(&w));
-    return relay_dsn_close(dsn, out);
+    return dsn_text_close(dsn, out);
 }
 
-enum err relay_dsn_close(const struct relay_dsn *dsn, struct buf *out)
+enum err dsn_text_close(const struct dsn_text *dsn, struct buf *out)
 {
     char token[33];
     u128_hex(&dsn->random, token);

@@ -1,5 +1,5 @@
 extern "C" {
-#include "frontend/relay/notices/relay_dsn.h"
+#include "frontend/mail/dsn/dsn_text.h"
 }
 
 #include <gtest/gtest.h>
@@ -38,21 +38,21 @@ class Dsn : public ::testing::Test
         parcel.reply = &reply;
         work.parcel = &parcel;
         work.message = &message;
-        struct relay_dsn dsn = {"mail.near.test",
-                                nullptr,
-                                "a@near.test",
-                                {},
-                                0,
-                                notices,
-                                1,
-                                slice_str(original.c_str()),
-                                whole,
-                                false,
-                                brief,
-                                false,
-                                &brand};
+        struct dsn_text dsn = {"mail.near.test",
+                               nullptr,
+                               "a@near.test",
+                               {},
+                               0,
+                               notices,
+                               1,
+                               slice_str(original.c_str()),
+                               whole,
+                               false,
+                               brief,
+                               false,
+                               &brand};
         SCOPED_BUF(out, 1 << 20);
-        TRY(relay_dsn_write(&dsn, &out));
+        TRY(dsn_text_write(&dsn, &out));
         text.assign((const char *)buf_slice(&out).p, out.len);
         return OK;
     }

@@ -9,9 +9,9 @@
 #include "proto/schema/setting.pb-c.h"
 
 /* The most that a DSN returns of the message. Of a larger message it returns the header. */
-#define RELAY_DSN_RETURN_BYTES_MAX (96 * 1024)
+#define DSN_TEXT_RETURN_BYTES_MAX (96 * 1024)
 
-struct relay_dsn {
+struct dsn_text {
     const char *hostname;
     const char *from_domain; /* NULL: the host name */
     const char *to;
@@ -23,15 +23,15 @@ struct relay_dsn {
     bool whole;             /* it is all of it */
     bool for_owner;         /* it goes to the account that the message was for, and not to its sender */
     bool brief;             /* for a full mailbox: it has only a few fields of the message's header */
-    bool open;              /* it ends where the message begins: the caller appends that, and relay_dsn_close */
+    bool open;              /* it ends where the message begins: the caller appends that, and dsn_text_close */
     const Pb__Brand *brand; /* may be NULL */
 };
 
-static inline bool relay_dsn_owner_has_copy(const struct relay_dsn *dsn)
+static inline bool dsn_text_owner_has_copy(const struct dsn_text *dsn)
 {
     return dsn->for_owner && dsn->notices[0]->parcel->privacy == PB__FORWARD_PRIVACY__FORWARD_KEPT;
 }
 
 /* Appends the DSN as it is stored in a mailbox: its first line is Return-Path. Errors are those of the buffer. */
-MUST_CHECK enum err relay_dsn_write(const struct relay_dsn *dsn, struct buf *out);
-MUST_CHECK enum err relay_dsn_close(const struct relay_dsn *dsn, struct buf *out);
+MUST_CHECK enum err dsn_text_write(const struct dsn_text *dsn, struct buf *out);
+MUST_CHECK enum err dsn_text_close(const struct dsn_text *dsn, struct buf *out);

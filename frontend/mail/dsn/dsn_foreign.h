@@ -1,0 +1,23 @@
+/* Reads the bounce of another server: a DSN (RFC 3464), the notice of a Sieve reject (RFC 5429), or plain text such as
+ * qmail writes. Pure. */
+#pragma once
+
+#include "proto/base/slice.h"
+#include "proto/schema/queue.pb-c.h"
+
+#define DSN_FOREIGN_ADDRESSES_MAX 16
+
+/* The slices point into the text that was read. */
+struct dsn_foreign {
+    Pb__QueueAction action; /* The gravest action of all recipients. */
+    char status[12];        /* The status code that goes with it. Empty if the bounce has none. */
+    struct slice envid;
+    struct slice returned; /* The header of the bounced message. It may be empty. */
+};
+
+/* `text` is the beginning of a message. Returns false if that is no bounce. */
+bool dsn_foreign_read(struct slice text, struct dsn_foreign *out);
+
+/* Finds the recipient addresses that the trace fields of a returned header name, and returns their number. The earliest
+ * comes first. The list ends before the first redirect whose owner the sender has not named in To or Cc. */
+size_t dsn_foreign_recipients(struct slice returned, struct slice out[DSN_FOREIGN_ADDRESSES_MAX]);
