@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "frontend/smtp/syntax/smtp_words.h"
 #include "proto/base/log.h"
 
 /* NULL for a name that no command of the role has. */
@@ -34,10 +35,14 @@ static enum err bad_arguments(struct smtp_session *s, const struct smtp_command 
 }
 
 /* RFC 2920: a client must wait for the reply to these commands, and without EHLO for every reply. One that does not
- * is a spammer, or an attacker speaks through it. */
+ * is a spammer, or an attacker speaks through it. Submission needs a login, so it insists only where the text after a
+ * refused DATA would be taken for commands. STARTTLS has a check of its own. */
 static bool sent_ahead(struct smtp_session *s, const struct smtp_command *c)
 {
     if (smtp_abuse_is_allowlisted(s) && strcmp(c->name, "EHLO") == 0) {
+        return false;
+    }
+    if (s->role == SMTP_ROLE_SUBMISSION && strcmp(c->name, "DATA") != 0) {
         return false;
     }
     return s->cfg->pipelining_strict && (c->last || !s->extended) && conn_peek(s->conn).n > 0;
@@ -66,11 +71,10 @@ static enum err dispatch_run(struct smtp_session *s, const struct smtp_command *
 
 enum err smtp_dispatch(struct smtp_session *s, struct slice line)
 {
-    size_t space = slice_find(line, ' ');
-    struct slice name = slice_sub(line, 0, space);
+    const struct slice name = smtp_word_cut(&line);
     const struct smtp_command *c = command_find(s->role, name);
     if (c != NULL) {
-        return dispatch_run(s, c, slice_trim(slice_sub(line, space, line.n)));
+        return dispatch_run(s, c, slice_trim(line));
     }
     if (is_web(name)) {
         log_info("smtp.web", "a client sent an HTTP request to a mail port", LOG_STR("role", smtp_role_name(s->role)),

@@ -7,6 +7,7 @@
 #include "frontend/smtp/smtp_dispatch.h"
 #include "frontend/smtp/smtp_greet.h"
 #include "frontend/smtp/smtp_state.h"
+#include "frontend/smtp/syntax/smtp_words.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -108,8 +109,11 @@ static enum err server_open(struct conn *c, void *session)
 
 /* The first byte of a command is a letter. Anything else is another protocol (TLS on a plaintext port, a web form's
  * body, PROXY in binary): no use in waiting for its line end. */
-static bool is_foreign(struct slice in)
+static bool is_foreign(const struct smtp_session *s, struct slice in)
 {
+    if (s->role == SMTP_ROLE_SUBMISSION && in.n > 0 && smtp_is_blank(in.p[0])) { /* Scripts indent their commands. */
+        return false;
+    }
     uint8_t c = in.n > 0 ? ascii_lower(in.p[0]) : 'a';
     return (c < 'a' || c > 'z') && c != '\r' && c != '\n';
 }
@@ -119,7 +123,7 @@ static enum err run_line(struct smtp_session *s, enum line_result r, struct slic
     if (r == LINE_LONG) {
         return smtp_reply(s, 500, "5.5.6", "line too long");
     }
-    if (r == LINE_BARE_CR || (r == LINE_BARE_LF && smtp_session_bare(s) == SMTP_BARE_REJECT)) {
+    if (!smtp_session_accepts_line(s, r, &line)) {
         return smtp_reply(s, 500, "5.5.2", "lines end in CR LF");
     }
     if (line.n == 0) {
@@ -135,7 +139,7 @@ static enum err line_take(struct smtp_session *s, uint8_t *copy, size_t max, boo
     struct slice in = conn_peek(s->conn);
     struct slice line = slice_make(NULL, 0);
     size_t used = 0;
-    if (!s->line.skipping && is_foreign(in)) {
+    if (!s->line.skipping && is_foreign(s, in)) {
         return smtp_reply_close(s, 221, "2.7.0", "this is not an SMTP command");
     }
     enum line_result r = line_next(&s->line, in, max, &line, &used);

@@ -3,6 +3,7 @@
 #include "frontend/backend/access_check.h"
 #include "frontend/smtp/session/smtp_session.h"
 #include "frontend/smtp/smtp_state.h"
+#include "frontend/smtp/syntax/smtp_words.h"
 #include "proto/base/assert.h"
 #include "proto/base/b64.h"
 #include "proto/base/log.h"
@@ -125,15 +126,15 @@ static enum err go_on(struct smtp_session *s, enum err decoded, struct slice res
 
 static enum err take_response(struct smtp_session *s, bool *out_more)
 {
-    struct slice line;
+    struct slice line = slice_str("");
     size_t used = 0;
     enum line_result r = line_next(&s->line, conn_peek(s->conn), auth_line_bytes_max(s), &line, &used);
     *out_more = r != LINE_MORE;
     SCOPED(buf_wipe) struct buf response;
     buf_init(&response, auth_line_bytes_max(s));
     enum err err = ERR_INVAL;
-    if (r == LINE_OK) {
-        err = auth_decode(line, &response);
+    if (smtp_session_accepts_line(s, r, &line)) {
+        err = auth_decode(slice_trim(line), &response);
     }
     conn_consume(s->conn, used); /* line lies in the input until here */
     if (*out_more) {
@@ -144,8 +145,8 @@ static enum err take_response(struct smtp_session *s, bool *out_more)
 
 static enum err auth_run(struct smtp_session *s, struct slice args)
 {
-    struct slice mechanism = slice_sub(args, 0, slice_find(args, ' '));
-    struct slice initial = slice_trim(slice_sub(args, mechanism.n, args.n));
+    struct slice initial = args;
+    const struct slice mechanism = smtp_word_cut(&initial);
     if (s->authenticated) {
         return smtp_reply(s, 503, "5.5.1", "already authenticated");
     }

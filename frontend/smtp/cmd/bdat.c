@@ -1,4 +1,5 @@
 #include "frontend/smtp/smtp_data.h"
+#include "frontend/smtp/syntax/smtp_words.h"
 #include "proto/base/minmax.h"
 
 static enum err bdat_refuse(struct smtp_session *s)
@@ -26,10 +27,10 @@ static enum err bdat_discard(struct smtp_session *s, bool *out_more)
 /* bdat-cmd = "BDAT" SP chunk-size [SP "LAST"] */
 static enum err bdat_run(struct smtp_session *s, struct slice args)
 {
-    size_t space = slice_find(args, ' ');
-    struct slice end = slice_trim(slice_sub(args, space, args.n));
+    struct slice end = args;
+    const struct slice size = smtp_word_cut(&end);
     struct smtp_chunk chunk = {.last = end.n > 0};
-    if (slice_u64(slice_sub(args, 0, space), &chunk.bytes) != OK || (chunk.last && !slice_ieq_str(end, "LAST"))) {
+    if (slice_u64(size, &chunk.bytes) != OK || (chunk.last && !slice_ieq_str(end, "LAST"))) {
         return smtp_reply_close(s, 501, "5.5.4", "syntax: BDAT size [LAST]"); /* the chunk's end is unknown */
     }
     if (chunk.bytes > 2 * s->cfg->message_bytes_max) {

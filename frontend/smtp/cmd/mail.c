@@ -6,6 +6,7 @@
 #include "frontend/smtp/session/smtp_verify.h"
 #include "frontend/smtp/smtp_state.h"
 #include "frontend/smtp/syntax/smtp_path.h"
+#include "frontend/smtp/syntax/smtp_words.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
 
@@ -48,7 +49,7 @@ static struct smtp_status mail_begin(struct smtp_session *s, struct slice args)
 {
     struct smtp_path from;
     struct slice rest;
-    if (!slice_istarts_with(args, "FROM:") || smtp_path_parse(slice_sub(args, 5, args.n), true, &from, &rest) != OK) {
+    if (!smtp_keyword_cut(&args, "FROM") || smtp_path_parse(args, true, &from, &rest) != OK) {
         return (struct smtp_status){501, "5.1.7", "syntax: MAIL FROM:<address>"};
     }
     struct smtp_offer offer = smtp_queue_offer(s);

@@ -10,6 +10,6 @@ SMTP_CMD(quit) = {
     .name = "QUIT",
     .roles = SMTP_ROLES_ALL,
     .states = SMTP_STATES_ALL,
-    .args = SMTP_ARGS_NONE,
+    .args = SMTP_ARGS_OPTIONAL,
     .run = quit_run,
 };

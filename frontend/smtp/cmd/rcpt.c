@@ -5,9 +5,11 @@
 #include "frontend/smtp/checks/smtp_queue.h"
 #include "frontend/smtp/checks/smtp_quota.h"
 #include "frontend/smtp/checks/smtp_sender_lists.h"
+#include "frontend/smtp/checks/smtp_srs.h"
 #include "frontend/smtp/envelope/smtp_folder.h"
 #include "frontend/smtp/session/smtp_log.h"
 #include "frontend/smtp/smtp_state.h"
+#include "frontend/smtp/syntax/smtp_words.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
@@ -223,6 +225,9 @@ static struct smtp_status rcpt_try(struct smtp_session *s, const struct smtp_pat
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
     }
+    if (smtp_srs_needs_own_transaction(&s->envelope, srs_sender != NULL)) {
+        return too_many;
+    }
     struct rcpt_attempt attempt = {s, to, srs_sender, options, smtp_lookup_follow(s, r), mode, &arena, false};
     struct smtp_status st = smtp_lists_rcpt(s, r);
     if (st.code >= 500 && mode == RESOLVE_FRESH) { /* the try that counts */
@@ -268,9 +273,8 @@ static enum err rcpt_run(struct smtp_session *s, struct slice args)
     struct slice rest;
     struct smtp_log_accounts refused = {.n = 0};
     struct smtp_status st = {501, "5.1.3", "syntax: RCPT TO:<address>"};
-    bool named = slice_istarts_with(args, "TO:");
-    struct slice address = named ? slice_trim(slice_sub(args, 3, args.n)) : args;
-    if (named && smtp_path_parse(address, false, &to, &rest) == OK) {
+    struct slice address = args;
+    if (smtp_keyword_cut(&address, "TO") && smtp_path_parse(address, false, &to, &rest) == OK) {
         address = slice_str(to.mailbox);
         struct smtp_offer offer = smtp_queue_offer(s);
         struct smtp_rcpt_options options;

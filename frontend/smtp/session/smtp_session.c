@@ -32,6 +32,20 @@ struct spool_place *smtp_session_spool(const struct smtp_session *s)
     return s->cfg->spool;
 }
 
+bool smtp_session_accepts_line(const struct smtp_session *s, enum line_result r, struct slice *io_line)
+{
+    struct slice line = *io_line;
+    if (r != LINE_BARE_CR) {
+        return r == LINE_OK || (r == LINE_BARE_LF && smtp_session_bare(s) != SMTP_BARE_REJECT);
+    }
+    while (line.n > 0 && line.p[line.n - 1] == '\r') { /* A script sends CRLF through a tool that adds another CR. */
+        line.n--;
+    }
+    *io_line = line;
+    return smtp_session_bare(s) == SMTP_BARE_NORMALIZE && slice_find(line, '\r') == line.n &&
+           slice_find(line, '\0') == line.n;
+}
+
 const char *smtp_session_authserv_id(const struct smtp_session *s)
 {
     if (slice_str(s->cfg->authserv_id).n == 0) {

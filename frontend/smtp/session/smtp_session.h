@@ -124,6 +124,9 @@ void smtp_session_id(struct smtp_session *s, char out[SMTP_ID_BYTES]);
 const char *smtp_role_name(enum smtp_role r);
 /* The policy for bare line ends in commands and in DATA, and that for the content of BDAT. */
 enum smtp_bare smtp_session_bare(const struct smtp_session *s);
+/* Whether a line from line_next, which is a command or a response to AUTH, ends in a way that this role accepts.
+ * Removes further CRs from its end. */
+bool smtp_session_accepts_line(const struct smtp_session *s, enum line_result r, struct slice *io_line);
 enum smtp_bare smtp_session_bare_in_chunks(const struct smtp_session *s);
 
 /* --- metrics by role (smtp_metrics.c) --- */

@@ -25,21 +25,17 @@ static bool parse_number(struct slice text, int64_t *out)
     return true;
 }
 
-/* The octet of two digits in upper case, or -1. */
-static int xtext_octet(struct slice text, size_t at)
-{
-    int octet = hex_octet(text, at);
-    return octet >= 0 && text.p[at] < 'a' && text.p[at + 1] < 'a' ? octet : -1;
-}
-
 /* xtext = *(xchar / "+" 2HEXDIG) (RFC 3461, 4). It ends up in header fields, so it may not encode a control code. */
 static bool is_xtext(struct slice text, bool utf8)
 {
     enum utf8_stop stop;
     for (size_t i = 0; i < text.n; i++) {
         int c = text.p[i];
+        if (c == '=') {
+            return false;
+        }
         if (c == '+') {
-            c = xtext_octet(text, i + 1);
+            c = hex_octet(text, i + 1);
             i += 2;
         }
         if (c < ' ' || c == 0x7f || (c > 0x7f && !utf8)) {
@@ -47,6 +43,18 @@ static bool is_xtext(struct slice text, bool utf8)
         }
     }
     return text.n > 0 && utf8_valid_bytes(text, &stop) == text.n;
+}
+
+/* Copies valid xtext. Its hexadecimal digits get the upper case that the next server may insist on. */
+static void xtext_copy(struct slice text, char *out)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        const bool is_digit = (i >= 1 && text.p[i - 1] == '+') || (i >= 2 && text.p[i - 2] == '+');
+        out[i] = (char)text.p[i];
+        if (is_digit && text.p[i] >= 'a') {
+            out[i] = (char)(text.p[i] - 'a' + 'A');
+        }
+    }
 }
 
 /* --- parameters --- */
@@ -60,7 +68,7 @@ struct parsing {
 /* RFC 1870 */
 static bool take_size(struct parsing *p, struct slice value)
 {
-    return value.n <= 20 && slice_u64(value, &p->mail->size) == OK;
+    return slice_u64(value, &p->mail->size) == OK;
 }
 
 /* RFC 6152, RFC 3030. For the next server, what counts is what the content has. */
@@ -84,7 +92,8 @@ static bool take_utf8(struct parsing *p, struct slice value)
 static bool take_auth(struct parsing *p, struct slice value)
 {
     (void)p;
-    return value.n > 0;
+    (void)value;
+    return true;
 }
 
 /* RFC 3461, 4.3 */
@@ -107,7 +116,7 @@ static bool take_envid(struct parsing *p, struct slice value)
     if (value.n > SMTP_ENVID_BYTES_MAX || !is_xtext(value, false)) {
         return may_ignore(p);
     }
-    memcpy(p->mail->envid, value.p, value.n);
+    xtext_copy(value, p->mail->envid);
     return true;
 }
 
@@ -191,12 +200,12 @@ static bool take_notify(struct parsing *p, struct slice value)
             p->rcpt->notify |= QUEUE_NOTIFY_FAILURE;
         } else if (slice_ieq_str(word, "DELAY")) {
             p->rcpt->notify |= QUEUE_NOTIFY_DELAY;
-        } else {
+        } else if (word.n > 0) {
             return false;
         }
         at += word.n + 1;
     }
-    return true;
+    return p->rcpt->notify != 0;
 }
 
 /* addr-type ";" xtext (RFC 3461, 4.2; RFC 6533, 3) */
@@ -207,7 +216,8 @@ static bool take_orcpt(struct parsing *p, struct slice value)
         !is_xtext(slice_sub(value, end + 1, value.n), (p->offer->what & SMTP_OFFER_UTF8) != 0)) {
         return may_ignore(p);
     }
-    p->rcpt->orcpt = p->rcpt->given_orcpt = value;
+    xtext_copy(value, p->rcpt->orcpt_text);
+    p->rcpt->orcpt = p->rcpt->given_orcpt = slice_make(p->rcpt->orcpt_text, value.n);
     return true;
 }
 

@@ -38,9 +38,10 @@ struct smtp_mail_options {
 };
 
 struct smtp_rcpt_options {
-    uint32_t notify;          /* QUEUE_NOTIFY_* */
-    struct slice orcpt;       /* a view of the text */
-    struct slice given_orcpt; /* This copy stays when `orcpt` is cleared because no DSN needs it. */
+    uint32_t notify;                       /* QUEUE_NOTIFY_* */
+    struct slice orcpt;                    /* a view of the text */
+    struct slice given_orcpt;              /* This copy stays when `orcpt` is cleared because no DSN needs it. */
+    char orcpt_text[SMTP_ORCPT_BYTES_MAX]; /* Both slices point here. */
 };
 
 /* text: what follows the path. Any code but 250 refuses the command. */

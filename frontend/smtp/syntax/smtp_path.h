@@ -1,7 +1,7 @@
 /* Reverse-path and forward-path of MAIL and RCPT (RFC 5321, 4.1.2; RFC 6531, 3.3) and the parameters behind them. Pure.
  * Quoted local parts, source routes (parsed and ignored, RFC 5321 appendix C), IPv4 and IPv6 literals, UTF-8 as RFC
- * 6532; and unambiguous mistakes of real programs: dots anywhere in a local part, no brackets, spaces around the
- * address, a dot behind the domain. */
+ * 6532; and unambiguous mistakes of real programs: dots anywhere in a local part, no brackets, blanks around the
+ * address, a dot behind the domain, and between the brackets a display name, comments or a final comma. */
 #pragma once
 
 #include <stdbool.h>

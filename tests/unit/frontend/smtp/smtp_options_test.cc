@@ -70,8 +70,9 @@ TEST_F(SmtpOptions, BadValuesAre501)
                              "2026-11-21T09:01:00", "2026-11-21T09:01:00.Z", "2027-11-21T09:00:00Z"}) {
         EXPECT_EQ(parse_mail(std::string("HOLDUNTIL=") + time), 501) << time;
     }
-    for (const char *text : {"NOTIFY", "NOTIFY=NEVER,DELAY", "NOTIFY=DELAY,", "NOTIFY=DELAY NOTIFY=NEVER", "ORCPT=a@b",
-                             "ORCPT=;a", "ORCPT=rfc822;", "ORCPT=rfc822;a+0Ab", "ORCPT=utf-8;\xc3\xa9@b"}) {
+    for (const char *text :
+         {"NOTIFY", "NOTIFY=NEVER,DELAY", "NOTIFY=,", "NOTIFY=", "ORCPT=rfc822;a=b", "NOTIFY=DELAY NOTIFY=NEVER",
+          "ORCPT=a@b", "ORCPT=;a", "ORCPT=rfc822;", "ORCPT=rfc822;a+0Ab", "ORCPT=utf-8;\xc3\xa9@b"}) {
         EXPECT_EQ(parse_rcpt(text), 501) << text;
     }
 }

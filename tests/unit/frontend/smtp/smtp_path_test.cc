@@ -69,13 +69,24 @@ TEST(SmtpPath, AcceptsWhatProgramsSend)
     expect_path("<raid>", "raid", "raid");
 }
 
+TEST(SmtpPath, FindsTheAddressInTheFormsOfAHeaderField)
+{
+    for (const char *text : {"<<a@b>>", "<Ann <a@b>>", "<\"<x@y>, z\" <a@b>>", "Ann<a@b>", "<(x (y)) a @ b (z)>",
+                             "<a@b;>", "<a@b>,", "<mailto:a@b>", "<\"a@b\">", "<\"a\"@b>", "@x:a@b", "\t<\ta@b\t>"}) {
+        expect_path(text, "a@b", "a@b");
+    }
+}
+
 TEST(SmtpPath, RefusesWhatItDoesNot)
 {
     static const char *const bad[] = {
         "",
         "a",
         "a@b>",
-        "@x:a@b",
+        "<a@b, <c@d>>",
+        "<a@b,c@d>",
+        "<<<a@b>>>",
+        "<\"a@b c\">",
         "a@b,c@d",
         "Name <a@b>",
         "<a@b",
@@ -206,7 +217,7 @@ TEST(SmtpParam, KeywordsAndValuesAreSplitOff)
 
 TEST(SmtpParam, BadGrammarIsRefused)
 {
-    for (const char *text : {" =1", " SIZE=", " -A=1", " A=b=c", " A_B", " A=\x01"}) {
+    for (const char *text : {" =1", " -A=1", " A_B", " A=\x01"}) {
         slice rest = view(text);
         std::string keep = text;
         rest = view(keep);
